@@ -1,6 +1,7 @@
-// Writes of one client beside snapshots of a million znodes, which the server takes all the time, and without any: ours and
-// Apache's in turns, of which the other is stopped for one's second: npx tsx bench/besideSnapshot.ts
-// [--nodes 1000000] [--rounds 40] [--servers zabra,apache]
+// Measures one client's writes to a tree of a million znodes, both with continuous snapshots and with none.
+// Zabra and ZooKeeper alternate in one-second intervals, and each is suspended while the other is measured.
+//
+//   npx tsx bench/besideSnapshot.ts [--nodes 1000000] [--rounds 40] [--servers zabra,apache]
 import { cpSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { LoadRun } from "../src/shell/bench/benchRun.ts";
@@ -20,13 +21,13 @@ const { values } = parseArgs({
 });
 const names = serverNames(values.servers);
 const never = "100000000";
-/** Transactions between two snapshots: each takes as long as some thousands of them. */
+/** Number of transactions between snapshots. One snapshot takes as long as several thousand transactions. */
 const snapCounts = { "snapshots all the time": "1000", "no snapshots": never };
 const firstWarmUpSeconds = 6;
 const warmUpSeconds = 0.3;
 process.env["APACHE_JVM"] ??= "-Xmx4g";
 
-/** A folder with so many znodes. */
+/** Creates a data directory with the configured number of znodes. */
 async function prepared(): Promise<Folder> {
   const folder = new Folder();
   const server = await ServerProcess.start("zabra", folder, { snapCount: never });

@@ -1,5 +1,7 @@
-// The client library beside node-zookeeper-client, each in a process of its own with the same server, in turns:
-// npm run bench:clients -- [--seconds 2] [--rounds 5] [get-16 ...]
+// Compares the client library with node-zookeeper-client. The two take turns against the same server, each in
+// its own process.
+//
+//   npm run bench:clients -- [--seconds 2] [--rounds 5] [get-16 ...]
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
@@ -18,10 +20,10 @@ const rows = ["get-1", "get-16", "get-256", "set-16", "create-16", "children-16"
   (row) => positionals.length === 0 || positionals.includes(row),
 );
 
-/** What one process has measured. */
+/** The results from one client process. */
 interface Measured {
   readonly perSecond: number;
-  /** Processor time of the client for one request, in microseconds. */
+  /** Client CPU time per request, in microseconds. */
   readonly cpuUs: number;
 }
 

@@ -1,10 +1,13 @@
 import { median, printTable } from "./table.ts";
 
-/** What was measured of several servers, or at several sizes: medians side by side, and the first over each other one. */
+/**
+ * Collects measurements for several servers or sizes. Prints the medians side by side, along with the ratio
+ * of the first column to each other column.
+ */
 export class Comparison {
   readonly #names: readonly string[];
   readonly #rows = new Map<string, Map<string, number[]>>();
-  /** Rows of which the most counts, not the median. */
+  /** Rows that report the maximum instead of the median. */
   readonly #ofMost = new Set<string>();
 
   constructor(names: readonly string[]) {
@@ -16,13 +19,16 @@ export class Comparison {
     this.#rows.set(what, row.set(name, [...(row.get(name) ?? []), value]));
   }
 
-  /** As `note`, of the longest of its kind: the longest of all is printed. */
+  /** Like `note`, but for worst-case values: the row reports the maximum across all rounds. */
   noteLongest(what: string, name: string, value: number): void {
     this.#ofMost.add(what);
     this.note(what, name, value);
   }
 
-  /** `withMost`: beside the medians, the most that was measured, where that is what somebody has to wait. */
+  /**
+   * Prints the table. If `withMost` is true, maximums are printed next to the medians, which is useful for
+   * wait times.
+   */
   print(title: string, withMost = false): void {
     const [first, ...others] = this.#names;
     const most = withMost ? this.#names.map((name) => `${name}: most`) : [];

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { median } from "./table.ts";
 
 /**
- * At the end of this process, says under which conditions it has measured: how long the disk took to sync a small write, before
- * and behind it, and which part of the processor time that the machine asked for went to other machines of its host
- * (Linux only). Both change within hours, or minutes, by more than most of what is measured.
+ * Prints the benchmark conditions when the process exits: the time to sync a small write, both before and
+ * after the run, and the share of CPU time stolen by other virtual machines on the host (Linux only). Within
+ * hours or even minutes, both can vary by more than most of the effects being measured.
  */
 export function tellConditions(): void {
   const before = processorTimes();
@@ -25,7 +25,10 @@ export function tellConditions(): void {
 const syncedBytes = 200;
 const syncs = 100;
 
-/** Median of some syncs in a row, each of a write over what the file has already, as a log's are. */
+/**
+ * Returns the median latency of consecutive syncs. Like a transaction log write, each write overwrites
+ * preallocated space.
+ */
 function syncMs(): number {
   const path = join(process.env["BENCH_TMP"] ?? tmpdir(), `zabra-bench-sync-${process.pid}`);
   const file = openSync(path, "w");
@@ -44,7 +47,10 @@ function syncMs(): number {
   return median(timesMs);
 }
 
-/** Of all cores, by the order of /proc/stat: user nice system idle iowait irq softirq steal. */
+/**
+ * Returns CPU times summed over all cores, in /proc/stat order: user, nice, system, idle, iowait, irq,
+ * softirq, steal.
+ */
 function processorTimes(): number[] {
   try {
     return readFileSync("/proc/stat", "utf8").split("\n", 1)[0].split(/\s+/).slice(1, 9).map(Number);

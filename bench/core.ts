@@ -1,5 +1,7 @@
-// The core alone, without sockets and disk: processor time of one request, in nanoseconds. Steadier than any other number
-// on a busy machine, and what a change of the core is judged by: npx tsx bench/core.ts [--times 5] [set-100B ...]
+// Measures the core's CPU time per request, in nanoseconds, without sockets or disk. This is the most stable
+// metric on a busy machine, and the one used to evaluate changes to the core.
+//
+//   npx tsx bench/core.ts [--times 5] [set-100B ...]
 import { parseArgs } from "node:util";
 import type { FileSystem } from "../src/core/storage/fileSystem.ts";
 import { LogWriter } from "../src/core/storage/logWriter.ts";
@@ -23,7 +25,7 @@ const turns = Number(values.turns);
 const connections = 64;
 const outstanding = 16;
 const lengthBytes = 4;
-/** As long as paths of clients are. */
+/** About as long as a typical client path. */
 const root = "/bench-of-the-core";
 const rows: readonly (readonly [work: Work, bytes: number])[] = [
   ["get", 100],
@@ -37,7 +39,7 @@ const rows: readonly (readonly [work: Work, bytes: number])[] = [
   ["multi", 100],
 ];
 
-/** A disk that is done at once. */
+/** A fake file system whose operations complete immediately. */
 const quickDisk: FileSystem = {
   open: async () => ({
     read: async () => 0,
@@ -55,7 +57,10 @@ const quickDisk: FileSystem = {
   syncDirectory: async () => undefined,
 };
 
-/** A server alone with its log, and what its shell would do at the end of a turn. */
+/**
+ * A standalone server with its transaction log, plus the work that the I/O layer would do at the end of an
+ * event-loop iteration.
+ */
 class Core {
   readonly server: ZooKeeperServer;
   readonly #log: LogWriter;
@@ -90,10 +95,10 @@ class Core {
     this.#log = log;
   }
 
-  /** All that was appended is on disk, and what was to be sent is sent. */
+  /** Flushes all appended transactions to the log and treats all pending output as sent. */
   async endTurn(): Promise<void> {
     this.#log.flush();
-    // The first block of a file is not written in the call, since the file is opened for it.
+    // The first block of a log file is written asynchronously, because the file must be opened first.
     while (this.#log.pendingCount > 0) await new Promise((resolve) => setImmediate(resolve));
     for (const connection of this.#dirty) {
       connection.out.clear();
@@ -113,7 +118,7 @@ class Core {
   }
 }
 
-/** Nanoseconds of processor time for each request. */
+/** Returns the CPU time per request, in nanoseconds. */
 async function measure(work: Work, bytes: number): Promise<number> {
   const core = new Core();
   const data = new Uint8Array(bytes).fill(0x64);

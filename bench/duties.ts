@@ -8,17 +8,17 @@ import { DigestSum, statDigest } from "../src/core/znode/nodeDigest.ts";
 import { copyStat, statBytes, StatBlock, StatOffset, statStride } from "../src/core/znode/statLayout.ts";
 
 const blockBytes = 8 * 1024 * 1024;
-/** What the transactions of a chunk may take beyond twice its length. */
+/** Headroom for a chunk's transactions, in addition to twice the chunk's length. */
 const chunkRecordsMax = 1024 * 1024;
 const statsInBlock = 4096;
 const requestHeaderBytes = 12;
 const multiHeaderBytes = 9;
 const sequenceDigits = 10;
 const two32 = 2 ** 32;
-/** From so many bytes on the system's own copy is quicker. */
+/** Above this many bytes, the native copy is faster than copying word by word. */
 const copiedByWordsMax = 256;
 
-/** Requests as they came from a socket. */
+/** Raw request bytes as read from a socket. */
 interface Chunk {
   readonly bytes: Buffer;
   readonly view: DataView;
@@ -28,7 +28,7 @@ function chunkOf(bytes: Buffer): Chunk {
   return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) };
 }
 
-/** Room for many small things, one behind the other. */
+/** A bump allocator for many small records. */
 class Memory {
   bytes = Buffer.allocUnsafeSlow(blockBytes);
   view = new DataView(this.bytes.buffer);
@@ -38,7 +38,10 @@ class Memory {
     return this.used + size <= blockBytes;
   }
 
-  /** Begins anew, elsewhere, where there is no room for so many bytes: what was there may be on its way to the disk. */
+  /**
+   * Switches to a new block if `size` bytes do not fit. The old block is not reused, because a disk write may
+   * still be reading from it.
+   */
   reserve(size: number): void {
     if (this.hasRoom(size)) return;
     this.bytes = Buffer.allocUnsafeSlow(blockBytes);
@@ -46,7 +49,7 @@ class Memory {
     this.used = 0;
   }
 
-  /** Copies a part of a chunk to `at`. */
+  /** Copies a range of a chunk to offset `at`. */
   put(chunk: Chunk, from: number, to: number, at: number): void {
     const length = to - from;
     if (length < 4 || length > copiedByWordsMax) return void chunk.bytes.copy(this.bytes, at, from, to);
@@ -59,39 +62,39 @@ interface Znode {
   readonly ofPath: number;
   readonly stats: StatBlock;
   readonly view: DataView;
-  /** Of what is on disk, and so what clients see. */
+  /** Offset of the committed Stat, which is what clients see. */
   readonly statAt: number;
-  /** Of what will be there when all that was asked for is. */
+  /** Offset of the pending Stat, which reflects all in-flight requests. */
   readonly nextStatAt: number;
   readonly children: string[];
   memory: Memory;
   dataAt: number;
   dataLength: number;
-  /** Of path and data. */
+  /** CRC of the path and data. */
   content: number;
   digest: number;
 }
 
-/** A set that is on its way to the disk. */
+/** A setData request that is waiting for its log write. */
 export interface Change {
   readonly node: Znode;
   readonly version: number;
   readonly zxid: number;
   readonly timeMs: number;
-  /** The data, as the request has it. */
+  /** The new data is the range [from, to) of the request chunk. */
   readonly chunk: Chunk;
   readonly from: number;
   readonly to: number;
-  /** Where the answer's stat goes. */
+  /** The buffer and offset to which the reply's Stat is written. */
   readonly reply: DataView;
   readonly replyAt: number;
 }
 
 /**
- * The least that a write to ZooKeeper has to be: it finds its znode, keeps data, stat and the digest of the tree, and leaves a
- * transaction as Apache's logs have it. What a set has changed is to be seen when it is on disk, not before, and its answer is
- * the stat. No sessions, ACLs, watches, quotas, errors, order among clients or snapshots, and nothing is checked. Requests
- * are those of the load generator.
+ * The minimum work that a ZooKeeper write requires: look up the znode, update its data, its Stat and the tree
+ * digest, and append a transaction in ZooKeeper's log format. A setData becomes visible only once it is on
+ * disk, and its reply contains the Stat. There are no sessions, ACLs, watches, quotas, errors, cross-client
+ * ordering, snapshots or validation. Only the load generator's requests are supported.
  */
 export class Duties {
   readonly #nodes = new Map<string, Znode>();
@@ -113,7 +116,7 @@ export class Duties {
     this.#add("/", 0);
   }
 
-  /** These requests come next; their transactions are gathered until `taken`. */
+  /** Starts a new chunk of requests. Their transactions accumulate until `taken` is called. */
   begin(bytes: Buffer): void {
     this.#chunk = chunkOf(bytes);
     this.#nowMs = Date.now();
@@ -125,14 +128,14 @@ export class Duties {
     return this.#log.bytes.subarray(this.#takenTo, this.#log.used);
   }
 
-  /** The sets whose transactions are with `taken`. */
+  /** Returns and clears the setData changes for the transactions returned by `taken`. */
   changes(): readonly Change[] {
     const changes = this.#changes;
     this.#changes = [];
     return changes;
   }
 
-  /** They are on disk. */
+  /** Applies changes that have been synced to disk. */
   apply(changes: readonly Change[]): void {
     for (const { node, version, zxid, timeMs, chunk, from, to, reply, replyAt } of changes) {
       const { view, statAt } = node;
@@ -155,7 +158,10 @@ export class Duties {
     }
   }
 
-  /** The request in [at, end) of the chunk, whose answer is to begin at `replyAt` of `reply`, behind its header. */
+  /**
+   * Processes the request at [at, end) in the current chunk. The reply body, which follows the header, starts
+   * at offset `replyAt` in `reply`.
+   */
   write(type: number, at: number, end: number, reply: DataView, replyAt: number): void {
     this.#reply = reply;
     this.#replyAt = replyAt;
@@ -184,7 +190,7 @@ export class Duties {
     this.#log.used = last + 1;
   }
 
-  /** Copies what is the same in request and transaction. */
+  /** Copies bytes that are identical in the request and the transaction. */
   #copy(from: number, to: number): void {
     this.#log.put(this.#chunk, from, to, this.#log.used);
     this.#log.used += to - from;
@@ -201,7 +207,10 @@ export class Duties {
     return this.#reader.readString() ?? "";
   }
 
-  /** SetDataRequest and SetDataTxn: path, data, version. Returns where the request ends. */
+  /**
+   * Handles a setData. Both SetDataRequest and SetDataTxn consist of path, data and version. Returns the end
+   * offset of the request.
+   */
   #set(at: number): number {
     const node = this.#nodes.get(this.#path(at));
     if (node === undefined) throw new Error("a znode that nobody has made");
@@ -232,7 +241,10 @@ export class Duties {
     return dataEnd + 4;
   }
 
-  /** CreateRequest: path, data, acl, flags; CreateTxn: path, data, acl, ephemeral, parentCVersion. */
+  /**
+   * Converts a CreateRequest (path, data, acl, flags) to a CreateTxn (path, data, acl, ephemeral,
+   * parentCVersion).
+   */
   #create(at: number, end: number): void {
     const asked = this.#path(at);
     const pathEnd = this.#reader.position;
@@ -259,7 +271,10 @@ export class Duties {
     this.#putInt(changes + 1);
   }
 
-  /** Sets only. Each stands behind its type and length, in the request behind its type, "done" and an error. */
+  /**
+   * Handles a multi that contains only setData operations. In the transaction, each operation is preceded by
+   * its type and length. In the request, it is preceded by its type, the "done" flag and an error code.
+   */
   #multi(from: number): void {
     const countAt = this.#log.used;
     this.#log.used += 4;
@@ -276,7 +291,7 @@ export class Duties {
     this.#log.view.setInt32(countAt, count);
   }
 
-  /** A znode whose data stands in the chunk, behind its length. */
+  /** Adds a znode whose length-prefixed data is at `dataAt` in the current chunk. */
   #add(path: string, dataAt: number): void {
     if (this.#statsUsed + 2 > statsInBlock) {
       this.#stats = new StatBlock(statsInBlock);
@@ -311,7 +326,10 @@ export class Duties {
     this.#nodes.set(path, node);
   }
 
-  /** Data of the same length takes the place of the old. Returns where it ends in the chunk. */
+  /**
+   * Stores a znode's data, overwriting the old data in place if the length is unchanged. Returns the data's
+   * end offset in the chunk.
+   */
   #keep(node: Znode, at: number): number {
     const length = this.#chunk.view.getInt32(at);
     if (length !== node.dataLength) {
@@ -328,7 +346,7 @@ export class Duties {
   }
 }
 
-/** A field of what will be there, whose digest follows. */
+/** Updates a field of the pending Stat and adjusts the znode's digest. */
 function changeInt(node: Znode, offset: number, value: number): void {
   const { view, nextStatAt } = node;
   node.digest ^= effectOfField(offset, view.getInt32(nextStatAt + offset) ^ value);
@@ -340,7 +358,7 @@ function changeLong(node: Znode, offset: number, value: number): void {
   changeInt(node, offset + 4, value | 0);
 }
 
-/** A 64-bit number below 2 ** 53. */
+/** Writes a 64-bit integer, which must be less than 2 ** 53. */
 function stamp(view: DataView, at: number, value: number): void {
   view.setInt32(at, (value / two32) | 0);
   view.setInt32(at + 4, value | 0);

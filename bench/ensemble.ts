@@ -1,8 +1,12 @@
-// Three servers of ours and three of Apache's in turns: how long nobody's writes are acknowledged while members come, go
-// and stop, and how long one needs that comes back many transactions behind:
+// Compares three-server Zabra and ZooKeeper ensembles, run alternately. Measures how long writes are
+// unavailable while members start, stop or hang, and how long a member that is many transactions behind takes
+// to catch up.
+//
 //   npm run bench:ensemble -- [--rounds 3] [--behind 50000,1000000] [--servers zabra,apache]
 //     [kill term pause follower rolling behind]
-// --cut: only that the leader is cut off; each server is then in a network namespace, and nobody is told of a lost packet.
+//
+// With --cut, only a partitioned leader is measured. Each server then runs in its own network namespace, and
+// packets are dropped silently.
 import { parseArgs } from "node:util";
 import type { Place } from "../compat/ensemble/members.ts";
 import { enterNamespace, Machines } from "../compat/ensemble/namespaces.ts";
@@ -33,7 +37,7 @@ const createType = 1;
 const attemptMs = 1000;
 let made = 0;
 
-/** One attempt, with a session of its own; rejects where the server does not serve. */
+/** Attempts one write in a new session. Rejects if the server is not serving. */
 async function write(port: number): Promise<void> {
   const client = await RawClient.open(port);
   const late = setTimeout(() => client.close(), attemptMs);
@@ -47,7 +51,7 @@ async function write(port: number): Promise<void> {
   }
 }
 
-/** Until one of these has acknowledged a write; ms since `startMs`. */
+/** Waits until one of the servers acknowledges a write, and returns the time since `startMs`, in ms. */
 async function untilWritten(places: readonly Place[], startMs = performance.now()): Promise<number> {
   await soonest(
     places.map(
@@ -59,7 +63,10 @@ async function untilWritten(places: readonly Place[], startMs = performance.now(
   return performance.now() - startMs;
 }
 
-/** The longest time in which none of these acknowledged a write while something went on, ms. */
+/**
+ * Returns the longest interval, in ms, in which none of the servers acknowledged a write while `work` was
+ * running.
+ */
 async function longestGap(places: readonly Place[], work: () => Promise<unknown>): Promise<number> {
   let isOver = false;
   const over = work().finally(() => (isOver = true));
@@ -70,13 +77,16 @@ async function longestGap(places: readonly Place[], work: () => Promise<unknown>
   return longestMs;
 }
 
-/** All of them, the leader last. */
+/** Returns all members, with the leader last. */
 async function leaderLast(places: readonly Place[]): Promise<Place[]> {
   const leader = await leaderOf(places);
   return [...places.filter((place) => place !== leader), leader];
 }
 
-/** The leader is lost in some way, and comes back when the others have a new one. */
+/**
+ * Takes the leader down with `lose`, and restarts it once the other members have elected a new leader.
+ * Returns the longest write outage.
+ */
 async function withoutLeader(places: readonly Place[], lose: (leader: Place) => void): Promise<number> {
   const [one, other, leader] = await leaderLast(places);
   const gapMs = await longestGap([one, other], () => {
@@ -115,7 +125,7 @@ async function rollingRestart(places: readonly Place[]): Promise<number> {
   });
 }
 
-/** From the launch of a follower that has missed so many writes until it serves. */
+/** Measures the time from launching a follower that has missed `count` writes until it is serving. */
 async function catchUp(places: readonly Place[], count: number): Promise<number> {
   const [follower, , leader] = await leaderLast(places);
   await follower.server?.kill();

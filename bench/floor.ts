@@ -1,6 +1,8 @@
-// What no server in JavaScript can beat here: answers with canned frames, and writes go through a file and its fdatasync
-// in blocks. No tree, no sessions, no checks. With --duties writes also do the least that makes them ZooKeeper's.
-// Started by serverProcess.ts, as one file: floor.ts [--duties] <zoo.cfg>
+// A baseline that no JavaScript server can beat on this machine. It replies with canned frames, and appends
+// writes to a file in batches, each followed by fdatasync. There is no tree, no sessions and no validation.
+// With --duties, each write also performs the minimum work that ZooKeeper semantics require.
+//
+// serverProcess.ts runs it as a single bundled file: floor.ts [--duties] <zoo.cfg>
 import { closeSync, fdatasync, openSync, readFileSync, write } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { join } from "node:path";
@@ -23,14 +25,14 @@ const multiResultBytes = 9 + statBytes;
 const sequenceText = Buffer.from("0000000001");
 const preallocated = Buffer.alloc(64 * 1024 * 1024);
 
-/** An answer with this body: its length, and zeros where xid and zxid go. */
+/** Builds a length-prefixed reply with the given body. The xid and zxid fields are left as zeros. */
 function answer(body: Uint8Array): Buffer {
   const bytes = Buffer.concat([Buffer.alloc(headerBytes), body]);
   bytes.writeInt32BE(bytes.length - 4);
   return bytes;
 }
 
-/** A jute string or buffer. */
+/** Encodes bytes as a length-prefixed jute string or buffer. */
 function counted(bytes: Uint8Array): Buffer {
   const length = Buffer.alloc(4);
   length.writeInt32BE(bytes.length);
@@ -43,21 +45,27 @@ const emptyAnswer = answer(Buffer.alloc(0));
 const multiAnswer = answer(Buffer.alloc(multiOps * multiResultBytes + 9));
 for (let i = 0; i < multiOps; i++)
   multiAnswer.writeInt32BE(OpCode.setData, headerBytes + i * multiResultBytes);
-/** As many names, and as long ones, as 64 connections of the load generator make. */
+/** Child names that match, in number and length, those created by 64 load generator connections. */
 const names = Array.from({ length: 64 }, (_, index) => counted(Buffer.from(`c${index}`)));
 const childrenAnswer = answer(Buffer.concat([Buffer.from([0, 0, 0, names.length]), ...names]));
 
-/** Data of the last znode that was created: that of all, as far as a canned answer goes. */
+/**
+ * The data length of the most recently created znode. The canned getData reply uses that znode's data for
+ * every path.
+ */
 let dataBytes = -1;
 let dataAnswer = emptyAnswer;
 
-/** Who has asked for the next change, of whatever it is. */
+/** Clients that have set a watch. The next write to any path triggers all of them. */
 let watchers: Client[] = [];
-/** The event that they get: a header, type, state, and no path. */
+/** The watch event that they receive: a header, type and state, with an empty path. */
 const event = Buffer.concat([Buffer.from([0, 0, 0, 28]), Buffer.alloc(12, 0xff), Buffer.alloc(16)]);
 event.writeInt32BE(EventType.NodeDataChanged, headerBytes);
 
-/** Where answers are put together, one behind the other; a new one comes before it could be too small for a chunk's. */
+/**
+ * Size of the buffer to which replies are appended. It is replaced before it becomes too small for one
+ * chunk's replies.
+ */
 const outBytes = 8 * 1024 * 1024;
 const chunkAnswersMax = 2 * 1024 * 1024;
 let out = Buffer.allocUnsafeSlow(outBytes);
@@ -67,11 +75,11 @@ let used = 0;
 interface Waiting {
   readonly client: Client;
   readonly replies: Buffer;
-  /** What they stand for, with --duties. */
+  /** The changes that the replies acknowledge. Only used with --duties. */
   readonly changes: readonly Change[];
 }
 
-/** Blocks of requests on their way to the disk, with the answers that wait for it. */
+/** Writes requests to disk in batches and holds their replies until the batch is synced. */
 class Log {
   #position = 0;
   #bytes: Buffer[] = [];
@@ -117,7 +125,7 @@ const disk = new Log();
 const none: readonly Change[] = [];
 
 class Client {
-  /** Answers that wait for the disk. */
+  /** Number of reply batches that are waiting for a disk sync. */
   underWay = 0;
   readonly #socket: Socket;
   #rest: Buffer = Buffer.alloc(0);
@@ -143,7 +151,7 @@ class Client {
       used = 0;
     }
     let start = used;
-    /** Where the first request stands that waits for the disk. */
+    /** Offset of the first request that must wait for a disk sync, or -1 if there is none. */
     let waitsFrom = this.underWay > 0 ? 0 : -1;
     let at = 0;
     duties?.begin(bytes);
@@ -155,7 +163,7 @@ class Client {
         const type = bytes.readInt32BE(at + 8);
         if (waitsFrom < 0 && isWrite(type)) {
           waitsFrom = at;
-          // What is asked in front of it does not wait.
+          // Reply immediately to the requests that precede this write.
           if (used > start) this.reply(out.subarray(start, used));
           start = used;
         }
@@ -186,7 +194,7 @@ class Client {
     this.reply(counted(body));
   }
 
-  /** Puts the answer to the request in bytes[at, end) behind the others. */
+  /** Appends the reply to the request in bytes[at, end) to the output buffer. */
   #answer(type: number, bytes: Buffer, at: number, end: number): void {
     const size = type === OpCode.create ? putCreated(bytes, at, end) : put(this.#canned(type, bytes, end));
     for (let i = 4; i < 8; i++) out[used + i] = bytes[at + i];
@@ -217,7 +225,7 @@ function put(canned: Buffer): number {
   return canned.length;
 }
 
-/** The path comes back, with a number behind it if it is a sequential one. */
+/** Writes a create reply, which echoes the path and appends a sequence number for a sequential znode. */
 function putCreated(bytes: Buffer, at: number, end: number): number {
   const pathEnd = at + 16 + bytes.readInt32BE(at + 12);
   const length = bytes.readInt32BE(pathEnd);
@@ -247,7 +255,7 @@ function isWrite(type: number): boolean {
   );
 }
 
-/** The flags are the last four bytes of a create. */
+/** The flags are the last four bytes of a create request. */
 function isSequential(bytes: Buffer, end: number): boolean {
   return bytes.readInt32BE(end - 4) === 2;
 }

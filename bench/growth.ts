@@ -1,5 +1,8 @@
-// How speed and waits change with the number of znodes, connections and watches, a table for each: npm run bench:growth --
-// [--seconds 3] [--rounds 1] [--servers zabra,apache] [--most 1000000] [znodes connections watches]
+// Measures how throughput and latency scale with the number of znodes, connections and watches. Prints one
+// table for each.
+//
+//   npm run bench:growth -- [--seconds 3] [--rounds 1] [--servers zabra,apache] [--most 1000000]
+//     [znodes connections watches]
 import { parseArgs } from "node:util";
 import { LoadClient, type LoadRequest } from "../src/shell/bench/benchClient.ts";
 import { LoadRun } from "../src/shell/bench/benchRun.ts";
@@ -23,7 +26,10 @@ const { values, positionals } = parseArgs({
 const seconds = Number(values.seconds);
 const warmUpSeconds = Math.min(2, seconds);
 const usualConnections = 64;
-/** Of each connection, however many there are: with fewer, more packets would be measured and not more connections. */
+/**
+ * In-flight requests per connection, regardless of the connection count. Lowering it would measure the cost
+ * of more packets instead of more connections.
+ */
 const outstanding = 16;
 const watchers = 100;
 const outstandingOfOne = 500;
@@ -31,7 +37,7 @@ const requestsMade = 100_000;
 const strideOverAll = 7919;
 process.env["APACHE_JVM"] ??= "-Xmx4g";
 
-/** So many watches, which a hundred sessions have on the same znodes. */
+/** Sets `count` watches in total, from 100 sessions that all watch the same znodes. */
 async function watch({ address, client }: ServerProcess, count: number): Promise<void> {
   const nodes = count / watchers;
   await makeNodes(client, nodes);
@@ -41,9 +47,12 @@ async function watch({ address, client }: ServerProcess, count: number): Promise
   }
 }
 
-/** Gets a second of one connection that asks for znodes from all over the tree; the others ask for their own only. */
+/**
+ * Returns the getData rate per second of one connection that reads znodes across the whole tree. In the other
+ * measurements, each connection reads only its own znode.
+ */
 async function readAllOver({ client }: ServerProcess, amount: number): Promise<number> {
-  // With a stride that divides no amount each is asked for once before any comes again.
+  // The stride does not divide any tree size, so each znode is read once before any znode is repeated.
   const requests = Array.from({ length: Math.min(amount, requestsMade) }, (_, index) =>
     getRequest(pathOf((index * strideOverAll) % amount), data),
   );
@@ -69,7 +78,7 @@ const parts: Readonly<Record<string, Part>> = {
 
 type Note = (what: string, value: number) => void;
 
-/** All connections at work, then one alone while the others are silent. */
+/** Measures with all connections active, and then with one active connection while the others are idle. */
 async function measure(
   name: ServerName,
   server: ServerProcess,

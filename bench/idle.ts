@@ -1,6 +1,8 @@
-// Processor time of three idle servers, ours and Apache's in the same minute: without clients, and with 30 that only ping.
+// Measures the CPU time of three idle servers, first with no clients and then with 30 clients that only ping.
+// Zabra and ZooKeeper are measured concurrently. The result is the sum over all threads, sampled in
+// nanoseconds. Linux only.
+//
 //   npm run bench:idle -- [--seconds 30] [--settle 30] [--servers zabra,apache]
-// It adds up the nanoseconds of all threads. Linux only.
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -24,7 +26,7 @@ const names = values.servers.split(",");
 const seconds = Number(values.seconds);
 const results = new Comparison(names);
 
-/** Nanoseconds on a processor, by thread. */
+/** Returns the CPU time of each thread, in nanoseconds. */
 function threadTimes(places: readonly Place[]): Map<string, number> {
   const times = new Map<string, number>();
   for (const folder of places.map(({ server }) => `/proc/${server?.pid}/task`))
@@ -32,13 +34,13 @@ function threadTimes(places: readonly Place[]): Map<string, number> {
       try {
         times.set(thread, Number(readFileSync(`${folder}/${thread}/schedstat`, "utf8").split(" ")[0]));
       } catch {
-        // The thread has just ended.
+        // The thread has just exited.
       }
   return times;
 }
 
 async function measure(title: string, name: string, places: readonly Place[]): Promise<void> {
-  // Compilers and garbage collectors end their work.
+  // Let JIT compilation and garbage collection settle.
   await delay(Number(values.settle) * 1000);
   const before = threadTimes(places);
   await delay(seconds * 1000);

@@ -1,7 +1,9 @@
-// Instructions of one request in the core alone, function by function, as valgrind counts them: a busy machine does not change
-// them, and they show what V8 does on its own account, such as a look for a method. They are not time: a loop over bytes runs
-// several at once, a look into memory waits. Needs valgrind, and some minutes for each work:
-// npx tsx bench/instructions.ts [--top 50] [set-100B ...]
+// Uses valgrind to count the instructions per request in the core, broken down by function. The counts are
+// unaffected by machine load, and they reveal V8 overhead such as method lookups. They do not translate
+// directly to time: a loop over bytes executes several instructions at once, whereas a memory access stalls.
+// Requires valgrind and takes several minutes per workload.
+//
+//   npx tsx bench/instructions.ts [--top 50] [set-100B ...]
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -15,12 +17,18 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { top: { type: "string", default: "50" } },
 });
-/** What the longer run does beyond the shorter one finds everything compiled. */
+/**
+ * Iteration counts of the two runs. The extra iterations of the longer run execute only code that is already
+ * compiled.
+ */
 const turns = [50, 100] as const;
-/** bench/core.ts has 64 connections with 16 requests each, and runs as many turns to warm up as it measures. */
+/**
+ * bench/core.ts uses 64 connections with 16 requests each, and runs as many warm-up iterations as measured
+ * iterations.
+ */
 const requests = (turns[1] - turns[0]) * 2 * 64 * 16;
 
-/** What V8 has compiled, by address: `--perf-basic-prof` writes it where perf looks for it. */
+/** Maps addresses to V8-compiled functions, using the perf map file written by `--perf-basic-prof`. */
 class CompiledCode {
   readonly #starts: number[] = [];
   readonly #codes = new Map<number, { readonly end: number; readonly name: string }>();
@@ -30,7 +38,7 @@ class CompiledCode {
       const [start, size, ...name] = line.split(" ");
       if (size === undefined) continue;
       const at = Number.parseInt(start, 16);
-      // Memory is used again: the last one was there longest.
+      // Addresses are reused. Keep the last entry, which occupied the address the longest.
       if (!this.#codes.has(at)) this.#starts.push(at);
       const text = name.join(" ").replace(/ (?:file:\/\/)?\/\S*\//, " ");
       this.#codes.set(at, { end: at + Number.parseInt(size, 16), name: text });
@@ -51,7 +59,7 @@ class CompiledCode {
   }
 }
 
-/** Instructions by function, of a file that callgrind has written without abbreviations. */
+/** Returns the instruction count per function from an uncompressed callgrind output file. */
 function countsOf(output: string, compiled: CompiledCode): Map<string, number> {
   const counts = new Map<string, number>();
   let name = "";
@@ -78,14 +86,16 @@ async function run(
 ): Promise<Map<string, number>> {
   const output = join(folder, `${count}.out`);
   const valgrind = ["--tool=callgrind", "--dump-instr=yes", "--compress-pos=no", "--compress-strings=no"];
-  // Without chance and other threads, V8 compiles the same functions at the same moment in each run.
+  // With fixed seeds and no background threads, V8 compiles the same functions at the same point in every
+  // run.
   const node = [
     "--single-threaded",
     "--predictable",
     "--hash-seed=1",
     "--random-seed=1",
     "--perf-basic-prof",
-    // Enough room that the garbage collector marks nothing meanwhile: when it begins is chance.
+    // Make the heap large enough that the garbage collector never starts marking, because the timing of that
+    // is nondeterministic.
     "--initial-old-space-size=1500",
     program,
     work,

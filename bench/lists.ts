@@ -1,5 +1,7 @@
-// Lists of one folder, as service discovery reads them, ours and Apache's in turns: 16 connections with 4 requests each,
-// while the folder stays as it is, and while a child comes or goes every 20 ms.
+// Measures listing the children of one znode, as service discovery does, alternating between Zabra and
+// ZooKeeper. It uses 16 connections with 4 requests in flight each, first with unchanging children and then
+// with a child created or deleted every 20 ms.
+//
 //   npm run bench:lists -- [--children 1000] [--name-length 20] [--rounds 3] [--seconds 2] [--warm-up 10]
 //     [--servers zabra,apache]
 import { setTimeout as delay } from "node:timers/promises";
@@ -27,7 +29,10 @@ const { values } = parseArgs({
 const names = serverNames(values.servers);
 const changeMs = 20;
 const none = new Uint8Array(0);
-/** With a stat, as Curator asks. Apache keeps the bytes of these answers only. */
+/**
+ * Uses getChildren2, which includes the Stat, as Curator does. ZooKeeper caches serialized replies only for
+ * this variant.
+ */
 const list = LoadRequest.of(
   "getChildren2",
   OpCode.getChildren2,
@@ -38,7 +43,7 @@ const list = LoadRequest.of(
 const childPath = (index: number): string =>
   `/services/${String(index).padStart(Number(values["name-length"]), "n")}`;
 
-/** Resolves with the number of lists that were answered. */
+/** Lists the children repeatedly and resolves with the number of completed requests. */
 async function read(
   readers: readonly LoadClient[],
   writer: LoadClient | null,

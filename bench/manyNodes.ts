@@ -5,15 +5,15 @@ import { createRequest } from "../src/shell/bench/benchWorks.ts";
 
 const nodesPerParent = 1000;
 const outstanding = 500;
-/** 100 bytes, which all znodes of the benchmarks have. */
+/** The 100-byte payload used for all benchmark znodes. */
 export const data = new Uint8Array(100).fill(0x64);
 
-/** Where `makeNodes` has put the znode with that number, from 0. */
+/** Returns the path of the znode that `makeNodes` creates for a zero-based index. */
 export function pathOf(index: number): string {
   return `/p${Math.floor(index / nodesPerParent)}/n${index % nodesPerParent}`;
 }
 
-/** So many znodes, and a parent for each thousand of them. */
+/** Creates `count` znodes, with one parent per 1,000 znodes. */
 export async function makeNodes(client: LoadClient, count: number): Promise<void> {
   const make = (paths: (index: number) => string, many: number): Promise<number> =>
     client.run({ request: (index) => createRequest(paths(index), data), outstanding, count: many });
@@ -21,7 +21,7 @@ export async function makeNodes(client: LoadClient, count: number): Promise<void
   await make(pathOf, count);
 }
 
-/** A read that leaves a watch. */
+/** Returns a getData request that sets a watch. */
 export function watchRequest(path: string): LoadRequest {
   return LoadRequest.of(`getData ${path}`, OpCode.getData, GetDataRequest, { path, watch: true });
 }

@@ -1,6 +1,11 @@
-// Many znodes of 100 bytes, ours and Apache's in turns: made, snapshotted and loaded again, while other clients measure
-// how long they are kept waiting: npm run bench:million -- [--nodes 100000,1000000] [--servers zabra,apache] [--launches 3]
-// Apache has 4 GB of heap; for ten million it needs more: APACHE_JVM=-Xmx12g npm run bench:million -- --nodes 10000000
+// Creates, snapshots and reloads a large tree of 100-byte znodes while other clients measure their latency.
+// Alternates between Zabra and ZooKeeper.
+//
+//   npm run bench:million -- [--nodes 100000,1000000] [--servers zabra,apache] [--launches 3]
+//
+// ZooKeeper gets a 4 GB heap, which is not enough for ten million znodes. For that size, run:
+//
+//   APACHE_JVM=-Xmx12g npm run bench:million -- --nodes 10000000
 import { parseArgs } from "node:util";
 import type { LoadClient } from "../src/shell/bench/benchClient.ts";
 import { createRequest, getRequest, setRequest } from "../src/shell/bench/benchWorks.ts";
@@ -28,7 +33,7 @@ process.env["APACHE_JVM"] ??= "-Xmx4g";
 
 type Note = (what: string, value: number) => void;
 
-/** Waits of a reader and of a writer while something else goes on. */
+/** Records the latencies of a reader and a writer while `work` runs. */
 async function measured(note: Note, what: string, port: number, work: () => Promise<void>): Promise<void> {
   process.stderr.write(`${what} ...\n`);
   const probes = [await Probe.start(port, "/probe", "get"), await Probe.start(port, "/probe", "set")];
@@ -42,14 +47,14 @@ async function measured(note: Note, what: string, port: number, work: () => Prom
   });
 }
 
-/** Waits for a snapshot that was not there before. */
+/** Waits until a snapshot appears that is not in `known`. */
 async function newSnapshot(at: Folder, known: readonly string[], client: LoadClient): Promise<void> {
   const startMs = performance.now();
   let askedMs = startMs;
   while (at.snapshots.every((snapshot) => known.includes(snapshot))) {
     const nowMs = performance.now();
     if (nowMs - startMs > snapshotMsMax) throw new Error("no snapshot was written within five minutes");
-    // Ten million znodes take longer than a silent session has.
+    // Keep the session alive. A snapshot of ten million znodes takes longer than the session timeout.
     if (nowMs - askedMs > silenceMsMax) {
       await client.ask(readProbe);
       askedMs = nowMs;
@@ -82,14 +87,14 @@ async function snapshotting(note: Note, { port, client }: ServerProcess, folder:
 }
 
 async function measure(note: Note, name: ServerName, nodes: number, folder: Folder): Promise<void> {
-  // Without a bound on their number, the snapshots of ten million would fill the disk.
+  // Limit the number of snapshots, which would otherwise fill the disk at ten million znodes.
   const snapCount = String(Math.max(100_000, nodes / 10));
   const first = await ServerProcess.start(name, folder, { snapCount });
   await making(note, first, nodes);
   await first.stop("SIGKILL");
   const before = folder.snapshots;
 
-  // So few that a snapshot can be had by writing when the clients that measure are there.
+  // Use a low snapCount, so that a few writes can trigger a snapshot once the probes are running.
   const second = await ServerProcess.start(name, folder, { snapCount: String(writesPerSnapshot) });
   note("launch to first session behind a kill, ms", second.launchMs);
   await newSnapshot(folder, before, second.client);

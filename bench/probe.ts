@@ -1,4 +1,4 @@
-// A client in a process of its own that measures how long it is kept waiting; started by probeProcess.ts.
+// A client that measures its own request latency in a separate process. Started by probeProcess.ts.
 import { readFileSync } from "node:fs";
 import { LoadClient } from "../src/shell/bench/benchClient.ts";
 import { getRequest, setRequest } from "../src/shell/bench/benchWorks.ts";
@@ -18,7 +18,7 @@ process.on("message", () => {
   const result: ProbeResult = {
     count: taken.length,
     p99Ms: quantile(taken, 0.99),
-    // A long measurement has more values than a call may have arguments.
+    // A long measurement has too many values to spread as function arguments.
     maxMs: taken.reduce((most, waitMs) => Math.max(most, waitMs), 0),
     maxCpuMs,
   };
@@ -27,7 +27,10 @@ process.on("message", () => {
 });
 process.on("disconnect", () => process.exit());
 
-/** Processor time of the server's main thread, ms; NaN without a server or such a file. */
+/**
+ * Returns the CPU time of the server's main thread in ms, or NaN if no server PID was given or schedstat is
+ * unavailable.
+ */
 function cpuMs(): number {
   if (pid === "0") return Number.NaN;
   try {

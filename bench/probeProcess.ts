@@ -2,16 +2,16 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 
-/** Waits of one client since it was asked last. */
+/** A probe's request latencies since the previous report. */
 export interface ProbeResult {
   readonly count: number;
   readonly p99Ms: number;
   readonly maxMs: number;
-  /** The most that the main thread of the server computed during one wait; NaN if nobody knows. */
+  /** The most CPU time that the server's main thread used during a single request, or NaN if unknown. */
   readonly maxCpuMs: number;
 }
 
-/** One request after the other, a millisecond apart, from a process that does nothing else. */
+/** A dedicated process that sends requests sequentially, 1 ms apart. */
 export class Probe {
   readonly #child: ChildProcess;
 
@@ -19,13 +19,16 @@ export class Probe {
     this.#child = child;
   }
 
-  /** Resolves when it measures; `path` is a znode, `pid` the server whose processor time counts. */
+  /**
+   * Resolves once the probe is measuring. `path` is the znode to access, and `pid` is the server whose CPU
+   * time is sampled.
+   */
   static async start(port: number, path: string, kind: "get" | "set", pid = 0): Promise<Probe> {
     const words = [String(port), path, kind, String(pid)];
     const child = fork(fileURLToPath(new URL("probe.ts", import.meta.url)), words);
     const probe = new Probe(child);
     await once(child, "message");
-    // What went before the second request is the start of the process.
+    // Discard the results so far, which include process startup.
     await probe.take();
     return probe;
   }

@@ -1,7 +1,11 @@
-// Three servers under load, ours and Apache's in turns: durable writes through the leader and through a follower, reads
-// over all three, and the processor time and memory of the three: npm run bench:quorum -- [--seconds 3] [--rounds 2]
-// [--servers zabra,apache] [--slow-ms 200] [set-64x16 ...]
-// --slow-ms: so much longer takes each sync of the disk of one follower, the one that `follower` rows ask.
+// Benchmarks a three-server ensemble under load, alternating between Zabra and ZooKeeper. Measures durable
+// writes through the leader and through a follower, reads across all three servers, and total CPU time and
+// memory.
+//
+//   npm run bench:quorum -- [--seconds 3] [--rounds 2] [--servers zabra,apache] [--slow-ms 200]
+//     [set-64x16 ...]
+//
+// --slow-ms adds a delay to every disk sync on the follower that the `follower` rows connect to.
 import { parseArgs } from "node:util";
 import { pause, type Place } from "../compat/ensemble/members.ts";
 import { LoadRun, type LoadResult } from "../src/shell/bench/benchRun.ts";
@@ -28,11 +32,13 @@ const { values, positionals } = parseArgs({
 const seconds = Number(values.seconds);
 const names = values.servers.split(",");
 const warmUpSeconds = Math.min(2, seconds);
-/** The compilers of three servers, on the cores of one, need so long before a speed is what it stays. */
+/**
+ * Time that the JIT compilers of three servers sharing one machine's cores need before throughput stabilizes.
+ */
 const firstWarmUpSeconds = 20;
-/** Processor time is known to 10 ms. */
+/** Measure idle usage for longer, because CPU time has a resolution of 10 ms. */
 const idleSeconds = 5 * seconds;
-// The launcher's own choice of JVM flags is for a quick start, not for speed.
+// Override the launcher's default JVM flags, which favor startup time over throughput.
 process.env["APACHE_JVM"] ??= "-Xmx1g";
 
 interface Row {
@@ -54,7 +60,10 @@ const few: readonly Shape[] = [
   [16, 1],
   [1, 1],
 ];
-/** In this order: few clients find servers whose compilers have done their work, and a tree that is still small. */
+/**
+ * The order matters: rows with few clients run after the JIT has warmed up, but while the tree is still
+ * small.
+ */
 const allRows: readonly Row[] = [
   { work: "get", at: "all", connections: 64, outstanding: 16 },
   ...writesOf("set", many),
@@ -67,7 +76,7 @@ const rows = allRows.filter(
 );
 
 interface Measured extends LoadResult {
-  /** Of all three for each request, microseconds. */
+  /** Combined CPU time of all three servers per request, in microseconds. */
   readonly cpuUs: number;
 }
 const results = new Map<string, Measured[]>();
@@ -77,7 +86,7 @@ function nameOf({ work, at, connections, outstanding }: Row): string {
   return `${work}-${connections}x${outstanding}-${at}`;
 }
 
-/** Of all three together. */
+/** Sums a per-process metric over all three servers. */
 function sum(places: readonly Place[], of: (pid: number) => number): number {
   return places.reduce((total, { server }) => total + of(server?.pid ?? 0), 0);
 }
@@ -99,9 +108,10 @@ interface Contender {
   readonly places: readonly Place[];
 }
 
-/** All three at work, with writes and with reads. */
+/** Warms up all three servers with both writes and reads. */
 async function warmUp({ places }: Contender): Promise<void> {
-  // A slow follower that is behind by too much is dropped, with its clients.
+  // With a slow disk, connect only to the leader. A follower that falls too far behind is dropped, along with
+  // its clients.
   const asked = values["slow-ms"] === "0" ? places : [await leaderOf(places)];
   const servers = asked.map(({ port }) => ({ host: "127.0.0.1", port }));
   const plan = { servers, connections: 64, outstanding: 16, bytes: 100, seconds, root: "/warm-up" };
@@ -145,7 +155,7 @@ async function compare(contenders: readonly Contender[], row: Row): Promise<void
   process.stderr.write(`${nameOf(row)} done\n`);
 }
 
-/** Starts those that are left one within the other, then measures all. */
+/** Recursively starts the remaining ensembles, then measures all of them. */
 async function withAll(left: readonly string[], contenders: readonly Contender[]): Promise<void> {
   const [name, ...others] = left;
   if (name === undefined) {
@@ -161,7 +171,8 @@ async function withAll(left: readonly string[], contenders: readonly Contender[]
     return;
   }
   await withThreeServers(name, patient, async (places) => {
-    // The one that is asked as a follower: with the least sid it never leads at a first start.
+    // Slow down the server used by the follower rows. It has the lowest sid, so it never wins the first
+    // election.
     if (values["slow-ms"] !== "0") places[0].prefix = slowDisk(values["slow-ms"], places[0].folder);
     await Promise.all(places.map((place) => place.launch()));
     await leaderOf(places);

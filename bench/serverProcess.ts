@@ -24,7 +24,7 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const startMsMax = 600_000;
 const floorFile = join(root, "node_modules", ".cache", "zabra", "floor.mjs");
 
-/** How servers are started: the words before the name of the zoo.cfg. */
+/** The command that starts each server. The zoo.cfg path is appended to it. */
 export const commands = {
   zabra: [process.execPath, join(root, "dist", "bin", "zabra.js")],
   "dist/src/main.js": [process.execPath, join(root, "dist", "src", "main.js")],
@@ -34,20 +34,26 @@ export const commands = {
 } as const;
 export type ServerName = keyof typeof commands;
 
-/** As one file: with tsx in its process it would not be the floor of memory. */
+/**
+ * Bundles the baseline server into a single file. Running it through tsx would inflate the baseline's memory
+ * usage.
+ */
 function buildFloor(): Promise<unknown> {
   const entryPoints = [join(root, "bench", "floor.ts")];
   return build({ entryPoints, outfile: floorFile, bundle: true, format: "esm", platform: "node" });
 }
 
-/** A comma-separated list of them, as the options of the benchmarks have it. */
+/** Parses a comma-separated list of server names from a benchmark option. */
 export function serverNames(list: string): ServerName[] {
   return list.split(",").filter((name): name is ServerName => name in commands);
 }
 
 const ticksPerSecond = 100;
 
-/** Processor time that a process has taken, in seconds, to a hundredth; Linux only, else NaN. */
+/**
+ * Returns a process's CPU time in seconds, with a resolution of 0.01 s. Returns NaN on platforms other than
+ * Linux.
+ */
 export function cpuSecondsOf(pid: number): number {
   try {
     const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1].split(" ");
@@ -57,11 +63,13 @@ export function cpuSecondsOf(pid: number): number {
   }
 }
 
-/** With these keys sessions that are silent stay while others are measured. */
+/** Settings that keep idle sessions alive while other sessions are measured. */
 export const patient = { minSessionTimeout: "3600000", maxSessionTimeout: "3600000" };
 
 const certificates = join(root, "test", "fixtures", "tls");
-/** Keys for a port with TLS that asks clients for no certificate. Apache has such a port with Netty only. */
+/**
+ * Settings for a TLS port that does not request client certificates. ZooKeeper supports TLS only with Netty.
+ */
 export const tlsKeys = {
   serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
   "ssl.keyStore.location": join(certificates, "server.pem"),
@@ -73,19 +81,22 @@ const idleShare = 0.1;
 const lookMs = 200;
 const idleMsMax = 30_000;
 
-/** Resolves once these processes leave the processor alone, all together but for a tenth of a core. */
+/** Resolves once the given processes together use no more than 10% of one core. */
 export async function untilIdle(pids: readonly number[]): Promise<void> {
   const used = (): number => pids.reduce((sum, pid) => sum + cpuSecondsOf(pid), 0);
   const endMs = performance.now() + idleMsMax;
   for (let before = used(), now = Infinity; performance.now() < endMs; before = now) {
     await new Promise((resolve) => setTimeout(resolve, lookMs));
     now = used();
-    // Also where no system tells.
+    // The negated comparison also returns when CPU time is unavailable (NaN).
     if (!(now - before > (idleShare * lookMs) / 1000)) return;
   }
 }
 
-/** Memory of a process, MB: what it has now, or the most it ever had; Linux only, else NaN. */
+/**
+ * Returns a process's current (VmRSS) or peak (VmHWM) memory usage in MB. Returns NaN on platforms other than
+ * Linux.
+ */
 export function memoryMbOf(pid: number, which: "VmRSS" | "VmHWM"): number {
   try {
     const status = readFileSync(`/proc/${pid}/status`, "utf8");
@@ -95,7 +106,7 @@ export function memoryMbOf(pid: number, which: "VmRSS" | "VmHWM"): number {
   }
 }
 
-/** Whether a snapshot ends with the string "/", which is written last. */
+/** Returns whether a snapshot ends with the string "/", which is written last. */
 function isSealed(path: string): boolean {
   const seal = Buffer.from([0, 0, 0, 1, 0x2f]);
   const end = Buffer.alloc(seal.length);
@@ -105,7 +116,7 @@ function isSealed(path: string): boolean {
   return end.equals(seal);
 }
 
-/** A folder of its own, removed in the end. */
+/** A temporary directory for one server, to be removed after use. */
 export class Folder {
   readonly path = mkdtempSync(join(process.env["BENCH_TMP"] ?? tmpdir(), "zabra-bench-"));
 
@@ -113,7 +124,10 @@ export class Folder {
     mkdirSync(join(this.path, "data"));
   }
 
-  /** Names of those that are whole: Apache writes them under their last name. */
+  /**
+   * Names of the complete snapshots. The contents must be checked because ZooKeeper writes snapshots directly
+   * under their final name.
+   */
   get snapshots(): string[] {
     const path = join(this.path, "data", "version-2");
     return readdirSync(path).filter(
@@ -121,7 +135,7 @@ export class Folder {
     );
   }
 
-  /** What the server last started here has said. */
+  /** Returns the output of the server most recently started in this directory. */
   log(): string {
     return readFileSync(join(this.path, "log"), "utf8");
   }
@@ -131,13 +145,13 @@ export class Folder {
   }
 }
 
-/** A server process, with a session that was opened as soon as it could be. */
+/** A server process, with a session that was opened as early as possible. */
 export class ServerProcess {
   readonly port: number;
-  /** Where clients connect with TLS. Null if the server was not asked for it. */
+  /** The TLS client port, or null if TLS was not requested. */
   readonly securePort: number | null;
   readonly client: LoadClient;
-  /** From the call that starts the process to the answer to the first session, ms. */
+  /** Time from spawning the process until the first session is established, in ms. */
   readonly launchMs: number;
   readonly #child: ChildProcess;
   readonly #kill = (): void => void this.#child.kill("SIGKILL");
@@ -149,7 +163,7 @@ export class ServerProcess {
     launchMs: number,
   ) {
     this.#child = child;
-    // A benchmark that fails leaves nothing behind that would slow the next one down.
+    // Kill the server if the benchmark fails, so that it does not slow down the next benchmark.
     process.once("exit", this.#kill);
     this.port = port;
     this.securePort = securePort;
@@ -158,8 +172,8 @@ export class ServerProcess {
   }
 
   /**
-   * @param prefix Words before the command, as of `taskset`.
-   * @param hasTls Whether the server gets a second port, for clients with TLS.
+   * @param prefix Arguments to prepend to the command, such as `taskset`.
+   * @param hasTls Whether to open a second client port for TLS.
    */
   static async start(
     name: ServerName,
@@ -192,7 +206,7 @@ export class ServerProcess {
     const [file, ...words] = [...prefix, ...commands[name]];
     const log = openSync(join(folder.path, "log"), "w");
     const startMs = performance.now();
-    // The launcher's own choice of JVM flags is for a quick start, not for speed.
+    // Override the launcher's default JVM flags, which favor startup time over throughput.
     const env = { ...process.env, APACHE_JVM: process.env["APACHE_JVM"] ?? "-Xmx1g" };
     const child = spawn(file, [...words, config], { stdio: ["ignore", log, log], env, cwd: root });
     closeSync(log);
@@ -212,7 +226,7 @@ export class ServerProcess {
     return { host: "127.0.0.1", port: this.securePort, tls: { rejectUnauthorized: false } };
   }
 
-  /** Ends the process in good order; resolves when it has gone. */
+  /** Stops the process, gracefully by default, and resolves when it has exited. */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     this.client.drop();
     process.off("exit", this.#kill);

@@ -1,6 +1,8 @@
-// Sessions and memory, ours, Apache's and the floor in turns: connections that come and go, one change to many watchers,
-// idle sessions, many znodes: npm run bench:sessions -- [--rounds 3] [--servers zabra,apache,floor] [--nodes 200000]
-// [--idle 5000] [--tls] [churn watchers idle nodes]
+// Benchmarks sessions and memory, alternating between Zabra, ZooKeeper and the `floor` baseline. Covers
+// connection churn, notifying many watchers of one change, idle sessions and large trees.
+//
+//   npm run bench:sessions -- [--rounds 3] [--servers zabra,apache,floor] [--nodes 200000] [--idle 5000]
+//     [--tls] [churn watchers idle nodes]
 import { parseArgs } from "node:util";
 import { Durations } from "../src/shell/bench/durations.ts";
 import { LoadClient } from "../src/shell/bench/benchClient.ts";
@@ -26,11 +28,14 @@ const names = serverNames(values.servers).filter((name) => name !== "floor" || !
 const nodes = Number(values.nodes);
 const watchers = 1000;
 const watchersPerSession = 10;
-/** So many of them hear of a change at once: to read a thousand sockets takes this program as long as a server needs to write. */
+/**
+ * Number of watchers that read their event during the measurement. Reading all 1,000 sockets would take this
+ * program as long as the server takes to write to them.
+ */
 const listeners = 50;
 const changes = 20;
 const idleSessions = Number(values.idle);
-/** V8 collects garbage some time after the work has ended. */
+/** Wait this long because V8 collects garbage only some time after the load ends. */
 const idleMs = 40_000;
 const churners = 16;
 const churnMs = 4000;
@@ -48,7 +53,7 @@ function noteTimes({ note, longest }: Notes, what: string, latencies: Durations)
   longest(`${what}, longest, ms`, latencies.maxMs);
 }
 
-/** Sessions that so many clients open and close at once. */
+/** Measures concurrent clients that repeatedly open and close sessions. */
 async function churn({ address }: ServerProcess, notes: Notes): Promise<void> {
   const one = async (untilMs: number, latencies: Durations): Promise<void> => {
     for (let startMs = performance.now(); startMs < untilMs; startMs = performance.now()) {
@@ -71,17 +76,17 @@ async function churn({ address }: ServerProcess, notes: Notes): Promise<void> {
   noteTimes(notes, "one of them", latencies);
 }
 
-/** From one change to the last of a thousand notifications, several times. */
+/** Repeatedly measures the time from one change to the last of 1,000 notifications. */
 async function oneChange({ address, client }: ServerProcess, notes: Notes): Promise<void> {
   const paths = Array.from({ length: watchersPerSession }, (_, index) => `/watched${index}`);
   for (const path of paths) await client.ask(createRequest(path, data));
   const sessions = await Promise.all(Array.from({ length: watchers }, () => LoadClient.open(address)));
   const watch = watchRequest(paths[0]);
-  // Among them the one that has come last.
+  // The sample includes the last session.
   const ears = sessions.filter((_, index) => (index + 1) % (watchers / listeners) === 0);
   const others = sessions.filter((session) => !ears.includes(session));
   const latencies = new Durations();
-  // The first half warms up.
+  // The first half of the iterations is a warm-up.
   for (let change = -changes; change < changes; change++) {
     await Promise.all(sessions.map((session) => session.ask(watch)));
     for (const session of others) session.lookAway();
@@ -102,7 +107,7 @@ async function oneChange({ address, client }: ServerProcess, notes: Notes): Prom
   noteTimes(notes, `one change to the last of ${watchers} watchers`, latencies);
 }
 
-/** Memory of so many sessions that say nothing. */
+/** Measures memory usage with many idle sessions. */
 async function idle({ address, pid }: ServerProcess, { note }: Notes): Promise<void> {
   const sessions: LoadClient[] = [];
   while (sessions.length < idleSessions) {
@@ -115,7 +120,7 @@ async function idle({ address, pid }: ServerProcess, { note }: Notes): Promise<v
   for (const session of sessions) session.drop();
 }
 
-/** Memory with so many znodes of 100 bytes. */
+/** Measures memory usage with many 100-byte znodes. */
 async function manyNodes({ client, pid }: ServerProcess, { note }: Notes): Promise<void> {
   await makeNodes(client, nodes);
   note(`${nodes} znodes of 100 B, MB`, memoryMbOf(pid, "VmRSS"));
@@ -131,7 +136,7 @@ const results = new Comparison(names);
 for (let round = 0; round < Number(values.rounds); round++) {
   for (const name of names) {
     for (const measure of chosen) {
-      // The floor has no znodes.
+      // The `floor` baseline does not store znodes.
       if (name === "floor" && measure === manyNodes) continue;
       const folder = new Folder();
       const server = await ServerProcess.start(name, folder, measure === idle ? patient : {}, [], values.tls);

@@ -4,9 +4,9 @@ const retryMs = 1;
 const patienceMs = 50;
 
 /**
- * What the first attempt brings that does not reject; all are made again and again. Apache now and then loses the request
- * for a session that comes while it starts, so one without an answer soon gets another beside it: else the patience of
- * the client would be measured.
+ * Retries all attempts repeatedly and resolves with the first successful result. ZooKeeper occasionally drops
+ * a session request that arrives during startup, so an attempt that does not complete quickly is retried
+ * concurrently. Otherwise the benchmark would measure the client's timeout.
  */
 export async function soonest<T>(attempts: readonly (() => Promise<T>)[]): Promise<T> {
   return new Promise((resolve) => {

@@ -1,5 +1,7 @@
-// From the launch of a server on an empty folder to its first session, and the floor, a Node that starts and ends: npm run
-// bench:start -- [--times 20] [--apache]
+// Measures the time from launching a server on an empty directory to its first session. The baseline is a
+// Node process that starts and exits.
+//
+//   npm run bench:start -- [--times 20] [--apache]
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { Folder, ServerProcess, type ServerName } from "./serverProcess.ts";

@@ -1,7 +1,11 @@
-// Thousands of clients come back within a second, ours and Apache's in turns: to a lone server, and to the two that are
-// left of three when the leader is killed. 20 others write every 100 ms, in a process of their own.
+// Measures a reconnect storm, alternating between Zabra and ZooKeeper. Thousands of clients reconnect within
+// one second, either to a standalone server or to the two remaining members after the leader of a
+// three-server ensemble is killed. In a separate process, 20 other clients write every 100 ms.
+//
 //   npm run bench:storm -- [--clients 4000] [--rounds 1] [--servers zabra,apache] [--tls] [lone three]
-// Drops are those of all listening ports of the machine, so nothing else should run. Linux only.
+//
+// Dropped connections are counted across all listening ports on the machine, so nothing else should be
+// running. Linux only.
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -34,11 +38,14 @@ const { values, positionals } = parseArgs({
 });
 const count = Number(values.clients);
 const steadyCount = 20;
-/** Clients that connect at a time before the storm. */
+/** Number of clients that connect concurrently during setup, before the storm. */
 const calmCount = 50;
 const stormMsMax = 60_000;
 
-/** The process of the steady clients. Each message asks for the longest wait since the last one. */
+/**
+ * Runs the steady writers in the child process. Replies to each IPC message with the highest latency since
+ * the previous message.
+ */
 function runSteady(place: StormPlace): void {
   let longestMs = 0;
   for (let i = 0; i < steadyCount; i++) {
@@ -53,7 +60,7 @@ function runSteady(place: StormPlace): void {
   process.on("disconnect", () => process.exit(0));
 }
 
-/** Connections that the queues of this machine's ports have dropped so far. */
+/** Returns the total number of connections dropped on this machine because of listen queue overflows. */
 function dropCount(): number {
   const [names, numbers] = readFileSync("/proc/net/netstat", "utf8").split("\n");
   return Number(numbers.split(" ")[names.split(" ").indexOf("ListenOverflows")]);
@@ -62,9 +69,9 @@ function dropCount(): number {
 type Note = (title: string, value: number) => void;
 
 /**
- * Connects the clients in calm, then measures a storm.
+ * Connects the clients gradually, then measures a reconnect storm.
  *
- * @param begin Breaks the connections. Resolves with the processes of the servers that go on.
+ * @param begin Breaks the connections. Resolves with the PIDs of the servers that are still running.
  */
 async function storm(
   place: StormPlace,
@@ -132,7 +139,7 @@ async function three(name: ServerName, note: Note): Promise<void> {
 
 async function compare(): Promise<void> {
   tellConditions();
-  // The launcher's own flags are for a quick start.
+  // Override the launcher's default JVM flags, which favor startup time.
   process.env["APACHE_JVM"] ??= "-Xmx1g";
   const names = serverNames(values.servers);
   for (const [part, measure] of Object.entries({ lone, three })) {

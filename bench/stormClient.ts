@@ -5,25 +5,30 @@ import { JuteWriter } from "../protocol/jute/writer.ts";
 import { OpCode } from "../protocol/opcodes.ts";
 import { ConnectRequest, ConnectResponse, SetDataRequest } from "../protocol/records/client.ts";
 
-/** That of Kafka's brokers. */
+/** The session timeout that Kafka brokers use. */
 const sessionTimeoutMs = 18_000;
-/** Java's client pauses for up to a second before it connects again. */
+/** The Java client waits up to one second before reconnecting. */
 const pauseMsMax = 1000;
 const pingXid = -2;
-/** The group that Java and Go offer first. With P-384, this process would be slower than the servers. */
+/**
+ * Use the key exchange group that Java and Go offer first. With P-384, this process would be slower than the
+ * servers.
+ */
 const secureContext = createSecureContext({ ecdhCurve: "X25519" });
 
-/** Where clients connect. */
+/** The ports that clients connect to. */
 export interface StormPlace {
   readonly ports: readonly number[];
   readonly isTls: boolean;
 }
 
-/** A session that pings and comes back as Java's client does. */
+/** A session that pings and reconnects like the Java client. */
 export class StormClient {
-  /** Called when it has its session, or has heard that the session has expired. */
+  /**
+   * Called when the client has established its session. If the old session expired, this is a new session.
+   */
   onIn: () => void = () => undefined;
-  /** Called with the time that a request has taken, in ms. */
+  /** Called with each request's latency, in ms. */
   onAnswer: (ms: number) => void = () => undefined;
   isIn = false;
   expiredCount = 0;
@@ -36,7 +41,7 @@ export class StormClient {
   #timer: NodeJS.Timeout | undefined;
   #isOver = false;
 
-  /** @param turn Chooses its first server. */
+  /** @param turn Index that selects the first server to connect to. */
   constructor(place: StormPlace, turn: number) {
     this.#place = place;
     this.#turn = turn;
@@ -81,7 +86,7 @@ export class StormClient {
     if (timeOut <= 0) this.expiredCount++;
     this.#sessionId = sessionId;
     this.#password = Uint8Array.from(passwd ?? []);
-    // The server closes the connection of an expired session, and the next one begins a new session.
+    // The server closes the connection of an expired session, and the next connection starts a new session.
     if (timeOut <= 0) return false;
     this.isIn = true;
     clearTimeout(this.#timer);
@@ -90,7 +95,7 @@ export class StormClient {
     return true;
   }
 
-  /** Writes the root, if the client is connected. */
+  /** Updates the root znode if the client is connected. */
   write(): void {
     const record = { path: "/", data: new Uint8Array(100), version: -1 };
     if (this.isIn) this.#ask(1, OpCode.setData, (writer) => SetDataRequest.write(writer, record));
@@ -113,7 +118,7 @@ export class StormClient {
     this.#socket?.write(writer.chunk());
   }
 
-  /** Breaks the connection. The client comes back within a second. */
+  /** Drops the connection. The client reconnects within one second. */
   drop(): void {
     this.isIn = false;
     this.#socket?.destroy();

@@ -1,5 +1,7 @@
-// What a fresh read costs in an ensemble of three: the time of one client's sync at the leader and through a follower, and
-// of a get with zabra.linearizableReads, which Apache ignores: npx tsx bench/sync.ts [--servers zabra,apache] [--count 20000]
+// Measures the cost of an up-to-date read in a three-server ensemble: the latency of one client's sync on the
+// leader and through a follower, and of a getData with zabra.linearizableReads, which ZooKeeper ignores.
+//
+//   npx tsx bench/sync.ts [--servers zabra,apache] [--count 20000]
 import { parseArgs } from "node:util";
 import type { Place } from "../compat/ensemble/members.ts";
 import { OpCode } from "../protocol/opcodes.ts";
@@ -18,12 +20,14 @@ const { values } = parseArgs({
 });
 const count = Number(values.count);
 
-/** Returns the median time of a request at each place, in microseconds. The places take turns. */
+/**
+ * Returns the median request latency on each server, in microseconds. Requests alternate between the servers.
+ */
 async function timesAt(places: readonly Place[], type: number, ...body: Buffer[]): Promise<string[]> {
   const clients = await Promise.all(places.map(({ port }) => RawClient.open(port)));
   for (const client of clients) await client.connect();
   const times = clients.map((): number[] => []);
-  // The first half lets the compilers work.
+  // The first half of the requests warms up the JIT compilers.
   for (let xid = 1; xid <= 2 * count; xid++)
     for (const [i, client] of clients.entries()) {
       const startMs = performance.now();

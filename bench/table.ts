@@ -1,4 +1,4 @@
-/** Prints rows as a table with columns as wide as their longest cell; the first row is the heading. */
+/** Prints rows as a table, with each column as wide as its longest cell. The first row is the header. */
 export function printTable(rows: readonly (readonly (string | number)[])[]): void {
   const cells = rows.map((row) => row.map((cell) => (typeof cell === "number" ? shortNumber(cell) : cell)));
   const widths = cells[0].map((_, column) => Math.max(...cells.map((row) => row[column].length)));
@@ -10,18 +10,21 @@ export function printTable(rows: readonly (readonly (string | number)[])[]): voi
   }
 }
 
-/** Three digits or all before the point; nothing for what was not measured. */
+/**
+ * Formats a number with three significant digits, or as an integer if it is 100 or more. NaN (not measured)
+ * becomes an empty string.
+ */
 function shortNumber(value: number): string {
   if (Number.isNaN(value)) return "";
   return Math.abs(value) >= 100 ? Math.round(value).toLocaleString("en") : value.toPrecision(3);
 }
 
-/** The middle of the values, or the mean of the two middle ones. */
+/** Returns the middle value, or the mean of the two middle values. */
 export function median(values: readonly number[]): number {
   return quantile(values, 0.5);
 }
 
-/** The value below which a share of all lies, between neighbours in proportion. */
+/** Returns the quantile for a `share` between 0 and 1, interpolating linearly between neighboring values. */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   const at = (sorted.length - 1) * share;

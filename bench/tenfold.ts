@@ -1,5 +1,7 @@
-// What another client has to wait while something large is done, at the usual size and at ten times as much, beside Apache:
-// npm run bench:tenfold -- [--servers zabra,apache] [--sizes 1,10] [close list wchc ...]
+// Measures how much a large operation delays other clients, at a typical size and at ten times that size,
+// compared with ZooKeeper.
+//
+//   npm run bench:tenfold -- [--servers zabra,apache] [--sizes 1,10] [close list wchc ...]
 import { parseArgs } from "node:util";
 import { createRequest } from "../src/shell/bench/benchWorks.ts";
 import { tellConditions } from "./conditions.ts";
@@ -28,17 +30,17 @@ const sizes = values.sizes.split(",").map(Number);
 const all = [...sessionJobs, ...watchJobs, ...znodeJobs, ...wordJobs];
 const jobs = all.filter(({ key }) => positionals.length === 0 || positionals.includes(key));
 
-/** The time of a job, and the longest wait of two other clients meanwhile. */
+/** A job's duration, and the highest latency that two other clients saw while it ran. */
 interface Measured {
   readonly jobMs: number;
   readonly waitMs: number;
-  /** What the server's main thread computed during that wait; NaN where the system does not tell. */
+  /** CPU time of the server's main thread during that wait, or NaN if the platform does not report it. */
   readonly cpuMs: number;
 }
 
 async function measure(name: ServerName, job: Job, amount: number): Promise<Measured> {
   const folder = new Folder();
-  // Looks at containers often enough to be seen, and no snapshot in between.
+  // Scan containers often enough to affect the measurement, and prevent snapshots during the run.
   process.env["ZK_PROPS"] = process.env["APACHE_PROPS"] = "-Dznode.container.checkIntervalMs=3000";
   const keys = { ...patient, snapCount: "100000000", ...job.keys };
   const server = await ServerProcess.start(name, folder, keys);
@@ -62,7 +64,10 @@ async function measure(name: ServerName, job: Job, amount: number): Promise<Meas
   }
 }
 
-/** A server that fails leaves a gap in the table, and the others are measured all the same. */
+/**
+ * Like `measure`, but a failing server only leaves a gap in the table, and the remaining measurements still
+ * run.
+ */
 async function measured(name: ServerName, job: Job, amount: number): Promise<Measured> {
   try {
     return await measure(name, job, amount);
@@ -77,7 +82,7 @@ const heading = names.flatMap((name) =>
   sizes.flatMap((size) => [
     `${name} x${size}: job, ms`,
     "wait, ms",
-    // Apache computes in many threads at once: the time of one of them says nothing.
+    // ZooKeeper is multithreaded, so the CPU time of a single thread is meaningless.
     ...(name === "apache" ? [] : ["of it computed, ms"]),
   ]),
 );

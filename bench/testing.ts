@@ -1,5 +1,7 @@
-// A small suite of tests in Java, with the test server and with Curator's TestingServer, in turns. Also how soon the test server
-// serves within a process of Node: npm run bench:testing -- [--rounds 5] [--tests 20]
+// Runs a small Java test suite, alternating between the Zabra test server and Curator's TestingServer. Also
+// measures the test server's startup time within a Node process.
+//
+//   npm run bench:testing -- [--rounds 5] [--tests 20]
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
@@ -40,7 +42,10 @@ const sources = ["bench/TestSuite.java", "docs/testing/ZabraServer.java"];
 run("javac", "-cp", `${jars}/*`, "-d", folder, ...sources);
 
 tellConditions();
-/** Prints the ms from the import to a server that serves, and the process's megabytes. */
+/**
+ * Script that prints the time in ms from the import until the server is serving, and the process's memory
+ * usage in MB.
+ */
 const inNode = `const startMs = performance.now();
 const { startTestServer } = await import("${pathToFileURL(join(root, "dist", "package", "testing.js")).href}");
 const server = await startTestServer();

@@ -8,8 +8,9 @@ import { freePort } from "../test/support/freePorts.ts";
 type Keys = Readonly<Record<string, string>>;
 
 /**
- * Three servers of a kind with usual settings and these keys, not launched yet; gone when the work is done.
- * @param machines Where they run, if not all here.
+ * Prepares, but does not launch, three servers of the given implementation with default settings plus `more`.
+ * Removes them when `work` completes.
+ * @param machines Simulated hosts to run the servers on, or null to run all of them on localhost.
  */
 export async function withThreeServers(
   kind: string,
@@ -44,7 +45,7 @@ export async function withThreeServers(
   }
 }
 
-/** Resolves when one leads and all the others serve. */
+/** Resolves with the leader once one has been elected and all other members are serving. */
 export async function leaderOf(places: readonly Place[]): Promise<Place> {
   for (;;) {
     const modes = await Promise.all(places.map((place) => place.mode()));

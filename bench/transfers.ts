@@ -1,5 +1,7 @@
-// zabra import, backup, export and restore with many znodes, among them such with ACLs, TTLs, containers and quotas:
-// npx tsx bench/transfers.ts [--nodes 1000000]. It needs GNU time.
+// Benchmarks zabra import, backup, export and restore on a large tree that includes ACLs, TTLs, containers
+// and quotas. Requires GNU time.
+//
+//   npx tsx bench/transfers.ts [--nodes 1000000]
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createWriteStream, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -37,7 +39,7 @@ function* lines(): Generator<string> {
   }
 }
 
-/** Starts a server on an empty folder. Resolves when it serves. */
+/** Starts a server on an empty directory and resolves once it is serving. */
 async function start(name: string, port: number, adminPort: number): Promise<() => Promise<void>> {
   const config = join(folder, `${name}.cfg`);
   const keys = {

@@ -1,15 +1,16 @@
 import type { LoadRun } from "../src/shell/bench/benchRun.ts";
 import { untilIdle } from "./serverProcess.ts";
 
-/** A server, or several, and the load that waits for it. */
+/** A server or ensemble, and the load that is prepared for it. */
 export interface Turn<Contender> {
   readonly contender: Contender;
   readonly run: LoadRun;
 }
 
 /**
- * Measures servers that stand beside each other, in turns of a few seconds: the speed of a disk or a host changes within minutes.
- * Each turn begins when none of these processes has anything left to do, as a snapshot.
+ * Measures concurrently running servers in alternating intervals of a few seconds, because disk and host
+ * performance can change within minutes. Each interval starts only when none of the processes has background
+ * work left, such as a snapshot.
  */
 export async function inTurns<Contender>(
   turns: readonly Turn<Contender>[],
@@ -18,7 +19,7 @@ export async function inTurns<Contender>(
   measure: (turn: Turn<Contender>) => Promise<void>,
 ): Promise<void> {
   for (let round = 0; round < rounds; round++) {
-    // Nobody always comes behind the same other one.
+    // Reverse the order every other round, so that no server always runs right after the same competitor.
     for (const turn of round % 2 === 0 ? turns : turns.toReversed()) {
       await untilIdle(pids);
       await measure(turn);

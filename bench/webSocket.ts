@@ -1,5 +1,7 @@
-// What ZooKeeper over WebSocket costs a server with and without bufferutil, and what an open console costs it under
-// load, both as processor time of its process: npx tsx bench/webSocket.ts. Linux only.
+// Measures the server's CPU cost of ZooKeeper over WebSocket, with and without bufferutil, and of an open
+// console under load. Linux only.
+//
+//   npx tsx bench/webSocket.ts
 import { setTimeout as delay } from "node:timers/promises";
 import { WebSocket } from "ws";
 import { createBody, int, RawClient, text } from "../test/support/rawClient.ts";
@@ -14,15 +16,15 @@ tellConditions();
 
 const pingType = 11;
 const times = 3;
-/** Times that a console is open, and closed, for four seconds each. */
+/** Number of four-second measurements with the console open, and the same number with it closed. */
 const windows = 10;
-/** Frames of a size, and how many of them are sent in each of the `times`. */
+/** Frame sizes, each with the number of frames to send in each of the `times` repetitions. */
 const sizes = [
   [50, 20_000],
   [1000, 20_000],
   [500_000, 200],
 ] as const;
-/** Frames in flight, so that the server never waits for this process. */
+/** Number of frames kept in flight, so that the server never waits for this process. */
 const inFlight = 50;
 
 async function withServer<T>(run: (server: ServerProcess, adminPort: number) => Promise<T>): Promise<T> {
@@ -35,7 +37,7 @@ async function withServer<T>(run: (server: ServerProcess, adminPort: number) => 
   };
   const server = await ServerProcess.start("zabra", folder, keys);
   try {
-    // The port of the AdminServer opens after that for clients.
+    // The AdminServer port opens after the client port.
     while ((await fetch(`http://127.0.0.1:${adminPort}/`).catch(() => null)) === null) await delay(20);
     return await run(server, adminPort);
   } finally {
@@ -44,7 +46,10 @@ async function withServer<T>(run: (server: ServerProcess, adminPort: number) => 
   }
 }
 
-/** Processor time of one frame, µs. The server reads a ping and ignores what follows it. */
+/**
+ * Returns the CPU time per frame in µs, for each frame size. The server parses a ping and ignores the rest of
+ * the frame.
+ */
 async function frameCosts(): Promise<number[]> {
   return withServer(async ({ pid }, adminPort) => {
     const { client, web } = await openRawWeb(adminPort);
@@ -75,7 +80,9 @@ function send(web: WebSocket, frame: Buffer): 1 {
   return 1;
 }
 
-/** Share of a core that a console takes while clients write 2,000 times a second, and without any load. */
+/**
+ * Measures the share of a core that an open console uses, both with no load and with 2,000 writes per second.
+ */
 async function consoleCosts(): Promise<void> {
   await withServer(async ({ pid, port }, adminPort) => {
     const [client, own] = [await RawClient.open(port), await RawClient.open(port)];

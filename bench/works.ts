@@ -1,8 +1,13 @@
-// What clients do most, ours, Apache's and the floor in turns: npm run bench:works -- [--seconds 3] [--rounds 3]
-// [--warm-up 5] [--servers zabra,apache,floor] [--cores 1,2] [--slow-ms 4] [--tls] [get-64x16 ...]
-// --slow-ms: so much longer takes each sync of the disk.
-// --tls: clients connect over TLS. There is no floor for it.
-// --cores: the servers get no more than so many, each number in turn; the load generator has all.
+// Benchmarks the most common client operations, alternating between Zabra, ZooKeeper and the `floor`
+// baseline.
+//
+//   npm run bench:works -- [--seconds 3] [--rounds 3] [--warm-up 5] [--servers zabra,apache,floor]
+//     [--cores 1,2] [--slow-ms 4] [--tls] [get-64x16 ...]
+//
+// - --slow-ms adds a delay to every disk sync.
+// - --tls makes clients connect over TLS, which the baseline does not support.
+// - --cores limits the servers to each of the given core counts in turn. The load generator can use all
+//   cores.
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { LoadRun, type LoadResult } from "../src/shell/bench/benchRun.ts";
@@ -27,7 +32,7 @@ interface Row {
   readonly connections: number;
   readonly outstanding: number;
   readonly bytes: number;
-  /** That the server may use; 0: all. */
+  /** Number of cores that the server may use, or 0 for all. */
   readonly cores: number;
 }
 
@@ -46,9 +51,11 @@ const { values, positionals } = parseArgs({
 const seconds = Number(values.seconds);
 const names = serverNames(values.servers).filter((name) => name !== "floor" || !values.tls);
 const coreCounts = values.cores.split(",").map(Number);
-/** The compilers of both need so long, under full load, before a speed is what it stays. */
+/** Time that both servers' JIT compilers need under full load before throughput stabilizes. */
 const warmUpSeconds = Number(values["warm-up"]);
-/** In this order: single clients find servers whose compilers have done their work, and a tree that is still small. */
+/**
+ * The order matters: single-client rows run after the JIT has warmed up, but while the tree is still small.
+ */
 const shapes: readonly (readonly [connections: number, outstanding: number, bytes: number, ...Work[]])[] = [
   [64, 16, 100, "get", "exists", "children", "set", "mix"],
   [1, 1, 100, "get", "exists", "children", "set", "create"],
@@ -69,7 +76,7 @@ function nameOf({ work, connections, outstanding, bytes, cores }: Row): string {
 }
 
 interface Measured extends LoadResult {
-  /** Processor time of the server for each request, microseconds. */
+  /** Server CPU time per request, in microseconds. */
   readonly cpuUs: number;
 }
 
@@ -138,7 +145,7 @@ function cellsOf(all: readonly Measured[]): string[] {
   ];
 }
 
-/** Median of ours over that of another, where both were measured. */
+/** Returns the ratio of Zabra's median to another server's median, if both were measured. */
 function ratio(row: Row, other: ServerName, field: (one: Measured) => number): string {
   const ours = results.get(`${nameOf(row)} zabra`);
   const theirs = results.get(`${nameOf(row)} ${other}`);
@@ -147,8 +154,8 @@ function ratio(row: Row, other: ServerName, field: (one: Measured) => number): s
 }
 
 /**
- * What the ratio could rise to if ours shared its work, as it is, evenly among threads that take whatever the cores have left:
- * no number of threads reaches more.
+ * Returns an upper bound on the throughput ratio for any number of threads, assuming that Zabra's current
+ * work were spread evenly across all spare CPU capacity.
  */
 function bound(row: Row): string {
   const ours = results.get(`${nameOf(row)} zabra`);

@@ -1,8 +1,11 @@
-// Real clients against ours or Apache's server: npm run compat -- [suite…] [--server zabra|apache|both|three]
-//   [--scenario word]   only the scenarios whose name holds the word
-//   --server three      an ensemble of three, $ENSEMBLE says of which kinds (compat/launch/three)
-//   [--quiet]           of the suites' own lines, only those of failures
-// Prints a table in Markdown for each suite and one over all of them, and ends with "N passed, N failed".
+// Runs real client libraries against Zabra or ZooKeeper.
+//
+//   npm run compat -- [suite…] [--server zabra|apache|both|three]
+//     [--scenario word]   run only the scenarios whose name contains the word
+//     --server three      use three servers, with the implementations in $ENSEMBLE (compat/launch/three)
+//     [--quiet]           print only the failure lines from each suite's output
+//
+// Prints a Markdown table for each suite and a summary table, followed by "N passed, N failed".
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { existsSync } from "node:fs";
@@ -30,7 +33,7 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-/** Runs a suite in a process group of its own, so that nothing it started outlives it. */
+/** Runs a suite in its own process group, so that none of its child processes outlive it. */
 async function runSuite(suite: Suite, server: string): Promise<SuiteResult> {
   const program = `${here}${suite.folder}/suite`;
   if (!existsSync(program))
@@ -45,7 +48,7 @@ async function runSuite(suite: Suite, server: string): Promise<SuiteResult> {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
     } catch {
-      // The group has gone already.
+      // The process group has already exited.
     }
   };
   const timer = setTimeout(end, suiteMsMax);

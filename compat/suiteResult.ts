@@ -3,17 +3,17 @@ export type Outcome = "ok" | "FAIL" | "skip";
 export interface ScenarioResult {
   readonly scenario: string;
   readonly outcome: Outcome;
-  /** Wall time; null for one that was skipped. */
+  /** Wall-clock duration, or null if the scenario was skipped. */
   readonly ms: number | null;
-  /** Why it failed or was skipped. */
+  /** The reason that the scenario failed or was skipped. */
   readonly why: string;
 }
 
 export interface SuiteResult {
   readonly scenarios: readonly ScenarioResult[];
-  /** Why the suite as a whole did not run, on a machine without its toolchain. */
+  /** The reason that the entire suite was skipped, on a machine that lacks its toolchain. */
   readonly skipped: string | null;
-  /** What is wrong with the run besides failed scenarios: an exit code or a count that does not fit. */
+  /** Problems other than failed scenarios, such as an inconsistent exit code or summary count. */
   readonly faults: readonly string[];
   readonly ms: number;
 }
@@ -22,8 +22,8 @@ const scenarioLine = /^(ok|FAIL) (\S+) (\d+)(?: ms)?(?:: ?(.*))?$/;
 const skipLine = /^skip (\S+?): ?(.*)$/;
 
 /**
- * Reads what a suite printed. Its own count must be that of its lines, and its exit code must say the same: a suite
- * that ended in the middle has failed, whatever it printed before.
+ * Parses a suite's output. The summary count and the exit code must both match the scenario lines, so a suite
+ * that exits early fails regardless of what it printed before.
  */
 export function parseSuite(output: string, exit: string, ms: number): SuiteResult {
   const lines = output.split("\n").map((line) => line.trimEnd());
@@ -52,7 +52,7 @@ function parseScenario(line: string): ScenarioResult | null {
   return skipped === null ? null : { scenario: skipped[1], outcome: "skip", ms: null, why: skipped[2] };
 }
 
-/** Scenarios of these names that failed count as skipped. */
+/** Marks the named scenarios as skipped if they failed. */
 export function excuse(result: SuiteResult, names: ReadonlySet<string>, why: string): SuiteResult {
   const scenarios = result.scenarios.map((each) =>
     each.outcome === "FAIL" && names.has(each.scenario) ? { ...each, outcome: "skip" as const, why } : each,
@@ -60,7 +60,7 @@ export function excuse(result: SuiteResult, names: ReadonlySet<string>, why: str
   return { ...result, scenarios };
 }
 
-/** Scenarios and faults of a run by outcome. */
+/** Counts a run's scenarios by outcome. Each entry in `faults` counts as a failure. */
 export function countSuite(result: SuiteResult): Record<Outcome, number> {
   const counts = { ok: 0, FAIL: result.faults.length, skip: 0 };
   for (const { outcome } of result.scenarios) counts[outcome]++;

@@ -1,13 +1,13 @@
 import { countSuite, type ScenarioResult, type SuiteResult } from "./suiteResult.ts";
 import type { Suite } from "./suites.ts";
 
-/** A suite and what came of it, by server. */
+/** A suite and its results, keyed by server. */
 export interface SuiteRun {
   readonly suite: Suite;
   readonly results: ReadonlyMap<string, SuiteResult>;
 }
 
-/** Markdown: a row for each scenario, a column for each server, with times. */
+/** Returns a Markdown table of durations, with one row per scenario and one column per server. */
 export function suiteTable({ suite, results }: SuiteRun): string {
   const servers = [...results.keys()];
   const names = [
@@ -31,7 +31,7 @@ function cell(result: ScenarioResult | undefined): string {
   return `${result.outcome === "FAIL" ? "**failed**" : "skipped"}: ${result.why.replaceAll("|", "\\|")}`;
 }
 
-/** Markdown: a row for each suite. */
+/** Returns a Markdown table with one row per suite. */
 export function summaryTable(runs: readonly SuiteRun[], servers: readonly string[]): string {
   const rows = runs.map(({ suite, results }) => [
     suite.name,

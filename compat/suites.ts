@@ -1,9 +1,12 @@
-/** A suite of scenarios for one client library: a folder with a program `suite` (compat/README.md has its contract). */
+/**
+ * A set of scenarios for one client library, in a directory with a `suite` executable. See compat/README.md
+ * for its contract.
+ */
 export interface Suite {
   readonly name: string;
-  /** Below compat/. */
+  /** Directory of the suite, relative to compat/. */
   readonly folder: string;
-  /** The library and its version, as the table shows it. */
+  /** Library name and version, as shown in the results table. */
   readonly library: string;
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -30,7 +33,10 @@ export const suites: readonly Suite[] = [
   java("3.4.14"),
 ];
 
-/** Scenarios about what a server alone says of itself: of an ensemble, Apache's too, they cannot hold. */
+/**
+ * Scenarios that assume a standalone server's responses. They cannot pass against any ensemble, including a
+ * ZooKeeper ensemble.
+ */
 export const ofServersAlone: ReadonlySet<string> = new Set([
   "admin.reconfigure",
   "client.words",
@@ -40,7 +46,9 @@ export const ofServersAlone: ReadonlySet<string> = new Set([
   "words.helpers",
 ]);
 
-/** The suites whose name or folder is one of these words; all without words. Throws for a word that names none. */
+/**
+ * Returns the suites with the given names, or all suites if no names are given. Throws on an unknown name.
+ */
 export function chosenSuites(words: readonly string[]): readonly Suite[] {
   for (const word of words) {
     if (suites.some((suite) => suite.name === word)) continue;

@@ -1,24 +1,27 @@
 import { isLittleEndian } from "./longs.ts";
 
 /*
- * Copies of parts of arrays. Most parts are short. For these a loop takes less time than V8's own functions,
- * which also need a view of the part.
+ * Helpers for copying byte ranges. Most ranges are short, and for those a loop is faster than V8's built-in
+ * methods, which also require creating a view of the range.
  */
 
-/** Longest part that is copied in a loop over its bytes. */
+/** Maximum length of a range that is copied byte by byte. */
 const loopBytesMax = 48;
-/** Longest part that is copied in a loop over words. A whole array needs no view, so calls gain earlier. */
+/**
+ * Maximum length of a range that is copied word by word. Copying a whole array needs no view, so the built-in
+ * method pays off at a lower threshold in that case.
+ */
 export const wordsBytesMax = 160;
 
 const { set } = Uint8Array.prototype;
 
-/** Copies a whole array to `target`, from `at` on. */
+/** Copies all of `source` into `target` at offset `at`. */
 export function copyAll(source: Uint8Array, target: Uint8Array, at: number): void {
-  // With `target.set`, V8 would look for the method each time. That takes as long as a small copy.
+  // With `target.set`, V8 would look up the method on every call, which costs as much as a small copy.
   set.call(target, source, at);
 }
 
-/** Copies source[start, end) to `target`, from `at` on. */
+/** Copies source[start, end) into `target` at offset `at`. */
 export function copyPart(
   source: Uint8Array,
   start: number,
@@ -36,17 +39,17 @@ export function copyPart(
   copyAll(part, target, at);
 }
 
-/** The same memory as bytes and as words. */
+/** Byte and word views of the same memory. */
 export interface WordMemory {
   readonly bytes: Uint8Array;
-  /** The words, in the machine's byte order. */
+  /** The 32-bit words, in host byte order. */
   readonly words: Int32Array;
 }
 
-/** Shift of each byte of a word, in this machine's byte order. */
+/** Bit shift for each byte of a word, in host byte order. */
 const [first, second, third, fourth] = isLittleEndian ? [0, 8, 16, 24] : [24, 16, 8, 0];
 
-/** Copies source[start, end) to a place that begins with a whole word: `at` is a multiple of four. */
+/** Copies source[start, end) to a word-aligned offset. `at` must be a multiple of four. */
 export function copyToWords(
   source: Uint8Array,
   start: number,

@@ -5,9 +5,9 @@ import { allocateBytes, allocateUnwritten, asBytes, type Bytes } from "./jute/st
 import { isLittleEndian } from "./longs.ts";
 
 /*
- * Checksums as java.util.zip computes them: Adler-32 for logs, CRC-32 for the tree digest. Longer pieces are
- * copied into the memory of a WebAssembly module (checksums.wat). This takes a sixth to a half of the time
- * that JavaScript needs.
+ * Checksums compatible with java.util.zip: Adler-32 for transaction logs and CRC-32 for the tree digest.
+ * Longer inputs are copied into the memory of a WebAssembly module (checksums.wat), which takes between one
+ * sixth and one half of the time of the JavaScript implementation.
  */
 
 interface Memory {
@@ -17,13 +17,16 @@ interface Memory {
 interface Machine {
   /**
    * Both functions return the signed checksum of [at, end) in the module's memory. `seed` is the checksum of
-   * the bytes before.
+   * the preceding bytes.
    */
   adler32(at: number, end: number, seed: number): number;
   crc32(at: number, end: number, seed: number): number;
 }
 
-/** The part of WebAssembly that this file uses. A process may lack it (--jitless), a processor SIMD. */
+/**
+ * The subset of the WebAssembly API used here. WebAssembly may be unavailable (--jitless), and the CPU may
+ * not support SIMD.
+ */
 declare const WebAssembly: {
   readonly Module: new (code: Uint8Array) => object;
   readonly Memory: new (size: { readonly initial: number }) => Memory;
@@ -42,11 +45,11 @@ function compile(): object | null {
   }
 }
 
-/** The compiled module. Null if this process cannot run it or has no memory for it. */
+/** The compiled module, or null if this process cannot run it or cannot allocate its memory. */
 let code = isLittleEndian ? compile() : null;
 const pageBytes = 1 << 16;
 
-/** Starts the module with at least `bytes` of zeroed memory; returns null if that fails. */
+/** Instantiates the module with at least `bytes` of zeroed memory. Returns null on failure. */
 function startMachine(bytes: number): { readonly machine: Machine; readonly memory: ArrayBuffer } | null {
   if (code === null) return null;
   try {
@@ -54,7 +57,8 @@ function startMachine(bytes: number): { readonly machine: Machine; readonly memo
     const { exports } = new WebAssembly.Instance(code, { with: { memory } });
     return { machine: exports as Machine, memory: memory.buffer };
   } catch {
-    // In a limited address space, V8 collects its whole heap before it refuses. Once is enough.
+    // When address space is limited, V8 runs a full garbage collection before the allocation fails, so do not
+    // try again.
     code = null;
     return null;
   }
@@ -65,7 +69,10 @@ const machine = started?.machine ?? null;
 const memory = started?.memory ?? new ArrayBuffer(pageBytes);
 const tableEntries = 256;
 
-/** Returns `count` tables. Table k gives the effect of a byte that k more bytes follow. */
+/**
+ * Returns `count` CRC lookup tables. Table k gives the contribution of a byte that is followed by k more
+ * bytes.
+ */
 export function crcEffects(count: number): Int32Array[] {
   const tables = Array.from({ length: count }, () => new Int32Array(tableEntries));
   for (let n = 0; n < tableEntries; n++) {
@@ -83,21 +90,29 @@ export function crcEffects(count: number): Int32Array[] {
 }
 
 /**
- * The module handles 16 bytes a step and needs all tables. The functions of this file need the first eight.
+ * The WebAssembly module processes 16 bytes per iteration and needs all the tables. The JavaScript functions
+ * in this file need only the first eight.
  */
 const crcTables = crcEffects(16);
-// The module gets a copy. JavaScript takes twice as long if it reads the tables from the module's memory.
+// Give the module its own copy. The JavaScript code is twice as slow if it reads the tables from the module's
+// memory.
 crcTables.forEach((table, k) => new Int32Array(memory).set(table, k * tableEntries));
 
 const [crc0, crc1, crc2, crc3, crc4, crc5, crc6, crc7] = crcTables;
 
-/** Position of the piece to sum up in the module's memory: after the tables. */
+/** Offset of the input chunk in the module's memory, directly after the tables. */
 const pieceAt = crcTables.length * tableEntries * 4;
-/** Longest piece for one call: Adler's sums then fit 32 bits, even from their highest start values. */
+/**
+ * Maximum chunk size per call, chosen so that the Adler-32 sums fit in 32 bits even with the largest initial
+ * values.
+ */
 const pieceBytesMax = 5552;
 const piece = new Uint8Array(memory, pieceAt, pieceBytesMax);
 
-/** Shortest arrays that are worth copying. A part of an array also needs a view, so its bound is higher. */
+/**
+ * Minimum sizes that are worth copying into the module. A subrange also needs a view, so its threshold is
+ * higher.
+ */
 const wholeBytesMin = 48;
 const partBytesMin = 128;
 
@@ -105,14 +120,14 @@ function isWorthCopying(bytes: Uint8Array, size: number): boolean {
   return size >= partBytesMin || (size >= wholeBytesMin && size === bytes.length);
 }
 
-/** Copies bytes[start, end) to `pieceAt` in the module's memory; returns where they end there. */
+/** Copies bytes[start, end) to `pieceAt` in the module's memory and returns the end offset of the copy. */
 function put(bytes: Uint8Array, start: number, end: number): number {
   const size = end - start;
   copyPart(bytes, start, end, piece, 0);
   return pieceAt + size;
 }
 
-/** Returns the Adler-32 of bytes[start, end), unsigned. `seed` is the checksum of the bytes before. */
+/** Returns the unsigned Adler-32 of bytes[start, end). `seed` is the checksum of the preceding bytes. */
 export function adler32(bytes: Uint8Array, start: number, end: number, seed = 1): number {
   if (machine === null || !isWorthCopying(bytes, end - start)) return adlerOfBytes(bytes, start, end, seed);
   let sum = seed;
@@ -121,7 +136,10 @@ export function adler32(bytes: Uint8Array, start: number, end: number, seed = 1)
   return sum >>> 0;
 }
 
-/** Memory that can be summed up in place. Data that is written here anyway is not copied for its checksum. */
+/**
+ * Memory that can be checksummed in place. Data written here does not need to be copied to compute its
+ * checksum.
+ */
 export class SummedMemory {
   readonly bytes: Bytes;
   readonly #machine: Machine | null;
@@ -132,7 +150,7 @@ export class SummedMemory {
     this.bytes = own === null ? allocateUnwritten(size) : asBytes(new Uint8Array(own.memory, 0, size));
   }
 
-  /** Returns the Adler-32 of [start, end), signed. */
+  /** Returns the signed Adler-32 of [start, end). */
   adler32(start: number, end: number): number {
     if (this.#machine === null) return adler32(this.bytes, start, end) | 0;
     let sum = 1;
@@ -143,7 +161,10 @@ export class SummedMemory {
 }
 
 const adlerModulus = 65521;
-/** Most bytes between two modulo steps: Adler's second sum then fits 31 bits, even from its highest value. */
+/**
+ * Maximum number of bytes between modulo reductions, chosen so that the second Adler-32 sum fits in 31 bits
+ * even with the largest initial value.
+ */
 const adlerRun = 3800;
 
 function adlerOfBytes(bytes: Uint8Array, start: number, end: number, seed: number): number {
@@ -152,7 +173,8 @@ function adlerOfBytes(bytes: Uint8Array, start: number, end: number, seed: numbe
   let i = start;
   while (i < end) {
     const stop = Math.min(i + adlerRun, end);
-    // Eight bytes a round, in 32 bits: 1.5 times as fast as a plain loop (64 MiB), more for 300 bytes.
+    // Process eight bytes per iteration with 32-bit arithmetic. This is 1.5 times as fast as a plain loop on
+    // 64 MiB, and the gain is larger on 300 bytes.
     for (; i + 8 <= stop; i += 8) {
       b = (b + (a = (a + bytes[i]) | 0)) | 0;
       b = (b + (a = (a + bytes[i + 1]) | 0)) | 0;
@@ -170,14 +192,12 @@ function adlerOfBytes(bytes: Uint8Array, start: number, end: number, seed: numbe
   return ((b << 16) | a) >>> 0;
 }
 
-/** Returns the CRC-32 of bytes[start, end), unsigned. `seed` is the checksum of the bytes before. */
+/** Returns the unsigned CRC-32 of bytes[start, end). `seed` is the checksum of the preceding bytes. */
 export function crc32(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   return signedCrc32(bytes, start, end, seed) >>> 0;
 }
 
-/**
- * Returns the same 32 bits as `crc32`, but signed: V8 allocates an object for each number from 2 ** 31 on.
- */
+/** Like `crc32`, but returns a signed value, because V8 heap-allocates every number of 2 ** 31 or more. */
 export function signedCrc32(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   if (machine === null || !isWorthCopying(bytes, end - start)) return crcOfBytes(bytes, start, end, seed);
   let crc = seed;
@@ -199,8 +219,8 @@ function crcOfBytes(bytes: Uint8Array, start: number, end: number, seed: number)
 }
 
 /**
- * Returns the CRC-32 of words[from, to) as they lie in memory, in two thirds of the time of `signedCrc32`.
- * `words` must cover its whole buffer.
+ * Returns the CRC-32 of the in-memory bytes of words[from, to). Takes two thirds of the time of
+ * `signedCrc32`. `words` must span its entire buffer.
  */
 export function signedCrc32OfWords(words: Int32Array, from: number, to: number, seed: number): number {
   if (!isLittleEndian) return signedCrc32(new Uint8Array(words.buffer), from * 4, to * 4, seed);
@@ -223,7 +243,7 @@ export function signedCrc32OfWords(words: Int32Array, from: number, to: number, 
 let textBytes = allocateBytes(1024);
 let textView = new DataView(textBytes.buffer);
 
-/** Returns the CRC-32 of a text's bytes on the wire, signed. */
+/** Returns the signed CRC-32 of a string's wire encoding. */
 export function signedCrc32OfText(text: string): number {
   if (text.length * 3 > textBytes.length) {
     textBytes = allocateBytes(text.length * 3);

@@ -1,15 +1,15 @@
 import { pathDataVersion as bodyOfSetData } from "./records/client.ts";
 import * as longs from "./longs.ts";
 
-/** Exports of the package that only the codec needs. They stay for the programs that use them. */
+/** Package exports that are internal to the codec. They are retained for backward compatibility. */
 
-/** @deprecated Scratch memory that each call of the codec overwrites. Use a `DataView` instead. */
+/** @deprecated Scratch memory that every codec call overwrites. Use a `DataView` instead. */
 export const longCell = longs.longCell;
-/** @deprecated Scratch memory that each call of the codec overwrites. Use a `DataView` instead. */
+/** @deprecated Scratch memory that every codec call overwrites. Use a `DataView` instead. */
 export const longHalves = longs.longHalves;
-/** @deprecated Only `longHalves` needs it. */
+/** @deprecated Only needed for indexing `longHalves`. */
 export const lowerHalf = longs.lowerHalf;
-/** @deprecated Only `longHalves` needs it. */
+/** @deprecated Only needed for indexing `longHalves`. */
 export const upperHalf = longs.upperHalf;
 /** @deprecated Use `os.endianness() === "LE"` instead. */
 export const isLittleEndian = longs.isLittleEndian;

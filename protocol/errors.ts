@@ -40,7 +40,7 @@ const nameByErrorCode = new Map<number, string>(
   Object.entries(ErrorCode).map(([name, code]) => [code, name]),
 );
 
-/** Returns the name of an error code for messages, or `unknown N`. */
+/** Returns the name of an error code for use in messages, or `unknown N`. */
 export function errorCodeName(code: number): string {
   return nameByErrorCode.get(code) ?? `unknown ${code}`;
 }

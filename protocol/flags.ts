@@ -1,4 +1,6 @@
-/** Bits of ACL.perms (ZooDefs.Perms). Servers store the int unchecked, so other bits do occur. */
+/**
+ * Bits of ACL.perms (ZooDefs.Perms). Servers store the value without validating it, so other bits can be set.
+ */
 export const Perms = { READ: 1, WRITE: 2, CREATE: 4, DELETE: 8, ADMIN: 16, ALL: 31 } as const;
 
 /** Values of WatcherEvent.type (Watcher.Event.EventType). Servers send only these four. */
@@ -10,7 +12,7 @@ export const EventType = {
 } as const;
 export type EventType = (typeof EventType)[keyof typeof EventType];
 
-/** Value of WatcherEvent.state: SyncConnected, the only state that an Apache server sends. */
+/** Value of WatcherEvent.state: SyncConnected, the only state that a ZooKeeper server sends. */
 export const keeperStateSyncConnected = 3;
 
 /** Values of CreateRequest.flags (CreateMode). */
@@ -31,5 +33,8 @@ export const AddWatchMode = { PERSISTENT: 0, PERSISTENT_RECURSIVE: 1 } as const;
 /** Values of CheckWatchesRequest.type and RemoveWatchesRequest.type (Watcher.WatcherType). */
 export const WatcherType = { CHILDREN: 1, DATA: 2, ANY: 3, PERSISTENT: 4, PERSISTENT_RECURSIVE: 5 } as const;
 
-/** Reserved xids (ClientCnxn). Events carry -1. The others are the xids of requests that are not numbered. */
+/**
+ * Reserved xids (ClientCnxn). Watch events use -1. The remaining values identify requests that have no
+ * sequence number.
+ */
 export const Xid = { NOTIFICATION: -1, PING: -2, AUTH: -4, SET_WATCHES: -8 } as const;

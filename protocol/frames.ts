@@ -1,33 +1,34 @@
-/** Shared, because thousands of idle connections hold nothing. */
+/** Shared empty buffer, because thousands of idle connections have nothing buffered. */
 const none = new Uint8Array(0);
 
-/** The receiver of the frames that a `FrameSplitter` cuts out. */
+/** Receives the frames produced by a `FrameSplitter`. */
 export interface FrameSink {
   /**
-   * Takes one frame, without its length, in `bytes[start, end)`. Return false to stop the splitter, which
-   * then holds the rest until `resume`. These bytes are never overwritten. A view of them keeps all of
-   * `bytes` in memory, so copy a small part to keep it.
+   * Receives one frame in `bytes[start, end)`, without its length prefix. Return false to pause the splitter,
+   * which then buffers the remaining input until `resume` is called. The bytes are never overwritten. A view
+   * of them retains all of `bytes`, so copy a small range if you need to keep it.
    */
   onFrame(bytes: Uint8Array, start: number, end: number): boolean;
-  /** Reports a length that no frame can have. The stream is unusable, and no more frames follow. */
+  /** Reports an invalid frame length. The stream is unusable, and no more frames are delivered. */
   onBadLength(length: number): void;
   /**
-   * Asked about each length before it is checked, because it may be a four-letter word. Return true to take
-   * over the stream, see `takeHeld`. The splitter may ask again about the same length.
+   * Called with each length prefix before it is validated, because it may be a four-letter command. Return
+   * true to take over the stream (see `takeHeld`). May be called more than once for the same prefix.
    */
   onLength?(length: number): boolean;
 }
 
 /**
- * Cuts a byte stream into frames: a four-byte length and that many bytes (spec/client.md#framing).
- * A frame within one chunk is handed over in place. A frame that spans chunks is collected in a block. The
- * block grows with the bytes received, never with the length claimed.
+ * Splits a byte stream into frames, each with a four-byte length prefix (spec/client.md#framing). A frame
+ * contained in one chunk is delivered without copying. A frame that spans chunks is accumulated in a buffer,
+ * which grows with the bytes actually received and never with the declared length.
  */
 export class FrameSplitter {
   readonly #frameBytesMax: number;
   readonly #sink: FrameSink;
   /**
-   * #held[#heldStart, #heldEnd) is an unfinished frame with its length, or the rest after the sink's stop.
+   * #held[#heldStart, #heldEnd) contains a partial frame with its length prefix, or the input that remained
+   * when the sink paused the splitter.
    */
   #held: Uint8Array = none;
   #heldStart = 0;
@@ -40,17 +41,17 @@ export class FrameSplitter {
     this.#sink = sink;
   }
 
-  /** Number of bytes held for later. */
+  /** Number of buffered bytes. */
   get heldBytes(): number {
     return this.#heldEnd - this.#heldStart;
   }
 
-  /** True after a stop, by the sink or by `stop`, until `resume`. */
+  /** True from when the sink or `stop` pauses the splitter until `resume` is called. */
   get isStopped(): boolean {
     return this.#stopped && !this.#dead;
   }
 
-  /** Takes the next chunk of the stream and hands over the frames that it completes. */
+  /** Consumes the next chunk of the stream and delivers any frames that it completes. */
   push(chunk: Uint8Array): void {
     if (this.#dead) return;
     if (this.#stopped || this.heldBytes > 0) {
@@ -62,25 +63,25 @@ export class FrameSplitter {
     if (used < chunk.length && !this.#dead) this.#hold(chunk, used);
   }
 
-  /** Holds all further bytes until `resume`, as if the sink had stopped the splitter. */
+  /** Buffers all further input until `resume` is called, as if the sink had paused the splitter. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** Continues after a stop, beginning with the bytes held. */
+  /** Resumes after a pause, starting with the buffered bytes. */
   resume(): void {
     if (!this.#stopped || this.#dead) return;
     this.#stopped = false;
     this.#drain();
   }
 
-  /** Drops the bytes held. No more frames are handed over. */
+  /** Discards the buffered bytes. No more frames are delivered. */
   end(): void {
     this.#dead = true;
     this.#keep(none);
   }
 
-  /** Returns the bytes held and forgets them, for the reader that takes over after `onLength`. */
+  /** Removes and returns the buffered bytes, for the reader that takes over the stream after `onLength`. */
   takeHeld(): Uint8Array {
     const rest = this.#held.slice(this.#heldStart, this.#heldEnd);
     this.#keep(none);
@@ -97,14 +98,15 @@ export class FrameSplitter {
     if (this.heldBytes < 4) return;
     const held = this.#held;
     const start = this.#heldStart;
-    // Wait until the frame is complete. Until then, each chunk costs one copy of itself and no more.
+    // Wait for the complete frame, so that each chunk is copied only once in the meantime.
     const needed = readLength(held, start) + 4;
     const isFrame = needed >= 4 && needed <= this.#frameBytesMax + 4;
     if (isFrame && this.heldBytes < needed && !this.#mayBeWord(held[start])) return;
     const used = this.#split(held, start, this.#heldEnd);
     if (this.#dead) return;
     this.#heldStart = used;
-    // Drop the used part only when it is half of the block. Otherwise each frame costs a copy of the rest.
+    // Compact only once half of the buffer has been consumed. Otherwise, every frame would copy the
+    // remainder.
     if (used === this.#heldEnd || used * 2 >= held.length) this.#keep(held.slice(used, this.#heldEnd));
   }
 
@@ -112,7 +114,7 @@ export class FrameSplitter {
     return this.#sink.onLength !== undefined && first >= 0x61;
   }
 
-  /** Hands over the complete frames in bytes[start, end); returns the position after the last one. */
+  /** Delivers the complete frames in bytes[start, end) and returns the offset after the last one. */
   #split(bytes: Uint8Array, start: number, end: number): number {
     let at = start;
     while (end - at >= 4) {

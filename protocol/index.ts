@@ -1,6 +1,6 @@
 /**
- * The package's `./protocol` export: codecs for everything that ZooKeeper sends or stores, and its code
- * tables. It does no I/O and needs no server.
+ * The package's `./protocol` export: codecs for everything that ZooKeeper sends or stores, and the protocol
+ * constants. It performs no I/O and does not need a server.
  */
 export { adler32, crc32 } from "./checksums.ts";
 export { isLittleEndian, longCell, longHalves, lowerHalf, pathDataVersion, upperHalf } from "./deprecated.ts";

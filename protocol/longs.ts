@@ -1,6 +1,6 @@
-/** Helpers for 64-bit values. In memory, a 64-bit value is a signed bigint everywhere. */
+/** Helpers for 64-bit values, which are always represented in memory as signed bigints. */
 
-/** Formats a value as Java's Long.toHexString does: unsigned, lower case, no leading zeros, no prefix. */
+/** Formats a value like Java's Long.toHexString: unsigned, lowercase, with no leading zeros and no prefix. */
 export function toHexString(value: bigint): string {
   return BigInt.asUintN(64, value).toString(16);
 }
@@ -11,7 +11,8 @@ export function formatHex(value: bigint): string {
 }
 
 /**
- * Reads up to 16 hexadecimal digits, with or without `0x`, as a signed 64-bit value. Other texts give null.
+ * Parses up to 16 hexadecimal digits, with an optional `0x` prefix, as a signed 64-bit value. Returns null
+ * for any other input.
  */
 export function parseHex(text: string): bigint | null {
   const digits = text.startsWith("0x") ? text.slice(2) : text;
@@ -24,21 +25,21 @@ export function zxidOf(epoch: number, counter: number): bigint {
   return BigInt.asIntN(64, (BigInt(epoch) << 32n) | BigInt(counter >>> 0));
 }
 
-/** Returns the epoch of a zxid: its upper 32 bits, signed as Java's shift leaves them. */
+/** Returns the epoch of a zxid: its upper 32 bits, sign-extended as by Java's shift operator. */
 export function epochOf(zxid: bigint): number {
   return Number(zxid >> 32n);
 }
 
 /**
- * Scratch memory: one 64-bit value, also seen as two halves in `longHalves`. Its content is valid until the
- * next use. The functions of DataView for bigints take twice as long.
+ * Scratch memory for one 64-bit value, whose two halves are accessible through `longHalves`. The content is
+ * valid until the next use. DataView's bigint methods are twice as slow.
  */
 export const longCell = new BigInt64Array([1n]);
 export const longHalves = new Int32Array(longCell.buffer);
-/** Index of the lower 32 bits in `longHalves`, which depends on this machine's byte order. */
+/** Index of the lower 32 bits in `longHalves`, which depends on the host byte order. */
 export const lowerHalf = longHalves[0] === 1 ? 0 : 1;
 export const upperHalf = 1 - lowerHalf;
-/** True if this machine stores the lowest byte of a word first. */
+/** True if the host stores the least significant byte of a word first. */
 export const isLittleEndian = lowerHalf === 0;
 
 /** Returns the counter of a zxid: its lower 32 bits, unsigned. */

@@ -40,7 +40,7 @@ import {
   WhoAmIResponse,
 } from "./records/client.ts";
 
-/** Request types of the client wire (ZooDefs.OpCode). Logged transactions carry the same numbers. */
+/** Request types of the client protocol (ZooDefs.OpCode). Logged transactions use the same numbers. */
 export const OpCode = {
   notification: 0,
   create: 1,
@@ -80,26 +80,26 @@ export const OpCode = {
 export type OpCode = (typeof OpCode)[keyof typeof OpCode];
 
 /**
- * How a server handles a request: as a write through prep and the log, as a read, or at once. As in Apache
- * (Request.isValid), an unknown one ends the connection.
+ * How the server handles a request: as a write (through prep and the transaction log), as a read, or
+ * immediately. As in ZooKeeper (Request.isValid), an unknown request type closes the connection.
  */
 export type RequestKind = "write" | "read" | "atOnce" | "unknown";
 
-/** What is known of a request type. */
+/** Metadata for a request type. */
 export interface RequestType<
   Request extends RecordType<unknown> | null = RecordType<unknown> | null,
   Reply extends RecordType<unknown> | null = RecordType<unknown> | null,
 > {
   readonly kind: RequestKind;
-  /** The request's body. Null for lists of operations, whose bodies `records/bodiesByOpcode.ts` adds. */
+  /** The request body. Null for multi requests, whose bodies are added in `records/bodiesByOpcode.ts`. */
   readonly request: Request;
-  /** The body of a successful reply. Null also if there is no such reply. */
+  /** The body of a successful reply. Also null if the request type has no successful reply. */
   readonly reply: Reply;
-  /** Short name, which `cons` shows as `lop`. Null if such a request is not counted. */
+  /** Short name that `cons` reports as `lop`. Null if this request type is not counted. */
   readonly lastOp: string | null;
   /** Name of the counter in `mntr`, without `op_count_`. Several types may share one. */
   readonly counter: string | null;
-  /** Name of the operation in the audit log. Null if such a request is not audited. */
+  /** Name of the operation in the audit log. Null if this request type is not audited. */
   readonly audited: string | null;
 }
 
@@ -114,7 +114,7 @@ function row<Request extends RecordType<unknown> | null, Reply extends RecordTyp
   return { kind, request, reply, lastOp, counter, audited };
 }
 
-/** One row for each request type: kind, request, reply, and the names that `RequestType` explains. */
+/** One row per request type: its kind, request, reply, and the names documented in `RequestType`. */
 export const requestTypes = {
   [OpCode.create]: row("write", CreateRequest, CreateResponse, "CREA", "create", "create"),
   [OpCode.delete]: row("write", DeleteRequest, Empty, "DELE", "delete", "delete"),
@@ -127,7 +127,7 @@ export const requestTypes = {
   [OpCode.sync]: row("read", SyncRequest, SyncResponse, "SYNC", "sync"),
   [OpCode.ping]: row("read", Empty, Empty, "PING", "ping"),
   [OpCode.getChildren2]: row("read", GetChildrenRequest, GetChildren2Response, "GETC", "get_children"),
-  // Only a multi may have a check.
+  // A check is only valid inside a multi.
   [OpCode.check]: row("unknown", CheckVersionRequest, null, "CHEC", "check"),
   [OpCode.multi]: row("write", null, null, "MULT", "multi", "multiOperation"),
   [OpCode.create2]: row("write", CreateRequest, Create2Response, "CREA", "create", "create"),
@@ -161,12 +161,12 @@ const nameByOpCode = /* @__PURE__ */ new Map<number, string>(
   /* @__PURE__ */ Object.entries(OpCode).map(([name, code]) => [code, name]),
 );
 
-/** Returns the name of a request type for messages, or `unknown N`. */
+/** Returns the name of a request type for use in messages, or `unknown N`. */
 export function opCodeName(code: number): string {
   return nameByOpCode.get(code) ?? `unknown ${code}`;
 }
 
-/** Tells whether a number is a known request type. */
+/** Returns true if `code` is a known request type. */
 export function isOpCode(code: number): code is OpCode {
   return nameByOpCode.has(code);
 }

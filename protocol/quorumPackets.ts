@@ -1,41 +1,41 @@
 import { PacketType } from "./records/quorum.ts";
 
-/** The receiver of the packets that a `PacketSplitter` cuts out. */
+/** Receives the packets produced by a `PacketSplitter`. */
 export interface PacketSink {
   /**
-   * Takes one whole QuorumPacket in `bytes[start, end)`, valid only during the call. The bytes received after
-   * it end at `filled`.
+   * Receives one complete QuorumPacket in `bytes[start, end)`, which is valid only during the call. Any bytes
+   * received after the packet extend to `filled`.
    */
   onPacket(bytes: Uint8Array, start: number, end: number, filled: number): void;
-  /** Reports a length that no packet can have. The stream is unusable, and no more packets follow. */
+  /** Reports an invalid length in a packet. The stream is unusable, and no more packets are delivered. */
   onBadPacket(reason: string): void;
 }
 
 /**
- * Reads bytes that are not packets: the snapshot after SNAP. Returns how many of `bytes[start, end)` belong
- * to it, or -1 if all of them do and more will come.
+ * Reads raw bytes that are not packets, namely the snapshot that follows SNAP. Returns the number of bytes
+ * consumed from `bytes[start, end)`, or -1 if all were consumed and more are expected.
  */
 export type RawReader = (bytes: Uint8Array, start: number, end: number) => number;
 
-/** Size of a packet's first fields: type, zxid and the length of the data. */
+/** Size of a packet's leading fields: type, zxid and data length. */
 const headBytes = 16;
 const intBytes = 4;
 /** Size of an ACK, which has neither data nor identities. */
 const ackBytes = headBytes + intBytes;
-/** Most identities that one packet may carry: far more than a server lets one client have. */
+/** Maximum number of identities in one packet. This is far more than a server allows per client. */
 const idsMax = 10_000;
 
 /**
- * Tells whether the packet in bytes[start, end) is an ACK that the next packet makes unnecessary. That is so
- * if the next one acknowledges a later proposal of the same leader. A learner may send hundreds of ACKs in a
- * row, and the last one covers them all.
+ * Returns true if the packet in bytes[start, end) is an ACK that is superseded by the next packet, that is,
+ * by an ACK of a later proposal from the same leader. A learner may send hundreds of consecutive ACKs, and
+ * the last one covers them all.
  */
 export function isOutdone(bytes: Uint8Array, start: number, end: number, filled: number): boolean {
   if (end - start !== ackBytes || filled - end < ackBytes) return false;
   if (readInt(bytes, start) !== PacketType.ACK || readInt(bytes, end) !== PacketType.ACK) return false;
   const counter = readInt(bytes, start + 8) >>> 0;
   return (
-    // A counter of 0 marks the ACK of NEWLEADER, which counts separately.
+    // A counter of 0 identifies the ACK of NEWLEADER, which is counted separately.
     counter > 0 &&
     readInt(bytes, end + 8) >>> 0 > counter &&
     readInt(bytes, start + intBytes) === readInt(bytes, end + intBytes)
@@ -43,38 +43,38 @@ export function isOutdone(bytes: Uint8Array, start: number, end: number, filled:
 }
 
 /**
- * Cuts the stream between learner and leader into QuorumPackets (spec/peer.md#packets). A packet is
- * type, zxid, data and identities, without a length in front. An unfinished packet is held in a block. The
- * block grows with the bytes received, never with the lengths claimed.
+ * Splits the stream between learner and leader into QuorumPackets (spec/peer.md#packets). A packet consists
+ * of type, zxid, data and identities, with no length prefix. A partial packet is accumulated in a buffer,
+ * which grows with the bytes actually received and never with the declared lengths.
  */
 export class PacketSplitter {
   #bytesMax: number;
   readonly #sink: PacketSink;
-  /** #held[0, #heldEnd) is an unfinished packet. */
+  /** #held[0, #heldEnd) contains a partial packet. */
   #held: Uint8Array = new Uint8Array(0);
   #heldEnd = 0;
-  /** Smallest size that the unfinished packet can have, given its bytes so far. */
+  /** Minimum size of the partial packet, based on the bytes received so far. */
   #needed = headBytes;
   #raw: RawReader | null = null;
   #isDead = false;
 
-  /** @param bytesMax Most bytes in the data of a packet, and in all its identities together. */
+  /** @param bytesMax Maximum size in bytes of a packet's data, and of its identities combined. */
   constructor(bytesMax: number, sink: PacketSink) {
     this.#bytesMax = bytesMax;
     this.#sink = sink;
   }
 
-  /** Number of bytes held for later. */
+  /** Number of buffered bytes. */
   get heldBytes(): number {
     return this.#heldEnd;
   }
 
-  /** Changes the `bytesMax` of the constructor for the packets that follow. */
+  /** Sets a new `bytesMax` limit for subsequent packets. */
   allow(bytesMax: number): void {
     this.#bytesMax = bytesMax;
   }
 
-  /** Takes the next chunk of the stream and hands over the packets that it completes. */
+  /** Consumes the next chunk of the stream and delivers any packets that it completes. */
   push(chunk: Uint8Array): void {
     if (this.#isDead) return;
     if (this.#heldEnd === 0) {
@@ -92,12 +92,14 @@ export class PacketSplitter {
     this.#heldEnd = end - used;
   }
 
-  /** Gives the bytes after the current packet to `reader` until it has enough. Call this from `onPacket`. */
+  /**
+   * Passes the bytes that follow the current packet to `reader` until it is done. Call this from `onPacket`.
+   */
   readRaw(reader: RawReader): void {
     this.#raw = reader;
   }
 
-  /** Drops the bytes held. No more packets are handed over. */
+  /** Discards the buffered bytes. No more packets are delivered. */
   end(): void {
     this.#isDead = true;
     this.#raw = null;
@@ -105,7 +107,7 @@ export class PacketSplitter {
     this.#heldEnd = 0;
   }
 
-  /** Hands over the complete packets in bytes[start, end); returns the position after the last one. */
+  /** Delivers the complete packets in bytes[start, end) and returns the offset after the last one. */
   #split(bytes: Uint8Array, start: number, end: number): number {
     let at = start;
     while (at < end && !this.#isDead) {

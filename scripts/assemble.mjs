@@ -1,4 +1,4 @@
-// Makes protocol/checksumsCode.ts of protocol/checksums.wat: npm run assemble
+// Generates protocol/checksumsCode.ts from protocol/checksums.wat: npm run assemble
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import wabt from "wabt";
@@ -6,7 +6,7 @@ import wabt from "wabt";
 const source = fileURLToPath(new URL("../protocol/checksums.wat", import.meta.url));
 const target = fileURLToPath(new URL("../protocol/checksumsCode.ts", import.meta.url));
 
-/** The module of a text, in base64. */
+/** Assembles WebAssembly text and returns the binary module as base64. */
 export async function assemble(text) {
   const { parseWat } = await wabt();
   const { buffer } = parseWat("checksums.wat", text, { simd: true }).toBinary({});

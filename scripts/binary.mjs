@@ -1,5 +1,9 @@
-// Makes one file of Zabra and Node, for machines without Node: npm run binary -- [--platform darwin-arm64] [--node 24]
-// It goes to dist/zabra-<platform>, and is built from the Node that runs here or from one of the npm registry.
+// Builds a single executable that contains Zabra and Node, for machines without Node.
+//
+//   npm run binary -- [--platform darwin-arm64] [--node 24]
+//
+// The output is dist/zabra-<platform>. It is based on either the current Node executable or one from the npm
+// registry.
 import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -13,12 +17,15 @@ const postject = join(root, "node_modules", "postject", "dist", "cli.js");
 const options = ["--sentinel-fuse", fuse];
 const cache = join(root, "node_modules", ".cache", "zabra", "node");
 
-/** Runs a script and hides what it says, unless it fails. */
+/** Runs a script and suppresses its output unless it fails. */
 function quietly(node, words, cwd = root) {
   execFileSync(node, words, { cwd, stdio: ["ignore", "ignore", "pipe"] });
 }
 
-/** Joins the program's files as Node takes them; `node` has the same version as the one that they go into. */
+/**
+ * Packs the program's files into a single executable application (SEA) blob. `node` must be the same version
+ * as the Node that the blob is injected into.
+ */
 async function makeBlob(folder, node, isForeign) {
   await joinInOne(join(root, "src", "shell", "launch", "launchAlone.ts"), join(folder, "launch.js"), {
     format: "cjs",
@@ -37,16 +44,16 @@ async function makeBlob(folder, node, isForeign) {
     main: "launch.js",
     output: "blob",
     disableExperimentalSEAWarning: true,
-    // What V8 compiles fits its own platform only.
+    // A V8 code cache is only valid on the platform that produced it.
     useCodeCache: !isForeign,
     assets,
   };
   writeFileSync(join(folder, "sea.json"), JSON.stringify(config));
-  // The names in it are relative, so that the executable names no folder of whoever built it.
+  // The config uses relative paths, so that the executable does not contain the build directory's path.
   quietly(node, ["--experimental-sea-config", "sea.json"], folder);
 }
 
-/** macOS starts no program without a signature, and injecting takes the one of Node away. */
+/** macOS does not run unsigned executables, and injecting the blob invalidates Node's signature. */
 function sign(file) {
   const { status } = spawnSync("codesign", ["--sign", "-", file], { stdio: "inherit" });
   return status === 0
@@ -60,7 +67,7 @@ async function main() {
   const isForeign = platform !== here;
   const isOwn = !isForeign && (values.node ?? process.versions.node) === process.versions.node;
   const target = isOwn ? ownNode() : fetchNode(platform, values.node ?? process.versions.node, cache);
-  // The blob's form is Node's own affair, and differs between versions.
+  // The blob format is internal to Node and differs between versions.
   const host =
     target.version === process.versions.node ? process.execPath : fetchNode(here, target.version, cache).path;
   execFileSync(process.execPath, [join(root, "scripts", "buildIfNeeded.mjs")], { stdio: "inherit" });

@@ -1,4 +1,5 @@
-// `npm start` in a checkout whose dist is missing or older than its sources builds first; otherwise this costs a few file stats.
+// Builds the project before `npm start` if dist is missing or older than the sources. Otherwise, this only
+// costs a few stat calls.
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -24,5 +25,6 @@ if (stale) {
   }
 }
 
-// `npm start` begins with exec, so that signals reach the server itself. The shell of Windows has no such word, and finds this.
+// `npm start` uses exec so that signals reach the server directly. The Windows shell has no exec builtin, so
+// provide a shim.
 if (process.platform === "win32") writeFileSync(join(root, "node_modules", ".bin", "exec.cmd"), "@%*\r\n");

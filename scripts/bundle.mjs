@@ -1,4 +1,4 @@
-// Makes dist/bin, which is the program, and dist/package, which is what `import` and `require` of the package load.
+// Builds dist/bin (the executable) and dist/package (the code loaded by `import` and `require`).
 import { build } from "esbuild";
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -16,7 +16,10 @@ const programFolder = join(dist, "bin");
 const packageFolder = join(dist, "package");
 const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 
-/** Makes what starts the program. An older Node has to read it, to say that it is too old (src/shell/launch/endOnOldNode.ts). */
+/**
+ * Builds the launcher. Older Node versions must be able to parse it, so that it can report that they are
+ * unsupported (src/shell/launch/endOnOldNode.ts).
+ */
 async function makeLauncher() {
   await build({
     absWorkingDir: root,
@@ -30,7 +33,7 @@ async function makeLauncher() {
   });
 }
 
-/** Makes `name`.js of an entry module, and returns the modules in it. */
+/** Bundles an entry module into `name`.js and returns the bundled modules. */
 async function makeProgram(name, entry, elsewhere) {
   const { files, modules } = await joinModules({
     input: { [name]: entry },
@@ -43,13 +46,16 @@ async function makeProgram(name, entry, elsewhere) {
   return modules;
 }
 
-/** Makes the program and its tools, and returns the modules in them. The launcher never has the program run a tool. */
+/**
+ * Builds the server and CLI bundles and returns the bundled modules. The launcher never runs a CLI command
+ * through the server bundle.
+ */
 async function makePrograms() {
   const modules = [
     ...(await makeProgram("program", "src/main.ts", { "src/tools/runTool.ts": "./tools.js" })),
     ...(await makeProgram("tools", "src/tools/toolMain.ts")),
   ];
-  // The scripts under the names of Apache's look for the program in their own folder.
+  // The ZooKeeper-compatible shell scripts expect the executable in their own directory.
   for (const name of readdirSync(join(root, "src", "bin")).filter((file) => file.endsWith(".sh")))
     copyFileSync(join(root, "src", "bin", name), join(programFolder, name));
   return modules;
@@ -58,16 +64,20 @@ async function makePrograms() {
 const clientModule = "src/client/node/nodeClient.ts";
 const errorsModule = "src/client/zooKeeperErrors.ts";
 
-/** Makes what other programs load, and returns the modules in it. It is CommonJS, which every test runner can load. */
+/**
+ * Builds the library and returns the bundled modules. The output is CommonJS, which every test runner can
+ * load.
+ */
 async function makePackage() {
-  // A server in memory needs the first file only. Some test runners transform that file for each test file.
+  // An in-memory server needs only the first chunk. Some test runners transform that chunk again for every
+  // test file.
   const server = await joinModules({
     input: { index: "src/index.ts", testing: "src/testing/startTestServer.ts" },
     first: "server",
     rest: "later",
     elsewhere: { [errorsModule]: "./errors.js", [clientModule]: "./client.js" },
   });
-  // A program that is only a client loads no server, and a server only the classes of the client's errors.
+  // A client-only application loads no server code, and a server loads only the client's error classes.
   const client = await joinModules({
     input: { client: clientModule },
     first: "session",
@@ -79,7 +89,8 @@ async function makePackage() {
     minify: { mangle: false },
   });
   const formats = await joinModules({ input: { protocol: "protocol/index.ts" }, first: "formats" });
-  // Indentation is 7 % of what a first server loads. The sources have no tabs, so each one is the bundler's.
+  // Strip indentation, which is 7% of the code loaded to start the first server. The sources contain no tabs,
+  // so every tab comes from the bundler.
   for (const { fileName, code } of [...server.files, ...client.files, ...formats.files])
     writeFileSync(
       join(packageFolder, fileName),

@@ -1,5 +1,6 @@
-// Runs the built program once, as its users do, and keeps what V8 has compiled for it: dist/bin/program.cache, which
-// src/shell/launch/launch.ts reads. The server finds the data of an earlier one, so that what loads them is compiled, too.
+// Runs the built program once, as a user would, and saves V8's code cache to dist/bin/program.cache, which
+// src/shell/launch/launch.ts reads. The server starts on existing data so that the code that loads data is
+// compiled too.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -14,14 +15,15 @@ const patienceMs = 30_000;
 const dist = join(dirname(fileURLToPath(import.meta.url)), "..", "dist");
 const load = (...path) => import(pathToFileURL(join(dist, "src", ...path)).href);
 const program = join(dist, "bin", "program.js");
-// The file to write, and what stack traces call the program: no folder of the builder's, since others run it elsewhere.
+// The output file, and the script name shown in stack traces. The name omits the build directory because the
+// program runs on other machines.
 const [target = join(dist, "bin", "program.cache"), filename = "zabra/dist/bin/program.js"] =
   process.argv.slice(2);
 const { startServer } = await load("index.js");
 const { LoadClient } = await load("shell", "bench", "benchClient.js");
 const { createRequest } = await load("shell", "bench", "benchWorks.js");
 
-/** Makes some znodes as soon as a server lets it. */
+/** Creates some znodes as soon as the server accepts connections. */
 async function useServer(port, path) {
   const untilMs = Date.now() + patienceMs;
   for (;;) {
@@ -44,7 +46,7 @@ async function compile(folder) {
 
   const source = readFileSync(program);
   const script = new Script(source.toString("latin1"), { filename });
-  // The port that the earlier server had is free again.
+  // Reuse the port of the server that was just stopped.
   const { port } = earlier;
   process.argv = [
     process.execPath,
@@ -58,7 +60,8 @@ async function compile(folder) {
   ];
   script.runInThisContext()(createRequire(program), pathToFileURL(program).href);
   await useServer(port, "/later");
-  // As a start finds them: V8 takes no code of other flags than its own (collectLater in src/shell/cli/serve.ts).
+  // Restore the startup flags, because V8 rejects a code cache created with different flags (see
+  // `collectLater` in src/shell/cli/serve.ts).
   for (const kind of ["soft", "hard"]) setGcFlag(`incremental-marking-${kind}-trigger`, 0);
   keepCode(script, source, target);
 }
@@ -67,6 +70,7 @@ if (canKeepCode) {
   const folder = mkdtempSync(join(tmpdir(), "zabra-build-"));
   process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
   await compile(folder);
-  // The program stops and ends the process. Windows removes no folder with a file that is open.
+  // Let the program shut down and exit the process, because Windows cannot remove a directory that contains
+  // open files.
   process.emit("SIGTERM", "SIGTERM");
 }

@@ -1,4 +1,4 @@
-// Makes dist/console, the page that the server shows in a browser: index.html, console.js, console.css and client.js.
+// Builds the web console into dist/console: index.html, console.js, console.css and client.js.
 import { transform } from "esbuild";
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -10,7 +10,10 @@ const source = join(root, "src", "console");
 const target = join(root, "dist", "console");
 const clientModule = join(root, "src", "client", "browser", "browserClient.ts");
 
-/** Joins a module and what it needs into one file for browsers, and returns the paths of the modules in it. */
+/**
+ * Bundles a module and its dependencies into one file for browsers, and returns the paths of the bundled
+ * modules.
+ */
 async function joinForBrowser(entry, file, output) {
   const bundle = await rolldown({
     cwd: root,
@@ -24,13 +27,18 @@ async function joinForBrowser(entry, file, output) {
   return chunks.flatMap(({ modules }) => Object.keys(modules).map((path) => relative(root, path)));
 }
 
-/** Makes the client for pages that a bundler builds: `browser.mjs` for `import`, and `browser.js` for `require`. */
+/**
+ * Builds the browser client for use with bundlers: `browser.mjs` for `import` and `browser.js` for `require`.
+ */
 export async function makeBrowserClient(folder) {
   await joinForBrowser(clientModule, join(folder, "browser.js"), { format: "cjs" });
   return joinForBrowser(clientModule, join(folder, "browser.mjs"), { format: "es" });
 }
 
-/** Joins the style sheets: first the design, then what views share, then those in the folders of the views. */
+/**
+ * Concatenates the stylesheets in order: the base design, the shared styles, and then the styles in each
+ * view's directory.
+ */
 async function joinStyles() {
   const first = ["design.css", "parts.css"];
   const names = readdirSync(source, { recursive: true, encoding: "utf8" }).filter((name) =>
@@ -44,7 +52,7 @@ async function joinStyles() {
 
 const small = { format: "es", minify: true };
 
-/** Makes the page, and returns the paths of the modules in it, in the repository. */
+/** Builds the console and returns the repository-relative paths of the bundled modules. */
 export async function makeConsolePage() {
   rmSync(target, { recursive: true, force: true });
   mkdirSync(target, { recursive: true });
@@ -52,7 +60,7 @@ export async function makeConsolePage() {
   await joinStyles();
   return [
     ...(await joinForBrowser(clientModule, join(target, "client.js"), small)),
-    // The console has its own copy of what it uses of the client, and so downloads none of the rest.
+    // The console bundles only the parts of the client that it uses, so browsers do not download the rest.
     ...(await joinForBrowser(join(source, "main.tsx"), join(target, "console.js"), small)),
   ];
 }

@@ -1,19 +1,22 @@
-// Copies the declarations of types that the package offers.
+// Copies the package's public type declarations.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 
-/** Copies the declarations `entry` and all that it reaches, from the folder `from` to the folder `to`. */
+/**
+ * Copies the declaration file `entry` and all of its transitive imports from the directory `from` to the
+ * directory `to`.
+ */
 export function copyTypes(entry, from, to) {
   const found = new Set([resolve(from, entry)]);
   for (const path of found) {
-    // Older compilers know the extension .js only.
+    // Older TypeScript versions only support the .js extension in imports.
     const text = readFileSync(path, "utf8").replace(/(["'])(\.\.?\/[^"']+)\.ts\1/g, (_, quote, module) => {
       found.add(resolve(dirname(path), `${module}.d.ts`));
       return `${quote}${module}.js${quote}`;
     });
     const copy = join(to, relative(from, path));
     mkdirSync(dirname(copy), { recursive: true });
-    // Compilers before 5.7 know no type parameter of typed arrays.
+    // TypeScript versions before 5.7 do not support type parameters on typed arrays.
     writeFileSync(copy, text.replace(/(Array)<ArrayBuffer(?:Like)?>/g, "$1"));
   }
 }

@@ -1,4 +1,5 @@
-// Makes the package for Debian and Ubuntu of the single file, the scripts of dist/bin and docs/deploy/debian.
+// Builds the Debian and Ubuntu package from the single executable, the scripts in dist/bin, and
+// docs/deploy/debian.
 import { execFileSync, spawnSync } from "node:child_process";
 import {
   cpSync,
@@ -14,10 +15,13 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { Refusal } from "./binaryNode.mjs";
 
-/** Debian's names of Node's platforms. */
+/** Debian architecture names, keyed by Node platform. */
 export const architectures = { "linux-x64": "amd64", "linux-arm64": "arm64" };
 
-/** Returns a text with other words in some places. Each must be there, so that a changed source is noticed. */
+/**
+ * Returns a file's text with the given replacements applied. Every pattern must match, so that changes to the
+ * source file are detected.
+ */
 function changed(file, changes) {
   let text = readFileSync(file, "utf8");
   for (const [pattern, words] of changes) {
@@ -44,10 +48,10 @@ export function findMaintainer(root, env = process.env) {
   return maintainer;
 }
 
-/** For dpkg, 1.0.0~rc.1 comes before 1.0.0, and 1.0.0-rc.1 after it. */
+/** dpkg sorts 1.0.0~rc.1 before 1.0.0, but 1.0.0-rc.1 after it. */
 const toDebianVersion = (version) => version.replaceAll("-", "~");
 
-/** Returns the files of node_modules that koffi loads on glibc, without its sources and other binaries. */
+/** Returns the files in node_modules that koffi loads on glibc, excluding its sources and other binaries. */
 function listKoffiFiles(platform) {
   const loader = ["package.json", "index.cjs", "src/koffi/index.cjs", "src/koffi/src/static.cjs"];
   const native = ["package.json", "index.js", `${platform.replace("-", "_")}/koffi.node`];
@@ -57,7 +61,10 @@ function listKoffiFiles(platform) {
   ];
 }
 
-/** Writes the manual page, changelog and license information. `place` prepares a path in the package. */
+/**
+ * Writes the man page, changelog and license information. `place` resolves a path in the package and creates
+ * its parent directory.
+ */
 function writeDocumentation(place, { root, version, maintainer, nodeLicence }) {
   const read = (...path) => readFileSync(join(...path), "utf8");
   const compress = (path, input) => writeFileSync(place(path), execFileSync("gzip", ["-9n"], { input }));
@@ -93,14 +100,14 @@ function fill(folder, parts) {
   };
   cpSync(program, place(`${own}/zabra`));
   symlinkSync("../lib/zabra/zabra", place("usr/bin/zabra"));
-  // The scripts look for the program under this name.
+  // The shell scripts expect the executable under this name.
   symlinkSync("zabra", place(`${own}/zabra.js`));
   for (const name of ["service", "zoo.cfg"]) cpSync(join(deploy, "debian", name), place(`${own}/${name}`));
   for (const name of readdirSync(join(root, "dist", "bin")).filter((file) => file.endsWith(".sh")))
     cpSync(join(root, "dist", "bin", name), place(`${own}/${name}`));
   for (const name of ["zkServer.sh", "zkCli.sh", "zkCleanup.sh"])
     symlinkSync(`../../../lib/zabra/${name}`, place(`usr/share/zookeeper/bin/${name}`));
-  // Kerberos needs it beside the single file.
+  // Kerberos support requires koffi next to the single executable.
   for (const file of listKoffiFiles(platform))
     writeFileSync(place(`${own}/node_modules/${file}`), readFileSync(join(root, "node_modules", file)));
 
@@ -117,8 +124,9 @@ function fill(folder, parts) {
     [/^ExecStart=.*/m, `ExecStart=/${own}/service start`],
     [/zabra status \S+/, `/${own}/service status`],
     [/^#.*\nEnvironmentFile=.*\n/m, ""],
-    // postinst creates both directories. These settings fail the start if a directory is a symbolic link.
-    // They would also recreate a missing one, although either may be the dataDir or dataLogDir.
+    // postinst creates both directories. With these settings, the service would fail to start if either
+    // directory is a symbolic link. They would also recreate a missing directory, even though it may be the
+    // dataDir or dataLogDir.
     [/^StateDirectory=.*\n(.*\n)*LogsDirectoryMode=.*\n/m, ""],
     [/^After=.*\n/m, "$&RequiresMountsFor=/var/lib/zookeeper /var/log/zookeeper\n"],
   ]);
@@ -126,7 +134,7 @@ function fill(folder, parts) {
   writeDocumentation(place, parts);
 }
 
-/** Writes the package into the folder `target`, and returns the name of its file. */
+/** Writes the package to the `target` directory and returns its file name. */
 export function makeDebianPackage(target, parts) {
   const { root, version, platform, maintainer } = parts;
   const fields = `Version: ${toDebianVersion(version)}\nArchitecture: ${architectures[platform]}\nMaintainer: ${maintainer}`;

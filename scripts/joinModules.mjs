@@ -1,5 +1,5 @@
-// Joins modules into few files with Rolldown, by its settings alone. Node needs about half a millisecond for each
-// module that it loads, and there are some hundreds.
+// Bundles modules into a few files, using only Rolldown's configuration options. Node takes about 0.5 ms to
+// load each module, and there are several hundred.
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,10 +8,10 @@ import { rolldown } from "rolldown";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
-/** Reads the files of the console. A joined program has them in place of this module. */
+/** The module that reads the console's files. In a bundle, it is replaced by a module that embeds them. */
 const pageModule = join(root, "src", "shell", "console", "builtPage.ts");
 
-/** Returns the module that has the files of `dist/console`, compressed. */
+/** Returns the source of a module that embeds the compressed files from `dist/console`. */
 function pageFiles() {
   const folder = join(root, "dist", "console");
   const files = readdirSync(folder).map((name) => [
@@ -22,8 +22,8 @@ function pageFiles() {
 }
 
 /**
- * Modules that get a file of their own, with all that only they import: few servers have HTTP ports, and those that
- * somebody relies on are no test servers.
+ * Modules that get their own chunk, together with their exclusive dependencies. Few servers open HTTP ports,
+ * and production servers do not need the test server code.
  */
 const lateModules = new Set([
   join(root, "src", "shell", "server", "openHttpPorts.ts"),
@@ -35,25 +35,30 @@ const lateModules = new Set([
   join(root, "src", "tools", "runTool.ts"),
 ]);
 
-/** What a server needs to keep its data. Test servers need it, too, and little else of what is loaded later. */
+/**
+ * The module that a server needs for persistence. Test servers also need it, but need little of the other
+ * lazily loaded code.
+ */
 const diskModule = join(root, "src", "shell", "disk", "durableDisk.ts");
 
 const inputOptions = {
-  // Comments in the joined files name the modules from here on, so they name no folder of the builder.
+  // Module paths in the bundles' comments are relative to this directory, so they do not reveal the build
+  // directory.
   cwd: root,
   platform: "node",
   tsconfig: true,
-  // Compiled for each platform, and not there on all.
+  // These native addons are platform-specific and not available on every platform.
   external: ["bufferutil", "utf-8-validate"],
-  // With the values of constants in place of their names, a write takes 3 % more instructions.
+  // Inlining constants makes a write take 3% more instructions.
   optimization: { inlineConst: false },
-  // Most of what import() loads is in the same file on purpose.
+  // Most dynamically imported modules are intentionally kept in the same chunk.
   checks: { ineffectiveDynamicImport: false },
 };
 
 /**
- * Returns the modules that the first entry loads: at once, for the disk, and in all without the late ones and what
- * only these need. `others` are the modules that the other entries load at once.
+ * Returns the modules that the first entry loads: `atOnce` through static imports, `disk` for persistence,
+ * and `inAll` through static and dynamic imports. `lateModules` and their exclusive dependencies are
+ * excluded. `others` contains the modules that the other entries import statically.
  */
 function findEarly(graph, [entry, ...entries]) {
   const reach = (nextOf, from = entry) => {
@@ -73,7 +78,10 @@ function findEarly(graph, [entry, ...entries]) {
   };
 }
 
-/** Throws if a module is in two files: its state would be there twice, and its classes would differ. */
+/**
+ * Throws if a module appears in two chunks, which would duplicate its state and give its classes two
+ * identities.
+ */
 export function refuseCopies(files) {
   const places = new Map();
   for (const { fileName, modules } of files)
@@ -85,13 +93,17 @@ export function refuseCopies(files) {
 }
 
 /**
- * Joins a program or a library into CommonJS files. `input` has the path of each entry module by the name of its
- * file. `first` names the file of all that the first entry imports, and `rest` the file of what import() loads for
- * it, which may be the same. What only other entries need is in `others.js`. `define` has expressions by the names that
- * they replace. `elsewhere` has the files that other calls make, by the paths of their entry modules: what these files
- * hold is there once.
+ * Bundles a program or library into CommonJS files.
  *
- * Resolves with the files, and with the paths of the joined modules in the repository.
+ * - `input` maps each output file name to the path of its entry module.
+ * - `first` names the chunk for the first entry's static imports.
+ * - `rest` names the chunk for its dynamic imports, and may be the same as `first`.
+ * - `define` maps identifiers to the expressions that replace them.
+ * - `elsewhere` maps entry module paths to the files that other calls build from them, so that their code is
+ *   not duplicated.
+ *
+ * Modules that only the other entries need go into `others.js`. Resolves with the output files and the
+ * repository-relative paths of the bundled modules.
  */
 export async function joinModules({
   input,
@@ -139,7 +151,7 @@ export async function joinModules({
     externalLiveBindings: false,
     charset: "ascii",
     comments: false,
-    // Rolldown's own functions differ from call to call.
+    // Rolldown's runtime helpers differ between calls, so each call needs its own runtime file.
     chunkFileNames: ({ name }) => (name === "rolldown-runtime" ? `${first}Runtime.js` : `${name}.js`),
     codeSplitting: {
       groups: [
@@ -150,7 +162,8 @@ export async function joinModules({
               { name: "disk", test: (id) => early.disk.has(id), priority: 1 },
             ]),
         { name: rest, test: (id) => early.inAll.has(id) },
-        // An entry that only names another file is short. Node searches the text of an entry for its exports.
+        // Keep the entry files as short re-exports, because Node scans an entry's source to detect its
+        // exports.
         { name: "others", test: (id) => early.others.has(id) },
       ],
     },
@@ -161,7 +174,7 @@ export async function joinModules({
   return { files: output, modules: modules.map((path) => relative(root, path)) };
 }
 
-/** Joins a program into the one file `outfile`. `output` and `input` have options of Rolldown's. */
+/** Bundles a program into the single file `outfile`. `output` and `input` are Rolldown options. */
 export async function joinInOne(entry, outfile, output, input = {}) {
   const bundle = await rolldown({ ...inputOptions, ...input, input: entry, transform: { target: "node20" } });
   await bundle.write({ strict: true, comments: false, codeSplitting: false, ...output, file: outfile });

@@ -1,14 +1,15 @@
-// Writes what V8 has compiled, in the form that src/shell/launch/builtProgram.ts reads.
+// Writes a V8 code cache in the format that src/shell/launch/builtProgram.ts reads.
 import { writeFileSync } from "node:fs";
 import { setGcFlag } from "../dist/src/node/nodeInternals.js";
 import { programChecksum } from "../dist/src/shell/launch/builtProgram.js";
 
-/** Where there is no checksum nothing could tell whether the code fits. */
+/** Without checksum support, there is no way to verify that a code cache matches the program. */
 export const canKeepCode = programChecksum(Buffer.alloc(0)) !== null;
 
-/** Writes what is compiled of a script. `source` has its bytes. */
+/** Writes a script's code cache. `source` is the script's raw bytes. */
 export function keepCode(script, source, target) {
-  // A running server has changed this flag (youngGeneration.ts). The code has to fit the flags of a start.
+  // Reset this flag, which a running server changes (youngGeneration.ts). The code cache must match the flags
+  // at startup.
   setGcFlag("semi-space-growth-factor", 2);
   const checksum = Buffer.alloc(4);
   checksum.writeUInt32BE(programChecksum(source));

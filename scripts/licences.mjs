@@ -1,8 +1,11 @@
-// Gathers the licences of the packages whose code is in the built files.
+// Collects the licenses of the packages whose code is included in the build output.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** `modules` are paths of joined files; of those in node_modules the packages are named, each with its licence. */
+/**
+ * Returns the name and license of each package in node_modules that contributes to `modules`, the list of
+ * bundled file paths.
+ */
 export function licencesOf(modules) {
   const packages = modules.flatMap((path) => /^node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(path) ?? []);
   const texts = Array.from(new Set(packages), (folder) => {

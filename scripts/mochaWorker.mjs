@@ -1,5 +1,5 @@
-// Runs the test files that runMocha.mjs names, one after the other, and tells it of each test. A file is over when it keeps
-// the process alive no more: then only the channel to runMocha.mjs is left.
+// Runs the test files sent by runMocha.mjs one at a time, and reports each test result to it. A file is
+// finished when nothing keeps the process alive except the IPC channel to runMocha.mjs.
 import { subscribe } from "node:diagnostics_channel";
 import { format } from "node:util";
 import Mocha from "mocha";
@@ -10,7 +10,7 @@ import { patience } from "../test/support/patience.ts";
 const { Base } = Mocha.reporters;
 const options = loadOptions(process.argv.slice(2));
 normalizeRunOptions(options);
-// Tests may replace these.
+// Capture the real timer functions, because tests may replace them.
 const { setTimeout, clearTimeout } = globalThis;
 const tell = (what, value) => process.send([what, value]);
 let mocha, atStart, closing;
@@ -41,7 +41,7 @@ class Teller extends Base {
   }
 }
 
-/** What mocha prints of a failure, without its number. */
+/** Returns mocha's output for a failure, without the failure number. */
 function describeFailure(test) {
   let text = "";
   const { consoleLog } = Base;
@@ -63,13 +63,13 @@ async function run(file) {
   }
   mocha.run(() => {
     tell("closing");
-    // What is closing has as much time as a test.
+    // Give open handles one test timeout to close.
     closing = setTimeout(() => tell("open", whatIsOpen()), options.timeout * patience()).unref();
     process.channel.unref();
   });
 }
 
-/** Names what keeps the process alive, and ends the programs among it. */
+/** Lists the resources that keep the process alive, and kills any child processes among them. */
 function whatIsOpen() {
   const programs = [...children];
   for (const program of programs) program.kill("SIGKILL");

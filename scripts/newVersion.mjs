@@ -1,5 +1,6 @@
-// `npm version` runs this once package.json has the new version. Commands of the manual and of its checks name files
-// such as the package's, and get the new names. The notes below "## Next" become those of the version.
+// `npm version` runs this after updating package.json. It updates the versioned file names, such as the
+// package tarball's, in the commands of the manual and its checks. It also turns the "## Next" changelog
+// section into the section for the new version.
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 

@@ -1,12 +1,12 @@
-// Puts the joined files of the program into one script.
+// Combines the program's chunks into a single script.
 
 /**
- * Returns the text of a script. Its value is a function, which takes `require` and the program's URL and runs the
- * file `main`. Each file is a function within it. V8 compiles such a function when it is called first, and can
- * keep what it has compiled (codeCache.mjs).
+ * Returns the source of a script that evaluates to a function. That function takes `require` and the
+ * program's URL, and runs the file `main`. Each file is wrapped in a nested function, which V8 compiles on
+ * first call and can include in the code cache (codeCache.mjs).
  *
- * Throws if a file has characters beyond ASCII. The script is read as one byte a character, so each of them would
- * become two others.
+ * Throws if a file contains non-ASCII characters. The script is read as Latin-1, so each multibyte character
+ * would be decoded as several wrong characters.
  */
 export function makeScript(files, main) {
   for (const { fileName, code } of files) {

@@ -1,5 +1,6 @@
-// npm runs this after `npm ci` in a checkout, and before it packs one: builds, or says what is missing for that.
-// It is no script `prepare`, since npm warns whoever installs a package that has one.
+// npm runs this after `npm ci` in a checkout and before packing. It builds the project, or reports what is
+// missing. It is not registered as a `prepare` script, because npm warns users who install a package that has
+// one.
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -11,11 +12,11 @@ if (existsSync(join(root, "node_modules", "typescript"))) {
   execFileSync("npm", ["run", "build", "--silent"], {
     cwd: root,
     stdio: "inherit",
-    // On Windows npm is a script, which only a shell starts.
+    // On Windows, npm is a script that can only be started through a shell.
     shell: process.platform === "win32",
   });
 } else if (!existsSync(join(root, "dist", "bin", "program.js"))) {
-  // npm hands -g on to the installation of the tools, which then are missing.
+  // npm also applies -g when installing the build tools, so they are missing here.
   const isGlobal = process.env.npm_config_global === "true";
   process.stderr.write(
     isGlobal

@@ -1,5 +1,9 @@
-// Makes all files of the version in package.json, in dist/release: npm run release [-- package file deb image chart]
-// It publishes nothing. A part that cannot be made is named, the others are made, and the exit code is 1.
+// Builds all release artifacts for the version in package.json into dist/release.
+//
+//   npm run release [-- package file deb image chart]
+//
+// Nothing is published. If an artifact cannot be built, the script reports it, builds the others, and exits
+// with code 1.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
@@ -22,7 +26,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const target = join(root, "dist", "release");
 const manifestOf = (...folder) => JSON.parse(readFileSync(join(root, ...folder, "package.json"), "utf8"));
 const { version } = manifestOf();
-/** The line of Node that the Dockerfile names goes into the single file, too. */
+/** The single executable uses the same Node major version as the Dockerfile. */
 const [, nodeLine] = /^FROM node:(\d+)/m.exec(readFileSync(join(root, "docs/deploy/Dockerfile"), "utf8"));
 
 function run(...words) {
@@ -36,7 +40,7 @@ function run(...words) {
 
 const works = (...words) => spawnSync(words[0], words.slice(1), { stdio: "ignore" }).status === 0;
 
-/** Returns the section of this version in CHANGELOG.md. */
+/** Returns this version's section of CHANGELOG.md. */
 function notes() {
   const sections = readFileSync(join(root, "CHANGELOG.md"), "utf8").split(/^## /m);
   const text = sections
@@ -49,7 +53,7 @@ function notes() {
 }
 
 let single;
-/** Builds the single file, once. */
+/** Builds the single executable on the first call and caches the result. */
 function singleFile() {
   if (single !== undefined) return single;
   const node = fetchNode(here, nodeLine, join(root, "node_modules", ".cache", "zabra", "node"));
@@ -62,7 +66,7 @@ function singleFile() {
   return single;
 }
 
-/** Each makes its files, and returns their names with the components that they hold. */
+/** Each function builds its artifacts and returns their file names along with the components they contain. */
 const parts = {
   package() {
     run("npm", "pack", "--ignore-scripts", "--pack-destination", target);
@@ -110,7 +114,7 @@ const parts = {
   },
   chart() {
     if (!works("helm", "version")) throw new Refusal("there is no helm; install it");
-    // Helm would give it the name of the npm package.
+    // Use a subdirectory, because Helm would give the chart archive the same name as the npm tarball.
     const folder = join(target, "chart");
     const name = `zabra-${version}-chart.tgz`;
     run(

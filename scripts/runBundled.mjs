@@ -1,5 +1,9 @@
-// Runs a program of the simulator as one file: node scripts/runBundled.mjs <file.ts> [words of its own]. tsx gives each function
-// its name when it is made, which takes nearly half of the time where functions are made all the time.
+// Runs a simulator program as a single bundle.
+//
+//   node scripts/runBundled.mjs <file.ts> [arguments]
+//
+// This avoids tsx, which assigns a name to every function when it is created. In code that constantly creates
+// closures, that takes nearly half of the run time.
 import { rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";

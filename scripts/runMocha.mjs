@@ -1,6 +1,7 @@
-// `npm test`: runs the given files, directories and mocha flags, or all tests except those in test/slow.txt.
-// `--only-slow` runs those instead. Each worker (mochaWorker.mjs) runs one file at a time. There is one more
-// worker than there are processors, because tests also wait.
+// Implements `npm test`. Runs the given files and directories with the given mocha flags, or by default all
+// tests except those in test/slow.txt. `--only-slow` runs only those slow tests. Each worker
+// (mochaWorker.mjs) runs one file at a time. There is one more worker than there are CPUs, because tests also
+// spend time waiting.
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync, statSync } from "node:fs";
@@ -45,11 +46,11 @@ for (const flag of given.filter((argument) => argument.startsWith("-"))) {
 }
 if (!Number.isInteger(Number(jobs)) || jobs < 1) exitWithUsage("--jobs must be a positive integer");
 const spec = (paths.length > 0 ? paths : ["test"]).map(toPattern);
-// A search by title includes the slow tests.
+// Filtering by title also includes the slow tests.
 const omitted = paths.length > 0 || grep !== undefined || fgrep !== undefined ? [] : slowFiles;
 const files = collectFiles({ spec, ignore: [...ignore, ...omitted], extension, file: [] }).files.sort();
 
-/** Output that is printed even if the test passes: why a test was skipped, and warnings that point to a fault. */
+/** Output that is printed even if the test passes: skip reasons, and warnings that indicate a bug. */
 const importantLine = /^skipped: |\b(?:Deprecation|MaxListenersExceeded|Timeout\w+)Warning\b/;
 const DOTS_PER_LINE = 80;
 const OUTPUT_LINES_MAX = 50;
@@ -80,8 +81,8 @@ function fail(file, title, text) {
 }
 
 /**
- * Collects a worker's output, which is printed with a failure. If only one file runs, it is printed at once.
- * Returns the list that receives the lines.
+ * Buffers a worker's output so that it can be printed with a failure. If only one file is run, output is
+ * printed immediately. Returns the array that collects the lines.
  */
 function captureOutput({ stdout, stderr }) {
   const lines = [];
@@ -93,7 +94,7 @@ function captureOutput({ stdout, stderr }) {
   return lines;
 }
 
-/** Passes files to a worker until none is left, or until a test makes the worker unusable. */
+/** Sends files to a worker until none are left or a test makes the worker unusable. */
 async function runWorker(id) {
   const worker = fork(join(root, "scripts", "mochaWorker.mjs"), given, {
     execArgv: ["--import", "tsx"],
@@ -121,7 +122,7 @@ async function runWorker(id) {
     begin: ({ title, timeoutMs }) => {
       test = title;
       clearTimeout(timer);
-      // Mocha ends a test that waits for too long, but not one that never returns to the event loop.
+      // Mocha times out a test that waits too long, but not one that blocks the event loop.
       if (timeoutMs > 0) timer = setTimeout(() => abort(`does not come back from "${test}"`), 3 * timeoutMs);
     },
     pass: () => (passing++, dot(".")),
@@ -136,7 +137,7 @@ async function runWorker(id) {
   take();
   const [code, signal] = await once(worker, "exit");
   clearTimeout(timer);
-  // A process that a test has left behind may hold the pipes open.
+  // A process leaked by a test may keep the pipes open.
   for (const stream of [worker.stdout, worker.stderr]) stream.unref();
   if (file !== undefined)
     failWithOutput("ends its process", `ends its process (${signal ?? code}) in "${test}"`);

@@ -1,9 +1,9 @@
-// Lists what the files of a release hold, as CycloneDX.
+// Generates a CycloneDX software bill of materials for the release artifacts.
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** One package of the npm registry. */
+/** Returns the component for an npm package. */
 export function npmComponent({ name, version, license }) {
   const purl = `pkg:npm/${name.replace("@", "%40")}@${version}`;
   const licenses = typeof license === "string" ? { licenses: [{ expression: license }] } : {};
@@ -14,7 +14,7 @@ export function nodeComponent(version) {
   return { type: "platform", name: "node", version, purl: `pkg:generic/node@${version}` };
 }
 
-/** The packages whose code is in the built files, as the build has listed them. */
+/** Returns the components for the bundled packages, as listed by the build. */
 export function bundledComponents(root) {
   const text = readFileSync(join(root, "dist", "licences.txt"), "utf8");
   const heads = [...text.matchAll(/(?:packages\.|\n---)\n\n(\S+) (\S+) \((.*)\)$/gm)];
@@ -22,7 +22,10 @@ export function bundledComponents(root) {
   return heads.map(([, name, version, license]) => npmComponent({ name, version, license }));
 }
 
-/** What an image has from its base and from Debian. `inImage` runs a command there and returns its output. */
+/**
+ * Returns the components that an image gets from its base image and from Debian. `inImage` runs a command in
+ * the image and returns its output.
+ */
 export function imageComponents(inImage) {
   const lines = (...words) => inImage(words).trim().split("\n");
   const format = "--showformat=${Package} ${Version} ${Architecture}\n";
@@ -53,7 +56,10 @@ export function imageComponents(inImage) {
   return [nodeComponent(lines("node", "-p", "process.versions.node")[0]), ...ofDebian, ...ofNpm];
 }
 
-/** `files` are `{ name, sha256, holds }`. Each is a component, and depends on those that it holds. */
+/**
+ * Builds the SBOM. Each entry of `files` is `{ name, sha256, holds }` and becomes a component that depends on
+ * the components in `holds`.
+ */
 export function sbomOf(manifest, files) {
   const held = new Map(files.flatMap(({ holds }) => holds.map((one) => [one.purl, one])));
   return {

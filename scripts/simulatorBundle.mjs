@@ -1,5 +1,6 @@
-// Bundles a program of the simulator with the core, whose numeric constants become variables. Each is listed in the
-// global `coreConstants`, through which a seed gives them small values (test/simulation/ensemble/constants.ts).
+// Bundles a simulator program with the core, turning the core's numeric constants into variables. Each
+// variable is registered in the global `coreConstants`, so that a seeded run can set it to a small value
+// (test/simulation/ensemble/constants.ts).
 import { joinInOne } from "./joinModules.mjs";
 
 const numericConstant = /^(export )?const (\w+) = ([\d_ *<+]+|0x[\da-f]+);$/gm;
@@ -10,7 +11,7 @@ const variableConstants = {
     const [, file] = id.replaceAll("\\", "/").split("/src/core/");
     if (file === undefined) return null;
     const entries = [];
-    // "let" and two spaces are as long as "const", so every position in the file stays valid for the source map.
+    // "let" plus two spaces has the same length as "const", so all source map positions stay valid.
     const changed = code.replace(numericConstant, (_, exported = "", name, value) => {
       entries.push(`{ key: "${file}:${name}", original: ${name}, set: (value) => (${name} = value) }`);
       return `${exported}let   ${name} = ${value};`;
@@ -20,7 +21,7 @@ const variableConstants = {
   },
 };
 
-/** Replaces text in files of the core, for a mutant. */
+/** Returns a plugin that patches core source files to create a mutant for mutation testing. */
 function patching(patches) {
   return {
     name: "patches",
@@ -35,7 +36,7 @@ function patching(patches) {
   };
 }
 
-/** Writes the bundle to `outfile`. `output` and `input` have options of Rolldown. */
+/** Writes the bundle to `outfile`. `output` and `input` are Rolldown options. */
 export function bundleSimulator(entry, outfile, { output = {}, input = {}, patches = [] } = {}) {
   const plugins = [patching(patches), variableConstants, ...(input.plugins ?? [])];
   return joinInOne(entry, outfile, output, { ...input, plugins });

@@ -1,5 +1,5 @@
-// Runs `zabra shell` of the build once, and keeps what V8 has compiled for it: dist/bin/tools.cache. Its arguments are those
-// of codeCache.mjs, which does the same for the server.
+// Runs the built `zabra shell` once and saves V8's code cache to dist/bin/tools.cache. Takes the same
+// arguments as codeCache.mjs, which does the same for the server.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -18,7 +18,7 @@ if (canKeepCode) {
   const source = readFileSync(tools);
   const script = new Script(source.toString("latin1"), { filename });
   process.argv = [process.execPath, tools, "shell", "-server", connectString, "ls", "/"];
-  // The shell ends the process.
+  // `zabra shell` exits the process, so write the cache in an exit handler.
   process.on("exit", (exitCode) => {
     if (exitCode === 0) keepCode(script, source, target);
   });

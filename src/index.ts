@@ -11,26 +11,26 @@ import { runServer } from "./shell/server/server.ts";
 import { host, keys, port, startOptions, withoutEmpty } from "./shell/server/startOptions.ts";
 import type { TestServer, TestServerOptions } from "./testing/startTestServer.ts";
 
-/** Options of `startServer`. All of them are optional. */
+/** Options for `startServer`. All fields are optional. */
 export interface StartOptions {
-  /** Port for clients. The default, 0, takes any free port. */
+  /** Client port. The default, 0, selects a free port. */
   readonly port?: number;
   /** Address to listen on. The default is 127.0.0.1, and also ::1 if the machine has IPv6. */
   readonly host?: string;
   /**
-   * Folder for transaction logs and snapshots. It is created if it is missing. Without `dataDir`, all data is
-   * kept in memory and lost when the server ends.
+   * Directory for transaction logs and snapshots, created if it does not exist. Without `dataDir`, all data
+   * is stored in memory and is lost when the server stops.
    */
   readonly dataDir?: string;
   /**
-   * More keys, written as in zoo.cfg, such as `tickTime` or `extendedTypesEnabled`. The options `port`,
-   * `host` and `dataDir` override the keys `clientPort`, `clientPortAddress` and `dataDir`.
+   * Additional zoo.cfg settings, such as `tickTime` or `extendedTypesEnabled`. The `port`, `host` and
+   * `dataDir` options override the `clientPort`, `clientPortAddress` and `dataDir` settings.
    */
   readonly config?: Readonly<Record<string, string | number | boolean>>;
   /**
-   * Lowest level that is logged to standard output, or your own logger, such as pino, winston or `console`.
-   * By default nothing is logged. Warnings about `config`, for example about a misspelt key, are then emitted
-   * as warnings of the Node process.
+   * Minimum level to log to standard output, or your own logger, such as pino, winston or `console`. By
+   * default, nothing is logged, and warnings about `config` (for example, a misspelled setting) are emitted
+   * as Node process warnings.
    */
   readonly log?: LogLevel | OwnLog;
 }
@@ -43,9 +43,9 @@ const optionKinds: OptionKinds<StartOptions> = {
   log: anything,
 };
 
-/** How a server ended. */
+/** Describes how a server terminated. */
 export interface ServerClosed {
-  /** 0 after `stop`. After a failure: the code with which the program `zabra` would have exited. */
+  /** 0 after `stop`. After a failure, the exit code that the `zabra` command would have returned. */
   readonly exitCode: number;
 }
 
@@ -53,35 +53,37 @@ export interface ServerClosed {
 export interface StartedServer {
   /** Connect string for clients on this machine, as `host:port`. */
   readonly connectString: string;
-  /** Address that the server listens on. `::` and `0.0.0.0` stand for all addresses. */
+  /** Address that the server listens on. `::` and `0.0.0.0` mean all interfaces. */
   readonly host: string;
   readonly port: number;
-  /** Port for clients with TLS, or -1 if there is none. */
+  /** TLS client port, or -1 if there is none. */
   readonly securePort: number;
   /**
-   * Port of the AdminServer (HTTP), or -1 if it is off. It is on if `config` has a port for it, such as
-   * `{ "admin.serverPort": 0 }` for any free one.
+   * AdminServer (HTTP) port, or -1 if the AdminServer is disabled. To enable it, set its port in `config`.
+   * For example, `{ "admin.serverPort": 0 }` selects a free port.
    */
   readonly adminPort: number;
-  /** Port of the Prometheus exporter (`metricsProvider.*`). -1 if it is off. */
+  /** Port of the Prometheus exporter (`metricsProvider.*`), or -1 if the exporter is disabled. */
   readonly metricsPort: number;
   /**
-   * Stops the server: it accepts no more clients, answers the requests in flight, syncs its log and closes.
-   * Further calls wait for the same end.
+   * Shuts down gracefully: stops accepting clients, completes in-flight requests, syncs the transaction log
+   * and closes. Subsequent calls wait for the same shutdown.
    */
   stop(): Promise<void>;
-  /** Resolves when the server has ended, by `stop` or by a failure such as a disk error. Never rejects. */
+  /**
+   * Resolves when the server has stopped, either through `stop` or because of a failure such as a disk error.
+   * Never rejects.
+   */
   readonly closed: Promise<ServerClosed>;
 }
 
 /**
- * Starts a server in this process. The promise resolves when a standalone server accepts writes. It rejects
- * with an Error whose message names the key, file or port at fault. Several servers may run in one process. A
- * failed server never ends the process.
+ * Starts a server in the current process. For a standalone server, the promise resolves once the server
+ * accepts writes. On failure, it rejects with an Error that identifies the offending setting, file or port.
+ * Multiple servers can run in one process, and a server failure never terminates the process.
  *
- * With `server.N` in `config`, the promise resolves once the member listens, possibly without a quorum, so
- * that you can start members one after the other. To wait for the quorum, `connect` a client or poll
- * `/readyz`.
+ * If `config` contains `server.N`, the promise resolves once the member is listening, even without a quorum,
+ * so that you can start members sequentially. To wait for a quorum, `connect` a client or poll `/readyz`.
  */
 export async function startServer(options: StartOptions = {}): Promise<StartedServer> {
   const given = startOptions("startServer", options, optionKinds);
@@ -113,14 +115,14 @@ export async function startServer(options: StartOptions = {}): Promise<StartedSe
   };
 }
 
-/** Returns a warning for keys that only the program `zabra` honours. */
+/** Returns a warning for log settings that only the `zabra` command honors. */
 function idleLogKeys(written: Readonly<Record<string, unknown>>): Notice[] {
   const idle = ["log.file", "log.format"].filter((key) => written[key] !== undefined);
   if (idle.length === 0) return [];
   return [new Notice("warn", `${idle.join(", ")}: no effect here`, "the option log takes a logger")];
 }
 
-/** Returns a warning for each key whose value differs from the option that stands for it. */
+/** Returns a warning for each setting whose value conflicts with the corresponding option. */
 function keysBesideOptions(
   written: Readonly<Record<string, unknown>>,
   { port: ownPort, host: ownHost, dataDir }: StartOptions,
@@ -145,12 +147,12 @@ function connectString(host: string, port: number): string {
 }
 
 /**
- * Starts a ZooKeeper in this process for a test to break: one server, or several that elect a leader. Its
- * data is in memory. Resolves when a write would succeed. Rejects with an Error that says what to write
- * instead.
+ * Starts an in-process ZooKeeper test server with fault injection, either standalone or as an ensemble that
+ * elects a leader. Data is stored in memory. Resolves once writes can succeed. If the options are invalid,
+ * rejects with an Error that explains how to fix them.
  */
 export async function startTestServer(options: TestServerOptions = {}): Promise<TestServer> {
-  // Programs that only start servers for real load nothing of it.
+  // Imported lazily so that programs that only start production servers never load the testing code.
   const testing = await import("./testing/startTestServer.ts");
   return testing.startTestServer(options);
 }

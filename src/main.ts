@@ -4,9 +4,9 @@ import { nameServerProcess } from "./shell/cli/processName.ts";
 import { stopSignals } from "./shell/cli/signals.ts";
 
 /**
- * The program `zabra`. Each command imports its modules only when it runs. That speeds up a start from
- * separate modules. The build joins all modules into one file, where it would gain nothing
- * (scripts/joinModules.mjs).
+ * Entry point of the `zabra` command. Each subcommand imports its modules lazily, which speeds up startup
+ * when running unbundled. The build merges all modules into one file, where lazy imports would have no
+ * benefit (scripts/joinModules.mjs).
  */
 async function main(words: readonly string[]): Promise<number> {
   const command = await parseCommand(words);
@@ -71,24 +71,26 @@ async function runServe(command: Extract<Command, { kind: "serve" }>): Promise<n
   const { serve } = await import("./shell/cli/serve.ts");
   if (process.env["ZABRA_MEMBER_ADDRESS"])
     return serve(command, () => import("./shell/scaling/runScaled.ts"));
-  // Only a process that `zabra ensemble` has forked has both.
+  // Only a process forked by `zabra ensemble` has both this variable and an IPC channel.
   if (process.env["ZABRA_STAGE"] && process.send !== undefined)
     return serve(command, () => import("./shell/breaking/stagedServer.ts"));
   return serve(command, () => import("./shell/server/server.ts"));
 }
 
-/** Returns the signal that stops a benchmark in good order. */
+/** Returns an AbortSignal that stops a benchmark gracefully. */
 function benchStop(): AbortSignal {
   const stopped = new AbortController();
-  // A second signal ends the process at once.
+  // A second signal terminates the process immediately.
   for (const signal of stopSignals) process.once(signal, () => stopped.abort());
-  // The reader of the output is gone, as with `| head`. The benchmark stops, and still deletes what it
-  // created on the server.
+  // The output pipe was closed, for example by `| head`. The benchmark stops but still deletes the znodes
+  // that it created.
   process.stdout.on("error", () => stopped.abort());
   return stopped.signal;
 }
 
-/** These commands run until they are stopped. A parent that reads no output must not block the stop. */
+/**
+ * Commands that run until stopped. A parent process that does not read their output must not block shutdown.
+ */
 const services = new Set(["dev", "ensemble", "console"]);
 const words = process.argv.slice(2);
 const isService = services.has(words.find((word) => !word.startsWith("-")) ?? "");

@@ -1,4 +1,6 @@
-// One client with some requests in flight, for ../clients.ts: <library> <connect string> <work> <in flight> <seconds>
+// Runs one client with a fixed number of requests in flight, for ../clients.ts.
+//
+//   clientJob.mjs <library> <connect string> <work> <in flight> <seconds>
 import { once } from "node:events";
 import { createRequire } from "node:module";
 
@@ -7,7 +9,10 @@ const require = createRequire(import.meta.url);
 const data = Buffer.alloc(100, "x");
 const root = `/${library}-${process.pid}`;
 
-/** Each function sends one request and calls `done` with an error or null. */
+/**
+ * Creates an adapter for the Zabra client. An adapter's `ask` sends one request and calls `done` with an
+ * error or null.
+ */
 async function ours() {
   const { connect } = require("../../dist/package/client.js");
   const zk = await connect(connectString, { sessionTimeoutMs: 30_000 });
@@ -41,7 +46,7 @@ async function theirs() {
 const client = await (library === "zabra" ? ours() : theirs());
 let sent = 0;
 let answered = 0;
-/** Keeps the requests in flight for so long. */
+/** Keeps the requests in flight for `ms` milliseconds. */
 const run = (ms) =>
   new Promise((resolve, reject) => {
     const untilMs = performance.now() + ms;

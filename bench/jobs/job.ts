@@ -2,17 +2,20 @@ import type { LoadClient } from "../../src/shell/bench/benchClient.ts";
 import { LoadClient as Client } from "../../src/shell/bench/benchClient.ts";
 import type { ServerProcess } from "../serverProcess.ts";
 
-/** One kind of work that grows with the data or the number of clients, done while two other clients are measured. */
+/**
+ * A workload whose cost grows with the amount of data or the number of clients. It runs while two other
+ * clients are measured.
+ */
 export interface Job {
-  /** A short name for the command line, unique. */
+  /** Unique short name, used on the command line. */
   readonly key: string;
-  /** The row of the table: what is done to how many. */
+  /** Row title in the results table, which describes the operation and what the amount counts. */
   readonly title: string;
-  /** The usual amount; ten times as many are measured, too. */
+  /** The base amount. The job is also measured at ten times this amount. */
   readonly amount: number;
-  /** Keys of zoo.cfg that the job needs. */
+  /** zoo.cfg settings that the job requires. */
   readonly keys?: Readonly<Record<string, string>>;
-  /** Makes everything that the job needs and returns the job itself. */
+  /** Sets up everything that the job needs and returns the function that runs it. */
   readonly prepare: (server: ServerProcess, amount: number) => Promise<() => Promise<void>>;
 }
 
@@ -30,7 +33,7 @@ export async function openSessions({ address }: ServerProcess, count: number): P
   return sessions;
 }
 
-/** Calls `work` for every session, for all of them at once. */
+/** Calls `work` for all sessions concurrently. */
 export async function forAll(
   sessions: readonly LoadClient[],
   work: (session: LoadClient, index: number) => Promise<unknown>,

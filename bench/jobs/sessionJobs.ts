@@ -4,12 +4,15 @@ import { data, watchRequest } from "../manyNodes.ts";
 import type { ServerProcess } from "../serverProcess.ts";
 import { forAll, openSessions, pause, type Job } from "./job.ts";
 
-/** The descriptors of one process are limited to 20,000 on many machines. */
+/** Many machines limit a process to 20,000 file descriptors. */
 const usualSessions = 1900;
 const ephemeralsEach = 5;
 const shared = "/shared";
 const nothing = new Uint8Array(0);
-/** Sessions of the jobs that let them expire; the server looks for expired ones every tickTime, 2 s. */
+/**
+ * Session timeout for the jobs that let sessions expire. The server checks for expired sessions every
+ * tickTime (2 s).
+ */
 const shortTimeoutMs = 20_000;
 const expiryWaitMs = shortTimeoutMs + 6000;
 const shortSessions = { minSessionTimeout: "4000", maxSessionTimeout: String(shortTimeoutMs) };
@@ -27,7 +30,7 @@ async function withEphemerals(server: ServerProcess, count: number): ReturnType<
   return sessions;
 }
 
-/** Sessions that do the same thing in the same moment. */
+/** Jobs in which many sessions perform the same operation simultaneously. */
 export const sessionJobs: readonly Job[] = [
   {
     key: "open",

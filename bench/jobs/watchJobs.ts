@@ -10,11 +10,11 @@ import { forAll, openSessions, type Job } from "./job.ts";
 const usualWatches = 100_000;
 const watchers = 100;
 const outstanding = 500;
-/** Paths in one setWatches2: the official client sends 128 KB of them in a request. */
+/** Number of paths per setWatches2 request. The official client sends 128 KB of paths per request. */
 const pathsInRequest = 8000;
 const usualDepth = 100;
 
-/** A hundred sessions that watch the same znodes. */
+/** Opens 100 sessions that all watch the same znodes. */
 async function watched(server: ServerProcess, amount: number): Promise<LoadClient[]> {
   const nodes = amount / watchers;
   await makeNodes(server.client, nodes);

@@ -7,7 +7,7 @@ import { watchJobs } from "./watchJobs.ts";
 
 const wordTimes = 3;
 
-/** Asks a four-letter word and reads its answer to the end. */
+/** Sends a four-letter command and reads the entire response. */
 function ask({ port }: ServerProcess, word: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect(port, "127.0.0.1", () => socket.write(word));
@@ -17,7 +17,10 @@ function ask({ port }: ServerProcess, word: string): Promise<void> {
   });
 }
 
-/** Words asked of a server that another job has prepared, or of one with quotas. */
+/**
+ * Creates a job that sends a four-letter command to a server, which is populated either by another job's
+ * setup or with quotas.
+ */
 function jobOf(word: string, title: string, amount: number, prepare: Job["prepare"]): Job {
   return {
     key: word,

@@ -19,7 +19,7 @@ const outstanding = 500;
 const openAcl = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 const parent = "/parent";
 const usualChildren = 100_000;
-/** Time for three looks at all containers. */
+/** Long enough for three scans of all container znodes. */
 const looksMs = 10_000;
 
 function countBelow(path: string): LoadRequest {
@@ -129,7 +129,7 @@ export const znodeJobs: readonly Job[] = [
     title: "entries of an ACL list, read by a client with 900 digest users",
     amount: 1000,
     prepare: async (server, amount) => {
-      // Answers to auth have the zxid 0, so they have to be the first.
+      // Replies to auth requests have zxid 0, so those requests must be the first in the session.
       const [reader] = await openSessions(server, 1);
       const entry = (index: number): (typeof openAcl)[0] => ({
         perms: 1,

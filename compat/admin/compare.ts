@@ -1,5 +1,6 @@
-// The AdminServers of Apache and of Zabra, asked the same: status codes, fields and their kinds must be equal. Then each
-// server restores a snapshot of the other: npx tsx compat/admin/compare.ts
+// Sends the same requests to the AdminServers of ZooKeeper and Zabra. Status codes, fields and field types
+// must match. Each server then restores a snapshot from the other.
+//   npx tsx compat/admin/compare.ts
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { recordedStatuses, shapeOf } from "../../test/support/adminGolden.ts";
@@ -8,10 +9,12 @@ import { freePort } from "../../test/support/freePorts.ts";
 import { LaunchedServer } from "../fourletter/launchedServer.ts";
 import { RawClient } from "../fourletter/rawClient.ts";
 
-/** Questions whose answers differ on purpose; docs/differences.md says how. */
+/** Requests whose responses differ intentionally. See docs/differences.md for details. */
 const differsOnPurpose =
   /shed|^POST ruok|^GET (system_properties|sysp|initial_configuration|icfg)$|^\(list\)/;
-/** Questions of which only the fields of both are compared: their order differs between runs of a JVM. */
+/**
+ * Requests whose response fields are compared regardless of order, because the order varies between JVM runs.
+ */
 const isUnordered = /stat|srvr|monitor|mntr/;
 const login = { authorization: "digest operator:secret" };
 
@@ -33,7 +36,10 @@ async function start(name: "apache" | "zabra"): Promise<Admin> {
   return { server, port };
 }
 
-/** Opens the session that the answers show. It sends no pings, so both servers must run already. */
+/**
+ * Opens the session that appears in the responses. The client sends no pings, so both servers must already be
+ * running.
+ */
 async function prepare({ server }: Admin, name: string): Promise<void> {
   const client = await RawClient.open(server.port, 40_000);
   await client.create(`/${name}`, 0);
@@ -41,7 +47,7 @@ async function prepare({ server }: Admin, name: string): Promise<void> {
   await client.exists("/none", true);
 }
 
-/** Removes what ZooKeeper 3.10 words differently: its version, and the names of the memory fields. */
+/** Normalizes the output that differs in ZooKeeper 3.10: the version and the names of the memory fields. */
 const asVersion39 = (body: string): string =>
   body.replaceAll('"jvm.memory.', '"os.memory.').replace(/"3\.10\.\d+-(?=[0-9a-f]{40})/, '"3.9.6-');
 
@@ -51,7 +57,10 @@ const textOf = ({ status, headers, body }: HttpAnswer, isSorted: boolean): strin
   return JSON.stringify([status, isJson, isSorted ? namesIn(shape) : shape]);
 };
 
-/** All texts within a shape, sorted. Metrics with a number in their name exist once something was counted. */
+/**
+ * Returns all strings in a shape, sorted. Omits metrics with a number in their name, which exist only after
+ * something has been counted.
+ */
 function namesIn(shape: unknown): string[] {
   const names = Array.isArray(shape) ? shape.flatMap(namesIn) : [String(shape)];
   return Array.from(new Set(names))
@@ -80,7 +89,10 @@ async function compareAnswers(apache: Admin, zabra: Admin): Promise<void> {
   }
 }
 
-/** Restores a snapshot of `name` into another server, which then has the node that only `name` had. */
+/**
+ * Restores a snapshot from server `name` into another server, and checks that the target then has the znode
+ * that only `name` had.
+ */
 async function restoreInto(to: Admin, name: string, snapshot: Buffer): Promise<void> {
   const question = { method: "POST", headers: login, body: snapshot };
   const { status, body } = await askHttp(to.port, "/commands/restore", question);

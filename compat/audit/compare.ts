@@ -1,5 +1,6 @@
-// The audit logs of Apache and of Zabra after the same steps of the same clients, line by line:
-// npx tsx compat/audit/compare.ts. With --record, Apache's lines also become the golden ones of `npm test`.
+// Runs the same client operations against ZooKeeper and Zabra and compares the audit logs line by line. With
+// --record, ZooKeeper's output is also saved as the golden file for `npm test`.
+//   npx tsx compat/audit/compare.ts
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,7 +11,7 @@ import { LaunchedServer } from "../fourletter/launchedServer.ts";
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const golden = here("../../test/golden/audit/standalone.txt");
 
-/** Runs the steps against a server of its own, and returns the lines of the file that logback.xml names. */
+/** Runs the steps against a fresh server and returns the lines of the log file configured in logback.xml. */
 async function linesOf(launcher: string): Promise<string[]> {
   const folder = await mkdtemp(join(tmpdir(), "audit-"));
   const file = join(folder, "zookeeper_audit.log");

@@ -1,5 +1,6 @@
-// zabra backup, restore, export and import with servers of Apache as sources and targets, while clients write:
-// npx tsx compat/backup/check.ts [word…]. Words choose checks by their names.
+// Tests zabra backup, restore, export and import with ZooKeeper servers as sources and targets while clients
+// are writing. Arguments filter the checks by name.
+//   npx tsx compat/backup/check.ts [word…]
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cp, readdir, rm, writeFile } from "node:fs/promises";
@@ -20,7 +21,7 @@ interface Outcome {
   readonly stderr: string;
 }
 
-/** Runs a tool as a super user. Throws if it fails. */
+/** Runs a CLI tool as the superuser. Throws if it fails. */
 async function zabra(...words: string[]): Promise<Outcome> {
   const child = spawn(process.execPath, [program, ...words, ...login], { stdio: ["ignore", "pipe", "pipe"] });
   const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")]);
@@ -40,8 +41,8 @@ function expectEqual(found: readonly string[], expected: readonly string[], what
 }
 
 /**
- * Writes as fast as a server takes it, until `stop`. Resolves then with the number of writes. Each call of
- * `slowDown` makes the pauses between two writes longer.
+ * Writes as fast as the server allows until `stop` is called, which resolves with the number of writes. Each
+ * call to `slowDown` lengthens the pause between writes.
  */
 function load(zk: ZooKeeper): { slowDown: () => void; stop: () => Promise<number> } {
   let isOver = false;
@@ -60,7 +61,8 @@ function load(zk: ZooKeeper): { slowDown: () => void; stop: () => Promise<number
     }
   };
   const lanes = Promise.all(["a", "b", "c", "d"].map(lane));
-  // A check that fails kills its server under the load. That must not end the other checks.
+  // A failing check kills its server while the load is running. The resulting rejection must not abort the
+  // other checks.
   lanes.catch(() => undefined);
   return {
     slowDown: () => void (pauseMs = Math.max(20, pauseMs * 4)),
@@ -81,7 +83,7 @@ const someLines = [
   '{"path":"/zookeeper/quota/app/zookeeper_limits","data":"count=50,bytes=-1"}',
 ];
 
-/** Backups and exports of one kind of server, with another one as the target. */
+/** Backs up and exports from one server implementation and restores into another. */
 async function copies(from: string, to: string): Promise<void> {
   const source = await lone(from, await folderFor(`${from}-to-${to}-source`), keys);
   const target = await lone(to, await folderFor(`${from}-to-${to}-target`), keys);
@@ -107,7 +109,7 @@ async function copies(from: string, to: string): Promise<void> {
     const kinds = /,"(?:container|ttlMs|next)":\w+/g;
     const plain = (lines: readonly string[]): string[] => lines.map((line) => line.replace(kinds, ""));
     const restored = await linesOf(adminOf(target));
-    // The root of the target has had one more child.
+    // Skip the root znode, which has had one extra child on the target.
     expectEqual(restored.slice(1), expected.slice(1), "the restored server");
     const overWire = (await zabra("export", "--server", addressOf(target))).stdout.split("\n");
     expectEqual(plain(overWire), plain(restored), "the client port");
@@ -116,7 +118,10 @@ async function copies(from: string, to: string): Promise<void> {
   }
 }
 
-/** The folders of a running server, copied while clients write, lead to every moment. */
+/**
+ * Checks that copies of a running server's data directories, taken while clients write, allow recovery to any
+ * point in time.
+ */
 async function moments(kind: string): Promise<void> {
   const source = await lone(kind, await folderFor(`${kind}-moments`), keys);
   const zk = await connect(addressOf(source));
@@ -146,8 +151,8 @@ async function moments(kind: string): Promise<void> {
 }
 
 /**
- * Tells whether a state is that of one moment: each transaction of `load` creates a child and sets the data of
- * its parent to the same number. Every third child is deleted later.
+ * Checks whether an export is a consistent point-in-time state. Each transaction in `load` creates a child
+ * and sets the parent's data to the same number. Every third child is deleted afterward.
  */
 function isOneMoment(lines: readonly string[]): boolean {
   const data = new Map(
@@ -165,14 +170,18 @@ function isOneMoment(lines: readonly string[]): boolean {
   });
 }
 
-/** Snapshots over HTTP while clients write: each one has the state of one moment, or the user is told. */
+/**
+ * Takes snapshots over HTTP while clients write. Each snapshot must either be consistent or come with a
+ * warning.
+ */
 async function underLoad(kind: string): Promise<void> {
   const source = await lone(kind, await folderFor(`${kind}-load`), keys);
   const zk = await connect(addressOf(source));
   const writing = load(zk);
   let told = 0;
   let count = 0;
-  // Under full load, a quiet moment is a matter of luck. So the load sinks until a backup has found one.
+  // Under full load, catching an idle moment is a matter of luck, so reduce the load until one backup is
+  // consistent.
   for (let i = 0; i < 5 || (told === i && i < 10); i++) {
     if (i >= 5) writing.slowDown();
     count++;
@@ -188,7 +197,7 @@ async function underLoad(kind: string): Promise<void> {
   await zk.close();
 }
 
-/** A subtree is restored through any member while the others serve. */
+/** Restores a subtree through an arbitrary ensemble member while the other members keep serving. */
 async function subtree(): Promise<void> {
   const ensemble = new Ensemble("subtree", ["apache", "zabra", "zabra"], keys);
   await ensemble.prepare();
@@ -214,7 +223,7 @@ async function subtree(): Promise<void> {
   }
 }
 
-/** A server of Apache starts with a copy of a backup's folder. */
+/** Checks that both ZooKeeper and Zabra can start from a copy of a backup directory. */
 async function startWithCopy(): Promise<void> {
   const source = await lone("apache", await folderFor("copy-source"), keys);
   const zk = await connect(addressOf(source));

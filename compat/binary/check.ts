@@ -1,4 +1,5 @@
-// Builds the single executable and uses it as somebody without Node does: npm run compat:binary
+// Builds the single executable and tests it in an environment without Node:
+//   npm run compat:binary
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
@@ -13,7 +14,7 @@ import { StartedProgram } from "./startedProgram.ts";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const golden = join(root, "test", "golden", "disk", "all_txns", "data", "version-2");
 const folder = mkdtempSync(join(tmpdir(), "zabra-binary-"));
-/** Neither Node nor any other program is found. */
+/** An environment in which neither Node nor any other program is on the PATH. */
 const env = { PATH: folder, NODE_OPTIONS: "" };
 let binary = "";
 
@@ -21,7 +22,7 @@ function expect(found: unknown, wanted: unknown): void {
   if (found !== wanted) throw new Error(`found ${String(found)}, expected ${String(wanted)}`);
 }
 
-/** What the executable prints. */
+/** Runs the executable and returns its stdout. */
 function run(...words: string[]): string {
   return execFileSync(binary, words, { cwd: folder, env, encoding: "utf8" });
 }
@@ -94,7 +95,7 @@ await check("asks for koffi if clients log in by Kerberos", async () => {
     config,
     `dataDir=${folder}/kerberos\nclientPort=2181\njava.security.auth.login.config=${jaas}\n`,
   );
-  // The repository has koffi, and so has what lies in it.
+  // Copy the binary out of the repository, where it would find the repository's koffi.
   const alone = join(folder, "zabra");
   copyFileSync(binary, alone);
   const { status, stderr } = spawnSync(alone, ["--check-config", config], {

@@ -6,7 +6,7 @@ import { connectClient } from "../../test/client/nodeClient.ts";
 
 const msMax = 60_000;
 
-/** A server as a user starts it, by any command. */
+/** A server process, started by an arbitrary command the way a user would start it. */
 export class StartedProgram {
   readonly port: number;
   readonly #child: ChildProcessByStdio<null, Readable, Readable>;
@@ -16,14 +16,14 @@ export class StartedProgram {
     this.port = port;
   }
 
-  /** Settles once the server says that it is ready. Rejects with what it has said if it ends. */
+  /** Resolves once the server logs that it is ready. Rejects with the server's output if it exits first. */
   static async start(
     command: readonly string[],
     options: { readonly cwd: string; readonly env?: NodeJS.ProcessEnv },
   ): Promise<StartedProgram> {
     const [name, ...words] = command;
     const child = spawn(name, words, { ...options, stdio: ["ignore", "pipe", "pipe"] });
-    // A check that fails leaves nothing running.
+    // Do not leave the server running if a check fails.
     const kill = (): void => void child.kill("SIGKILL");
     process.once("exit", kill);
     child.once("exit", () => process.off("exit", kill));
@@ -47,7 +47,7 @@ export class StartedProgram {
     }
   }
 
-  /** Makes a znode. */
+  /** Creates a znode. */
   async write(path: string, data: string): Promise<void> {
     const client = await connectClient(`127.0.0.1:${this.port}`);
     await client.create(path, data);
@@ -61,7 +61,10 @@ export class StartedProgram {
     return data;
   }
 
-  /** Ends it as an operator does; answers the exit code, null if it had to be killed. */
+  /**
+   * Stops the server with SIGTERM, as an operator would. Returns the exit code, or null if the process had to
+   * be killed.
+   */
   async stop(): Promise<number | null> {
     const exit = once(this.#child, "exit");
     const late = setTimeout(() => this.#child.kill("SIGKILL"), msMax);

@@ -1,5 +1,6 @@
-// The recipes of the client library against Apache's server, behind a proxy that cuts connections and loses answers:
-// npx tsx compat/client-library/apache.ts [--seconds 18] [--seed 1] [--launch compat/launch/apache]
+// Tests the client library's recipes against a ZooKeeper server, through a proxy that drops connections and
+// responses:
+//   npx tsx compat/client-library/apache.ts [--seconds 18] [--seed 1] [--launch compat/launch/apache]
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -28,20 +29,20 @@ const { values } = parseArgs({
 });
 const sessionTimeoutMs = 1500;
 const muteMs = 800;
-/** Long enough for the server to end all sessions. */
+/** Long enough for the server to expire all sessions. */
 const shutMs = 2500;
 const server = await LaunchedServer.start(values.launch, "srvr", [], { tickTime: 500 });
 const proxy = await FaultyProxy.open(server.port);
 const direct = await connect(`127.0.0.1:${server.port}`);
 
 let state = Number(values.seed);
-/** A small generator of numbers from 0 to 1, so that a seed gives the same faults. */
+/** A simple PRNG that returns numbers from 0 to 1, so that the same seed produces the same faults. */
 function random(): number {
   state = (Math.imul(state, 1103515245) + 12345) & 0x7fffffff;
   return state / 0x80000000;
 }
 
-/** Runs something while connections are cut and answers are lost; some sessions expire by that. */
+/** Calls `run` while the proxy drops connections and responses, which causes some sessions to expire. */
 async function underFaults(run: (isOver: () => boolean) => Promise<void>): Promise<void> {
   const untilMs = performance.now() + (Number(values.seconds) * 1000) / 3;
   let faults = 0;
@@ -57,7 +58,10 @@ async function underFaults(run: (isOver: () => boolean) => Promise<void>): Promi
   }
 }
 
-/** Uses one session after the other until it is over. Answers how many have expired. */
+/**
+ * Calls `run` until `isOver` returns true, opening a new session whenever one is lost. Returns the number of
+ * sessions that expired.
+ */
 async function inSessions(isOver: () => boolean, run: (zk: ZooKeeper) => Promise<void>): Promise<number> {
   let expired = 0;
   while (!isOver()) {

@@ -1,5 +1,6 @@
-// Apache Curator and the client library in one queue, for each recipe, on our server and on Apache's:
-// npx tsx compat/client-library/curator.ts
+// Tests that Apache Curator and the client library interoperate on the same znodes for each recipe, against
+// both Zabra and ZooKeeper:
+//   npx tsx compat/client-library/curator.ts
 import { deepStrictEqual as same, ok } from "node:assert";
 import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
@@ -20,7 +21,10 @@ if (jars.startsWith("skipped")) {
   process.exit(0);
 }
 
-/** So long must somebody go on waiting whose znode is there, and so long may a check take, in ms. */
+/**
+ * How long a call must stay blocked after its znode appears (`graceMs`), and the timeout for each check
+ * (`checkMs`).
+ */
 const graceMs = 100;
 const checkMs = 30_000;
 
@@ -34,7 +38,7 @@ createInterface(java.stdout).on("line", (line) => {
   answers[Number(number)](outcome, words.join(" "));
 });
 
-/** Lets Curator do "actor verb path word". */
+/** Sends a command of the form "actor verb path argument" to the Curator process. */
 function curator(order: string): Promise<string> {
   return new Promise((resolve, reject) => {
     java.stdin.write(`${answers.length} ${order}\n`);
@@ -50,7 +54,7 @@ async function until(holds: () => Promise<boolean> | boolean): Promise<void> {
   while (!(await holds())) await sleep(5);
 }
 
-/** Throws unless a call still waits when a folder has got a number of children. */
+/** Throws unless `call` is still pending after the parent znode has reached `count` children. */
 async function waits(
   zk: client.ZooKeeper,
   call: Promise<unknown>,
@@ -63,7 +67,10 @@ async function waits(
 
 type Take = () => Promise<{ release(): Promise<void> }>;
 
-/** Ours holds, Curator waits, ours waits behind it. `others` is the number of further znodes in the folder. */
+/**
+ * Queues three contenders: our client holds the lock, Curator waits, and our client waits behind Curator.
+ * `others` is the number of additional znodes under the parent.
+ */
 async function inOneQueue(zk: client.ZooKeeper, take: Take, order: string, folder: string, others = 0) {
   const first = await take();
   const second = curator(`a ${order}`);
@@ -154,7 +161,7 @@ const checks: Readonly<Record<string, (zk: client.ZooKeeper) => Promise<void>>> 
     await curator("a consume /jobs");
     await jobs.put("three");
     await until(async () => (await zk.children("/jobs")).length === 1);
-    // Curator has left alone the item that is locked.
+    // Curator must have skipped the locked item.
     same(await curator("b consumed"), "three");
     await first.done();
     const all = Array.from({ length: 200 }, (_, i) => `${i}`);

@@ -7,7 +7,7 @@ interface Pair {
   isMuted: boolean;
 }
 
-/** A TCP proxy on the loopback, in front of one server, that cuts and mutes connections. */
+/** A loopback TCP proxy for a single server that can drop connections and discard responses. */
 export class FaultyProxy {
   readonly #door: Server;
   readonly #pairs = new Set<Pair>();
@@ -42,18 +42,21 @@ export class FaultyProxy {
     return `127.0.0.1:${(this.#door.address() as AddressInfo).port}`;
   }
 
-  /** Ends all connections. */
+  /** Closes all connections. */
   cut(): void {
     for (const pair of this.#pairs) this.#end(pair);
   }
 
-  /** Ends all connections and lets nobody in for so long. */
+  /** Closes all connections and rejects new ones for `ms` milliseconds. */
   shut(ms: number): void {
     this.#shutUntilMs = performance.now() + ms;
     this.cut();
   }
 
-  /** Picks one connection, whose answers are lost from now on; it is cut after `ms`, if the client has not done so. */
+  /**
+   * Picks a random connection and starts discarding its responses. Closes the connection after `ms` unless
+   * the client has already done so.
+   */
   mute(random: () => number, ms: number): void {
     const pair = [...this.#pairs][Math.floor(random() * this.#pairs.size)];
     if (pair === undefined) return;

@@ -1,5 +1,5 @@
-// The client library of the packed package, in Node and in Chromium, and over 10,000 reconnects:
-// npx tsx compat/client-library/packed.ts
+// Tests the client library from the npm tarball in Node, in Chromium, and across 10,000 reconnects:
+//   npx tsx compat/client-library/packed.ts
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -18,7 +18,7 @@ import { runScenarios, type ScenarioResult } from "./scenarios.mjs";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "zabra-client-"));
 
-/** The first line of `zabra dev`. */
+/** The first line that `zabra dev` prints. */
 interface Place {
   readonly connectString: string;
   readonly control: string;
@@ -41,7 +41,7 @@ function tell(where: string, { count, failed }: ScenarioResult): void {
   process.stdout.write(`${where}: ${count} scenarios\n`);
 }
 
-/** Runs the scenarios in another program that runs JavaScript. Throws if it fails. */
+/** Runs the scenarios in another JavaScript runtime. Throws on failure. */
 function inProgram([program, ...words]: readonly string[], project: string, place: Place): void {
   const scenarios = new URL("scenarios.mjs", import.meta.url).href;
   const file = join(project, "scenarios.mjs");
@@ -56,7 +56,7 @@ function inProgram([program, ...words]: readonly string[], project: string, plac
   tell(program, JSON.parse(stdout) as ScenarioResult);
 }
 
-/** Makes a project that has the package installed. */
+/** Creates a project with the package installed. */
 function makeProject(installed: string): string {
   const project = join(folder, "project");
   mkdirSync(join(project, "node_modules"), { recursive: true });
@@ -65,14 +65,14 @@ function makeProject(installed: string): string {
   return project;
 }
 
-/** Builds a page's code with a bundler, as people do who have installed the package. */
+/** Bundles the client for the browser, as a user of the installed package would. */
 async function bundled(project: string): Promise<string> {
   const stdin = { contents: 'export * from "zabra/client";', resolveDir: project };
   const { outputFiles } = await build({ stdin, bundle: true, write: false, globalName: "client" });
   return outputFiles[0].text;
 }
 
-/** Runs the scenarios in a page of the server. `library` is code that sets `client`. */
+/** Runs the scenarios in a page served by the server. `library` is code that defines `client`. */
 async function inBrowser(
   executable: string,
   library: string,

@@ -31,7 +31,7 @@ async function waitFor(what: string, isTrue: () => boolean | Promise<boolean>): 
     if (performance.now() > deadlineMs) throw new Error(`timed out waiting for ${what}`);
 }
 
-/** Runs a check with two sessions of one identity. */
+/** Runs a check with two sessions authenticated as the same user. */
 function checkWithClients(name: string, run: (a: client.ZooKeeper, b: client.ZooKeeper) => Promise<void>) {
   return check(name, async () => {
     await using a = await connectAs("owner");
@@ -202,7 +202,7 @@ async function checkLongRestart(): Promise<void> {
     for (const each of [...held, ...terms]) assert.ok(each.lost.aborted, `${each.path} is still held`);
   });
   proxy.shut(0);
-  // The server restores the old session with its ephemeral znodes, so the client has to give them up.
+  // The server restores the old session and its ephemeral znodes, so the client must release them.
   for (const [i, each] of (await acquiring).entries()) assert.ok(each.token > held[i].token);
   await waitFor("a new leader", () => terms.some(({ lost }) => !lost.aborted));
   for (const color of ["green", "blue"]) {

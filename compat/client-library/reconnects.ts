@@ -4,13 +4,13 @@ import type * as Client from "../../src/client/node/nodeClient.ts";
 import { FaultyProxy } from "./faultyProxy.ts";
 
 const reconnects = 10_000;
-/** The heap may grow by so much between the first tenth and the end. Less than 60 bytes for each reconnect. */
+/** Maximum heap growth from the 10% mark to the end of the run: less than 60 bytes per reconnect. */
 const growthBytesMax = 500_000;
 
 setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;
 
-/** Returns what is in use on the heap after a collection. */
+/** Returns the heap usage after garbage collection. */
 async function heapBytes(): Promise<number> {
   for (let i = 0; i < 3; i++) {
     await new Promise((resolve) => setImmediate(resolve));
@@ -19,10 +19,10 @@ async function heapBytes(): Promise<number> {
   return process.memoryUsage().heapUsed;
 }
 
-/** Throws if a session that has a watch and a lock keeps memory for each connection that it had. */
+/** Throws if a session that holds a watch and a lock leaks memory on every reconnect. */
 export async function checkReconnects(client: typeof Client, port: number): Promise<void> {
   const proxy = await FaultyProxy.open(port);
-  // The client pauses behind the last server of its list.
+  // Repeat the address, because the client backs off after trying the last server in its list.
   const servers = Array.from({ length: reconnects + 1 }, () => proxy.connectString).join(",");
   const zk = await client.connect(servers, { sessionTimeoutMs: 30_000 });
   const watch = zk.watch("/");

@@ -1,5 +1,6 @@
-// What the client library does in Node and in a browser alike: `client` has its exports, `url` is where it connects, and
-// `cut` ends the connection of a session. A browser gets this file as text, so it imports nothing.
+// Client library scenarios that run in both Node and a browser. `client` holds the library's exports, `url`
+// is the address to connect to, and `cut` drops a session's connection. This file is passed to the browser as
+// text, so it has no imports.
 
 const text = (data) => new TextDecoder().decode(data);
 
@@ -97,7 +98,7 @@ export const scenarios = {
   },
 };
 
-/** Runs all of them and resolves with what has failed, by the names of the scenarios. */
+/** Runs all scenarios. Resolves with the scenario count and the failures, keyed by scenario name. */
 export async function runScenarios({ client, url, cut }) {
   const failed = {};
   for (const [name, run] of Object.entries(scenarios)) {

@@ -14,7 +14,10 @@ import { StartedEnsemble } from "./startedEnsemble.ts";
 const buttonOf = (page: Page, name: string): Locator => page.getByRole("button", { name, exact: true });
 const push = (page: Page, name: string): Promise<void> => buttonOf(page, name).press("Enter");
 
-/** Asks a server itself: its role, `looking`, `silent` if it takes the connection and no more, or `gone`. */
+/**
+ * Queries a server directly. Returns its role, `looking`, `silent` if it accepts the connection but does not
+ * respond, or `gone` if it is down.
+ */
 async function roleAt(port: number): Promise<string> {
   const socket = connectTcp(port, "127.0.0.1");
   let text = "";
@@ -37,7 +40,7 @@ async function untilRole(port: number, wanted: RegExp): Promise<void> {
 
 const serving = /leader|follower|standalone/;
 
-/** Stops and pauses member 1, whose page it is, and undoes both. */
+/** Stops and restarts, then pauses and resumes member 1, whose console page is open. */
 async function breakOwnMember(page: Page, port: number): Promise<void> {
   await push(page, "Stop member 1");
   await untilRole(port, /gone/);
@@ -49,7 +52,10 @@ async function breakOwnMember(page: Page, port: number): Promise<void> {
   await untilRole(port, serving);
 }
 
-/** A write waits for the disk of the member that answers it, or for that of a majority. */
+/**
+ * Slows down every disk and checks write latency. A write waits for the disk of the member that responds, or
+ * for the disks of a majority.
+ */
 async function slowDisks(page: Page, ports: readonly number[]): Promise<void> {
   const zk = await connect(`127.0.0.1:${ports[0]}`);
   const writeMs = async (): Promise<number> => {
@@ -67,7 +73,7 @@ async function slowDisks(page: Page, ports: readonly number[]): Promise<void> {
   }
 }
 
-/** Cuts both lines of the leader, so that the others elect a new one, and mends them. */
+/** Partitions the leader from both followers so that they elect a new leader, then heals the partition. */
 async function cutLeaderOff(page: Page, ports: readonly number[]): Promise<void> {
   const roles = await until(
     () => Promise.all(ports.map(roleAt)),
@@ -86,7 +92,7 @@ async function cutLeaderOff(page: Page, ports: readonly number[]): Promise<void>
   await untilRole(ports[leader - 1], /follower/);
 }
 
-/** Runs `zabra dev`, and shows its stage. `use` gets the ports for clients. */
+/** Runs `zabra dev` and opens its Ensemble view. `use` receives the client ports. */
 async function onDev(page: Page, words: string[], use: (ports: number[]) => Promise<void>): Promise<void> {
   const dev = RunningProgram.zabra("dev", ...words);
   try {
@@ -99,7 +105,7 @@ async function onDev(page: Page, words: string[], use: (ports: number[]) => Prom
   }
 }
 
-/** Starts the zoo.cfg of member 1 by hand, after the button has stopped it. */
+/** Starts member 1 manually from its zoo.cfg after it was stopped from the console. */
 async function startAlone(ensemble: StartedEnsemble): Promise<void> {
   const file = join(ensemble.folder, "1", "zoo.cfg");
   ok(!/break|stage|ws:/i.test(readFileSync(file, "utf8").replace(ensemble.folder, "")));
@@ -125,13 +131,13 @@ export const breakScenarios: readonly Scenario[] = [
         await cutLeaderOff(page, ports);
         await slowDisks(page, ports);
         await breakOwnMember(page, ports[0]);
-        // The command outlives all of its members.
+        // The `zabra ensemble` process keeps running after all of its members have stopped.
         for (const id of [1, 2, 3]) await push(page, `Stop member ${id}`);
         for (const port of ports) await untilRole(port, /gone/);
         await startAlone(ensemble);
         for (const id of [2, 3]) await push(page, `Start member ${id}`);
         await untilRole(ports[1], serving);
-        // It ends in spite of a member that stands still.
+        // The process must exit even if a member is paused.
         await push(page, "Pause member 2");
         await untilRole(ports[1], /silent/);
       } finally {

@@ -1,6 +1,7 @@
-// What people do in the console, in a real Chromium, found by roles and names: npx tsx
-// compat/console/check.ts [word…]
-// The words choose scenarios by their titles. CHROMIUM names another browser than the one on the PATH.
+// End-to-end tests of the console in a real Chromium, locating elements by ARIA role and name:
+//   npx tsx compat/console/check.ts [word…]
+//
+// Arguments filter the scenarios by title. Set CHROMIUM to override the browser found on the PATH.
 import { readdirSync } from "node:fs";
 import process from "node:process";
 import type { Browser } from "playwright-core";
@@ -8,14 +9,16 @@ import { findChromium, openChromium } from "./chromium.ts";
 import { ConsoleServer } from "./consoleServer.ts";
 import type { Scenario, Stage } from "./scenario.ts";
 
-/** Each file `…Scenarios.ts` of this folder exports a list of them. Returns one list for each file. */
+/**
+ * Loads the scenarios that each `…Scenarios.ts` file in this directory exports. Returns one list per file.
+ */
 async function findScenarios(): Promise<Scenario[][]> {
   const names = readdirSync(new URL(".", import.meta.url)).filter((name) => name.endsWith("Scenarios.ts"));
   const files: Record<string, Scenario[]>[] = await Promise.all(names.map((name) => import(`./${name}`)));
   return files.map((file) => Object.values(file).flat());
 }
 
-/** Plays a scenario in a page of its own. Returns what went wrong, or null. */
+/** Runs a scenario in a new page. Returns a description of the failure, or null on success. */
 async function play(
   scenario: Scenario,
   browser: Browser,
@@ -25,7 +28,8 @@ async function play(
   page.setDefaultTimeout(10_000);
   const faults: string[] = [];
   page.on("pageerror", (error) => faults.push(String(error)));
-  // Among them is what the Content-Security-Policy has refused. A lost connection is no fault of the page.
+  // Console errors include Content-Security-Policy violations. Ignore lost connections, which are not bugs in
+  // the page.
   page.on("console", (message) => {
     if (message.type() === "error" && !/ERR_CONNECTION|WebSocket/.test(message.text()))
       faults.push(message.text());
@@ -69,7 +73,7 @@ async function main(words: readonly string[]): Promise<void> {
   }
   await browser.close();
   process.stdout.write(`${passed} passed, ${failed} failed\n`);
-  // A scenario that has failed may have left a session open, which would connect again and again.
+  // Exit explicitly: a failed scenario may have left a session open, which would reconnect forever.
   process.exit(failed === 0 ? 0 : 1);
 }
 

@@ -20,7 +20,7 @@ import {
 import { fitsEveryReader, press, typeInto } from "./readers.ts";
 import { dataOf, rowOf, until, untilData, visit, type Scenario, type Stage } from "./scenario.ts";
 
-/** Creates znodes with all that a copy or a file has to keep. */
+/** Creates znodes that cover everything a copy or an export must preserve. */
 async function plant(stage: Stage, root: string): Promise<void> {
   const { zk } = stage;
   await zk.create(root, 'é "text"\n');
@@ -104,7 +104,7 @@ export const choreScenarios: readonly Scenario[] = [
       await push(page, "Delete selected…");
       await expectList(page, "Will delete 2 znodes", ["/box/n00000", "/box/n00003"]);
       await fitsEveryReader(page, "the question before a deletion");
-      // Another znode takes the path, with the same version.
+      // Recreate the znode so that a different znode has the same path and version.
       await zk.multi([{ delete: "/box/n00003" }, { create: "/box/n00003" }]);
       await push(page, "Delete 2 znodes");
       await says(page, "/box/n00003 was modified after the preview");
@@ -130,7 +130,7 @@ export const choreScenarios: readonly Scenario[] = [
       await atRequest(page, OpCode.multi, 0, "lost");
       await push(page, "Resume");
       await says(page, "Applied: create 11 znodes");
-      // The source changes after its copy was written.
+      // Modify the source after its copy has been written.
       await atRequest(page, OpCode.multi, 1, "held");
       await push(page, "Resume");
       await meanwhile(page, () => zk.set("/big/n00000", "late"));

@@ -11,7 +11,7 @@ import { until, visit, type Stage } from "./scenario.ts";
 
 const program = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
 
-/** Runs a tool of `zabra` against the server of the stage. Resolves with its standard output. */
+/** Runs a `zabra` subcommand against the scenario's server. Resolves with its stdout. */
 export async function tool({ server }: Stage, name: string, ...words: string[]): Promise<string> {
   const all = [program, name, "--server", `127.0.0.1:${server.port}`, ...words];
   return (await promisify(execFile)(process.execPath, all)).stdout;
@@ -42,7 +42,7 @@ export function push(page: Page, name: string): Promise<void> {
   return press(page, page.getByRole("button", { name, exact: true }));
 }
 
-/** Waits until the dialog says something. */
+/** Waits until the dialog contains `text`. */
 export async function says(page: Page, text: string | RegExp): Promise<void> {
   try {
     await dialogOf(page).getByText(text).first().waitFor();
@@ -87,8 +87,9 @@ export async function fill(zk: ZooKeeper, path: string, count: number, data = ""
 }
 
 /**
- * Does something to one request of the page: to that of a type, after `passed` others of it. Its answer is
- * lost, or the request itself, or it waits with all later ones until `release`. Pings pass.
+ * Intercepts one request from the page: the first request of `type` after `passed` such requests have gone
+ * through. Depending on `fate`, drops the response, drops the request, or holds it and all later requests
+ * until `release` is called. Pings always go through.
  */
 export async function atRequest(
   page: Page,
@@ -116,7 +117,7 @@ export async function atRequest(
   }`);
 }
 
-/** Waits until the request of `atRequest` is held, does something, and lets it go. */
+/** Waits until `atRequest` is holding a request, runs `deed`, and then releases the request. */
 export async function meanwhile(page: Page, deed: () => Promise<unknown>): Promise<void> {
   await until(() => page.evaluate<boolean>("isHeld"), Boolean);
   await deed();

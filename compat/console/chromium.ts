@@ -5,7 +5,7 @@ import { chromium, type Browser } from "playwright-core";
 
 const names = ["chromium", "chromium-browser", "google-chrome"];
 
-/** Nothing that a browser asks for by itself: the page needs its server alone. */
+/** Disables the browser's background requests, since the page needs only its own server. */
 const quiet = [
   "--disable-background-networking",
   "--disable-component-update",
@@ -14,7 +14,9 @@ const quiet = [
   "--disable-gpu",
 ];
 
-/** Returns the browser that the setting `CHROMIUM` names, or one on the PATH, or undefined. */
+/**
+ * Returns the browser given by the `CHROMIUM` environment variable, or else one on the PATH, or undefined.
+ */
 export function findChromium(): string | undefined {
   const { CHROMIUM, PATH = "" } = process.env;
   if (CHROMIUM !== undefined) return CHROMIUM;
@@ -29,9 +31,9 @@ export function findChromium(): string | undefined {
   });
 }
 
-/** Starts a browser without a window. */
+/** Launches a headless browser. */
 export function openChromium(executablePath: string): Promise<Browser> {
-  // Chromium refuses its sandbox to root, as whom CI runs.
+  // Chromium's sandbox does not work as root, and CI runs as root.
   const isRoot = process.getuid?.() === 0;
   return chromium.launch({ executablePath, chromiumSandbox: !isRoot, args: quiet });
 }

@@ -13,7 +13,9 @@ const launcher = fileURLToPath(new URL("../launch/zabra", import.meta.url));
 const startMs = 30_000;
 const pollMs = 50;
 
-/** A lone server with its console. It can be stopped, and started again on its ports and its data. */
+/**
+ * A standalone server with the console enabled. It can be stopped and restarted with the same ports and data.
+ */
 export class ConsoleServer {
   readonly port: number;
   readonly url: string;
@@ -28,7 +30,7 @@ export class ConsoleServer {
     this.url = `http://127.0.0.1:${adminPort}/`;
   }
 
-  /** @param more Keys of its zoo.cfg beside the usual ones, or in their place. */
+  /** @param more zoo.cfg settings that extend or override the defaults. */
   static async create(more: Readonly<Record<string, string>> = {}): Promise<ConsoleServer> {
     const folder = await mkdtemp(join(tmpdir(), "console-"));
     const [port = 0, adminPort = 0] = await freePorts(2);
@@ -80,7 +82,7 @@ export class ConsoleServer {
     await rm(this.#folder, { recursive: true, force: true });
   }
 
-  /** Opens a session of another client than the page. */
+  /** Opens a client session separate from the page's session. */
   connect(): Promise<ZooKeeper> {
     return connect(`127.0.0.1:${this.port}`);
   }

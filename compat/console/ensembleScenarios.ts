@@ -4,7 +4,7 @@ import { formatHex } from "../../protocol/longs.ts";
 import type { Scenario } from "./scenario.ts";
 import { StartedEnsemble, type ShownMember } from "./startedEnsemble.ts";
 
-/** Runs a test with three servers of its own. */
+/** Runs a test against a dedicated three-server ensemble. */
 async function withEnsemble(test: (ensemble: StartedEnsemble) => Promise<void>): Promise<void> {
   const ensemble = await StartedEnsemble.start();
   try {
@@ -14,7 +14,7 @@ async function withEnsemble(test: (ensemble: StartedEnsemble) => Promise<void>):
   }
 }
 
-/** Returns the zxid with which a member has created a znode. */
+/** Returns a znode's czxid as reported by the given member. */
 async function czxidAt(ensemble: StartedEnsemble, member: ShownMember, path: string): Promise<string> {
   const zk = await ensemble.connect(member);
   try {
@@ -24,7 +24,7 @@ async function czxidAt(ensemble: StartedEnsemble, member: ShownMember, path: str
   }
 }
 
-/** Goes through the story on the stage, and returns its sentences. */
+/** Steps through the replay animation and returns the caption of each step. */
 async function sentencesOf(page: Page): Promise<readonly string[]> {
   const story = page.getByRole("region", { name: "Replay" });
   const steps = story.getByRole("list", { name: "Steps" }).getByRole("button");
@@ -45,7 +45,7 @@ export const ensembleScenarios: readonly Scenario[] = [
       withEnsemble(async (ensemble) => {
         const [near] = ensemble.followers;
         await page.goto(`${near.url}#/transactions`);
-        // The role is the first thing that the server tells of itself. Transactions follow from then on.
+        // The server sends its role first, and streams transactions from then on.
         await page.getByRole("banner").getByText("follower").waitFor();
         const zk = await ensemble.connect(near);
         const log = page.getByRole("log", { name: "Transactions" });
@@ -90,7 +90,7 @@ export const ensembleScenarios: readonly Scenario[] = [
         ok(sentences.includes(`vote for member ${ensemble.leader.id}. 2 of 3 is a quorum`), sentences);
         ok(sentences.includes(`Member ${ensemble.leader.id} leads epoch 2.`), sentences);
         await page.getByRole("link", { name: "Charts" }).click();
-        // The election at startup, and this one.
+        // Expect two elections: the one at startup and this one.
         await page.getByText("Leader elections").getByRole("link").nth(1).waitFor();
         await page.getByRole("figure").first().locator(".chart-election").nth(1).waitFor();
       }),

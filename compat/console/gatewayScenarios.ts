@@ -18,7 +18,7 @@ const fixture = (name: string): string => pathOf(`../../test/fixtures/tls/${name
 const push = (page: Page, name: string): Promise<void> =>
   press(page, page.getByRole("button", { name, exact: true }));
 
-/** Runs `zabra console`. `use` gets the address that it prints. */
+/** Runs `zabra console`. `use` receives the URL that it prints. */
 async function withConsole(page: Page, words: string[], use: (url: string) => Promise<void>): Promise<void> {
   const program = RunningProgram.zabra("console", ...words);
   try {
@@ -31,7 +31,7 @@ async function withConsole(page: Page, words: string[], use: (url: string) => Pr
   }
 }
 
-/** Resolves with what `zabra console` says when it does not start, or with "" if it does. */
+/** Resolves with the error output of `zabra console` if it fails to start, or with "" if it starts. */
 async function refusalOf(...words: string[]): Promise<string> {
   const program = RunningProgram.zabra("console", ...words);
   await program.firstLine;
@@ -46,7 +46,7 @@ async function save(page: Page, text: string): Promise<void> {
   await page.getByRole("button", { name: "Edit", exact: true }).waitFor();
 }
 
-/** Starts Apache's server with TLS, which lets nobody in without SASL. */
+/** Starts a ZooKeeper server that uses TLS and requires SASL authentication. */
 async function startApache(folder: string, port: number): Promise<RunningProgram> {
   const store = (kind: string, file: string): string[] => [
     `ssl.${kind}.location=${fixture(file)}`,
@@ -59,7 +59,7 @@ async function startApache(folder: string, port: number): Promise<RunningProgram
     "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
     "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
     "sessionRequireClientSASLAuth=true",
-    // Otherwise it has no DIGEST-MD5.
+    // DIGEST-MD5 is unavailable in FIPS mode.
     "fips-mode=false",
     "4lw.commands.whitelist=mntr",
     ...store("keyStore", "server.p12"),
@@ -84,7 +84,7 @@ async function showApache(page: Page, folder: string, address: string): Promise<
   const own = ["--cert", fixture("client.pem"), "--key", fixture("client.pem")];
   const tls = ["--ca", fixture("ca.pem"), ...own];
   const jaas = `-Djava.security.auth.login.config=${join(folder, "jaas")}`;
-  // Java takes its time, and the first start fetches the jars.
+  // The JVM is slow to start, and the first run downloads the JARs.
   for (let tries = 0; /nothing listens|no answer/.test(await refusalOf(address, ...tls, jaas)); tries++) {
     ok(tries < 120, "Apache's server does not start");
     await sleep(1000);

@@ -12,19 +12,19 @@ const linkOf = (within: Page | Locator, name: string): Locator =>
   within.getByRole("link", { name, exact: true });
 const logOf = (page: Page): Locator => page.getByRole("log", { name: "Transactions" });
 
-/** Opens an address in a page that knows nothing. */
+/** Opens a URL with a full page load, so that no earlier state remains. */
 async function openFresh(page: Page, url: string): Promise<void> {
   await page.goto("about:blank");
   await page.goto(url);
 }
 
-/** Returns what the legend of a chart says of a line. */
+/** Returns the value that a chart's legend shows for a series. */
 function legendOf(page: Page, chart: string, line: string): Promise<string> {
   const figure = page.getByRole("figure").filter({ has: page.getByRole("heading", { name: chart }) });
   return figure.locator("dl > div").filter({ hasText: line }).getByRole("definition").innerText();
 }
 
-/** Changes a znode at a rate for a time. Resolves with the rate that was reached. */
+/** Writes to a znode at the given rate for `forMs`. Resolves with the achieved rate. */
 async function keepWriting(zk: ZooKeeper, path: string, perSecond: number, forMs: number): Promise<number> {
   const startMs = Date.now();
   const writes: Promise<unknown>[] = [];
@@ -36,15 +36,15 @@ async function keepWriting(zk: ZooKeeper, path: string, perSecond: number, forMs
   return Math.round((1000 * writes.length) / (Date.now() - startMs));
 }
 
-/** What a client of one follower has done before any page was open. */
+/** The activity of a follower's client before any page was opened. */
 interface Before {
   readonly session: string;
   readonly zxid: string;
-  /** A moment at which it was writing, as an address has it. */
+  /** A time at which the client was writing, in the format used in console URLs. */
   readonly moment: string;
 }
 
-/** A page of another follower shows the client, its watch, its write and its load. */
+/** Checks that another follower's page shows the client along with its watch, write and load. */
 async function seeAllMembers(page: Page, ensemble: StartedEnsemble, before: Before): Promise<void> {
   const [near, far] = ensemble.followers;
   await openFresh(page, `${near.url}#/sessions`);
@@ -67,7 +67,10 @@ async function seeAllMembers(page: Page, ensemble: StartedEnsemble, before: Befo
   await fitsEveryReader(page, "an earlier write on the stage");
 }
 
-/** The leader hangs. A link to the election that follows plays at the other member, too. */
+/**
+ * Suspends and then kills the leader, and checks that a link to the resulting election also replays on the
+ * other member.
+ */
 async function followElection(page: Page, ensemble: StartedEnsemble): Promise<void> {
   const { leader, followers } = ensemble;
   const [near, far] = followers;

@@ -2,7 +2,7 @@ import { equal } from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { dataOf, rowOf, until, untilData, visit, type Scenario } from "./scenario.ts";
 
-/** Waits until the element with the keyboard has a name: what a screen reader would say of it. */
+/** Waits until the focused element has the given accessible name, as a screen reader would announce it. */
 async function untilKeyboardAt(page: Page, name: string): Promise<void> {
   const read = (): Promise<string> =>
     page.locator(":focus").evaluateAll(([element]) => {

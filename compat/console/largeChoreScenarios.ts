@@ -14,8 +14,8 @@ async function untilHeld(page: Page): Promise<void> {
 }
 
 /**
- * Lets the page go on up to a held request, then traces what follows. A trace of all requests of a large chore
- * has more than 500 MB, and its long tasks come at the ends of a reading.
+ * Lets the page run until a request is held, then traces the rest. A full trace of a large bulk operation
+ * exceeds 500 MB, and its long tasks occur at the end of each read phase.
  */
 async function quickFromHeld(page: Page, what: string, rest: () => Promise<void>): Promise<void> {
   await untilHeld(page);
@@ -103,5 +103,5 @@ const scenarios: readonly Scenario[] = [
   },
 ];
 
-/** They take up to minutes, so they run only with LARGE=1. */
+/** These scenarios can take minutes, so they run only with LARGE=1. */
 export const largeChoreScenarios = process.env["LARGE"] === "1" ? scenarios : [];

@@ -145,7 +145,8 @@ export const outcomeScenarios: readonly Scenario[] = [
       await fill(zk, "/kept", 2, "x".repeat(400_000));
       for (const fate of ["lost", "held"] as const) {
         await previewCopy(stage, "Move", "/kept", `/kept-${fate}`);
-        // The root and its first child, then the second child with the deletions.
+        // The first multi creates the root and its first child. The second creates the other child and
+        // deletes the source.
         await atRequest(page, OpCode.multi, 1, fate);
         await click(page, "Move 3 znodes");
         const deleteCopy = () => zk.delete(`/kept-${fate}/n00000`);
@@ -467,7 +468,7 @@ export const outcomeScenarios: readonly Scenario[] = [
       await zk.set("/stale/late", "new");
       await visit(stage, "tree/stale");
       await click(page, "Export…");
-      // The root is read by then, and its children are not.
+      // At this point the root has been read, but its children have not.
       await atRequest(page, OpCode.getACL, 2, "held");
       await click(page, "Export");
       await meanwhile(page, () => zk.set("/stale", "new"));

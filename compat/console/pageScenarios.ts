@@ -49,7 +49,7 @@ export const pageScenarios: readonly Scenario[] = [
       process.stdout.write(
         `first paint ${Math.round(paintMs)} ms, level of 1,000 ${Math.round(openMs)} ms\n`,
       );
-      // A busy machine may be slower by far; a fault of ours is slower still.
+      // Allow a wide margin, because a busy machine can be much slower. A real regression is slower still.
       ok(paintMs < firstPaintMs * 5, `the first paint takes ${paintMs} ms`);
       ok(openMs < levelMs * 5, `a level of 1,000 takes ${openMs} ms`);
     },
@@ -80,7 +80,7 @@ export const pageScenarios: readonly Scenario[] = [
       // Only the visible rows are rendered, so compare the first two.
       const rows = page.getByRole("treeitem");
       const top = async (index: number): Promise<number> => (await rows.nth(index).boundingBox())?.y ?? 0;
-      // The text has 28 pixels.
+      // The font size is 28 pixels at this scale.
       await until(
         async () => (await top(1)) - (await top(0)),
         (between) => between > 28 * 1.5,

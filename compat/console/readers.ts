@@ -2,15 +2,15 @@ import { deepStrictEqual, ok } from "node:assert/strict";
 import axe from "axe-core";
 import type { Locator, Page } from "playwright-core";
 
-/** Somebody who reads the page, by what their screen and their settings are like. */
+/** A user's screen and display settings. */
 interface Reader {
   readonly width: number;
   readonly colorScheme: "light" | "dark";
-  /** The size of text, as CSS has it. */
+  /** Font size, as a CSS value. */
   readonly text: string;
 }
 
-/** Each width, each scheme and each size of text meets both of the others. */
+/** Covers every pairwise combination of width, color scheme and font size. */
 const readers: readonly Reader[] = [
   { width: 390, colorScheme: "light", text: "100%" },
   { width: 390, colorScheme: "dark", text: "200%" },
@@ -20,7 +20,7 @@ const readers: readonly Reader[] = [
 
 const tabsMax = 300;
 
-/** What a script in the page has of its window. The checks are compiled without the types of a browser. */
+/** Evaluates code in the page. The code is a string because the checks are compiled without DOM types. */
 const inPage = <T>(page: Page, code: string): Promise<T> => page.evaluate<T>(code);
 
 async function become(page: Page, { width, colorScheme, text }: Reader): Promise<void> {
@@ -34,8 +34,9 @@ async function become(page: Page, { width, colorScheme, text }: Reader): Promise
 }
 
 /**
- * Shows the page as it stands to each reader. Throws if axe-core finds anything, or if the page is wider than
- * the screen. `what` names the state of the page in the error. The page has its former size afterwards.
+ * Checks the current page under each display profile. Throws if axe-core reports a violation or the page
+ * overflows the viewport horizontally. `what` describes the page state in the error message. Restores the
+ * viewport size afterward.
  */
 export async function fitsEveryReader(page: Page, what: string): Promise<void> {
   const size = page.viewportSize();
@@ -55,7 +56,7 @@ export async function fitsEveryReader(page: Page, what: string): Promise<void> {
   if (size !== null) await page.setViewportSize(size);
 }
 
-/** Presses Tab until an element has the keyboard. Throws if Tab does not lead there. */
+/** Presses Tab until the target has focus. Throws if the target cannot be reached with Tab. */
 export async function tabTo(page: Page, target: Locator): Promise<void> {
   await target.waitFor();
   for (let tabs = 0; tabs < tabsMax; tabs++) {
@@ -65,24 +66,24 @@ export async function tabTo(page: Page, target: Locator): Promise<void> {
   throw new Error(`${tabsMax} times Tab do not lead to ${String(target)}`);
 }
 
-/** Goes to an element with Tab, and presses a key there. */
+/** Tabs to an element and presses a key. */
 export async function press(page: Page, target: Locator, key = "Enter"): Promise<void> {
   await tabTo(page, target);
   await page.keyboard.press(key);
 }
 
-/** Goes to a field with Tab, and types a text in place of what it holds. */
+/** Tabs to a field and replaces its contents with `text`. */
 export async function typeInto(page: Page, field: Locator, text: string): Promise<void> {
   await press(page, field, "ControlOrMeta+a");
   await page.keyboard.insertText(text);
 }
 
-/** An event of Chromium's trace. Times are in microseconds. */
+/** A Chromium trace event. Times are in microseconds. */
 interface TraceEvent {
   readonly name: string;
   readonly pid: number;
   readonly tid: number;
-  /** Processor time of its thread. */
+  /** Thread CPU time. */
   readonly tdur?: number;
   readonly args?: { readonly name?: string };
 }
@@ -90,8 +91,8 @@ interface TraceEvent {
 const taskMsMax = 200;
 
 /**
- * Runs `work`, and throws if a task of the page takes over 200 ms meanwhile. It counts processor time, which a
- * busy machine hardly changes. Returns the time of the longest task in ms.
+ * Runs `work` and throws if any task in the page takes more than 200 ms during that time. Measures CPU time,
+ * which is barely affected by machine load. Returns the duration of the longest task in ms.
  */
 export async function staysQuick(page: Page, what: string, work: () => Promise<void>): Promise<number> {
   const browser = page.context().browser();

@@ -5,13 +5,13 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
 const program = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
-/** SINGLE_FILE names the single file in place of the built program. */
+/** Set SINGLE_FILE to the path of the single executable to test it instead of the regular build. */
 const singleFile = process.env["SINGLE_FILE"];
 const zabra = singleFile === undefined ? [process.execPath, program] : [singleFile];
 
-/** A program in a process of its own, and what it prints. */
+/** A child process and its output. */
 export class RunningProgram {
-  /** Resolves with its first line, or with "" if it ends without one. */
+  /** Resolves with the first line of stdout, or with "" if the process exits without printing one. */
   readonly firstLine: Promise<string>;
   readonly ended: Promise<unknown>;
   stderr = "";

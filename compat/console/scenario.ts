@@ -3,18 +3,20 @@ import type { Locator, Page } from "playwright-core";
 import type { ZooKeeper } from "../../src/client/node/nodeClient.ts";
 import type { ConsoleServer } from "./consoleServer.ts";
 
-/** What a scenario works with. */
+/** The fixtures passed to a scenario. */
 export interface Stage {
   readonly server: ConsoleServer;
-  /** Another client than the page. */
+  /** A client with a session separate from the page's session. */
   readonly zk: ZooKeeper;
   readonly page: Page;
 }
 
-/** A story of what somebody does in the console, and sees. It throws if it goes otherwise. */
+/**
+ * An end-to-end test of a user's actions in the console and their visible results. `run` throws on failure.
+ */
 export interface Scenario {
   readonly title: string;
-  /** It runs only with the setting `LARGE=1`, as at night. */
+  /** If set, the scenario runs only with `LARGE=1`, as in the nightly run. */
   readonly isLong?: true;
   run(stage: Stage): Promise<void>;
 }
@@ -22,23 +24,25 @@ export interface Scenario {
 const waitMs = 10_000;
 const pollMs = 25;
 
-/** Opens the console at a place, such as `tree/a`, in a page that was elsewhere. */
+/** Opens the console at a route such as `tree/a`, with a full page load. */
 export async function visit({ page, server }: Stage, place = ""): Promise<void> {
   await page.goto("about:blank");
   await page.goto(`${server.url}#/${place}`);
 }
 
-/** The row of a znode, by the last part of its path. */
+/** Locates a znode's tree row by the last component of its path. */
 export function rowOf(page: Page, name: string): Locator {
   return page.getByRole("treeitem", { name, exact: true });
 }
 
-/** The data of the chosen znode. */
+/** Locates the data field of the selected znode. */
 export function dataOf(page: Page): Locator {
   return page.getByRole("textbox", { name: "Data", exact: true });
 }
 
-/** Waits until `read` returns a value that fits. Throws with the last value if that takes too long. */
+/**
+ * Polls `read` until its result satisfies `fits`. On timeout, throws an error that includes the last value.
+ */
 export async function until<T>(read: () => Promise<T>, fits: (value: T) => boolean): Promise<T> {
   for (const endMs = Date.now() + waitMs; ; await sleep(pollMs)) {
     const value = await read();
@@ -47,7 +51,7 @@ export async function until<T>(read: () => Promise<T>, fits: (value: T) => boole
   }
 }
 
-/** Waits until the data box holds a text. */
+/** Waits until the data field's value equals `text`. */
 export async function untilData(page: Page, text: string): Promise<void> {
   await until(
     () => dataOf(page).inputValue(),

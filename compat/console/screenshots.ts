@@ -1,4 +1,5 @@
-// Makes the pictures of the README from three real servers: npm run screenshots
+// Generates the README screenshots from a real three-server ensemble:
+//   npm run screenshots
 import { mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import process from "node:process";
@@ -15,7 +16,7 @@ const size = { width: 1440, height: 880 };
 /** The tree needs less height than the other views. */
 const treeHeight = 620;
 
-/** What a small shop keeps in ZooKeeper. */
+/** Creates sample znodes for a small online shop. */
 async function fill(zk: ZooKeeper): Promise<void> {
   const settings = {
     currency: "EUR",
@@ -38,7 +39,7 @@ async function take(page: Page, name: string, height = size.height): Promise<voi
   if (bytes > bytesMax) throw new Error(`${path} has ${bytes} bytes, more than ${bytesMax}`);
 }
 
-/** Shows the step of a story whose sentence contains a text, after its messages have arrived. */
+/** Shows the replay step whose caption contains `text`, after that step's messages have arrived. */
 async function showStep(page: Page, text: string): Promise<void> {
   const steps = page.getByRole("list", { name: "Steps" }).getByRole("button");
   await steps.first().waitFor();
@@ -49,7 +50,7 @@ async function showStep(page: Page, text: string): Promise<void> {
   throw new Error(`no step says "${text}"`);
 }
 
-/** Keeps the two members busy that are left, stops the other one, and opens a new page on the last. */
+/** Generates load on the two remaining members, stops all but `last`, and opens a new page on `last`. */
 async function showOutage(page: Page, ensemble: StartedEnsemble, last: ShownMember): Promise<void> {
   await page.goto("about:blank");
   const zk = await ensemble.connect(last);
@@ -77,7 +78,7 @@ async function main(): Promise<void> {
   try {
     const [near] = ensemble.followers;
     const zk = await ensemble.connect(near);
-    // Nothing moves, so that each picture is whole.
+    // Disable animations so that no screenshot catches one midway.
     const page = await browser.newPage({ viewport: size, reducedMotion: "reduce" });
     await page.goto(`${near.url}#/ensemble`);
     await page.getByRole("table", { name: "Ensemble" }).getByText("leader", { exact: true }).waitFor();

@@ -5,7 +5,7 @@ import { press, staysQuick } from "./readers.ts";
 import { until, visit, type Scenario } from "./scenario.ts";
 
 const sessionCount = 5000;
-/** Connections that are opened at the same time. */
+/** Number of connections to open concurrently. */
 const atOnce = 50;
 
 export const sessionScenarios: readonly Scenario[] = [
@@ -22,7 +22,7 @@ export const sessionScenarios: readonly Scenario[] = [
       await visit(stage, "configuration");
       await staysQuick(page, "5,000 sessions", async () => {
         await press(page, page.getByRole("link", { name: "Sessions" }));
-        // The head, the page itself and the client of the scenarios are rows, too.
+        // The header, the page's own session and the scenario's client add three rows.
         await until(
           async () => Number(await table.getAttribute("aria-rowcount")),
           (rows) => rows >= sessionCount + 3,
@@ -36,7 +36,7 @@ export const sessionScenarios: readonly Scenario[] = [
       await page.getByRole("searchbox", { name: "Filter" }).fill(id);
       await table.getByRole("link", { name: id }).click();
       const timeline = page.getByRole("list", { name: "Timeline" });
-      // The server has seen the session begin if another page was open a short while ago.
+      // The server has recorded the session's creation only if another console page was open recently.
       await timeline.getByText(/^\s*(session created|connected)\s*$/).waitFor();
       equal(await table.getByRole("row").count(), 2);
       await clients[700].close();

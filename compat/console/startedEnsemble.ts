@@ -13,17 +13,17 @@ import { until } from "./scenario.ts";
 
 const program = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
 
-/** A member as the table on the terminal shows it. */
+/** A member as listed in the table that `zabra ensemble` prints. */
 export interface ShownMember {
   readonly id: number;
   readonly port: number;
   readonly role: string;
   readonly process: number;
-  /** URL of its console. */
+  /** URL of the member's console. */
   readonly url: string;
 }
 
-/** `zabra ensemble 3`, with what a reader of its terminal knows. */
+/** Runs `zabra ensemble 3` and tracks its state by parsing its terminal output. */
 export class StartedEnsemble {
   readonly #child: ChildProcessByStdio<null, Readable, null>;
   readonly folder: string;
@@ -37,7 +37,7 @@ export class StartedEnsemble {
     this.#lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   }
 
-  /** Starts three servers and waits until one of them leads the others. */
+  /** Starts three servers and waits until there is one leader and two followers. */
   static async start(): Promise<StartedEnsemble> {
     const folder = await mkdtemp(join(tmpdir(), "console-ensemble-"));
     const port = await freePortsInARow(3, [0, 707, 1707]);
@@ -46,7 +46,7 @@ export class StartedEnsemble {
     const ensemble = new StartedEnsemble(child, folder);
     await ensemble.until(["follower", "follower", "leader"]);
     try {
-      // A member may have its role before its console listens.
+      // A member may report its role before its console is listening.
       for (const { url } of ensemble.members) await until(() => fetch(url).catch(() => null), Boolean);
     } catch (cause) {
       await ensemble.remove();
@@ -57,7 +57,7 @@ export class StartedEnsemble {
     return ensemble;
   }
 
-  /** Reads the terminal until the members have these roles, in any order. */
+  /** Reads the output until the members have the given roles, in any order. */
   async until(roles: readonly string[]): Promise<void> {
     let rows: ShownMember[] = [];
     for (;;) {
@@ -92,7 +92,7 @@ export class StartedEnsemble {
     return this.members.filter(({ role }) => role === "follower");
   }
 
-  /** Stops a member as people do, by the number of its process. */
+  /** Stops a member as a user would, by sending SIGTERM to its PID. */
   stop({ process: pid }: ShownMember): void {
     process.kill(pid, "SIGTERM");
   }

@@ -3,7 +3,7 @@ import { crc32, deflateSync } from "node:zlib";
 import { connect } from "../../src/client/node/nodeClient.ts";
 import { dataOf, rowOf, until, untilData, visit, type Scenario } from "./scenario.ts";
 
-/** A picture of one colour. */
+/** Creates a solid-color PNG image. */
 function png(width: number, height: number): Buffer {
   const chunk = (type: string, data: Buffer): Buffer => {
     const body = Buffer.concat([Buffer.from(type), data]);

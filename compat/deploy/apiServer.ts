@@ -9,17 +9,20 @@ import { makeCertificate } from "../../test/support/certificates.ts";
 import type { Manifest } from "./manifest.ts";
 import type { Pod } from "./pod.ts";
 
-/** The address of this process on the switch of `Machines`. */
+/** This process's address on the virtual switch of `Machines`. */
 const host = "10.0.0.254";
 
-/** What pods ask the API server of Kubernetes, over TLS, with a token, and as far as the Role allows it. */
+/**
+ * A mock Kubernetes API server for the pods' requests. Uses TLS, requires a token, and enforces the Role's
+ * rules.
+ */
 export class ApiServer {
   replicas: number;
-  /** Answers every request with this status, or never, if it is set. */
+  /** If set, responds to every request with this status code, or never responds ("hang"). */
   refusal: number | "hang" | null = null;
-  /** Called before the StatefulSet is told to the pod at this address. */
+  /** Called before the StatefulSet is returned to the pod at `address`. */
   beforeAnswer: (address: string) => void = () => undefined;
-  /** What a pod has in /var/run/secrets/kubernetes.io/serviceaccount. */
+  /** The directory that pods mount at /var/run/secrets/kubernetes.io/serviceaccount. */
   readonly account: string;
   readonly #manifest: Manifest;
   readonly #pods: () => readonly Pod[];
@@ -32,7 +35,7 @@ export class ApiServer {
     this.#pods = pods;
   }
 
-  /** Resolves with the variables by which pods find it. */
+  /** Starts listening. Resolves with the environment variables that pods use to find the API server. */
   async listen(): Promise<Record<string, string>> {
     const issuer = makeCertificate({ name: "authority", isCa: true });
     const { keyPem: key, certPem: cert } = makeCertificate({ issuer, hosts: [host] });

@@ -1,4 +1,5 @@
-// Checks what operators deploy (docs/deploy, src/bin) without a container engine: npm run compat:deploy
+// Tests the deployment files (docs/deploy, src/bin) without a container engine:
+//   npm run compat:deploy
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,7 +22,9 @@ function run(program: string, words: readonly string[], env = process.env): stri
   return stdout;
 }
 
-/** A check that needs programs; without them it is skipped, with the reason. */
+/**
+ * Runs a check that depends on external programs. If any is missing, skips the check and prints the reason.
+ */
 async function checkWith(
   name: string,
   needs: readonly string[],
@@ -54,11 +57,14 @@ await checkWith("unit of systemd", ["systemd-analyze"], () => {
   const text = readFileSync(join(deploy, "zookeeper.service"), "utf8");
   writeFileSync(unit, text.replace("ExecStart=/usr/bin/env zabra ", `ExecStart=${program} `));
   run("systemd-analyze", ["verify", "--man=no", unit]);
-  // Tenths of systemd's measure of exposure, which is 9.6 for a unit without any protection.
+  // The threshold is in tenths of systemd's exposure score. A unit without any hardening scores 9.6.
   run("systemd-analyze", ["security", "--offline=yes", "--threshold=25", unit]);
 });
 
-/** The system calls of a line SystemCallFilter=, or of a set in it, such as @system-service. */
+/**
+ * Expands the entries of a SystemCallFilter= line, including sets such as @system-service, to system call
+ * names.
+ */
 function callsOf(names: readonly string[], sets: ReadonlyMap<string, readonly string[]>): string[] {
   return names.flatMap((name) => (name.startsWith("@") ? callsOf(sets.get(name) ?? [], sets) : [name]));
 }
@@ -84,7 +90,7 @@ await checkWith("the unit allows all system calls of a server", ["strace", "syst
   });
   await server.write("/a", "data");
   await server.stop();
-  // strace writes its table after the end of the program.
+  // strace writes its summary table after the program exits.
   while (!existsSync(counts) || !readFileSync(counts, "utf8").includes("total")) await pause(20);
   const used = [...readFileSync(counts, "utf8").matchAll(/^ *[\d.]+ .* (\w+)$/gm)].map(([, call]) => call);
   const refused = used.filter((call) => call !== "total" && (!allowed.has(call) || taken.has(call)));
@@ -96,7 +102,7 @@ await checkWith("manifests for Kubernetes", ["python3"], () => {
   run(join(kubernetesTools(), "kubernetes-validate"), ["--strict", join(deploy, "kubernetes.yaml")]);
 });
 
-/** Runs a script of the shell in the image, as root, in a network of its own. */
+/** Runs a shell script in the image as root, in a separate network namespace. */
 function inImage(image: string, script: string, variables: Record<string, string> = {}): string {
   const options = ["--unshare-net", "--cap-add", "ALL", "--bind", image, "/"];
   const [program, ...words] = inContainer(options, variables, ["/bin/sh", "-c", script]);
@@ -138,11 +144,12 @@ await checkWith(
     const found = inImage(image, serveOnce).trim().split("\n");
     if (found.join() !== expected.join())
       throw new Error(`${found.join("\n")}\n${readFileSync(join(image, "logs", "out"), "utf8")}`);
-    // It goes on with the volumes, as a new container does.
+    // Run again with the existing volumes, as a new container would.
     inImage(image, serveOnce, { ZOO_TICK_TIME: "1000" });
     const log = readFileSync(join(image, "logs", "out"), "utf8");
     if (!log.includes('"level":"info"') || log.includes('"level":"error"')) throw new Error(log);
-    // This data has no list of members, so only the list that it ran with will do.
+    // The data directory has no membership list, so only the list that the server previously ran with is
+    // accepted.
     const refusal = inImage(image, "rm /conf/zoo.cfg; /docker-entrypoint.sh true 2>&1; echo exit code $?", {
       ZABRA_MEMBER_ADDRESS: "zoo{id}:2888:3888;2181",
       ZOO_SERVERS: "server.2=zoo2:2888:3888;2181",

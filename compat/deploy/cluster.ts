@@ -1,8 +1,9 @@
 /**
- * Runs the StatefulSet of docs/deploy/kubernetes.yaml without Kubernetes: each pod is a container on a machine of its own,
- * with the command, the variables and the mounts of the manifest, as its user, and has a new address after each start. Its
- * name leads there only after a second. A client reaches whoever is ready, and keeps its session while all pods are
- * replaced, one after the other and then at once.
+ * Runs the StatefulSet from docs/deploy/kubernetes.yaml without Kubernetes. Each pod is a container on its
+ * own simulated host, with the command, environment variables, mounts and user from the manifest. A pod gets
+ * a new IP address on every start, and its DNS name resolves to that address only after one second. A client
+ * connects to any ready pod and must keep its session while all pods are replaced, first one at a time and
+ * then all at once.
  *
  *   npx tsx compat/deploy/cluster.ts [--most 5000]
  */
@@ -27,7 +28,9 @@ const port = await cluster.open();
 const pods = cluster.wanted;
 
 let lastHost = 100;
-/** Replaces pods by new ones with other addresses; answers how long they needed to be ready from their start. */
+/**
+ * Replaces pods with new ones at different addresses. Returns the time from their start until they are ready.
+ */
 async function replace(some: readonly Pod[]): Promise<number> {
   await Promise.all(some.map((pod) => pod.stop()));
   cluster.machines.move(new Map(some.map(({ number }) => [number, `10.0.0.${++lastHost}`])));

@@ -4,12 +4,15 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/* The image of docs/deploy/Dockerfile as a folder, and containers of it by bubblewrap. */
+/*
+ * Reproduces the image from docs/deploy/Dockerfile as a directory, and runs containers from it with
+ * bubblewrap.
+ */
 
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 export const deploy = join(root, "docs", "deploy");
 
-/** The variables that the Dockerfile sets. */
+/** Returns the environment variables that the Dockerfile sets. */
 function variablesOfImage(): Record<string, string> {
   const [block = ""] = /^ENV (?:.*\\\n)*.*/m.exec(readFileSync(join(deploy, "Dockerfile"), "utf8")) ?? [];
   const path = "/node:/usr/local/bin:/usr/bin:/bin";
@@ -18,7 +21,7 @@ function variablesOfImage(): Record<string, string> {
   );
 }
 
-/** Makes the folders of the image, with the users of a Debian system and `zookeeper`. */
+/** Creates the image's directory tree, with the `root` and `zookeeper` users. */
 export function makeImage(folder: string): string {
   const image = join(folder, "image");
   for (const name of ["etc", "conf", "data", "datalog", "logs", "zabra", "node", "usr", "proc", "dev", "tmp"])
@@ -27,7 +30,7 @@ export function makeImage(folder: string): string {
   writeFileSync(join(image, "etc", "passwd"), "root:x:0:0::/:/bin/sh\nzookeeper:x:1000:1000::/:/bin/sh\n");
   writeFileSync(join(image, "etc", "group"), "root:x:0:\nzookeeper:x:1000:\n");
   writeFileSync(join(image, "etc", "hosts"), "127.0.0.1 localhost\n::1 localhost\n");
-  // On Debian, /usr/bin/nc is a link to there.
+  // On Debian, /usr/bin/nc is a symlink into this directory.
   const links = "/etc/alternatives";
   if (existsSync(links)) cpSync(links, join(image, links), { recursive: true, verbatimSymlinks: true });
   cpSync(join(root, "dist", "bin"), join(image, "zabra", "bin"), { recursive: true });
@@ -37,7 +40,9 @@ export function makeImage(folder: string): string {
   return image;
 }
 
-/** Returns the command that runs `command` in a container; `options` are those of bwrap, such as its mounts. */
+/**
+ * Returns the command line that runs `command` in a container. `options` are bwrap options, such as mounts.
+ */
 export function inContainer(
   options: readonly string[],
   variables: Readonly<Record<string, string>>,
@@ -51,7 +56,10 @@ export function inContainer(
   return [...words, ...command];
 }
 
-/** Returns the folder of a Python with kubernetes-validate and a reader of YAML, which is made on first use. */
+/**
+ * Returns the bin directory of a Python virtual environment with kubernetes-validate and a YAML parser. The
+ * environment is created on first use.
+ */
 export function kubernetesTools(): string {
   const cache = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
   const environment = join(cache, "zabra", "kubernetes");

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { deploy, kubernetesTools } from "./image.ts";
 
-/* What the pods of docs/deploy/kubernetes.yaml are made from. */
+/* The parts of docs/deploy/kubernetes.yaml that are needed to create the pods. */
 
 interface StatefulSet {
   readonly metadata: { readonly name: string };
@@ -15,7 +15,7 @@ interface StatefulSet {
 
 interface Container {
   readonly command: readonly string[];
-  /** Without a value: from a Secret, which is optional and not there. */
+  /** An entry without a value comes from an optional Secret, which is absent here. */
   readonly env: readonly { readonly name: string; readonly value?: string }[];
   readonly volumeMounts: readonly { readonly mountPath: string }[];
 }
@@ -28,7 +28,7 @@ export interface Rule {
 
 export type Manifest = StatefulSet & { readonly rules: readonly Rule[] };
 
-/** Returns the StatefulSet, with the rules of its Role. */
+/** Returns the StatefulSet together with the rules of its Role. */
 export function readManifest(): Manifest {
   const script = "import json, sys, yaml; print(json.dumps(list(yaml.safe_load_all(open(sys.argv[1])))))";
   const words = ["-c", script, join(deploy, "kubernetes.yaml")];

@@ -1,5 +1,5 @@
-// Types the commands of docs/deploying.md and docs/installing.md as they stand, on a machine of their own: a root folder by
-// bubblewrap, with the package installed by npm.
+// Runs the commands from docs/deploying.md and docs/installing.md verbatim on a simulated host: a bubblewrap
+// root directory in which the package is installed with npm.
 //
 //   npx tsx compat/deploy/manual.ts
 import { execFileSync, spawnSync } from "node:child_process";
@@ -20,7 +20,7 @@ import { root } from "./image.ts";
 const folder = mkdtempSync(join(tmpdir(), "zabra-manual-"));
 const machine = join(folder, "root");
 
-/** Returns the commands of a page below a heading, as they are printed. */
+/** Returns the shell commands under a heading of a docs page, verbatim. */
 function commandsOf(page: string, heading: string): string {
   const text = readFileSync(join(root, "docs", page), "utf8");
   const [, section = ""] = text.split(`\n## ${heading}\n`);
@@ -29,7 +29,7 @@ function commandsOf(page: string, heading: string): string {
   return blocks.join("\n# next block\n");
 }
 
-/** Makes the root folder of a Debian machine with Node, on which nobody has installed a server yet. */
+/** Creates the root directory of a Debian host that has Node but no server installed yet. */
 function makeMachine(): void {
   for (const name of [
     "etc/zookeeper",
@@ -55,7 +55,7 @@ function makeMachine(): void {
   execFileSync("npm", words, { cwd: root });
 }
 
-/** Types commands as root of the machine. Returns what they print; throws if one fails. */
+/** Runs commands as root on the simulated host. Returns their output, or throws if a command fails. */
 function type(commands: string): string {
   const node = dirname(process.execPath);
   const variables = {

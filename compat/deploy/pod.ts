@@ -9,19 +9,19 @@ import type { Machines } from "../ensemble/namespaces.ts";
 import { inContainer } from "./image.ts";
 import type { Manifest } from "./manifest.ts";
 
-/** What the pods have in common. */
+/** The environment shared by all pods. */
 export interface PodWorld {
   readonly folder: string;
   readonly image: string;
   readonly account: string;
   readonly manifest: Manifest;
   readonly machines: Machines;
-  /** The variables of a pod that is made now. */
+  /** Returns the environment variables for a newly created pod. */
   variables(): Readonly<Record<string, string>>;
   logged(pod: Pod, line: string): void;
 }
 
-/** A container on a machine of its own, with the command and the mounts of the manifest, as its user. */
+/** A simulated pod: a container on its own host, with the command, mounts and user from the manifest. */
 export class Pod {
   readonly number: number;
   readonly name: string;
@@ -49,17 +49,17 @@ export class Pod {
     return existsSync(this.path("/data"));
   }
 
-  /** Whether its container runs. */
+  /** Whether the pod's container is running. */
   get runs(): boolean {
     return this.#process !== null;
   }
 
-  /** Returns where a file of the container is. */
+  /** Maps a path inside the container to its path on the host. */
   path(inside: string): string {
     return join(this.#folder, inside);
   }
 
-  /** Returns the numbers in the newest list of its volume, such as "1,2,3". */
+  /** Returns the participant IDs in the newest dynamic config on the pod's volume, such as "1,2,3". */
   members(): string {
     try {
       const versionOf = (name: string): number => parseInt(name.split(".")[3], 16);
@@ -81,7 +81,7 @@ export class Pod {
     for (const name of ["/data", "/datalog"]) rmSync(this.path(name), { recursive: true, force: true });
   }
 
-  /** Starts the container. A pod that was gone is a new one, with an empty /conf. */
+  /** Starts the container. A deleted pod is recreated with an empty /conf. */
   async start(): Promise<void> {
     if (this.phase === "gone") {
       rmSync(this.path("/conf"), { recursive: true, force: true });
@@ -108,20 +108,20 @@ export class Pod {
     this.#pid = Number(/"child-pid": (\d+)/.exec(String(status))?.[1]);
   }
 
-  /** Runs a command with the files, the network and the variables of the container. Resolves with its output. */
+  /** Runs a command with the container's file system, network and environment. Resolves with its output. */
   exec(...command: readonly string[]): Promise<string> {
     const [program, ...words] = this.#command([], command);
     return text(spawn(program, words, { stdio: ["ignore", "pipe", "ignore"] }).stdout);
   }
 
-  /** Deletes the pod as the kubelet does: it leaves its service, and its first process gets the signal. */
+  /** Deletes the pod as the kubelet does: removes it from the Service and sends the signal to PID 1. */
   async stop(signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
     const child = this.#process;
     [this.phase, this.isReady] = [child === null ? "gone" : "ending", false];
     if (child === null) return;
     const ended = once(child, "exit");
     this.signal(signal);
-    // The first process of a container gets no signal for which it has no handler yet.
+    // A container's PID 1 ignores a signal for which it has not yet installed a handler.
     const grace = setTimeout(() => this.signal("SIGKILL"), 60_000);
     const [code] = await ended;
     clearTimeout(grace);
@@ -133,11 +133,11 @@ export class Pod {
     try {
       if (this.runs && this.#pid > 0) process.kill(this.#pid, signal);
     } catch {
-      // It has just ended.
+      // The process has just exited.
     }
   }
 
-  /** Asks as the readiness probe does. */
+  /** Runs the readiness probe. */
   async probe(): Promise<void> {
     const child = this.#process;
     const answer =

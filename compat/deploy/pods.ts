@@ -12,7 +12,7 @@ import { accountPath, Pod } from "./pod.ts";
 const numbers = [1, 2, 3, 4, 5];
 const waitMsMax = 90_000;
 
-/** Waits until something holds. Throws if that takes far longer than it should. */
+/** Polls until a condition holds. Throws after a generous timeout. */
 export async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
   const endMs = performance.now() + waitMsMax;
   while (!(await holds())) {
@@ -21,15 +21,15 @@ export async function until(what: string, holds: () => boolean | Promise<boolean
   }
 }
 
-/** Up to five pods of docs/deploy/kubernetes.yaml without Kubernetes. Needs `enterNamespace`. */
+/** Runs up to five pods from docs/deploy/kubernetes.yaml without Kubernetes. Call `enterNamespace` first. */
 export class Pods {
   readonly all: readonly Pod[];
   readonly api: ApiServer;
   readonly machines = new Machines(numbers);
   readonly names: HostNames;
-  /** The variables of pods that are made from now on. */
+  /** Environment variables for pods created from this point on. */
   variables: Record<string, string>;
-  /** All that the pods have logged. */
+  /** All lines that the pods have logged. */
   readonly lines: { readonly pod: Pod; readonly line: string }[] = [];
   onLine: (pod: Pod, line: string) => void = () => undefined;
 
@@ -62,12 +62,15 @@ export class Pods {
     this.all = numbers.map((number) => new Pod(number, world));
   }
 
-  /** The pods that the StatefulSet asks for. */
+  /** The pods within the StatefulSet's desired replica count. */
   get wanted(): readonly Pod[] {
     return this.all.slice(0, this.api.replicas);
   }
 
-  /** Opens the API server, and the service, whose port it resolves with. It leads to the pods that are ready. */
+  /**
+   * Starts the API server and the Service, which routes connections to ready pods. Resolves with the
+   * Service's port.
+   */
   async open(): Promise<number> {
     Object.assign(this.variables, await this.api.listen());
     for (const pod of this.all)
@@ -91,7 +94,7 @@ export class Pods {
     return (server.address() as AddressInfo).port;
   }
 
-  /** Whether just the wanted pods run, are ready, and have each other as members. */
+  /** Whether exactly the desired pods are running and ready, and each lists exactly those pods as members. */
   get isSettled(): boolean {
     const members = this.wanted.map(({ number }) => number).join();
     return this.all.every((pod) =>
@@ -99,7 +102,7 @@ export class Pods {
     );
   }
 
-  /** Throws if a line is at level error. */
+  /** Throws if any pod has logged an error. */
   expectNoErrors(): void {
     const found = this.lines.find(({ line }) => /"level":(50|60|"error"|"fatal")/.test(line));
     if (found !== undefined) throw new Error(`${found.pod.name}: ${found.line}`);

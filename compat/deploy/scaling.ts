@@ -1,11 +1,12 @@
 /**
- * Scales the StatefulSet of docs/deploy/kubernetes.yaml without Kubernetes, while clients write, and kills pods in the
- * middle of a change. After each check, every pod has every acknowledged write.
+ * Scales the StatefulSet from docs/deploy/kubernetes.yaml without Kubernetes while clients write, and kills
+ * pods in the middle of a reconfiguration. After each check, every pod must have every acknowledged write.
  *
  *   npx tsx compat/deploy/scaling.ts [--all] [--only pattern]
  *
- * `--all` adds each kill at each step of 3 → 5 → 3 and 3 → 1 → 3, other scale-downs, each failure of the API server,
- * and what cannot be done. The ensemble then begins as one without reconfigurations.
+ * `--all` adds every kill at every step of 3 → 5 → 3 and 3 → 1 → 3, other scale-downs, every API server
+ * failure mode, and cases that cannot recover automatically. With `--all`, the ensemble starts with
+ * reconfiguration disabled.
  */
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -31,10 +32,10 @@ const port = await pods.open();
 const { api } = pods;
 const [first, second, third] = pods.all;
 const load = new WriteLoad();
-/** Pods that are not started, as if no node had room for them. */
+/** Pods that stay pending, as if no node had capacity for them. */
 const pending = new Set<Pod>();
 
-/** Does what the controller of the StatefulSet and the kubelet do. */
+/** Simulates the StatefulSet controller and the kubelet. */
 async function control(): Promise<never> {
   for (; ; await pause(50))
     for (const pod of pods.all) {
@@ -55,7 +56,10 @@ function troubleOf(pod: Pod): string {
   }
 }
 
-/** Waits until the log of a pod and its doctor both say all of this. */
+/**
+ * Waits until a pod's log contains all of the given strings, and checks that `zabra doctor` also reports
+ * them.
+ */
 async function told(pod: Pod, ...words: readonly string[]): Promise<void> {
   const says = (text: string): boolean => words.every((word) => text.includes(word));
   await until(`${pod.name} notes ${words.join(" … ")}`, () => says(troubleOf(pod)));
@@ -69,7 +73,7 @@ async function scale(replicas: number): Promise<void> {
   await settled();
 }
 
-/** Deletes pods at once, and runs `between` before they come back. */
+/** Force-deletes the given pods and runs `between` before they are recreated. */
 async function without(some: readonly Pod[], between: () => void | Promise<void>): Promise<void> {
   for (const pod of some) pending.add(pod);
   await Promise.all(some.map((pod) => pod.stop("SIGKILL")));
@@ -83,7 +87,7 @@ const loseVolumes = (...some: readonly Pod[]): Promise<void> =>
 async function scaleWithKill(replicas: number, kill: Kill): Promise<string> {
   const state = armKill(pods, kill);
   api.replicas = replicas;
-  // If both leaving pods are killed, no quorum is left. The remaining pod names the repair.
+  // If both leaving pods are killed, the quorum is lost. The remaining pod reports how to recover.
   const isStuck = (): boolean =>
     replicas === 1 &&
     kill.victim === "all" &&
@@ -110,7 +114,7 @@ async function checkUnderLoad(name: string, run: () => Promise<string | void>): 
         `${load.unanswered - unanswered} without an answer, longest gap ${Math.round(load.longestGapMs)} ms${remark ? `; ${remark}` : ""}\n`,
     );
   });
-  // The checks build on each other.
+  // Each check depends on the state that the previous check leaves behind.
   if (!pods.isSettled) await scale(3).catch(() => end(folder));
 }
 
@@ -154,7 +158,8 @@ await withoutApi("no token", async () => {
 });
 await load.start(port);
 if (values.all === true) {
-  // The new manifest asks for five at once. Nothing changes while a pod has the old settings.
+  // The new manifest immediately requests five replicas. Membership must not change while any pod has the old
+  // settings.
   pods.variables = variables;
   api.replicas = 5;
   await until("all are ready", () => pods.wanted.every(({ isReady }) => isReady));
@@ -194,7 +199,7 @@ await checkUnderLoad("0 is a stop, and new pods go on with five members", async 
   await scale(0);
   await scale(5);
   if (count("removing server") !== removed) throw new Error("a member was removed");
-  // Two of the first list are empty, and the third is away.
+  // Two of the three original members lose their data while the third is down.
   await without([third], async () => {
     await loseVolumes(first, second);
     await until("they hear of the members", () =>
@@ -212,7 +217,7 @@ await checkUnderLoad("3 → 1 → 3, and the two that come back are empty", asyn
     api.replicas = 3;
     const looks = count("LOOKING");
     await until("both look for a leader", () => count("LOOKING") >= looks + 2);
-    // Far longer than an election between them would take.
+    // Much longer than an election between the two would take.
     await pause(2000);
     if (second.isReady || third.isReady) throw new Error("they have founded an ensemble");
   });
@@ -279,7 +284,8 @@ else {
         `2 → 1, ${victim} killed at the proposal${isHeld ? ", held open" : ""}`,
         async () => {
           await scale(2);
-          // Only "all" may need the advice: a restarted server 1 cannot prove that its log is complete.
+          // Only "all" may require manual recovery: a restarted server 1 cannot prove that its log is
+          // complete.
           const remark = await scaleWithKill(1, { step: 1, victim, isHeld });
           await scale(3);
           return remark;
@@ -298,7 +304,8 @@ else {
     },
   );
   await checkUnderLoad("two of three lose their volumes, and wait for a decision", async () => {
-    // Without the first, each write needs the third, which so has all that are acknowledged.
+    // With the first pod down, every write needs the third pod's ack, so the third pod has all acknowledged
+    // writes.
     await without([first], async () => {
       await load.expectAllIn([third]);
       first.loseVolumes();
@@ -323,7 +330,7 @@ else {
   await checkUnderLoad(
     "an empty pod that answers under the name of another does not count as that one",
     async () => {
-      // Each write needs the third, which so has all that are acknowledged.
+      // Every write needs the third pod's ack, so the third pod has all acknowledged writes.
       await without([first], async () => {
         await load.expectAllIn([third]);
         await scale(0);

@@ -2,26 +2,33 @@ import { existsSync } from "node:fs";
 import type { Pod } from "./pod.ts";
 import type { Pods } from "./pods.ts";
 
-/** Who is killed: `subject` is the server that joins or leaves, `other` the lowest one that is neither. */
+/**
+ * The pods to kill. `subject` is the server that is joining or leaving, and `other` is the lowest-numbered
+ * server that is neither the subject nor the leader.
+ */
 export const victims = ["leader", "subject", "other", "all"] as const;
 
 export interface Kill {
-  /** The first or the second addition. A removal is one change: 1 is its proposal, and 2 its commit. */
+  /**
+   * When scaling up, selects the first or second addition. A removal is a single reconfiguration, so 1
+   * selects its proposal and 2 its commit.
+   */
   readonly step: number;
   readonly victim: (typeof victims)[number];
   /**
-   * True: the followers stand still while the leader proposes, so the kill meets a change that is open. False:
-   * it follows the leader's line in the log at once, and meets the acks, the commit or the change of roles.
+   * If true, the followers are paused while the leader proposes, so the kill hits an uncommitted
+   * reconfiguration. If false, the kill immediately follows the leader's log line and hits the acks, the
+   * commit or the role change.
    */
   readonly isHeld: boolean;
 }
 
-/** Time for which followers stand still if the leader proposes nothing. */
+/** Maximum time that the followers stay paused if the leader proposes nothing. */
 const heldMsMax = 400;
 
 /**
- * Kills containers at a step of the next scaling. Returns a function that tells whether that has happened,
- * and whether the leader then had a proposed list on its disk.
+ * Arranges to kill containers at a given step of the next scaling operation. Returns a function that reports
+ * whether the kill has happened, and whether the leader had a proposed configuration on disk at that time.
  */
 export function armKill(pods: Pods, { step, victim, isHeld }: Kill): () => "waiting" | "open" | "late" {
   let state: "waiting" | "open" | "late" = "waiting";

@@ -3,14 +3,14 @@ import { pause } from "../ensemble/members.ts";
 import type { Pod } from "./pod.ts";
 import { until } from "./pods.ts";
 
-/** Clients that create znodes through the service all the time, and remember which were acknowledged. */
+/** Clients that continuously create znodes through the Service and record which writes were acknowledged. */
 export class WriteLoad {
   readonly acknowledged = new Set<string>();
-  /** Writes without an answer, because a connection was lost. */
+  /** Number of writes that got no response because the connection was lost. */
   unanswered = 0;
   /** All other errors. */
   readonly errors: string[] = [];
-  /** The longest time in which no write was acknowledged. */
+  /** The longest interval without an acknowledged write. */
   longestGapMs = 0;
   #lastMs = performance.now();
   #count = 0;
@@ -45,7 +45,7 @@ export class WriteLoad {
     }
   }
 
-  /** Waits for further writes. Then throws unless each of the pods has all that were acknowledged. */
+  /** Waits for more writes to succeed, then throws unless every given pod has all acknowledged writes. */
   async expectAllIn(pods: readonly Pod[]): Promise<void> {
     const before = this.acknowledged.size;
     await until("writes go on", () => this.acknowledged.size > before + 10);

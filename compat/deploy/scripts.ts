@@ -1,7 +1,8 @@
-// Apache's scripts and ours in the same situations: exit codes, and the words that watchdogs and init scripts look for.
+// Runs ZooKeeper's shell scripts and ours in the same situations, and compares the exit codes and the output
+// that watchdogs and init scripts look for.
 //
-//   npx tsx compat/deploy/scripts.ts <folder>             with bin and lib of Apache's archive
-//   npx tsx compat/deploy/scripts.ts <folder> --record    Apache's answers also become those of `npm test`
+//   npx tsx compat/deploy/scripts.ts <directory>             contains bin and lib of a ZooKeeper release
+//   npx tsx compat/deploy/scripts.ts <directory> --record    also saves ZooKeeper's results for `npm test`
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";

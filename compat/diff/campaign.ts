@@ -9,13 +9,13 @@ import { shrink } from "./shrink.ts";
 import type { Step } from "./steps.ts";
 import { story } from "./story.ts";
 
-/** After so many sequences both servers get new folders, so that trees and logs stay small. */
+/** Number of sequences after which both servers get fresh data directories, to keep trees and logs small. */
 const sequencesPerDuel = 250;
 const shrinkMsMax = 90_000;
 const confirmationsMax = 3;
 const seedStride = 1_000_000;
 
-/** A sequence, and the begin of the name of its root. */
+/** A named sequence. `family` is the prefix of its root znode's name. */
 interface Named {
   readonly name: string;
   readonly family: string;
@@ -23,11 +23,14 @@ interface Named {
   readonly steps: readonly Step[];
 }
 
-/** A run: kept cases first, then sequences from the seed, each difference shrunk, told and kept. */
+/**
+ * A differential test run: replays the saved cases, then runs sequences generated from the seed. Each
+ * difference is shrunk, reported and saved.
+ */
 export class Campaign {
   passed = 0;
   failed = 0;
-  /** Sequences that differed once and not again. */
+  /** Number of sequences whose difference could not be reproduced. */
   unconfirmed = 0;
   requests = 0;
   readonly excluded = new Map<ExclusionName, number>();
@@ -71,7 +74,10 @@ export class Campaign {
     await this.#compareWhole();
   }
 
-  /** Servers that have agreed so far have one tree, and folders that the other implementation can read. */
+  /**
+   * Checks that servers that have agreed so far have identical trees, and that each implementation can read
+   * the other's data directory.
+   */
   async #compareWhole(): Promise<void> {
     const duel = this.#duel;
     this.#duel = null;
@@ -116,7 +122,10 @@ export class Campaign {
     this.#isSpoilt = false;
   }
 
-  /** Played again on fresh servers: a difference that comes once and not again is told, and is none. */
+  /**
+   * Replays the sequence on fresh servers. A difference that does not reproduce is reported but not counted
+   * as a failure.
+   */
   async #differed(sequence: Named, first: Outcome): Promise<void> {
     const { name } = sequence;
     this.#print(`${name}: the servers differ`);
@@ -134,7 +143,7 @@ export class Campaign {
     await this.#stop();
   }
 
-  /** Whether it differs in one of several more replays. */
+  /** Checks whether the sequence differs in any of several more replays. */
   async #comesAgain(sequence: Named): Promise<boolean> {
     for (let i = 0; i < confirmationsMax; i++) {
       await this.#stop();
@@ -143,7 +152,10 @@ export class Campaign {
     return false;
   }
 
-  /** Shrinks, tells and keeps it; false if it has stopped to differ meanwhile, as what hangs on the time does. */
+  /**
+   * Shrinks, reports and saves a differing sequence. Returns false if the difference stops reproducing, as
+   * happens with timing-dependent differences.
+   */
   async #tell(sequence: Named, kind: string): Promise<boolean> {
     const { name, family, keys, steps } = sequence;
     const deadline = Date.now() + shrinkMsMax;
@@ -166,7 +178,10 @@ export class Campaign {
     return true;
   }
 
-  /** In the same way: what a sequence that differs leaves behind may make another one differ. */
+  /**
+   * Checks whether the sequence differs in the same way as before. The kind must match because state left
+   * behind by a differing sequence can cause unrelated differences.
+   */
   async #differsAgain(sequence: Named, kind: string): Promise<boolean> {
     const outcome = await this.#play(sequence);
     if (outcome.failure !== null) await this.#stop();
@@ -192,7 +207,7 @@ function requestsOf(steps: readonly Step[]): number {
   return steps.reduce((sum, step) => sum + (step.kind === "send" ? step.requests.length : 1), 0);
 }
 
-/** The two lines that differ first. */
+/** Returns a one-line summary that shows the first pair of differing lines. */
 function summary({ difference, endState, failure }: Outcome): string {
   if (failure !== null) return failure.split("\n")[0];
   if (difference === null) return endState[0] ?? "no difference";

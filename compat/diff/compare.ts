@@ -1,15 +1,15 @@
 import type { StepLines } from "./normalise.ts";
 
-/** Where two servers first differ: the lines of one connection in one step. */
+/** The first difference between two servers, with the lines of the affected connection and step. */
 export interface Difference {
   readonly step: number;
   readonly conn: number;
-  /** The place in the lists from which on they differ. */
+  /** Index of the first line that differs. */
   readonly place: number;
   readonly lines: readonly [readonly string[], readonly string[]];
 }
 
-/** The first step at which the lines of a connection are not the same, or null. */
+/** Finds the first step in which any connection's lines differ. Returns null if there is none. */
 export function firstDifference(a: readonly StepLines[], b: readonly StepLines[]): Difference | null {
   for (let step = 0; step < Math.max(a.length, b.length); step++) {
     const [one, other] = [a[step] ?? new Map(), b[step] ?? new Map()];

@@ -9,11 +9,11 @@ const fenceXid = 0x7ffffff0;
 const notificationXid = -1;
 const syncType = 9;
 
-/** One connection of a sequence to one server. Everything that comes is handed to `record`, in order. */
+/** One of a sequence's connections to a server. Everything received is passed to `record`, in order. */
 export class Conn {
   readonly client: RawClient;
   readonly number: number;
-  /** The number of the connection that made the session. */
+  /** The number of the connection that created the session. */
   session: number;
   lastZxid = 0n;
   closed = false;
@@ -26,7 +26,7 @@ export class Conn {
     this.session = session;
   }
 
-  /** Sends all in one write. */
+  /** Sends all requests in a single socket write. */
   send(requests: readonly Request[], context: EncodeContext): void {
     const frames = requests.map((request) => {
       const body = Buffer.concat([
@@ -39,7 +39,7 @@ export class Conn {
     this.client.socket.write(Buffer.concat(frames));
   }
 
-  /** Records until each request is answered or the connection has closed. */
+  /** Records frames until every request has a reply or the connection closes. */
   async answers(requests: readonly Request[]): Promise<void> {
     for (const request of requests) {
       let closes = false;
@@ -48,12 +48,13 @@ export class Conn {
         return this.#reply(request, bytes);
       });
       if (!answered) return;
-      // Apache closes a moment later, and may answer the fence in between.
+      // ZooKeeper closes the connection slightly later and might reply to the fence first, so wait for the
+      // close.
       if (closes) return this.end();
     }
   }
 
-  /** One question and its answer, so that everything the server had sent before has come too. */
+  /** Performs one round trip to ensure that everything the server sent earlier has arrived. */
   async fence(): Promise<void> {
     if (this.closed) return;
     this.client.send(fenceXid, syncType, text("/"));
@@ -65,7 +66,7 @@ export class Conn {
     });
   }
 
-  /** Records until the server closes the connection. */
+  /** Records frames until the server closes the connection. */
   async end(): Promise<void> {
     await this.#until((bytes) => {
       this.#unasked(bytes);
@@ -75,7 +76,7 @@ export class Conn {
 
   #reply(request: Request, bytes: Buffer): boolean {
     if (bytes.readInt32BE(0) === notificationXid) return this.#unasked(bytes);
-    // Answered by a ConnectResponse, which has no header.
+    // The reply to createSession is a ConnectResponse, which has no header.
     if (request.op !== "createSession") this.#saw(bytes);
     this.record({ kind: "reply", request, bytes });
     return true;
@@ -92,7 +93,9 @@ export class Conn {
     if (zxid > this.lastZxid) this.lastZxid = zxid;
   }
 
-  /** Hands frames to `take` until it says that this was it; false if the connection closed or fell silent before. */
+  /**
+   * Passes frames to `take` until it returns true. Returns false if the connection closes or times out first.
+   */
   async #until(take: (bytes: Buffer) => boolean): Promise<boolean> {
     if (this.closed) return false;
     let silent = false;
@@ -116,7 +119,7 @@ export class Conn {
   }
 }
 
-/** Whether the server closes the connection behind this answer. */
+/** Checks whether the server closes the connection after this reply. */
 function isLast(request: Request, bytes: Buffer): boolean {
   if (request.op === "createSession") return false;
   if (request.op === "closeSession") return bytes.readInt32BE(0) !== notificationXid;

@@ -13,33 +13,33 @@ import { dumpSessions, sessionDifferences, type SessionDump } from "../folders/s
 import { compareNodes, oneHistory } from "./endState.ts";
 import { excusedComplaint, type ExclusionName } from "./exclusions.ts";
 
-/** A server of `compat/launch`, and where its files are. */
+/** A server started through `compat/launch`, and the location of its files. */
 export interface ServerWithFolder {
-  /** Name of its launcher. */
+  /** Name of the launcher script. */
   readonly name: "apache" | "zabra";
   readonly dataDir: string;
-  /** Equal to `dataDir` if the logs have no folder of their own. */
+  /** Same as `dataDir` unless the transaction logs have a separate directory. */
   readonly dataLogDir: string;
-  /** Ends it, in whatever manner; resolves when its process is gone. */
+  /** Stops the server by any means. Resolves when the process has exited. */
   stop(): Promise<unknown>;
 }
 
 interface Opened {
   readonly nodes: ReadonlyMap<string, ZnodeDump>;
   readonly sessions: SessionDump;
-  /** What the server says about a digest that does not fit. */
+  /** The server's digest mismatch report, if any. */
   readonly complaint: string | null;
 }
 
-/** What two opened folders have shown. */
+/** The result of opening data directories with both implementations. */
 export interface CrossOpened {
   readonly differences: readonly string[];
   readonly excused: readonly ExclusionName[];
 }
 
 /**
- * So that nothing happens by itself: sessions, containers and TTL nodes are looked at every ten minutes only,
- * and whatever is on disk is there to be compared.
+ * Settings that suppress background changes: sessions, containers and TTL nodes are checked only every ten
+ * minutes, so everything on disk is still there to be compared.
  */
 const calm = {
   tickTime: "600000",
@@ -49,10 +49,11 @@ const calm = {
 };
 
 /**
- * Stops the servers, has a copy of each folder opened by both implementations, and answers what differs in trees,
- * sessions and ephemerals, one line for each; also what each of them says about digests that do not fit. Empty if
- * all is well. The folders themselves are not touched. `keys` are lines of zoo.cfg that the history depends on
- * (extendedTypesEnabled is on already; `digest.enabled`, emulate353TTLNodes and the like).
+ * Stops the servers and opens a copy of each data directory with both implementations. Returns one line for
+ * each difference in trees, sessions and ephemeral nodes, plus any digest mismatches that either
+ * implementation reports. The result is empty if everything matches. The original directories are not
+ * modified. `keys` are zoo.cfg settings that the history depends on, such as `digest.enabled` and
+ * emulate353TTLNodes (extendedTypesEnabled is already on).
  */
 export async function crossOpen(
   servers: readonly ServerWithFolder[],
@@ -104,7 +105,7 @@ async function openByBoth(
   };
 }
 
-/** Transactions of the logs in a folder that are the errors of refused requests. */
+/** Returns the zxids of the error transactions (rejected requests) in a directory's logs. */
 async function errorZxids(folder: string): Promise<Set<bigint>> {
   const zxids = new Set<bigint>();
   for (const name of readdirSync(folder).filter((each) => each.startsWith("log."))) {
@@ -118,7 +119,10 @@ async function errorZxids(folder: string): Promise<Set<bigint>> {
   return zxids;
 }
 
-/** Tree and sessions of a copy, or why it could not be opened. */
+/**
+ * Starts a server on a copy and returns its tree and sessions, or an error message if the copy cannot be
+ * opened.
+ */
 async function open(
   name: string,
   folder: string,
@@ -127,7 +131,7 @@ async function open(
   let server: Launched | null = null;
   try {
     server = await Launched.start(name, folder, { keys });
-    // First, since the dump of the tree opens a session of its own.
+    // Dump the sessions first, because dumping the tree opens another session.
     const sessions = await dumpSessions(server.port);
     const { nodes } = await dumpTree(server.port);
     const complaint = await requireNoMismatch(server).then(

@@ -12,23 +12,27 @@ const superDigest = `super:${createHash("sha1").update(superUser).digest("base64
 const startMsMax = 60_000;
 const adminTimeoutMs = 600_000;
 
-/** Milliseconds between two looks of a server for containers and TTL nodes that are due. */
+/** Interval between the server's checks for expired container and TTL nodes. */
 export const checkIntervalMs = 250;
-/** The shortest session timeout. */
+/** The minimum session timeout. */
 export const shortestTimeoutMs = 250;
 
-/** zoo.cfg of both servers but for port and folder: everything that takes time is quick, snapshots and rolls are frequent. */
+/**
+ * zoo.cfg settings shared by both servers, excluding the port and data directory. Timeouts are short, and
+ * snapshots and log rotations are frequent.
+ */
 const commonKeys = {
   tickTime: "100",
   minSessionTimeout: String(shortestTimeoutMs),
   maxSessionTimeout: String(adminTimeoutMs),
   clientPortAddress: "127.0.0.1",
   maxClientCnxns: "0",
-  // A connection that is closed for its silence and not for the end of its session would be chance.
+  // Otherwise it would be nondeterministic whether a connection is closed for inactivity or because its
+  // session ended.
   "nio.sessionlessCnxnTimeout": "3600000",
   snapCount: "500",
   preAllocSize: "64",
-  // A killed process loses nothing that it has written, and nothing here kills the machine.
+  // Killing a process loses no written data, and these tests never crash the machine.
   forceSync: "no",
   extendedTypesEnabled: "true",
   enforceQuota: "true",
@@ -37,14 +41,14 @@ const commonKeys = {
   "DigestAuthenticationProvider.superDigest": superDigest,
 };
 
-/** Servers that run; none outlives this process, however it ends. */
+/** Running server processes. They are killed when this process exits, so that none outlives it. */
 const started = new Set<ChildProcess>();
 process.on("exit", () => {
   for (const child of started) child.kill("SIGKILL");
 });
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
 
-/** One of the two servers under comparison: its process, and a super user's connection to it. */
+/** One of the two servers under comparison: its process and a superuser connection to it. */
 export class DiffServer {
   readonly name: string;
   readonly port: number;
@@ -61,7 +65,10 @@ export class DiffServer {
     this.admin = unconnected;
   }
 
-  /** Starts the command `words` on an own folder below `parent`; `keys` are further lines of zoo.cfg. */
+  /**
+   * Runs the command line `words` with a dedicated directory under `parent`. `keys` are additional zoo.cfg
+   * settings.
+   */
   static async start(
     name: string,
     words: readonly string[],
@@ -94,7 +101,7 @@ export class DiffServer {
     return this.#process !== null && this.#process.exitCode === null && this.#process.signalCode === null;
   }
 
-  /** Starts the process and the super user's session, or goes on with the one there was. */
+  /** Starts the process and opens the superuser's session, or resumes the previous session. */
   async launch(): Promise<void> {
     const [command, ...words] = this.#words;
     const child = spawn(command, [...words, this.#config], {
@@ -117,7 +124,7 @@ export class DiffServer {
   async #connectAdmin(): Promise<boolean> {
     try {
       const admin = await RawClient.open(this.port);
-      // Apache loses a request that comes at the wrong moment of its start, so none is waited for too long.
+      // ZooKeeper drops a request that arrives at the wrong point during startup, so use a short timeout.
       const timer = setTimeout(() => admin.close(), 1000);
       const answered = await admin.connect(adminTimeoutMs, this.admin.sessionId, this.admin.password);
       clearTimeout(timer);
@@ -126,7 +133,7 @@ export class DiffServer {
       const auth = await admin.ask(-4, 100, int(0), text("digest"), text(superUser));
       return auth.err === 0;
     } catch {
-      // Nobody listens yet, or not for long.
+      // The server is not listening yet, or has only just started.
       return false;
     }
   }
@@ -144,5 +151,5 @@ export class DiffServer {
   }
 }
 
-/** Stands for a connection until there is one. */
+/** Placeholder used until a connection is established. */
 const unconnected = { sessionId: 0n, password: Buffer.alloc(16) } as RawClient;

@@ -4,7 +4,7 @@ import { Create2Response, Stat } from "../../protocol/records/client.ts";
 import { MultiResponse } from "../../protocol/records/multiRecords.ts";
 import type { MultiOp, Request } from "./steps.ts";
 
-/** TTLs up to this run out while a sequence goes on; others outlive it by far. */
+/** TTLs up to this value expire during a sequence. All other TTLs far outlast the sequence. */
 export const shortTtlMsMax = 10_000;
 
 const existsType = 3;
@@ -12,13 +12,14 @@ const waitMsMax = 10_000;
 const pollMs = 10;
 
 /**
- * Nodes that the server will remove by itself: containers that have become empty and nodes with a short TTL. When that
- * happens is chance, so each step ends when those that are due are gone.
+ * Tracks nodes that the server will delete automatically: containers that have become empty and nodes with a
+ * short TTL. The timing of these deletions is nondeterministic, so each step waits until all nodes that are
+ * due have been deleted.
  */
 export class DoomedNodes {
   readonly #kindByPath = new Map<string, "container" | "ttl">();
 
-  /** Takes note of what a reply says was created. */
+  /** Records the container and TTL nodes that a reply reports as created. */
   learn(request: Request, reply: Buffer): void {
     if (reply.readInt32BE(12) !== 0) return;
     const body = reply.subarray(16);
@@ -35,13 +36,13 @@ export class DoomedNodes {
 
   #add(op: Request | MultiOp, path: string | null): void {
     if (path === null) return;
-    // The answer to a plain create in a multi has this shape only if its flags made a container of it.
+    // In a multi, a plain create has this result type only if its flags turned it into a container.
     if (op.op === "createContainer" || ("flags" in op && op.flags === 4))
       this.#kindByPath.set(path, "container");
     if (op.op === "createTTL" && op.flags >= 5 && op.ttl <= shortTtlMsMax) this.#kindByPath.set(path, "ttl");
   }
 
-  /** Resolves when no node is left that the server is about to remove; false if one stays all the same. */
+  /** Waits until no node is due for deletion. Resolves with false if one still exists after the timeout. */
   async settle(admin: RawClient): Promise<boolean> {
     const deadline = Date.now() + waitMsMax;
     while (await this.#anyDue(admin)) {
@@ -59,7 +60,7 @@ export class DoomedNodes {
       const reply = await admin.next();
       if (reply === null) throw new Error("the super user's connection was closed");
       if (reply.err !== 0) {
-        // Its parent may be due now.
+        // The deletion may have made the parent due.
         this.#kindByPath.delete(path);
         due = true;
       } else if (isDue(kind, reply.body)) due = true;
@@ -70,6 +71,6 @@ export class DoomedNodes {
 
 function isDue(kind: "container" | "ttl", body: Buffer): boolean {
   const { numChildren, cversion } = Stat.decode(body);
-  // A container that never had a child stays.
+  // A container that has never had a child is not deleted.
   return numChildren === 0 && (kind === "ttl" || cversion > 0);
 }

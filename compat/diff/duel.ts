@@ -9,38 +9,40 @@ import type { Step } from "./steps.ts";
 
 const launcher = (name: string): string[] => [fileURLToPath(new URL(`../launch/${name}`, import.meta.url))];
 
-/** Lines of zoo.cfg. */
+/** zoo.cfg settings. */
 export type Keys = Readonly<Record<string, string>>;
 
-/** How a sequence went on the two servers. */
+/** The result of running a sequence on both servers. */
 export interface Outcome {
   readonly steps: readonly Step[];
   readonly lines: readonly [readonly StepLines[], readonly StepLines[]];
   readonly difference: Difference | null;
-  /** Differences of the trees that the sequence left behind, by field. */
+  /** Per-field differences between the trees at the end of the sequence. */
   readonly endState: readonly string[];
-  /** Why the sequence could not be played to its end: a server that has died, as a rule. */
+  /** Why the sequence could not be completed, usually because a server crashed. */
   readonly failure: string | null;
 }
 
-/** Whether the servers answered differently where they may not. */
+/** Checks whether the servers behaved differently in a way that is not allowed. */
 export function differs(outcome: Outcome): boolean {
   return outcome.difference !== null || outcome.endState.length > 0 || outcome.failure !== null;
 }
 
-/** What two outcomes have in common that differ in the same way. */
+/** Returns a signature that is equal for outcomes that differ in the same way. */
 export function kindOf({ difference, endState, failure }: Outcome): string {
   if (failure !== null) return "failure";
   const words = difference?.lines.map((lines) => (lines[difference.place] ?? "nothing").split(" xid=")[0]);
   return words?.join(" / ") ?? (endState.length > 0 ? "end state" : "no difference");
 }
 
-/** The two servers under comparison. They live over many sequences, each with a root of its own. */
+/**
+ * The two servers under comparison. They are reused for many sequences, each of which has its own root znode.
+ */
 export class Duel {
   readonly servers: readonly [DiffServer, DiffServer];
   readonly keys: Keys;
   #sequences = 0;
-  /** From then on children that were there before stand in an order that goes by how they were loaded. */
+  /** After a restart, the order of existing children depends on how they were loaded. */
   #restarted = false;
 
   private constructor(servers: readonly [DiffServer, DiffServer], keys: Keys) {
@@ -48,7 +50,9 @@ export class Duel {
     this.keys = keys;
   }
 
-  /** Starts Apache, and `against` (command words) or our server, on fresh folders below `parent`. */
+  /**
+   * Starts ZooKeeper and either the command line `against` or Zabra, with fresh directories under `parent`.
+   */
   static async start(parent: string, against: readonly string[] | null, keys: Keys): Promise<Duel> {
     const servers = await Promise.all([
       DiffServer.start("apache", launcher("apache"), parent, keys),
@@ -57,7 +61,10 @@ export class Duel {
     return new Duel(servers, keys);
   }
 
-  /** Plays the steps on both, each at its own pace, below a root whose name has the hash of all of its family. */
+  /**
+   * Runs the steps on both servers independently, under a root whose name has the same hash code as all other
+   * roots in `family`.
+   */
   async play(steps: readonly Step[], family: string): Promise<Outcome> {
     try {
       return await this.#play(steps, `/${family}${sameHash(this.#sequences++)}`);
@@ -93,7 +100,10 @@ export class Duel {
     return [...(await compareEndState(ports, base, options)), ...quotas];
   }
 
-  /** Compares the whole trees, and what the other implementation makes of each folder; answers what does not fit. */
+  /**
+   * Compares the entire trees, and opens each data directory with the other implementation. Returns the
+   * differences.
+   */
   async compareWhole(): Promise<CrossOpened> {
     const names = ["apache", "zabra"] as const;
     const ports = [this.servers[0].port, this.servers[1].port] as const;
@@ -116,16 +126,18 @@ export class Duel {
 }
 
 /**
- * Data as they are compared. A start counts what is below each quota in the snapshot that it loads, and what nested
- * quotas have counted apart by then counts twice: it goes by when each server has happened to write its snapshots.
+ * Returns the function that normalizes znode data for comparison. After a restart, quota stats are ignored:
+ * at startup, a server recounts the usage under each quota from the snapshot it loads, and usage already
+ * counted separately by nested quotas is counted twice. The result therefore depends on when each server
+ * happened to write its snapshots.
  */
 function dataOf(restarted: boolean): NonNullable<EndStateOptions["data"]> {
   return (_, path, data) => (restarted && path.endsWith("/zookeeper_stats") ? null : data);
 }
 
 /**
- * Names of one length that all have one hash code in Java. Orders that go by the hash of a path are the same below each
- * of them, so that a sequence can be played again on another root.
+ * Generates names of equal length that all have the same Java hash code. Any ordering based on path hashes is
+ * identical under each of these names, so a sequence can be replayed under a different root.
  */
 function sameHash(count: number): string {
   return count.toString(2).padStart(14, "0").replaceAll("0", "Aa").replaceAll("1", "BB");

@@ -3,22 +3,25 @@ import { OpCode } from "../../protocol/opcodes.ts";
 import * as records from "../../protocol/records/client.ts";
 import type { AclText, MultiOp, PlainRequest, Request, Seen } from "./steps.ts";
 
-/** What differs from replay to replay and from server to server. */
+/** Values that vary between replays and between servers. */
 export interface EncodeContext {
-  /** Stands in for `$R`. */
+  /** The path substituted for `$R`. */
   readonly root: string;
   zxidOf(seen: Seen): bigint;
 }
 
-/** xid and opcode. */
+/** Size of the request header: xid and opcode. */
 const headerBytes = 8;
 
-/** The number of a request's opcode. */
+/** Returns a request's numeric opcode. */
 export function typeOf(request: PlainRequest): number {
   return request.op === "raw" ? request.type : OpCode[request.op];
 }
 
-/** The body behind the request header, spoilt as the request says. */
+/**
+ * Encodes the body that follows the request header, applying any padding, truncation or trailing bytes that
+ * the request specifies.
+ */
 export function encodeBody(request: Request, context: EncodeContext): Buffer {
   let bytes = Buffer.from(encodePlain(request, context));
   if (request.frame !== undefined && (request.op === "setData" || request.op === "create")) {
@@ -126,7 +129,7 @@ function encodePlain(request: PlainRequest, context: EncodeContext): Uint8Array 
   }
 }
 
-/** Written here and not by the codec, which refuses operations that a multi may not hold. */
+/** Encodes a multi by hand, because the codec rejects operations that are not allowed in a multi. */
 function encodeMulti(ops: readonly MultiOp[], noEnd: boolean, context: EncodeContext): Uint8Array {
   const writer = new JuteWriter();
   for (const op of ops) {

@@ -4,23 +4,31 @@ import { dumpTree, type ZnodeDump } from "../folders/dumpTree.ts";
 export type Side = 0 | 1;
 
 export interface EndStateOptions {
-  /** The two servers as messages call them; by default `first` and `second`. */
+  /** Names of the two servers in messages. Defaults to `first` and `second`. */
   readonly names?: readonly [string, string];
-  /** Children are compared as sets: after a restart their order goes by how the tree was loaded. Default false. */
+  /**
+   * Compares children as sets, because after a restart their order depends on how the tree was loaded.
+   * Defaults to false.
+   */
   readonly childrenAsSets?: boolean;
-  /** Paths that are left out with everything below them. */
+  /** Selects paths to exclude, along with their descendants. */
   readonly leaveOut?: (path: string) => boolean;
-  /** What stands for a zxid; by default its rank among those of the nodes that both servers have. */
+  /** Normalizes a zxid. Defaults to its rank among the zxids of the nodes that both servers have. */
   readonly zxid?: (side: Side, zxid: bigint) => string;
-  /** What stands for the session that owns an ephemeral; by default the smallest of the paths that it owns. */
+  /**
+   * Normalizes the session that owns an ephemeral node. Defaults to the smallest path that the session owns.
+   */
   readonly session?: (side: Side, sessionId: bigint) => string;
-  /** Times are compared as they are, where both servers show one history. Default false. */
+  /** Compares timestamps exactly, for servers that share the same history. Defaults to false. */
   readonly exactTimes?: boolean;
-  /** Data as it is compared; by default as it is. */
+  /** Normalizes znode data before comparison. By default, the data is compared unchanged. */
   readonly data?: (side: Side, path: string, data: Buffer | null) => Buffer | null;
 }
 
-/** For two servers that show one history: nothing is normalised but the order of children, which goes by the load. */
+/**
+ * Options for two servers that share the same history. Only the order of children is normalized, since it
+ * depends on how the tree was loaded.
+ */
 export const oneHistory: EndStateOptions = {
   childrenAsSets: true,
   exactTimes: true,
@@ -31,10 +39,10 @@ export const oneHistory: EndStateOptions = {
 type Nodes = ReadonlyMap<string, ZnodeDump>;
 
 /**
- * Reads the trees of two servers from `root` down, with every field that a client can see, and answers how they differ,
- * one line for each field; empty if they do not. Both must know the super user of `superUser` and have
- * extended types alike. Only what must differ is normalised: zxids, session ids, times (a time says no more than
- * whether it is zero and how mtime stands to ctime).
+ * Reads the trees of two servers from `root` down, including every field visible to clients. Returns one line
+ * per differing field, or an empty list if the trees match. Both servers must accept the `superUser`
+ * credentials and have the same extended types setting. Only values that inevitably differ are normalized:
+ * zxids, session IDs and timestamps (reduced to whether they are zero and how mtime relates to ctime).
  */
 export async function compareEndState(
   ports: readonly [number, number],
@@ -45,7 +53,7 @@ export async function compareEndState(
   return compareNodes([one.nodes, other.nodes], options);
 }
 
-/** The same for trees that were read before. */
+/** Like `compareEndState`, but for trees that have already been read. */
 export function compareNodes(trees: readonly [Nodes, Nodes], options: EndStateOptions = {}): string[] {
   const [left, right] = options.names ?? ["first", "second"];
   const kept: [Nodes, Nodes] = [keptNodes(trees[0], options), keptNodes(trees[1], options)];
@@ -75,7 +83,7 @@ function keptNodes(nodes: Nodes, { leaveOut }: EndStateOptions): Nodes {
   return kept;
 }
 
-/** Every field of the nodes that both sides have, as text that must be equal. */
+/** Formats every field of the nodes that both servers have as strings that must match. */
 function fieldTexts(
   side: Side,
   trees: readonly [Nodes, Nodes],
@@ -99,7 +107,7 @@ function fieldTexts(
       cversion: String(stat.cversion),
       aversion: String(stat.aversion),
       ephemeralOwner: stat.ephemeralOwner === 0n ? "0" : session(side, stat.ephemeralOwner),
-      // With data that are not compared as they are goes their length.
+      // If the data was normalized, adjust its length to match.
       dataLength: String(stat.dataLength - (bytes?.length ?? 0) + (data?.length ?? 0)),
       numChildren: String(stat.numChildren),
       data: data === null ? "null" : JSON.stringify(data.toString("latin1")),
@@ -110,7 +118,10 @@ function fieldTexts(
   return texts;
 }
 
-/** Two writes may fall into one millisecond at one server and not at the other; only an unwritten node is certain. */
+/**
+ * Two writes may share a millisecond on one server but not on the other, so mtime is predictable only for a
+ * node that was never updated.
+ */
 function mtimeText({ ctime, mtime, version }: ZnodeDump["stat"]): string {
   if (mtime === 0n) return "0";
   if (mtime < ctime) return "before ctime";

@@ -4,14 +4,14 @@ import type { Request } from "./steps.ts";
 const validatesQuotaData = process.env["APACHE_VERSION"]?.startsWith("3.10.") === true;
 
 /**
- * Where the two servers differ and are to differ. Each names its row of
- * spec/client.md#known-defects and of docs/differences.md. An exclusion that a long run never needs
- * is out of date: the run fails.
+ * Known, intentional differences between the two servers. Each entry cites its row in
+ * spec/client.md#known-defects and docs/differences.md. An exclusion that a long run never uses is considered
+ * stale and fails the run.
  */
 export const exclusions = {
   "ttl without flag": {
     row: "differences.md: createTTL without a TTL flag and with a negative ttl is refused",
-    // In a multi Apache makes a plain create of it.
+    // Inside a multi, ZooKeeper treats this request as a plain create.
     why: "Apache logs it, dies, and dies again at each start",
     perSequencesMin: 2000,
   },
@@ -64,14 +64,18 @@ export const exclusions = {
 
 export type ExclusionName = keyof typeof exclusions;
 
-/** The exclusion for whose sake a request is not sent at all; null: it may be sent. `before`: of the same write. */
+/**
+ * Returns the exclusion that prevents a request from being sent, or null if it may be sent. `before` holds
+ * the earlier requests in the same socket write.
+ */
 export function withheldBy(request: Request, before: readonly Request[]): ExclusionName | null {
   if (before.some(({ op }) => op === "setACL")) return "request behind a setACL";
   if (before.some(makesLimits) && isBelowRoot(request)) return "requests below a quota in one write";
   if (spoilsCounts(request)) return "counts that cannot be read";
   if (isRejectedQuotaWrite(request)) return "malformed quota data";
   if (before.some(breaksOff)) return "request behind a multi that breaks off";
-  // Until such a node is applied Apache takes it for what its flags say, an ephemeral for example.
+  // Until the create is applied, ZooKeeper derives the node's type from its flags and may, for example, treat
+  // it as ephemeral.
   if (before.some((one) => spoilsFolder(one) !== null)) return "container flag";
   if (request.op === "createTTL" && request.flags >= 0 && request.flags <= 4 && request.ttl < 0)
     return "ttl without flag";
@@ -83,7 +87,10 @@ function makesLimits(request: Request): boolean {
   return ops.some((op) => "path" in op && op.path?.endsWith("/zookeeper_limits") === true);
 }
 
-/** Creating the node is no matter: what it holds is overwritten at once. */
+/**
+ * Checks whether a request writes malformed quota stats. Creating the stats node is harmless, because its
+ * data is overwritten immediately.
+ */
 function spoilsCounts(request: Request): boolean {
   const ops = request.op === "multi" ? request.ops : [request];
   return ops.some(
@@ -95,7 +102,7 @@ function spoilsCounts(request: Request): boolean {
   );
 }
 
-/** Whether the Apache version under test rejects the request because of its quota data. */
+/** Whether the ZooKeeper version under test rejects the request because of its quota data. */
 export function isRejectedQuotaWrite(request: Request): boolean {
   const ops = request.op === "multi" ? request.ops : [request];
   return (
@@ -116,15 +123,17 @@ function isBelowRoot(request: Request): boolean {
   return ops.some((op) => "path" in op && op.path?.startsWith("$R") === true);
 }
 
-/** Whether a multi can end in MARSHALLINGERROR behind operations that were prepared. */
+/** Checks whether a multi can fail with MARSHALLINGERROR after some of its operations have been prepared. */
 function breaksOff(request: Request): boolean {
   if (request.op !== "multi") return false;
   return request.ops.some((op) => "acl" in op && op.acl?.some(({ id }) => id === null) === true);
 }
 
 /**
- * The exclusion for which complaints about a digest do not count: both servers (null: no complaint) name the zxid of
- * a snapshot that Apache has written, or of an error. `files` are those of the folder, `errorZxids` stand in its logs.
+ * Returns the exclusion that covers a digest mismatch, if any. One applies if both servers report the zxid of
+ * a snapshot written by ZooKeeper, or of an error transaction. A null entry in `complaints` means that the
+ * server reported no mismatch. `files` lists the data directory, and `errorZxids` are the error transactions
+ * in its logs.
  */
 export function excusedComplaint(
   owner: string,
@@ -144,10 +153,13 @@ export function excusedComplaint(
   return isOfSnapshot ? "digest of a fuzzy snapshot" : null;
 }
 
-/** The exclusion that keeps folders from being opened by the other implementation once the request was sent. */
+/**
+ * Returns the exclusion, if any, that prevents the other implementation from opening the data directory once
+ * this request has been sent.
+ */
 export function spoilsFolder(request: Request): ExclusionName | null {
   const ops = request.op === "multi" ? request.ops : [request];
-  // In a multi the flag makes a container of a plain create.
+  // Inside a multi, the flag turns a plain create into a container create.
   const byFlag = (request.op === "create" || request.op === "create2") && request.flags === 4;
   const byOpcode = ops.some((op) => op.op === "createContainer" && op.flags !== 4);
   return byFlag || byOpcode ? "container flag" : null;

@@ -1,6 +1,7 @@
 /**
- * Whether the fuzzer can fail: it is set on servers of ours that have one fault each, and must find each of them; first
- * on ours as it is, where the same sequences must show nothing.
+ * Mutation test for the fuzzer. Runs it against builds of Zabra that each contain one injected bug, and
+ * requires it to find every bug. A control run against the unmodified server comes first, in which the same
+ * sequences must show no difference.
  *
  *   npm run compat:mutants -- [name…] [--sequences 500] [--seed N] [--no-control]
  */
@@ -11,16 +12,25 @@ import { buildMutant, findMutant } from "./mutants/buildMutant.ts";
 import { mutants } from "./mutants/mutants.ts";
 
 const fuzzer = fileURLToPath(new URL("main.ts", import.meta.url));
-/** The fuzzer says the first as soon as it sees a difference, before it looks whether it comes again and shrinks it. */
+/**
+ * Matches the line that the fuzzer prints as soon as it sees a difference, before reproducing and shrinking
+ * it.
+ */
 const seenText = /: the servers differ|^the folders do not fit:/m;
-/** And this of one that came again: a reply, a failure, a line of the trees at the end, or what is in the folders. */
+/**
+ * Matches the line for a reproduced difference: a reply, a failure, a difference in the final trees, or a
+ * difference in the data directories.
+ */
 const confirmedLine =
   /^(?:the folders do not fit:\n|seed \d+ sequence \d+: )(?!the servers differ|not again|no difference)(.+)$/m;
 
 interface Finding {
-  /** From the start of the fuzzer, servers included, to the difference that ended it; null if it saw none. */
+  /**
+   * Time from the start of the fuzzer, including server startup, to the difference that stopped it. Null if
+   * it found no difference.
+   */
   readonly seconds: number | null;
-  /** The difference, once it came again. */
+  /** The difference, if it was reproduced. */
   readonly what: string | null;
   readonly output: string;
 }
@@ -29,16 +39,17 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   allowNegative: true,
   options: {
-    // Two minutes of an idle machine. Not a time: beside other work a minute holds a third of them.
+    // About two minutes on an idle machine. The limit is a count rather than a duration, because a busy
+    // machine runs only a third as many sequences per minute.
     sequences: { type: "string", default: "500" },
     seed: { type: "string", default: String(Date.now() % 1_000_000) },
     control: { type: "boolean", default: true },
   },
 });
 
-/** Runs the fuzzer against Apache and the program, or our server as it is. */
+/** Runs the fuzzer against ZooKeeper and `program`, or the unmodified server if `program` is null. */
 async function fuzz(program: string | null): Promise<Finding> {
-  // The kept cases may know a fault by heart; it is the random sequences that must find it.
+  // Skip the saved cases, which may already cover the bug. The random sequences must find it.
   const limits = ["--seed", values.seed, "--sequences", values.sequences, "--minutes", "60", "--first"];
   const words = [...limits, "--no-cases", "--no-save", "--no-shrink"];
   const child = spawn(process.execPath, ["--import", "tsx", fuzzer, ...words], {
@@ -71,7 +82,7 @@ if (values.control) {
   const isPlayed = /^\d+ passed, 0 failed$/m.test(output);
   print("unchanged", isPlayed && what === null, isPlayed ? "nothing found" : `\n${output}`);
 }
-/** One mutant, or why it does not fit the source any more. */
+/** Builds and tests one mutant. Throws if its patches do not apply to the source. */
 async function judge(name: string): Promise<void> {
   const { seconds, what, output } = await fuzz(await buildMutant(name));
   if (what !== null && seconds !== null) print(name, true, `found after ${seconds.toFixed(0)} s: ${what}`);

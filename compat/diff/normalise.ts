@@ -9,16 +9,20 @@ const headerBytes = 16;
 const shownBytesMax = 1024;
 const eventNames = ["none", "NodeCreated", "NodeDeleted", "NodeDataChanged", "NodeChildrenChanged"];
 
-/** The lines of one connection in one step: equal at both servers, or there is a difference. */
+/** The lines of one step, by connection. They must be identical for both servers. */
 export type StepLines = ReadonlyMap<number, readonly string[]>;
 
 /**
- * Turns what one server sent into lines that must be equal at both. Replaced are zxids by their rank among those of the
- * sequence, session ids by their order of appearance, passwords by whether they fit their session, times by whether
- * they fit the step that made their zxid. Once a server was started again the children of a node stand in an order that
- * goes by how they were loaded: `restarted` says that there was a restart before, and the sequence may hold one itself;
- * then they are sorted. Everything else is shown as it came; bytes that are not what our encoder would
- * write for the decoded record are shown too. `base`, the parent of the root, becomes `$B`.
+ * Converts one server's responses into lines that must be identical for both servers.
+ * - Zxids are replaced by their rank within the sequence, and session IDs by their order of appearance.
+ * - Passwords are reduced to whether they match their session, and timestamps to whether they fall within the
+ *   step that produced their zxid.
+ * - Children are sorted after a restart, because their order then depends on how they were loaded.
+ *   `restarted` indicates a restart before this sequence; the sequence may also contain one.
+ * - `base`, the parent of the root, becomes `$B`.
+ *
+ * Everything else is shown as received. Raw bytes are included if they differ from what our encoder would
+ * write for the decoded record.
  */
 export function normalise(trace: readonly StepTrace[], base: string, restarted = false): StepLines[] {
   const names = new Names(trace, restarted);
@@ -39,7 +43,7 @@ class Names {
   readonly #timeByZxid = new Map<bigint, bigint>();
   readonly #nameBySession = new Map<bigint, string>();
   readonly #restarted: boolean;
-  /** The tree of the sequence itself was loaded by a new process. */
+  /** Whether the sequence's own subtree was reloaded by a server restart. */
   readonly #rootRestarted: boolean;
   #sorting = false;
 
@@ -160,7 +164,10 @@ class Names {
     return fits ? "of-session" : Buffer.from(password).toString("hex");
   }
 
-  /** A time belongs to the transaction that made it: the same for each mention of its zxid, and within its step. */
+  /**
+   * Normalizes a timestamp against its transaction. It must be the same wherever that zxid appears, and must
+   * fall within the step that produced the zxid.
+   */
   #time(ms: bigint, zxid: unknown): string {
     if (ms === 0n || typeof zxid !== "bigint") return String(ms);
     const known = this.#timeByZxid.get(zxid);
@@ -173,13 +180,13 @@ class Names {
   }
 }
 
-/** Long data is shown by what tells it apart. */
+/** Formats data for display. Long data is reduced to its length and hash. */
 function shownBytes(value: Uint8Array): string {
   if (value.length <= shownBytesMax) return JSON.stringify(Buffer.from(value).toString("latin1"));
   return `${value.length} bytes of SHA-1 ${createHash("sha1").update(value).digest("hex")}`;
 }
 
-/** Whether a request asks for nothing but nodes of its own sequence. */
+/** Checks whether a request accesses only nodes of its own sequence. */
 function isBelowRoot(request: Request): boolean {
   if (request.op === "multiRead") return request.ops.every((op) => isBelowRoot(op));
   return "path" in request && request.path !== null && request.path.startsWith("$R");
@@ -190,7 +197,7 @@ function isSecondAnswer(received: Received): boolean {
 }
 
 interface Decoded {
-  /** Undefined where there is no body, or none that decodes. */
+  /** Undefined if the body is missing or cannot be decoded. */
   readonly value: unknown;
   /** Whether the bytes are exactly what our encoder writes for the value. */
   readonly exact: boolean;

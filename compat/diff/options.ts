@@ -4,19 +4,19 @@ export interface Options {
   readonly seed: number;
   readonly minutes: number;
   readonly sequences: number;
-  /** Command words of the server under test; null: ours. */
+  /** Command line of the server under test, or null for Zabra. */
   readonly against: readonly string[] | null;
   readonly casesOnly: boolean;
-  /** Whether the kept cases are replayed first. */
+  /** Whether to replay the saved cases first. */
   readonly cases: boolean;
-  /** Whether a new case is written to the folder of cases. */
+  /** Whether to save new cases to the cases directory. */
   readonly save: boolean;
   readonly stopAtFirst: boolean;
-  /** Whether a difference is made as short as it can be before it is told. */
+  /** Whether to minimize a differing sequence before reporting it. */
   readonly shrink: boolean;
 }
 
-/** Reads the command line; prints help or what is wrong and ends the process. */
+/** Parses the command line. Prints help or a usage error and exits the process if necessary. */
 export function readOptions(argv: readonly string[]): Options {
   const command = new Command("compat:diff")
     .description(
@@ -50,7 +50,7 @@ export function readOptions(argv: readonly string[]): Options {
     against: given.against?.split(" ").filter((word) => word !== "") ?? null,
     casesOnly: given.casesOnly,
     cases: given.cases,
-    // A difference of a server that is wrong on purpose is no case.
+    // Do not save differences found against another server, which may be deliberately faulty.
     save: given.save && given.against === undefined,
     stopAtFirst: given.first,
     shrink: given.shrink,

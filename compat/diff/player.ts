@@ -16,12 +16,12 @@ interface Session {
   readonly password: Buffer;
 }
 
-/** Where the quotas of the nodes below `base` are kept. */
+/** Returns the path that holds the quotas for the nodes under `base`. */
 export function quotaOf(base: string): string {
   return `/zookeeper/quota${base}`;
 }
 
-/** Plays one sequence on one server and keeps what came. */
+/** Runs one sequence against one server and records the responses. */
 export class Player implements EncodeContext {
   readonly base: string;
   readonly root: string;
@@ -33,7 +33,7 @@ export class Player implements EncodeContext {
   readonly #doomed = new DoomedNodes();
   #current: StepTrace | null = null;
 
-  /** The root lies below `base`, so that a sequence may delete it. */
+  /** The root is a child of `base`, so that a sequence can delete it. */
   constructor(server: DiffServer, base: string) {
     this.#server = server;
     this.base = base;
@@ -47,7 +47,7 @@ export class Player implements EncodeContext {
     return [0n, ...known, ...this.#lastZxids.values()].reduce((a, b) => (a > b ? a : b)) + zxidsAhead;
   }
 
-  /** Creates the root, plays the steps, and closes every session that is left. */
+  /** Creates the root, runs the steps, and closes all remaining sessions. */
   async play(steps: readonly Step[]): Promise<StepTrace[]> {
     await this.#createRoot();
     for (const step of steps) await this.#step(step);
@@ -55,7 +55,7 @@ export class Player implements EncodeContext {
     return this.trace;
   }
 
-  /** A tree of its own for this sequence, open to all. */
+  /** Creates a dedicated subtree for this sequence, with an open ACL. */
   async #createRoot(): Promise<void> {
     const { admin } = this.#server;
     for (const path of [this.base, this.root, quotaOf(this.base)])
@@ -123,11 +123,11 @@ export class Player implements EncodeContext {
     this.#doomed.learn(request, reply);
   }
 
-  /** Answers the connection if the server took it. */
+  /** Returns the connection if the server accepted it, or null otherwise. */
   async #open(step: OpenStep): Promise<Conn | null> {
     if (this.#conns.has(step.conn)) return null;
     const session = step.resume === null ? undefined : this.#sessions.get(step.resume);
-    // A shrunk sequence may have lost the step that made the session.
+    // Shrinking may have removed the step that created the session.
     if (step.resume !== null && session === undefined) return null;
     const client = await RawClient.open(this.#server.port);
     const conn = new Conn(client, step.conn, step.resume ?? step.conn);
@@ -153,7 +153,7 @@ export class Player implements EncodeContext {
     await conn.answers(requests);
   }
 
-  /** Takes the session over with the shortest timeout and leaves it alone. */
+  /** Takes over the session with the minimum timeout and waits for it to expire. */
   async #expire(number: number, session: number, silent: boolean): Promise<void> {
     const conn = await this.#open({
       kind: "open",
@@ -186,7 +186,7 @@ export class Player implements EncodeContext {
     await this.#server.launch();
   }
 
-  /** As a step, so that the events of its end are compared too. */
+  /** Closes the session as a regular step, so that the resulting events are also compared. */
   async #closeSession(session: number): Promise<void> {
     const open = [...this.#conns.values()].find((conn) => conn.session === session);
     const number = open?.number ?? -1 - session;

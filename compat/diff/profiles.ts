@@ -1,13 +1,18 @@
-/** How both servers are configured for a while. */
+/** A configuration that both servers use for a batch of sequences. */
 export interface Profile {
   readonly name: string;
-  /** Lines of zoo.cfg beside those of every profile. */
+  /** zoo.cfg settings in addition to those shared by all profiles. */
   readonly keys: Readonly<Record<string, string>>;
-  /** Containers by flag or by opcode alone: folders that the other side cannot read without a complaint. */
+  /**
+   * Whether to create containers using only the flag or only the opcode. The other implementation reports a
+   * digest mismatch when it opens the resulting data directory.
+   */
   readonly oddContainers: boolean;
 }
 
-/** In turn; the kept cases are played with the keys under which they were found. */
+/**
+ * The profiles are used in rotation. Saved cases are replayed with the settings under which they were found.
+ */
 export const profiles: readonly [Profile, ...Profile[]] = [
   { name: "usual", keys: {}, oddContainers: false },
   { name: "odd containers", keys: {}, oddContainers: true },

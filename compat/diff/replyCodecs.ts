@@ -6,13 +6,13 @@ import { int, record } from "../../protocol/jute/schema.ts";
 import { opCodeName } from "../../protocol/opcodes.ts";
 import type { PlainRequest } from "./steps.ts";
 
-/** A codec of which only decode and encode are used. */
+/** The subset of a codec that is needed here: decode and encode. */
 export interface ReplyCodec {
   decode(bytes: Uint8Array): unknown;
   encode(value: unknown): Uint8Array;
 }
 
-/** Forgets the type of the record; what comes out of decode may go into encode. */
+/** Erases the record type. Any result of decode can be passed to encode. */
 function erased<T>(codec: {
   decode(bytes: Uint8Array): T;
   encode(value: T): Uint8Array;
@@ -22,7 +22,7 @@ function erased<T>(codec: {
   return { decode: (bytes) => codec.decode(bytes), encode: (value) => codec.encode(value as T) };
 }
 
-/** The int that follows a successful addWatch. */
+/** The body of a successful addWatch reply: a single int. */
 const AddWatchResponse = record("AddWatchResponse", { unused: int });
 
 const create2 = erased(records.Create2Response);
@@ -54,7 +54,7 @@ const codecs: Partial<Record<PlainRequest["op"], ReplyCodec>> = {
 
 const codecByOp = new Map(Object.entries(codecs));
 
-/** How the body of the reply is read; null: it has none. */
+/** Returns the codec for a reply's body, or null if the reply has no body. */
 export function replyCodecOf(request: PlainRequest): ReplyCodec | null {
   const op = request.op === "raw" ? opCodeName(request.type) : request.op;
   return codecByOp.get(op) ?? null;

@@ -1,11 +1,12 @@
 import type { MultiOp, Request, Step } from "./steps.ts";
 
-/** Answers whether the servers still differ over these steps. */
+/** Reports whether the servers still differ on these steps. */
 export type StillDiffers = (steps: readonly Step[]) => Promise<boolean>;
 
 /**
- * A sequence as short as can be found that still differs: steps are left out, then requests of steps, then operations of
- * multis, in ever smaller groups, until nothing can go or `deadlineMs` (wall clock) has come.
+ * Minimizes a sequence while preserving the difference. Removes steps, then requests within steps, then
+ * operations within multis, in progressively smaller chunks, until nothing more can be removed or
+ * `deadlineMs` (wall clock) is reached.
  */
 export async function shrink(
   steps: readonly Step[],
@@ -25,7 +26,7 @@ function sizeOf(steps: readonly Step[]): number {
   return JSON.stringify(steps).length;
 }
 
-/** Leaves out what is not needed: halves first, single items last. */
+/** Removes unnecessary items, starting with halves and ending with single items. */
 async function withoutItems<T>(
   items: readonly T[],
   stillDiffers: (items: readonly T[]) => Promise<boolean>,

@@ -1,6 +1,6 @@
 /**
- * What a sequence is made of, as plain JSON, so that a case can be kept in a file. `$R` in a path stands for the root of
- * the sequence: another one at each replay.
+ * Sequences are plain JSON, so that a case can be saved to a file. `$R` in a path is a placeholder for the
+ * sequence's root, which is different on every replay.
  */
 
 export type PathText = string | null;
@@ -13,7 +13,10 @@ export interface AclEntry {
 
 export type AclText = readonly AclEntry[] | null;
 
-/** What setWatches and a reconnect say they have seen: what connection `conn` had last, nothing, or more than there is. */
+/**
+ * The last seen zxid that setWatches or a reconnect reports: the last zxid of connection `conn`, zero, or a
+ * zxid ahead of the server.
+ */
 export type Seen = { readonly conn: number } | "zero" | "ahead";
 
 export interface CreateFields {
@@ -23,7 +26,7 @@ export interface CreateFields {
   readonly flags: number;
 }
 
-/** A request that changes the tree, alone or in a multi. */
+/** A request that changes the tree, either standalone or in a multi. */
 export type WriteRequest =
   | ({ readonly op: "create" | "create2" | "createContainer" } & CreateFields)
   | ({ readonly op: "createTTL"; readonly ttl: number } & CreateFields)
@@ -90,8 +93,9 @@ export type PlainRequest =
   | { readonly op: "multi" | "multiRead"; readonly ops: readonly MultiOp[]; readonly noEnd?: true };
 
 /**
- * How a request is spoilt: an odd xid, only the first `cut` bytes of its body, or bytes (hex) behind it; `frame`: data
- * that makes its frame so many bytes long, the header included (create and setData only).
+ * Ways to mutate a request. `xid` sets an unusual xid, `cut` truncates the body to that many bytes, and
+ * `tail` appends bytes (hex). `frame` pads the data so that the frame has that many bytes, including the
+ * header (create and setData only).
  */
 export interface Spoil {
   readonly xid?: number;
@@ -105,7 +109,10 @@ export type Request = PlainRequest & Spoil;
 export interface OpenStep {
   readonly kind: "open";
   readonly conn: number;
-  /** The connection that made the session; null makes a new one, known by this connection's number from then on. */
+  /**
+   * The connection that created the session to resume. Null creates a new session, identified by this
+   * connection's number.
+   */
   readonly resume: number | null;
   readonly timeoutMs: number;
   readonly password?: "wrong" | "none";
@@ -116,29 +123,32 @@ export interface OpenStep {
 export interface SendStep {
   readonly kind: "send";
   readonly conn: number;
-  /** All in one write. */
+  /** Sent in a single socket write. */
   readonly requests: readonly Request[];
-  /** Nodes that are about to be removed by the server are not waited for: more belongs to it. */
+  /** Skips waiting for the server to delete nodes that are about to expire, because related steps follow. */
   readonly hold?: true;
 }
 
 export type Step =
   | OpenStep
   | SendStep
-  /** The client drops its socket; the session lives on. */
+  /** The client closes its socket, but the session stays alive. */
   | { readonly kind: "drop"; readonly conn: number }
-  /** The session is left alone until both servers have expired it: `silent` with an open connection, else without one. */
+  /**
+   * Leaves the session idle until both servers have expired it. The connection stays open if `silent` is set,
+   * and is closed otherwise.
+   */
   | { readonly kind: "expire"; readonly conn: number; readonly session: number; readonly silent: boolean }
   | { readonly kind: "restart"; readonly signal: "SIGKILL" | "SIGTERM" }
   | { readonly kind: "pause"; readonly ms: number; readonly hold?: true };
 
-/** A sequence that is kept: it was a difference once and is none any more. */
+/** A saved regression case: a sequence that once exposed a difference that has since been fixed. */
 export interface Case {
   readonly name: string;
   readonly why: string;
-  /** The begin of the root's name, on whose hash some orders depend. */
+  /** Prefix of the root's name. Some orderings depend on its hash code. */
   readonly family: string;
-  /** Lines of zoo.cfg beside the usual ones. */
+  /** Additional zoo.cfg settings. */
   readonly keys?: Readonly<Record<string, string>>;
   readonly steps: readonly Step[];
 }

@@ -1,7 +1,10 @@
 import type { Outcome } from "./duel.ts";
 import type { PlainRequest, Step } from "./steps.ts";
 
-/** A sequence as a story: each step, and what both servers answered, side by side where they differ. */
+/**
+ * Formats a sequence as a readable report: each step and its responses, with both servers' responses shown
+ * where they differ.
+ */
 export function story(outcome: Outcome): string {
   const { difference, endState, failure, lines, steps } = outcome;
   const last = difference?.step ?? steps.length - 1;

@@ -1,21 +1,21 @@
 import type { Request, Step } from "./steps.ts";
 
-/** What a connection got during a step, in the order in which it came. */
+/** A frame or event that a connection received during a step. These are recorded in arrival order. */
 export type Received =
   | { readonly kind: "connect"; readonly bytes: Buffer }
   | { readonly kind: "reply"; readonly request: Request; readonly bytes: Buffer }
   | { readonly kind: "event"; readonly bytes: Buffer }
-  /** The answer to the question that ends a step on every connection. */
+  /** The reply to the sync request that ends a step on every connection. */
   | { readonly kind: "fence"; readonly bytes: Buffer }
   | { readonly kind: "closed" }
-  /** Nothing came within the time that is given to an answer. */
+  /** No response arrived before the timeout. */
   | { readonly kind: "silent" };
 
-/** What one server answered to one step. */
+/** One server's responses to one step. */
 export interface StepTrace {
   readonly step: Step;
   readonly byConn: Map<number, Received[]>;
-  /** Wall clock at the begin and the end of the step. */
+  /** Wall-clock time at the start and end of the step. */
   readonly startMs: number;
   endMs: number;
 }

@@ -1,5 +1,6 @@
-// Damaged folders, made out of one that Apache has left: what the doctor says and saves, and what Apache does with the same
-// folder. npx tsx compat/doctor/table.ts [word…]; words choose rows.
+// Corrupts copies of a data directory written by ZooKeeper, and compares what `zabra doctor` reports and
+// recovers with how ZooKeeper handles the same directory. Arguments filter the rows by name.
+//   npx tsx compat/doctor/table.ts [word…]
 import { execFile } from "node:child_process";
 import {
   cpSync,
@@ -24,12 +25,12 @@ import { Launched } from "../folders/launched.ts";
 const program =
   process.env["ZABRA_PROGRAM"] ?? fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
 const parent = mkdtempSync(join(tmpdir(), "zabra-doctor-"));
-/** Znodes of each of the two runs that make the good folder. */
+/** Number of znodes created in each of the two runs that produce the intact directory. */
 const perRun = 30;
 const trust = "-Dzookeeper.snapshot.trust.empty=true";
 const keys = { snapCount: "1000000" };
 
-/** The files of the good folder, oldest first, and the offsets of the newest log's transactions. */
+/** The files of the intact directory, oldest first, and the offsets of the transactions in the newest log. */
 interface Good {
   readonly logs: readonly string[];
   readonly snapshots: readonly string[];
@@ -39,11 +40,13 @@ interface Good {
 interface Row {
   readonly name: string;
   damage(folder: string, good: Good): void;
-  /** Kind of the doctor's first finding; null if the folder is healthy. */
+  /** The kind of the first finding that `zabra doctor` should report, or null if the directory is healthy. */
   readonly says: string | null;
-  /** Whether Apache serves, in silence, with less than a repair would say that it loses. */
+  /**
+   * Whether ZooKeeper starts anyway, silently serving without any data that a repair would report as lost.
+   */
   readonly apacheStarts: boolean;
-  /** Whether the server is the only member of an ensemble, which needs its epochs. */
+  /** Whether to run the server as a single-member ensemble, which requires the epoch files. */
   readonly isMember?: boolean;
 }
 
@@ -116,7 +119,7 @@ const rows: readonly Row[] = [
   },
 ];
 
-/** Lets Apache write, twice, so that there are two logs and two snapshots. */
+/** Runs ZooKeeper twice with writes, to produce two logs and two snapshots. */
 async function makeGood(folder: string): Promise<Good> {
   for (const run of ["a", "b"]) {
     const server = await Launched.start("apache", folder, { keys });
@@ -139,7 +142,7 @@ async function makeGood(folder: string): Promise<Good> {
   return { logs, snapshots: named("snapshot."), offsets };
 }
 
-/** Starts a server on a folder. Resolves to the number of its znodes, or null if it refuses. */
+/** Starts a server on a directory. Resolves with its znode count, or null if it fails to start. */
 async function nodesOf(
   kind: string,
   folder: string,
@@ -179,7 +182,9 @@ function doctor(...words: string[]): Promise<Said> {
   });
 }
 
-/** Tries one damage. Throws if somebody did not do what the row says. */
+/**
+ * Tests one kind of corruption. Throws if the doctor or either server does not behave as the row specifies.
+ */
 async function tryRow(row: Row, good: Good, whole: string): Promise<string> {
   const copy = (kind: string): string => {
     const folder = join(parent, `${row.name.replaceAll(" ", "-")}-${kind}`);

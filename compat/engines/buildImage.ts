@@ -1,5 +1,5 @@
-// Builds docs/deploy/Dockerfile with podman, and prints the path of the image as an archive. Layers are kept in
-// the cache, so only the first build is slow.
+// Builds docs/deploy/Dockerfile with podman and prints the path of the image archive. Layers are cached, so
+// only the first build is slow.
 //
 //   npx tsx compat/engines/buildImage.ts
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -10,12 +10,14 @@ import { nodeBaseName, packNodeBase } from "./debian.ts";
 import { podmanIn } from "./podman.ts";
 import { cacheFolder, run } from "./programs.ts";
 
-/** The name in the archive, which `zabra` stands for in Docker, Compose and Kubernetes. */
+/** The image name in the archive. Docker, Compose and Kubernetes resolve `zabra` to this name. */
 export const imageName = "docker.io/library/zabra:latest";
 const baseName = "docker.io/library/node:24-slim";
 const keptHours = 24;
 
-/** Returns the variables of the podman that builds, in which node:24-slim is there. */
+/**
+ * Returns the environment of the podman instance used for builds, after making sure that it has node:24-slim.
+ */
 export async function builder(): Promise<NodeJS.ProcessEnv> {
   const env = podmanIn(join(cacheFolder(), `podman-${nodeBaseName}`));
   const podman = ["unshare", "--mount", "podman"];
@@ -31,7 +33,7 @@ export async function builder(): Promise<NodeJS.ProcessEnv> {
   return env;
 }
 
-/** Returns options that give npm in a build the registry, the certificates and the cache of this machine. */
+/** Returns build options that give npm the host's registry, CA certificates and cache. */
 async function npmOfMachine(folder: string): Promise<string[]> {
   const setting = async (name: string): Promise<string> => (await run(["npm", "config", "get", name])).trim();
   const [registry, cache] = await Promise.all([setting("registry"), setting("cache")]);
@@ -47,7 +49,10 @@ async function npmOfMachine(folder: string): Promise<string[]> {
   return ["--network=host", ...mounts.map((mount) => `--volume=${mount}`)];
 }
 
-/** Builds the image of the checkout as it is, and returns an archive for `podman load` or `ctr images import`. */
+/**
+ * Builds an image from the working tree and returns the path of an archive for `podman load` or `ctr images
+ * import`.
+ */
 export async function imageArchive(): Promise<string> {
   const env = await builder();
   const cache = cacheFolder();
@@ -63,7 +68,7 @@ export async function imageArchive(): Promise<string> {
     touch "$archive"
     realpath "$archive"`;
   try {
-    // Checkouts share the name of the image, so one builds at a time.
+    // All checkouts share the image name, so only one may build at a time.
     const words = ["flock", join(cache, "build.lock"), "unshare", "--mount", "sh", "-c", script, folder];
     return (await run([...words, ...(await npmOfMachine(folder))], { env, cwd: root })).trim();
   } finally {

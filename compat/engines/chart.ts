@@ -1,5 +1,5 @@
-// The Helm chart without a cluster: what it makes is valid for Kubernetes, and servers take the configuration that
-// comes of each set of values. kubernetes.ts runs it.
+// Tests the Helm chart without a cluster: the rendered resources must be valid for Kubernetes, and the server
+// must accept the configuration that each set of values produces. kubernetes.ts runs the chart on a cluster.
 //
 //   npx tsx compat/engines/chart.ts
 import assert from "node:assert/strict";
@@ -33,7 +33,7 @@ const secrets: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   super: { password },
 };
 
-/** Lines of the configuration that each set of values must give. */
+/** Configuration lines that each set of values must produce. */
 const expected: Readonly<Record<string, readonly string[]>> = {
   defaults: [
     "clientPort=2181",
@@ -60,7 +60,10 @@ async function podOf(values: object): Promise<Resource["spec"]["template"]> {
     .template;
 }
 
-/** Runs the command of the second pod up to the start of its server, and returns what `zabra` says in its place. */
+/**
+ * Runs the second pod's command, but checks and prints the configuration with `zabra` instead of starting the
+ * server. Returns the output.
+ */
 async function configurationOf(values: object): Promise<string> {
   const [{ command, env, volumeMounts }] = (await podOf(values)).spec.containers;
   const mounts = volumeMounts.flatMap(({ name, mountPath }) => {
@@ -105,7 +108,7 @@ await check("the resources are valid", async () => {
 for (const [name, values] of Object.entries(samples)) {
   await check(`a server takes the configuration: ${name}`, async () => {
     const said = await configurationOf(values);
-    // Without TLS the ports between servers are open, which the server says.
+    // Ignore the expected warning that the quorum ports are unprotected without TLS.
     assert.deepEqual(said.match(/^warn(?!.*may act as a member).*/gm), null);
     const lines = said.split("\n").map((line) => line.split("  # ")[0]);
     assert.deepEqual(

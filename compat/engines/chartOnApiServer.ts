@@ -8,9 +8,9 @@ import type { Ensemble } from "./kubernetesEnsemble.ts";
 import { apply, call, kubectl } from "./kubernetesTools.ts";
 import { eventually } from "./programs.ts";
 
-/* What the API server and the scheduler make of the chart. No pod runs. */
+/* Tests how the API server and the scheduler handle the chart. No pods are run. */
 
-/** Stand for those of cert-manager and the Prometheus Operator, and take any field. */
+/** Adds stub CRDs for cert-manager and the Prometheus Operator that accept any field. */
 async function addKinds(): Promise<void> {
   const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
   for (const [group, kind] of [
@@ -29,12 +29,12 @@ async function addKinds(): Promise<void> {
   await kubectl("wait", "--for=condition=Established", "customresourcedefinitions", "--all");
 }
 
-/** Nodes without a kubelet, most of them in one zone, and volumes that fit anywhere. */
+/** Adds nodes without a kubelet, most of them in one zone, and volumes that can be used on any node. */
 async function addNodes(zones: readonly string[]): Promise<void> {
   const nodes = zones.map((zone, i) => {
     const name = `${zone}${i}`;
     const labels = { pool: "paper", "kubernetes.io/hostname": name, "topology.kubernetes.io/zone": zone };
-    // The scheduler by itself would prefer the large ones.
+    // Without spread constraints, the scheduler would prefer the large nodes.
     const capacity = { cpu: zone === "a" ? "64" : "1", memory: zone === "a" ? "256Gi" : "2Gi", pods: "10" };
     return { apiVersion: "v1", kind: "Node", metadata: { name, labels }, status: { capacity } };
   });
@@ -68,7 +68,7 @@ async function checkUpgrades(directory: string): Promise<void> {
   await assertBudgets("upgrades", "zk-true");
 }
 
-/** Scales the StatefulSet to every size, and reads how many pods Kubernetes then protects. */
+/** Scales the StatefulSet to every size and checks how many pods the disruption budget protects. */
 async function assertBudgets(namespace: string, name: string): Promise<void> {
   const status = "--output=jsonpath={.status.expectedPods} {.status.desiredHealthy}";
   for (const [ordinal, protectedCount] of [1, 2, 2, 3, 4, 4, 5, 6, 6].entries()) {

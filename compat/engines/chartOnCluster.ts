@@ -17,9 +17,9 @@ import type { Ensemble } from "./kubernetesEnsemble.ts";
 import { apply, call } from "./kubernetesTools.ts";
 import { eventually } from "./programs.ts";
 
-/* The chart with running pods. */
+/* Tests the chart with running pods. */
 
-/** The node has fewer cores than five servers ask for. */
+/** Reduces the CPU request, because the node has fewer cores than five servers request by default. */
 const small = { resources: { requests: { cpu: "10m" } } };
 
 function upgrade({ namespace }: Ensemble, values: object, ...more: readonly string[]): Promise<string> {
@@ -51,13 +51,13 @@ function addClaim({ namespace }: Ensemble): Promise<void> {
   });
 }
 
-/** Clients without a login lose their connection. */
+/** Asserts that an unauthenticated client with these options is disconnected and cannot write. */
 async function assertTurnedAway(ensemble: Ensemble, options: Ensemble["options"]): Promise<void> {
   await assert.rejects(ensemble.ask((zk) => zk.create("/stranger"), 0, options));
   assert.ok(!(await ensemble.ask((zk) => zk.children("/"), 0)).includes("stranger"));
 }
 
-/** Begins with the defaults, and turns one thing on after the other. */
+/** Starts with the default values and enables one feature at a time. */
 export async function checkPlainChart(ensemble: Ensemble, folder: string): Promise<void> {
   const superPassword = (): Promise<string> =>
     ensemble.kubectl("get", "secret", "zookeeper-super", "--output=jsonpath={.data}");
@@ -126,7 +126,7 @@ export async function checkPlainChart(ensemble: Ensemble, folder: string): Promi
   );
 }
 
-/** With TLS and certificates of clients from the first start on. */
+/** Tests the chart with TLS and client certificates enabled from the first start. */
 export async function checkSecuredChart(ensemble: Ensemble, folder: string): Promise<void> {
   const names = await certificateNames(ensemble.namespace);
   const { "ca.crt": ca, "tls.crt": cert, "tls.key": key } = await issue(folder, ["app"]);

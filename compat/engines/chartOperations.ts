@@ -12,7 +12,7 @@ import { withFrozenDnsCache } from "./kubernetesNames.ts";
 import { call, kubectl } from "./kubernetesTools.ts";
 import { eventually } from "./programs.ts";
 
-/* The procedures of the chart's README and NOTES.txt, run as written there. */
+/* Runs the procedures in the chart's README and NOTES.txt verbatim. */
 
 function readmeBlock(language: string, containing: string): string {
   const block = blocksOf("docs/deploy/chart/README.md", language).find((each) => each.includes(containing));
@@ -58,7 +58,7 @@ export async function checkRestartWithStaleDns(ensemble: Ensemble): Promise<void
   const resolve = (pod: number, host: string): Promise<string> =>
     ensemble.kubectl("exec", `zookeeper-${pod}`, "--", "getent", "ahostsv4", host);
   await withFrozenDnsCache(async () => {
-    // A pod finds its own name in /etc/hosts.
+    // Resolve each name from another pod, because a pod finds its own name in /etc/hosts.
     const resolveAll = (): Promise<string[]> =>
       Promise.all(hosts.map((host, i) => resolve((i + 1) % 3, host)));
     const before = await resolveAll();

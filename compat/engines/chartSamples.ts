@@ -3,14 +3,14 @@ import { join } from "node:path";
 import { deploy, kubernetesTools, root } from "../deploy/image.ts";
 import { call } from "./kubernetesTools.ts";
 
-/* Values, passwords and certificates with which the chart is tried. */
+/* Values, passwords and certificates for testing the chart. */
 
 export const chart = join(deploy, "chart");
 
-/** With all that a shell, JAAS or Kubernetes might take for something else. */
+/** Contains all the characters that a shell, JAAS or Kubernetes might misinterpret. */
 export const password = "p\"a\\ss ${user.home} $(HOME) 'w' #ö;";
 
-/** Text that YAML or a template might take for something else. */
+/** Text that YAML or a template might misinterpret. */
 export const text = 'a: b # {{ .Release.Name }} "c" \\d\n---\n- ö\n';
 
 export const platformValues = {
@@ -79,7 +79,7 @@ export const samples: Readonly<Record<string, object>> = {
   },
 };
 
-/** What the chart makes of these values, for the release `zookeeper`. */
+/** Renders the chart with these values for the release `zookeeper`. */
 export function render(values: object, namespace = "default"): Promise<string> {
   return call(
     "helm",
@@ -112,14 +112,17 @@ export async function extractFirstChart(directory: string): Promise<string> {
   return target;
 }
 
-/** The names that the chart asks cert-manager for. */
+/** Returns the DNS names that the chart requests from cert-manager. */
 export async function certificateNames(namespace: string): Promise<string[]> {
   const text = await render({ tls: { issuer: { name: "any" } } }, namespace);
   const [, list = ""] = /dnsNames:\n((?: {4}.*\n)+)/.exec(text) ?? [];
   return [...list.matchAll(/- "?([^"\n]+)/g)].map(([, name]) => name);
 }
 
-/** Returns what a Secret of cert-manager has. The authority is made in the folder on first use. */
+/**
+ * Issues a certificate and returns it in the format of a cert-manager Secret. The CA is created in `folder`
+ * on first use.
+ */
 export async function issue(
   folder: string,
   names: readonly string[],

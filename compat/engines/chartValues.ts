@@ -5,7 +5,7 @@ import { check } from "../ensemble/checks.ts";
 import { chart, field, parse, platformValues, render, samples, text } from "./chartSamples.ts";
 import { call } from "./kubernetesTools.ts";
 
-/* Checks that values end up in the right place of the rendered resources. */
+/* Checks that values end up in the right fields of the rendered resources. */
 
 const podSpec = "spec.template.spec";
 const jobTemplate = "spec.jobTemplate.spec.template";

@@ -1,4 +1,5 @@
-// docs/deploy/compose.yaml with Docker's Compose on podman, scaled by the command of the manual while a client writes.
+// Runs docs/deploy/compose.yaml with Docker Compose on podman, and scales it with the documented command
+// while a client writes.
 //
 //   npx tsx compat/engines/compose.ts
 import assert from "node:assert/strict";
@@ -25,12 +26,15 @@ const [, scale] =
 const idsUpTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
 const written: string[] = [];
 
-/** Waits until just these run and are healthy, and vote, and have every write. */
+/**
+ * Checks that exactly `count` servers are running, and waits until each is healthy, is a voting member and
+ * has every write.
+ */
 async function expectMembers(count: number): Promise<void> {
   const names = idsUpTo(count).map((id) => `zookeeper-zoo${id}-1`);
   assert.deepEqual((await podman("ps", "--format={{.Names}}")).trim().split("\n").toSorted(), names);
   for (const [index, name] of names.entries()) {
-    // Podman leaves the timer of a health check to systemd, so it is asked for one.
+    // Podman relies on systemd timers to schedule health checks, so run the check explicitly.
     await eventually(() => podman("healthcheck", "run", name));
     await eventually(async () => {
       const members = await podman("exec", name, "zkCli.sh", "config");
@@ -64,7 +68,7 @@ for (const count of [5, 3, 1, 3])
     if (count !== 5) return;
     await compose("--profile", "more", "down");
     await compose("--profile", "more", "up", "--detach");
-    // New containers go on with the members of the old volumes.
+    // New containers must keep the membership stored in the existing volumes.
     await expectMembers(count);
   });
 

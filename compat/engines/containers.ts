@@ -9,13 +9,14 @@ import { imageArchive } from "./buildImage.ts";
 import { apart, podmanIn, whyNoPodman } from "./podman.ts";
 import { eventually, run, skipFor } from "./programs.ts";
 
-/* What checks of containers share. */
+/* Helpers shared by the container checks. */
 
 export const podman = (...words: readonly string[]): Promise<string> => run(["podman", ...words]);
 
 /**
- * Builds the image, and starts this script again with a podman and a network of its own, in which every port is
- * free and all ends with the script. Only there it returns, with a folder for the script's files.
+ * Builds the image and re-executes this script with a private podman instance and network namespace, where
+ * all ports are free and everything is torn down when the script exits. Returns only in the re-executed
+ * process, with a directory for the script's files.
  */
 export async function enterEngine(): Promise<string> {
   const archive = process.env["ENGINE_ARCHIVE"];
@@ -29,7 +30,7 @@ export async function enterEngine(): Promise<string> {
     skipFor("no aardvark-dns on this machine, by which containers find each other");
   const built = await imageArchive();
   const folder = mkdtempSync(join(tmpdir(), "podman-"));
-  // A shell is the first process, which waits for those that lose their parent.
+  // Run a shell as PID 1 so that it reaps orphaned processes.
   const script = '"$@"; code=$?; podman rm --all --force --time 0 >/dev/null 2>&1; exit $code';
   const again = ["sh", "-c", script, "sh", process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const { status } = spawnSync(apart[0], [...apart.slice(1), ...again], {
@@ -40,7 +41,7 @@ export async function enterEngine(): Promise<string> {
   return process.exit(status ?? 1);
 }
 
-/** Waits until the server of this port has all of these children of /writes. */
+/** Connects to the server on `port` and asserts that /writes has all of the named children. */
 export async function expectWrites(port: number, names: readonly string[]): Promise<void> {
   assert.notEqual(names.length, 0, "nothing was written");
   const found = await eventually(async () => {
@@ -60,13 +61,13 @@ export async function expectWrites(port: number, names: readonly string[]): Prom
 }
 
 export interface Writer {
-  /** Waits for further acknowledged writes. */
+  /** Waits until more writes have been acknowledged. */
   more(): Promise<void>;
-  /** Returns the names of all acknowledged ones. Throws if the session has ended meanwhile. */
+  /** Stops writing and returns the names of all acknowledged writes. Throws if the session was lost. */
   stop(): Promise<string[]>;
 }
 
-/** Creates children of /writes, one after the other, in one session. */
+/** Creates children of /writes one at a time in a single session. */
 export async function startWriter(ports: readonly number[]): Promise<Writer> {
   const servers = ports.map((port) => `127.0.0.1:${port}`).join(",");
   const client = await eventually(() =>

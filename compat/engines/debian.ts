@@ -3,13 +3,16 @@ import { join } from "node:path";
 import { fetchNode, here } from "../../scripts/binaryNode.mjs";
 import { cacheFolder, run } from "./programs.ts";
 
-/* Root folders of Debian, made from package registries alone and kept in the cache. */
+/* Cached Debian root file systems, built using only package registries. */
 
 const suite = "bookworm";
 const nodeVersion = "24.23.0";
 const npmVersion = "11.19.1";
 
-/** Returns a folder of the cache. If it is missing, `make` fills one that gets the name once it is whole. */
+/**
+ * Returns a cached directory. If it is missing, `make` populates a temporary directory, which is renamed into
+ * place when complete.
+ */
 export async function cached(name: string, make: (folder: string) => Promise<void>): Promise<string> {
   const folder = join(cacheFolder(), name);
   if (existsSync(folder)) return folder;
@@ -17,7 +20,7 @@ export async function cached(name: string, make: (folder: string) => Promise<voi
   try {
     await run(["chmod", "755", partial]);
     await make(partial);
-    // Another check may have been quicker.
+    // A concurrent check may have created the directory first.
     if (!existsSync(folder)) renameSync(partial, folder);
   } finally {
     rmSync(partial, { recursive: true, force: true });
@@ -25,10 +28,13 @@ export async function cached(name: string, make: (folder: string) => Promise<voi
   return folder;
 }
 
-/** Returns the root folder of a clean Debian. It is shared: change a copy. */
+/**
+ * Returns the root directory of a clean Debian system. The directory is shared, so copy it before making
+ * changes.
+ */
 export function cleanDebian(): Promise<string> {
   return cached(suite, async (folder) => {
-    // What debootstrap mounts ends with it, also if it is killed.
+    // Use a private mount namespace so that debootstrap's mounts are released even if it is killed.
     await run([
       "unshare",
       "--mount",
@@ -42,7 +48,7 @@ export function cleanDebian(): Promise<string> {
   });
 }
 
-/** Returns a folder with Node and npm, laid out as /usr/local of Node's image. */
+/** Returns a directory with Node and npm, laid out like /usr/local in the official Node image. */
 function nodeWithNpm(): Promise<string> {
   return cached(`node-${nodeVersion}`, async (folder) => {
     const downloads = join(folder, "downloads");
@@ -57,12 +63,12 @@ function nodeWithNpm(): Promise<string> {
   });
 }
 
-/** Changes with what `packNodeBase` packs. */
+/** A cache key that changes with the contents of the `packNodeBase` archive. */
 export const nodeBaseName = `${suite}-${nodeVersion}`;
 
 /**
- * Writes the files that stand for the image node:24-slim, for which no registry of images is asked: Debian,
- * Node and npm in /usr/local, and the user node with the number 1000.
+ * Writes an archive that substitutes for the node:24-slim image, so that no image registry is needed. It
+ * contains Debian, Node and npm in /usr/local, and the user node with UID 1000.
  */
 export async function packNodeBase(archive: string): Promise<void> {
   const [debian, node] = await Promise.all([cleanDebian(), nodeWithNpm()]);

@@ -19,11 +19,11 @@ export const selectConfiguration = (directory = "/etc/zookeeper/conf_example"): 
 const install = `${dpkg} -i light.deb`;
 const installAsAdvised = `${install} 2>advice || { grep 'restore it: update-alternatives' advice
   ${selectConfiguration()}; ${dpkg} --configure zabra; }`;
-/** A link that the administrator restored is also the administrator's to delete. */
+/** If the administrator restored the link, the administrator must also delete it. */
 const unselect = "update-alternatives --remove zookeeper-conf /etc/zookeeper/conf_example";
 const unlessInstalled = (letter: string): string => (letter === "i" ? "c" : letter);
 
-/** Returns the commands that the dependencies allow in a state, each with the state that results. */
+/** Returns the commands that the dependencies allow in a state, each with the resulting state. */
 function listTransitions([zabra, zookeeper, daemon]: State): [command: string, next: State][] {
   const all: [isAllowed: boolean, command: string, next: State][] = [
     [true, zookeeper === "c" ? installAsAdvised : install, `i${zookeeper}${unlessInstalled(daemon)}`],
@@ -51,11 +51,11 @@ function listTransitions([zabra, zookeeper, daemon]: State): [command: string, n
 /** Names the case that a transition tests, or returns null if it does not involve Zabra. */
 function nameCase(state: State, command: string, next: State): string | null {
   if (state[0] === "n" && next[0] === "n") return null;
-  // Whether zookeeperd has left configuration files matters only to its own commands.
+  // Leftover zookeeperd configuration files affect only commands on zookeeperd itself.
   return `${command.includes("zookeeperd") ? state : state.replace(/c$/, "n")} ${command}`;
 }
 
-/** Returns the shortest path to a transition that has not run yet, or null if all have. */
+/** Returns the shortest path to a transition that has not run yet, or null if all transitions have run. */
 function findNextPath(from: State, done: ReadonlySet<string>): [string, State][] | null {
   const paths = new Map<State, [string, State][]>([[from, []]]);
   for (const [state, path] of paths)

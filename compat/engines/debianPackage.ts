@@ -1,9 +1,10 @@
-// The Debian package under a real systemd: on a clean Debian, and over Debian's zookeeperd with data.
+// Tests the Debian package under a real systemd, both on a clean Debian system and as a replacement for
+// Debian's zookeeperd with existing data.
 //
 //   npx tsx compat/engines/debianPackage.ts [FILE.deb [EARLIER.deb]]
 //
-// Without FILE.deb, `npm run release` makes one. Without EARLIER.deb, the upgrade starts from FILE.deb with the
-// maintainer scripts of the last release.
+// Without FILE.deb, the package is built with `npm run release`. Without EARLIER.deb, the upgrade starts from
+// FILE.deb with the maintainer scripts of the last release.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { cpSync, mkdtempSync, readdirSync } from "node:fs";
@@ -33,7 +34,9 @@ await machine.boot().catch(async (error: unknown) => {
 });
 const deb = process.argv[2] ?? (await released());
 
-/** Builds a variant of the package. `change` is a script that runs in its unpacked files. */
+/**
+ * Builds a variant of the package. `change` is a shell script that runs in the unpacked package directory.
+ */
 async function repack(name: string, change: string): Promise<string> {
   const script = `dpkg-deb -R "$0" "$1"; (cd "$1"; ${change}); dpkg-deb -Znone -b "$1"; rm -r "$1"`;
   await run(["sh", "-ec", script, deb, join(folder, name)], { env: { ...process.env, ROOT: root } });
@@ -45,7 +48,7 @@ const variants = {
   "zabra.deb": deb,
   // Installs quickly, for checks that start no server.
   "light.deb": await repack("light", withoutServer),
-  // Fails to unpack, because it has a file of another package.
+  // Fails to unpack because it contains a file that belongs to another package.
   "broken.deb": await repack("broken", `${withoutServer}; touch usr/bin/dpkg`),
   "earlier.deb":
     process.argv[3] ??
@@ -61,7 +64,7 @@ function copyPackages(): void {
   for (const [name, file] of Object.entries(variants)) cpSync(file, join(machine.root, "root", name));
 }
 
-/** Replaces the machine with a new one on which zookeeperd runs. */
+/** Replaces the machine with a new one that runs zookeeperd. */
 async function bootWithApache(name: string): Promise<void> {
   await machine.halt();
   machine = await Machine.of(await debianWithApache(), join(folder, name));
@@ -69,17 +72,20 @@ async function bootWithApache(name: string): Promise<void> {
   await machine.boot();
 }
 
-/** Lists every path with its owner, mode and target, and the checksums of configuration and dpkg's records. */
+/**
+ * Lists every path with its owner, mode and link target, plus checksums of the configuration files and dpkg's
+ * database.
+ */
 async function describeSystem(): Promise<string[]> {
   const listing = await machine.type(`find /etc /usr /var /opt /srv /home -xdev -printf '%p %M %u:%g %l\\n'
     find /etc /var/lib/dpkg /var/lib/systemd/deb-* -type f -exec md5sum {} +`);
-  // Logs, caches and backup copies of the system's own tools.
+  // Ignore logs, caches and backup files written by the system's own tools.
   const volatile =
     /\/var\/(cache|tmp|lib\/apt|log\/(apt|journal|dpkg|alternatives|faillog|lastlog))|\/var\/lib\/dpkg\/(status|.*-old)|\/etc\/(passwd|group|g?shadow|sub[ug]id)-/;
   return listing.split("\n").filter((line) => !volatile.test(line));
 }
 
-/** Runs commands, and expects the system to be the same afterwards. */
+/** Runs commands and asserts that the system is unchanged afterward. */
 async function expectNoTrace(commands: string): Promise<void> {
   const before = new Set(await describeSystem());
   await machine.type(commands);
@@ -95,7 +101,7 @@ const abortInstall = "if dpkg -i broken.deb; then exit 1; fi";
 const install = "apt-get install --yes ./zabra.deb";
 const zkCli = "/usr/share/zookeeper/bin/zkCli.sh";
 
-/** Types commands, and expects each pattern in what they print. */
+/** Runs commands and asserts that their output matches every pattern. */
 async function expect(commands: string, ...patterns: readonly RegExp[]): Promise<void> {
   const told = await machine.type(commands);
   for (const pattern of patterns) assert.match(told, pattern);
@@ -299,14 +305,15 @@ await check("the single file finds what Kerberos needs", async () => {
       keyTab="/tmp/keys" principal="zookeeper/machine@EXAMPLE.COM" storeKey=true; };' >jaas.conf; touch keys
     timeout 60 zabra --port 0 --memory -Djava.security.auth.login.config=jaas.conf \\
       -Dzookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider || true`,
-    // That library is not on a clean Debian, and it is koffi that finds this out.
+    // A clean Debian system lacks this library. The error comes from koffi, which shows that koffi was
+    // loaded.
     /libgssapi/,
   );
 });
 
 await bootWithApache("apache");
 
-/** Only the user super of JAVA_OPTS may read /old. */
+/** Only the superuser configured in JAVA_OPTS can read /old. */
 const readOld = `printf 'addauth digest super:secret\\nget /old\\n' | ${zkCli} | grep -o 'of-.*'`;
 const server = "ps -o user:20=,args= -p $(pgrep -f 'QuorumPeer[M]ain')";
 
@@ -454,7 +461,7 @@ await bootWithApache("upgrade");
 
 const printScripts = "md5sum /var/lib/dpkg/info/zookeeper.p*";
 const debianScripts = await machine.type(printScripts);
-/** Prints what no removal of Debian's packages may change. */
+/** Prints the state that must survive any removal of Debian's packages. */
 const printProtected = `id zookeeper; cd /etc/zookeeper/conf; cat zoo.cfg environment /etc/default/zookeeper
   cat /var/lib/zookeeper/myid; ls /var/lib/zookeeper/mark /var/log/zookeeper/mark`;
 
@@ -561,7 +568,7 @@ await bootWithApache("orders");
 
 await check("every order of install, remove and purge works, and keeps the data", async () => {
   await machine.type(`systemctl stop zookeeper; ${forbidStarts}`);
-  // The dataDir of Debian's example configuration, in case ZooKeeper was stopped before it created it.
+  // Create the dataDir of Debian's example configuration, in case ZooKeeper was stopped before creating it.
   await machine.type("install -d -o zookeeper /tmp/zookeeper");
   await runAllOrders(machine);
 });

@@ -6,7 +6,9 @@ import type { Ensemble } from "./kubernetesEnsemble.ts";
 import { apply, call } from "./kubernetesTools.ts";
 import { eventually } from "./programs.ts";
 
-/* The chart's backup and restore jobs, and the commands of docs/disaster-recovery.md, with running pods. */
+/*
+ * Tests the chart's backup and restore jobs and the commands in docs/disaster-recovery.md with running pods.
+ */
 
 const keep = 1;
 const timeoutMs = 360_000;
@@ -21,7 +23,7 @@ function install({ namespace }: Ensemble): Promise<string> {
   return call("helm", args, JSON.stringify(values));
 }
 
-/** Runs the block of the manual that contains `marker`, in the ensemble's namespace. */
+/** Runs the manual's code block that contains `marker` in the ensemble's namespace. */
 function runManual({ namespace }: Ensemble, marker: string, backup = ""): Promise<string> {
   const block = blocksOf("docs/disaster-recovery.md", "sh").find((text) => text.includes(marker));
   assert.ok(block !== undefined, `the manual has no block with ${marker}`);
@@ -29,7 +31,7 @@ function runManual({ namespace }: Ensemble, marker: string, backup = ""): Promis
   return call("bash", ["-eo", "pipefail", "-c", `${prelude}\n${block}`, namespace, backup]);
 }
 
-/** Runs a Job from one of the CronJobs, which must complete, and returns its log. */
+/** Runs a Job from one of the CronJobs, asserts that it succeeds, and returns its log. */
 async function runJob(
   ensemble: Ensemble,
   kind: "backup" | "restore",
@@ -48,7 +50,10 @@ async function runJob(
   return log;
 }
 
-/** Backs up znodes that only their owner may read, overwrites them, and restores first one, then all. */
+/**
+ * Backs up znodes that only their owner can read, overwrites them, and restores first one znode and then all
+ * of them.
+ */
 export async function checkBackupAndRestore(ensemble: Ensemble, name: string): Promise<void> {
   const paths = [`/${name}-one`, `/${name}-two`];
   const owner = { ...ensemble.options, auth: [{ scheme: "digest", auth: "owner:secret" }] };
@@ -107,7 +112,7 @@ function readOrders(ensemble: Ensemble, ordinal: number): Promise<Record<string,
   }, ordinal);
 }
 
-/** Loses all volumes and recovers, while the backup schedule keeps running. */
+/** Deletes all volumes and recovers from a backup while the backup schedule keeps running. */
 export async function checkDisasterRecovery(ensemble: Ensemble): Promise<void> {
   const { namespace } = ensemble;
   const orders = Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`order-${i}`, `amount ${i}`]));

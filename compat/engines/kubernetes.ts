@@ -1,4 +1,5 @@
-// Runs docs/deploy/kubernetes.yaml and the chart on a real Kubernetes of one node. Arguments choose parts.
+// Runs docs/deploy/kubernetes.yaml and the chart on a real single-node Kubernetes cluster. Arguments select
+// the parts to run.
 //
 //   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [kerberos]
 //     [scaling] [copy] [recovery] [api]
@@ -24,7 +25,7 @@ async function checkManifest(ensemble: Ensemble): Promise<void> {
   const scale = (replicas: number): Promise<string> =>
     ensemble.kubectl("scale", "statefulset/zookeeper", `--replicas=${replicas}`);
   await check("the manifest starts three servers", async () => {
-    // The node has fewer cores than five servers ask for.
+    // Reduce the CPU request, because the node has fewer cores than five servers request by default.
     const text = readFileSync(join(deploy, "kubernetes.yaml"), "utf8")
       .replace(/^( *)image: .*/m, `$1image: ${imageName}\n$1imagePullPolicy: Never`)
       .replace(/cpu: \w+/, "cpu: 10m");
@@ -62,7 +63,7 @@ async function checkManifest(ensemble: Ensemble): Promise<void> {
   });
 }
 
-/** The last one leaves nodes behind that do not work. */
+/** `api` must come last, because it leaves nonfunctional nodes in the cluster. */
 const parts = {
   manifest: checkManifest,
   plain: checkPlainChart,

@@ -19,14 +19,14 @@ import { apply, call, kubectl } from "./kubernetesTools.ts";
 import { eventually } from "./programs.ts";
 
 /*
- * Kubernetes of one node: etcd, API server, controllers, scheduler, kubelet, kube-proxy and containerd, as children of
- * this process. Network, mounts and processes are namespaces of its own, so all ends with it, and the machine's firewall
- * stays as it is. Nothing here enforces a NetworkPolicy.
+ * A single-node Kubernetes cluster: etcd, the API server, controllers, scheduler, kubelet, kube-proxy and
+ * containerd run as children of this process. The cluster has private network, mount and PID namespaces, so
+ * everything exits with this process and the host's firewall is unaffected. NetworkPolicy is not enforced.
  */
 
 const node = "10.88.0.1";
 const services = "10.96.0.0/16";
-/** Volumes are not reused, so this must cover the claims of all parts together. */
+/** Volumes are not reused, so this must cover the claims of all parts combined. */
 const volumeCount = 120;
 const inside = "ZABRA_IN_CLUSTER";
 const pauseImage = "localhost/pause:1";
@@ -34,13 +34,13 @@ const pauseImage = "localhost/pause:1";
 export const isInside = process.env[inside] !== undefined;
 
 /**
- * Runs the program once more in the namespaces, with the image and a new folder after its own arguments, and ends with
- * its exit code. The folder stays if it has failed.
+ * Re-executes the script in new namespaces, appending the image and a new directory to its arguments, and
+ * exits with its exit code. The directory is kept if the script fails.
  */
 export function enterCluster(image: string): never {
   const folder = mkdtempSync(join(tmpdir(), "zabra-kubernetes-"));
   const ways = ["--net", "--mount", "--pid", "--uts", "--fork", "--kill-child", "--mount-proc"];
-  // The first process has to collect the orphans, which a shell does and Node does not.
+  // PID 1 must reap orphaned processes, which a shell does but Node does not.
   const first = ["sh", "-c", '"$@"; exit $?', "sh", process.execPath, ...process.execArgv];
   const { status } = spawnSync("unshare", [...ways, ...first, ...process.argv.slice(1), image, folder], {
     stdio: "inherit",
@@ -52,7 +52,7 @@ export function enterCluster(image: string): never {
   process.exit(status ?? 1);
 }
 
-/** Only empty ones can be removed. */
+/** Removes a cgroup recursively, since only empty cgroups can be removed. */
 function removeCgroup(path: string): void {
   try {
     for (const entry of readdirSync(path, { withFileTypes: true })) {
@@ -60,7 +60,7 @@ function removeCgroup(path: string): void {
     }
     rmdirSync(path);
   } catch {
-    // There is none of this kind.
+    // The cgroup does not exist in this hierarchy.
   }
 }
 
@@ -71,7 +71,7 @@ export class Cluster {
   readonly #kubeconfig: string;
   readonly #authority: string;
 
-  /** `plugins` is the folder of the CNI's programs. The logs of all parts go to `folder`. */
+  /** `plugins` is the directory of the CNI plugin binaries. All component logs are written to `folder`. */
   constructor(folder: string, plugins: string) {
     this.#folder = folder;
     this.#plugins = plugins;
@@ -79,7 +79,10 @@ export class Cluster {
     this.#authority = join(folder, "keys", "apiserver.crt");
   }
 
-  /** `image` is an archive. Afterwards kubectl, helm and names lead to the cluster. */
+  /**
+   * Starts the cluster and imports the `image` archive. Afterward, kubectl, helm and DNS all point at the
+   * cluster.
+   */
   async start(image: string): Promise<void> {
     await this.#isolate();
     await Promise.all([this.#startControl(), this.#startContainerd([image, await this.#packPause()])]);
@@ -89,7 +92,7 @@ export class Cluster {
     await eventually(() => kubectl("wait", "--for=condition=Ready", "node/node", "--timeout=5s"));
   }
 
-  /** Asks the API server, at less cost than kubectl. */
+  /** Sends a GET request directly to the API server, which is cheaper than running kubectl. */
   get(path: string): Promise<string> {
     const headers = { authorization: `Bearer ${this.#token}` };
     const options = { host: node, port: 6443, path, headers, ca: readFileSync(this.#authority) };
@@ -152,7 +155,7 @@ export class Cluster {
       contexts: [{ name: "one", context: { cluster: "one", user: "one" } }],
       "current-context": "one",
     });
-    // In memory: its syncs would delay those of the servers.
+    // Keep etcd's data in memory, because its fsyncs would delay the servers' fsyncs.
     this.#run("etcd", { "data-dir": "/run/etcd" });
     this.#run("kube-apiserver", {
       "etcd-servers": "http://127.0.0.1:2379",
@@ -176,7 +179,7 @@ export class Cluster {
     this.#run("kube-scheduler", common);
   }
 
-  /** The image that holds a pod's namespaces: `sleep` of this machine. */
+  /** Builds the pause image, which holds a pod's namespaces, from the host's `sleep` binary. */
   async #packPause(): Promise<string> {
     const script = `cd "$0" && tar -chf layer.tar /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') && sha256sum layer.tar`;
     const digest = (await call("sh", ["-c", script, this.#folder])).slice(0, 64);
@@ -236,12 +239,15 @@ export class Cluster {
       "proxy-mode": "nftables",
       "cluster-cidr": "10.88.0.0/16",
       "oom-score-adj": 0,
-      // The size of this table is the whole machine's.
+      // Do not resize the conntrack table, whose size is a host-wide setting.
       "conntrack-max-per-core": 0,
     });
   }
 
-  /** Folders of the node as the default class. Each is used once. */
+  /**
+   * Adds local directories on the node as volumes of the default storage class. Each volume is used only
+   * once.
+   */
   async #addVolumes(): Promise<void> {
     const here = { matchExpressions: [{ key: "kubernetes.io/hostname", operator: "In", values: ["node"] }] };
     const volumes = Array.from({ length: volumeCount }, (_, i) => {

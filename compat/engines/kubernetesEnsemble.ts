@@ -26,11 +26,14 @@ const patienceMs = 300_000;
 const writerCount = 3;
 const idleCount = 50;
 
-/** The StatefulSet `zookeeper` of a namespace, from the manifest or the chart, as clients and operators see it. */
+/**
+ * A client's and operator's view of the `zookeeper` StatefulSet in a namespace, deployed from the manifest or
+ * the chart.
+ */
 export class Ensemble {
   readonly namespace: string;
   readonly #cluster: Cluster;
-  /** How clients connect. */
+  /** Client connection options. */
   options: ConnectOptions = {};
 
   constructor(cluster: Cluster, namespace: string) {
@@ -42,7 +45,7 @@ export class Ensemble {
     return new Ensemble(this.#cluster, namespace);
   }
 
-  /** Pods that do not keep to the profile `restricted` are refused there. */
+  /** Creates the namespace and enforces the `restricted` Pod Security profile in it. */
   async createNamespace(): Promise<void> {
     await kubectl("create", "namespace", this.namespace);
     await kubectl("label", "namespace", this.namespace, "pod-security.kubernetes.io/enforce=restricted");
@@ -52,7 +55,7 @@ export class Ensemble {
     return kubectl("--namespace", this.namespace, ...words);
   }
 
-  /** Of a pod, or of the Service. */
+  /** Returns the hostname of a pod, or of the Service if `ordinal` is omitted. */
   host(ordinal?: number): string {
     const name = ordinal === undefined ? "zookeeper" : `zookeeper-${ordinal}.zookeeper-members`;
     return `${name}.${this.namespace}.svc.cluster.local`;
@@ -78,7 +81,10 @@ export class Ensemble {
     return items.filter(({ metadata }) => /^zookeeper-\d+$/.test(metadata.name));
   }
 
-  /** Waits until there are that many pods, all ready, and each of them knows just these as voters. */
+  /**
+   * Waits until there are exactly `count` pods, all of them are ready, and each lists exactly those pods as
+   * voters.
+   */
   async settled(count: number): Promise<void> {
     const ordinals = Array.from({ length: count }, (_, i) => i);
     await eventually(async () => {
@@ -103,7 +109,7 @@ export class Ensemble {
     }, patienceMs);
   }
 
-  /** Waits until a pod's server runs, and returns the id of its container. */
+  /** Waits until a pod's server container is running, and returns the container ID. */
   running(ordinal: number): Promise<string> {
     return eventually(async () => {
       const pod = (await this.pods()).find(({ metadata }) => metadata.name === `zookeeper-${ordinal}`);
@@ -116,7 +122,7 @@ export class Ensemble {
     }, patienceMs);
   }
 
-  /** The pod whose log has last told of leading. */
+  /** Returns the ordinal of the pod whose latest log line shows the leader role. */
   async leader(): Promise<number> {
     for (const { metadata } of await this.pods()) {
       const line = await this.kubectl("logs", metadata.name, "--tail=1");
@@ -125,7 +131,10 @@ export class Ensemble {
     throw new Error("no pod leads");
   }
 
-  /** Runs `steps` while clients write through the Service. Afterwards each server must have all that was acknowledged. */
+  /**
+   * Runs `steps` while clients write through the Service, then asserts that every server has all acknowledged
+   * writes.
+   */
   async underLoad(name: string, steps: () => Promise<void>): Promise<void> {
     const parent = `/${name}`;
     const load = { isOver: false, acknowledged: new Array<string>(), lostCount: 0, pauseMsMax: 0 };
@@ -158,7 +167,7 @@ export class Ensemble {
     );
   }
 
-  /** One session for all the time. Any other error than a lost connection ends it. */
+  /** Writes continuously in a single session. Any error other than a connection loss is fatal. */
   async #write(
     parent: string,
     writer: number,
@@ -183,7 +192,10 @@ export class Ensemble {
     }
   }
 
-  /** Clients that know the Service alone have one try, which must not go to a pod that is gone. */
+  /**
+   * Checks that sessions survive a rolling restart. A client that knows only the Service address gets one
+   * reconnect attempt, which must not be routed to a terminated pod.
+   */
   async restartKeepsSessions(): Promise<void> {
     const options = { ...this.options, sessionTimeoutMs: 20_000 };
     const clients = await Promise.all(
@@ -202,7 +214,10 @@ export class Ensemble {
     return this.kubectl("rollout", "status", "statefulset/zookeeper", `--timeout=${patienceMs}ms`);
   }
 
-  /** From three to five and back. The leader is killed while pods join, and a pod that is to leave before it can. */
+  /**
+   * Scales from three pods to five and back. Kills the leader while pods are joining, and kills a departing
+   * pod before it can leave the ensemble.
+   */
   async growAndShrink(scale: (replicas: number) => Promise<unknown>): Promise<void> {
     const kill = (id: string): Promise<string> =>
       call("ctr", ["--namespace=k8s.io", "tasks", "kill", "--signal=KILL", id]);
@@ -214,7 +229,7 @@ export class Ensemble {
       await this.running(3);
       await kill(leader);
       await this.settled(5);
-      // Frozen, it cannot have left by the time at which it is killed.
+      // Freeze the pod so that it cannot leave the ensemble before it is killed.
       const leaving = await this.running(4);
       await call("ctr", ["--namespace=k8s.io", "tasks", "kill", "--signal=STOP", leaving]);
       await scale(3);

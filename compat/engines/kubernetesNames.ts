@@ -21,11 +21,13 @@ const A = 1;
 const PTR = 12;
 const cacheTtlMs = 30_000;
 
-/** The version of the names that was current when each question was cached. */
+/** Maps each cached DNS query to the version of the records that was current when it was cached. */
 const cache = new Map<string, { readonly names: Names; readonly expiresMs: number }>();
 let isCacheFrozen = false;
 
-/** Empties the cache, and lets no new entry expire during `run`, however slow the machine is. */
+/**
+ * Clears the cache and prevents new entries from expiring during `run`, no matter how slow the machine is.
+ */
 export async function withFrozenDnsCache(run: () => Promise<void>): Promise<void> {
   cache.clear();
   isCacheFrozen = true;
@@ -37,9 +39,9 @@ export async function withFrozenDnsCache(run: () => Promise<void>): Promise<void
 }
 
 /**
- * The names of Services and their pods under cluster.local, and the way back from a pod's address, as CoreDNS gives
- * them. Pods get responses from a cache that also stores negative responses, as with CoreDNS's `cache 30`.
- * The checks themselves run on the node and bypass the cache.
+ * Serves DNS records for Services and their pods under cluster.local, and reverse lookups for pod addresses,
+ * as CoreDNS does. Pods get responses from a cache that also stores negative responses, as with CoreDNS's
+ * `cache 30`. The checks themselves run on the node and bypass the cache.
  */
 export async function serveNames(address: string, get: Get): Promise<void> {
   let names = await readNames(get);
@@ -90,7 +92,10 @@ async function readNames(get: Get): Promise<Map<string, string[]>> {
   return names;
 }
 
-/** RFC 1035, for one question. `select` returns the version of the names to use for it. */
+/**
+ * Builds the response to a DNS query with a single question (RFC 1035). `select` returns the version of the
+ * records to use.
+ */
 function answer(query: Buffer, select: (question: string) => Names): Buffer {
   const labels: string[] = [];
   let at = 12;

@@ -3,12 +3,15 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder, skipFor } from "./programs.ts";
 
-/* The programs of Kubernetes and Helm, from conda-forge, and how the checks call them. */
+/* Installs the Kubernetes and Helm binaries from conda-forge, and provides helpers for running them. */
 
 export const helmPackages = ["kubernetes-helm=4.2.0"];
 export const clusterPackages = ["kubernetes-server=1.34.3", "etcd=3.4.16", "cni-plugins=1.3.0"];
 
-/** Puts the packages' programs on the PATH and returns their folder, which is made on first use, or skips. */
+/**
+ * Adds the packages' binaries to the PATH and returns their directory. Installs the packages on first use,
+ * and skips the check if that fails.
+ */
 export function installed(packages: readonly string[]): string {
   const folder = join(cacheFolder(), packages.join("+").replaceAll("=", "-"));
   const mark = join(folder, "complete");
@@ -24,7 +27,9 @@ export function installed(packages: readonly string[]): string {
   return folder;
 }
 
-/** Resolves to the standard output; the error has all that the command has said. */
+/**
+ * Runs a command and resolves with its stdout. On failure, the error includes all of the command's output.
+ */
 export function call(command: string, words: readonly string[], input = ""): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = execFile(command, words, { maxBuffer: 1 << 26, timeout: 600_000 }, (error, out, said) => {

@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { cached, cleanDebian } from "./debian.ts";
 import { eventually, run } from "./programs.ts";
 
-/* A Debian machine with systemd as its first process, by systemd-nspawn, without a network beyond its loopback. */
+/* A Debian machine that runs under systemd-nspawn, with systemd as PID 1 and only a loopback network. */
 
 const path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const variables = ["env", "-i", path, "HOME=/root", "DEBIAN_FRONTEND=noninteractive"];
 
-/** Copies a root folder and installs packages in the copy, whose services do not start yet. */
+/** Copies a root directory and installs packages in the copy without starting their services. */
 async function install(from: string, folder: string, packages: string): Promise<void> {
   await run(["cp", "-a", `${from}/.`, folder]);
   const policy = join(folder, "usr", "sbin", "policy-rc.d");
@@ -23,14 +23,17 @@ async function install(from: string, folder: string, packages: string): Promise<
   rmSync(policy);
 }
 
-/** Returns the root folder of a Debian that can boot. */
+/** Returns the root directory of a bootable Debian system. */
 export function debianWithSystemd(): Promise<string> {
   return cached("systemd", async (folder) =>
     install(await cleanDebian(), folder, "systemd systemd-sysv dbus procps"),
   );
 }
 
-/** The same with Debian's zookeeperd. The files of its packages stay in apt's cache, for the way back. */
+/**
+ * Like `debianWithSystemd`, but with Debian's zookeeperd installed. The package files stay in apt's cache for
+ * rollback tests.
+ */
 export function debianWithApache(): Promise<string> {
   return cached("zookeeperd", async (folder) => install(await debianWithSystemd(), folder, "zookeeperd"));
 }
@@ -44,13 +47,13 @@ export class Machine {
     this.root = root;
   }
 
-  /** Makes a machine in `folder` of a copy of the root folder `from`. */
+  /** Creates a machine in `folder` from a copy of the root directory `from`. */
   static async of(from: string, folder: string): Promise<Machine> {
     await run(["cp", "-a", from, folder]);
     return new Machine(folder);
   }
 
-  /** Boots, and throws with the words of systemd-nspawn if it cannot. */
+  /** Boots the machine. On failure, throws an error with the output of systemd-nspawn. */
   async boot(): Promise<void> {
     const words = [
       "--mount",
@@ -78,7 +81,7 @@ export class Machine {
     if (nspawn.exitCode !== null) throw new Error(`systemd-nspawn cannot boot here: ${said.trim()}`);
   }
 
-  /** Types commands as root. Returns all that they print; throws if one fails. */
+  /** Runs commands as root. Returns their combined output, or throws if a command fails. */
   type(commands: string): Promise<string> {
     const words = ["nsenter", "--all", "--target", this.#init, ...variables];
     return run([...words, "bash", "-ec", `exec 2>&1; cd /root\n${commands}`], { timeout: 600_000 });

@@ -4,9 +4,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { whyNotWith } from "./programs.ts";
 
-/* A podman that keeps all it has in one folder, apart from the images and containers of the machine. */
+/*
+ * A podman instance that stores all of its state in one directory, separate from the host's images and
+ * containers.
+ */
 
-/** Returns the variables for a podman in this folder. Its path must be short: sockets lie in it. */
+/**
+ * Returns the environment for a podman instance in `folder`. The path must be short because it contains Unix
+ * sockets.
+ */
 export function podmanIn(folder: string): NodeJS.ProcessEnv {
   const path = (name: string): string => JSON.stringify(join(folder, name));
   const engine = [
@@ -16,7 +22,7 @@ export function podmanIn(folder: string): NodeJS.ProcessEnv {
     'network_backend = "netavark"',
     `network_config_dir = ${path("networks")}`,
     "[engine]",
-    // crun refuses machines that have both versions of cgroups.
+    // crun does not support hosts that have both cgroup v1 and v2.
     'runtime = "runc"',
     'cgroup_manager = "cgroupfs"',
     'events_logger = "file"',
@@ -39,10 +45,16 @@ export function podmanIn(folder: string): NodeJS.ProcessEnv {
   return { ...process.env, ...files };
 }
 
-/** Words before a command, so that its network, mounts and processes are its own and end with it. */
+/**
+ * A command prefix that gives the command private network, mount and PID namespaces, which are torn down when
+ * it exits.
+ */
 export const apart = "unshare --net --mount --pid --fork --kill-child --mount-proc --uts".split(" ");
 
-/** Returns why no container can run here, or null. It tries one, made of the machine's own programs. */
+/**
+ * Returns the reason that containers cannot run on this host, or null if they can. Tests this by running a
+ * container built from the host's binaries.
+ */
 export function whyNoPodman(): string | null {
   const missing = whyNotWith("podman", "runc", "debootstrap", "unshare", "flock", "ip", "iptables");
   if (missing !== null) return missing;

@@ -5,16 +5,22 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
-/* Running the programs of an engine, and where their results are kept. */
+/* Helpers for running container engine commands and caching their results. */
 
-/** Returns the folder for what takes long to make. Deleting it is safe while no check runs. */
+/**
+ * Returns the cache directory for artifacts that are slow to build. It is safe to delete while no check is
+ * running.
+ */
 export function cacheFolder(): string {
   const folder = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "zabra", "engines");
   mkdirSync(folder, { recursive: true });
   return folder;
 }
 
-/** Runs a command to its end and returns its standard output. Throws with all it has said if it fails. */
+/**
+ * Runs a command to completion and returns its stdout. On failure, throws an error that includes the
+ * command's output.
+ */
 export async function run(words: readonly string[], options: SpawnOptions = {}): Promise<string> {
   const child = spawn(words[0], words.slice(1), { ...options, stdio: ["ignore", "pipe", "pipe"] });
   let output = "";
@@ -31,7 +37,7 @@ export async function run(words: readonly string[], options: SpawnOptions = {}):
   );
 }
 
-/** Tries until it does not throw, and throws its last error when the time is over. */
+/** Retries `attempt` until it succeeds. Rethrows the last error on timeout. */
 export async function eventually<T>(attempt: () => Promise<T>, patienceMs = 120_000): Promise<T> {
   const untilMs = Date.now() + patienceMs;
   for (;;) {
@@ -44,14 +50,17 @@ export async function eventually<T>(attempt: () => Promise<T>, patienceMs = 120_
   }
 }
 
-/** Returns why a check that needs root and these commands cannot run here, or null. */
+/**
+ * Returns the reason that a check requiring root and these commands cannot run on this host, or null if it
+ * can.
+ */
 export function whyNotWith(...commands: readonly string[]): string | null {
   const missing = commands.find((name) => spawnSync("sh", ["-c", 'command -v "$0"', name]).status !== 0);
   if (missing !== undefined) return `no ${missing} on this machine`;
   return process.getuid?.() === 0 ? null : "it needs root";
 }
 
-/** Ends the process as a skipped check, if there is a reason. */
+/** If `reason` is not null, reports the check as skipped and exits the process. */
 export function skipFor(reason: string | null): void {
   if (reason === null) return;
   process.stdout.write(`skipped: ${reason}\n0 passed, 0 failed\n`);

@@ -1,4 +1,5 @@
-// A new version and `npm run release` in a copy of the checkout: each file is used, and asked for its version.
+// Bumps the version and runs `npm run release` in a copy of the checkout, then exercises each artifact and
+// checks its version.
 //
 //   npx tsx compat/engines/release.ts
 import assert from "node:assert/strict";
@@ -45,7 +46,7 @@ await check("npm version gives the notes and the commands of the manual their ve
 });
 
 await check("one command makes all files", async () => {
-  // With these layers in its cache, the build needs none of this machine's settings for npm.
+  // With these layers cached, the build does not need the host's npm settings.
   await type("npx tsx compat/engines/buildImage.ts");
   await run([...withNetwork, "sh", "-c", `npm run release && podman rmi zabra:${version}`], {
     cwd: copy,

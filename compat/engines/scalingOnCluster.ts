@@ -6,7 +6,10 @@ import type { Ensemble } from "./kubernetesEnsemble.ts";
 import { call } from "./kubernetesTools.ts";
 import { eventually } from "./programs.ts";
 
-/* Bootstrap without the API server, scale-downs with killed pods, and the advice that pods print. */
+/*
+ * Tests bootstrap without the API server, scale-downs with killed pods, and the recovery advice that pods
+ * print.
+ */
 
 const adviceTimeoutMs = 180_000;
 
@@ -28,7 +31,7 @@ function runDoctor(ensemble: Ensemble): Promise<string> {
   return ensemble.kubectl("exec", "zookeeper-0", "--", "sh", "-c", "zabra doctor /conf/zoo.cfg; true");
 }
 
-/** Waits until the log of a pod matches, and returns the first group. */
+/** Waits until a pod's log matches `pattern`, and returns the first capture group. */
 function findInLog(ensemble: Ensemble, pod: string, pattern: RegExp): Promise<string> {
   return eventually(async () => {
     const log = (await ensemble.kubectl("logs", pod)).replaceAll('\\"', "'");

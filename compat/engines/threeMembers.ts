@@ -1,5 +1,5 @@
-// The image in podman: three members, of which the leader is replaced while a client writes, and what users of the
-// official image look for in it.
+// Tests the image in podman. Runs three members, replaces the leader while a client writes, and checks the
+// paths and tools that users of the official image expect.
 //
 //   npx tsx compat/engines/threeMembers.ts
 import assert from "node:assert/strict";

@@ -60,7 +60,8 @@ async function start(): Promise<void> {
   }
   const servers = Object.fromEntries([...lines].map(([{ sid }, line]) => [`server.${sid}`, line]));
   for (const member of members) await member.prepare({ ...settings, ...servers });
-  // The highest ID leads only if it takes part in the first election, and Apache takes longer to start.
+  // The highest ID becomes leader only if it takes part in the first election, and ZooKeeper takes longer to
+  // start.
   await members[2].launch();
   await members[2].server?.serving(/not currently serving/);
   await members[0].launch();
@@ -69,7 +70,7 @@ async function start(): Promise<void> {
   await Promise.all(members.map((member) => member.serving()));
 }
 
-/** Every member serves the expected configuration on the secure port that its line names. */
+/** Checks that every member serves the expected configuration on the secure port from its `server.N` line. */
 async function checkSecurePorts(): Promise<void> {
   const expected = [...lines].map(([{ sid }, line]) => `server.${sid}=${line}`);
   const tls = { ca: serverIdentity.ca, cert: clientIdentity.pem, key: clientIdentity.pem };

@@ -1,11 +1,11 @@
 import { rmSync } from "node:fs";
 
-/* What a script checks one after the other, for scripts that are a process of their own. */
+/* A minimal runner for sequential checks in standalone scripts. */
 
 let passed = 0;
 let failed = 0;
 
-/** One that fails is told of, and the next one follows. */
+/** Runs a check. A failure is reported but does not stop later checks. */
 export async function check(name: string, run: () => Promise<void>): Promise<void> {
   try {
     await run();
@@ -15,13 +15,13 @@ export async function check(name: string, run: () => Promise<void>): Promise<voi
   }
 }
 
-/** Also for what goes wrong between the checks. */
+/** Reports a failure. Also used for errors that occur outside of a check. */
 export function fail(error: unknown, where = ""): void {
   failed++;
   process.stdout.write(`FAIL ${where}${error instanceof Error ? error.message : String(error)}\n`);
 }
 
-/** Prints the sum and ends the process; the folder stays if something has failed. */
+/** Prints the totals and exits the process. The directory is kept if anything failed. */
 export function end(folder: string): never {
   if (failed > 0) process.stdout.write(`folder kept: ${folder}\n`);
   else rmSync(folder, { recursive: true, force: true });

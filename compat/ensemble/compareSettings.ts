@@ -1,5 +1,6 @@
-// `zabra --check-config --compare` against a real Apache ZooKeeper, with and without its AdminServer:
-// npx tsx compat/ensemble/compareSettings.ts. APACHE_VERSION selects the release.
+// Tests `zabra --check-config --compare` against a real Apache ZooKeeper, with and without its AdminServer.
+// APACHE_VERSION selects the release.
+//   npx tsx compat/ensemble/compareSettings.ts
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -66,7 +67,7 @@ for (const hasAdmin of [true, false]) {
     "admin.serverAddress=127.0.0.1",
     `admin.serverPort=${await freePort()}`,
   );
-  // For an ensemble member with TLS, ZooKeeper sets more system properties by itself.
+  // ZooKeeper sets additional system properties automatically on an ensemble member with TLS.
   if (hasAdmin) lines.push(...(await secureMemberLines()));
   writeFileSync(file, `${lines.join("\n")}\n`);
   rmSync(javaEnv, { force: true });

@@ -2,7 +2,10 @@ import { superUser } from "../folders/dumpTree.ts";
 import { configOf, reconfigure, type Reconfiguration } from "../../test/support/reconfigure.ts";
 import { pause, type Place } from "./members.ts";
 
-/** Asks for a reconfiguration, of whichever place `pick` answers, until it is done, since the leader may be on its way out. */
+/**
+ * Sends a reconfiguration to the member that `pick` returns. Retries until it succeeds, since the leader may
+ * be stepping down.
+ */
 export async function change(
   pick: () => Place,
   asked: Reconfiguration,
@@ -13,7 +16,7 @@ export async function change(
     const err = await reconfigure(pick().port, superUser, asked).catch(() => -4);
     log(`  ${JSON.stringify(asked)}: ${err}`);
     if (err === 0) return;
-    // Not in sync yet, another one under way, a member that was lost: all pass.
+    // Retry transient errors: not yet in sync, another reconfiguration in progress, or a lost member.
     if (![-4, -13, -14, -112].includes(err))
       throw new Error(`${JSON.stringify(asked)} was refused with ${err}`);
     if (Date.now() > deadline) throw new Error(`${JSON.stringify(asked)} was refused with ${err} for 30 s`);
@@ -21,7 +24,7 @@ export async function change(
   }
 }
 
-/** Every member shows one configuration, with these lines `server.N=…`. */
+/** Waits until all members report the same configuration, with the given `server.N=…` lines. */
 export async function requireOneConfig(places: readonly Place[], lines: readonly string[]): Promise<void> {
   const deadline = Date.now() + 20_000;
   const expected = [...lines].sort();
@@ -32,7 +35,7 @@ export async function requireOneConfig(places: readonly Place[], lines: readonly
       .split("\n")
       .filter((line) => line.startsWith("server."))
       .sort();
-    // The order of its lines is each server's own, as among servers of Apache.
+    // Line order may differ between servers, as it does between ZooKeeper servers.
     const sorted = texts.map((text) => text.split("\n").sort().join("\n"));
     if (new Set(sorted).size === 1 && shown.join() === expected.join()) return;
     if (Date.now() > deadline)

@@ -1,12 +1,14 @@
 /**
- * Ensembles of ours and Apache's servers in every mixture, and each voter of each leading in turn: under load a follower is
- * killed and comes back, and an observer follows. After that all members must show one tree with everything that was
- * acknowledged, and nobody may have found a digest that does not fit. Prints a table.
+ * Runs every mix of Zabra and ZooKeeper servers, with each voter acting as leader in turn. Under load, a
+ * follower is killed and restarted, and any observers keep following. Afterward, all members must have the
+ * same tree with every acknowledged write, and no member may have reported a digest mismatch. Prints a table
+ * of results.
  *
  *   npm run compat:leaders -- [--only zabra,apache,apache] [--verbose]
  *
- * A composition names its voters, and behind a slash its observers. `by groups`: of five, two of three groups decide, which may
- * be servers 2 and 5, while 1, 3 and 4 do not.
+ * A composition lists its voters, followed by a slash and its observers. `by groups` uses a hierarchical
+ * quorum of five servers in which two of three groups decide, so servers 2 and 5 form a quorum but 1, 3 and 4
+ * do not.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -35,7 +37,7 @@ const log = (message: string): void => void (values.verbose && process.stdout.wr
 let passed = 0;
 let failed = 0;
 
-/** One composition on folders of its own. */
+/** An ensemble of one composition, with its own data directories. */
 class Composition {
   readonly folder = mkdtempSync(join(tmpdir(), "zabra-leaders-"));
   readonly voters: readonly Place[];
@@ -80,7 +82,10 @@ class Composition {
     );
   }
 
-  /** What it has, and just so many others do not have, makes it the leader of those. */
+  /**
+   * Forces `wanted` to become leader by giving it writes that just enough other voters lack, then restarting
+   * it with only those voters.
+   */
   async makeLead(wanted: Place): Promise<void> {
     const others = this.voters.filter((place) => place !== wanted);
     const behind = others.slice(0, Math.floor(this.voters.length / 2));

@@ -1,7 +1,8 @@
 /**
- * Two of ours follow a leader of Apache's, which sends digests of trees that nobody has: with a multi that breaks off, and with
- * creates whose flags and opcode are an odd pair. Under load they are wrong for thousands of transactions. The followers must go
- * on, and count as many of them as the leader does.
+ * Two Zabra servers follow a ZooKeeper leader that sends incorrect digests, which match no server's tree.
+ * These are triggered by a multi that aborts partway, and by creates with mismatched flags and opcode. Under
+ * load, the digests are wrong for thousands of transactions. The followers must keep running and count the
+ * same number of mismatches as the leader.
  *
  *   npx tsx compat/ensemble/falseDigests.ts
  */
@@ -19,7 +20,10 @@ import { check, end, fail } from "./checks.ts";
 import { pause, Place } from "./members.ts";
 
 const anyone = { scheme: "world", id: "anyone" };
-/** The first operation is counted in, the second one has an id that Apache stumbles over. */
+/**
+ * The first operation is included in the digest, and the second has a null ACL ID that makes ZooKeeper abort
+ * the multi.
+ */
 const breaksOff = MultiRequest.encode(
   [anyone, { scheme: "digest", id: null }].map((id, i) => ({
     type: OpCode.create,
@@ -27,7 +31,7 @@ const breaksOff = MultiRequest.encode(
   })),
 );
 const marshallingError = -5;
-/** Longer than any server may take a false digest for the truth. */
+/** Longer than any server may treat an incorrect digest as valid. */
 const restMs = 2500;
 
 const folder = mkdtempSync(join(tmpdir(), "zabra-digests-"));
@@ -37,7 +41,8 @@ async function begin(): Promise<void> {
   const keys: Record<string, string> = {};
   for (const { sid } of places) keys[`server.${sid}`] = `127.0.0.1:${await freePort()}:${await freePort()}`;
   for (const place of places) await place.prepare(keys);
-  // Who has the highest id leads, if it is there from the first vote on: Apache takes longer to start.
+  // The highest ID becomes leader only if it takes part in the first election, and ZooKeeper takes longer to
+  // start.
   await leader.launch();
   await leader.server?.serving(/not currently serving/);
   for (const place of places) if (place !== leader) await place.launch();
@@ -51,7 +56,10 @@ async function connect(place: Place): Promise<RawClient> {
   return client;
 }
 
-/** Sessions at all three outlast what is sent, and the servers agree on how many digests were false. */
+/**
+ * Checks that sessions on all three servers survive what `send` does, and that the servers agree on the
+ * number of digest mismatches.
+ */
 async function outlast(name: string, send: (client: RawClient) => Promise<void>): Promise<void> {
   const clients = await Promise.all(places.map(connect));
   const before = await mismatchesCount(leader.port);

@@ -10,21 +10,22 @@ const watchedPath = "/watched-by-library";
 interface Open {
   readonly client: NodeClient;
   readonly sessionId: bigint;
-  /** Rejects when the server says so. */
+  /** Rejects when the server reports that the session has expired. */
   readonly expired: Promise<never>;
 }
 
 /**
- * A client that none of us wrote, node-zookeeper-client, with all members in its connect string. Its session is short
- * enough to expire wherever a server forgets it, and has to keep its id, an ephemeral node and a data watch.
+ * A third-party client, node-zookeeper-client, with all members in its connect string. Its session timeout is
+ * short enough that the session expires if a server loses track of it. The client must keep its session ID,
+ * an ephemeral node and a data watch.
  */
 export class LibraryClient {
-  /** How often it was taken in by a server, the first time included. */
+  /** Number of successful connections, including the first. */
   connectedCount = 0;
   readonly #places: readonly Place[];
   readonly #timeoutMs: number;
   #open: Open | null = null;
-  /** How often the watch has fired since the last change. */
+  /** Number of times the watch has fired since the last change. */
   #firedCount = 0;
 
   constructor(places: readonly Place[], timeoutMs: number) {
@@ -32,7 +33,7 @@ export class LibraryClient {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Runs something, and rejects if the session, its ephemeral node or its watch has not lived through it. */
+  /** Calls `run`, and rejects if the session, its ephemeral node or its watch does not survive. */
   async through(run: () => Promise<void>): Promise<void> {
     const open = (this.#open ??= await this.#connect());
     await run();
@@ -42,7 +43,9 @@ export class LibraryClient {
     );
   }
 
-  /** Goes from server to server, as the library does when one is lost, until it is at this one. */
+  /**
+   * Drops the connection repeatedly, making the library fail over, until it is connected to the given member.
+   */
   async goTo(place: Place): Promise<void> {
     const { client } = (this.#open ??= await this.#connect());
     while (client.client.connectionManager.socket?.remotePort !== place.port) {
@@ -78,7 +81,8 @@ export class LibraryClient {
     if (client.sessionId !== sessionId) throw new Error("the library has another session");
     if (held === null || long(held.ephemeralOwner) !== sessionId)
       throw new Error("the library's ephemeral node is gone");
-    // Also one that came twice for the change before shows here: the watch was set again behind the first.
+    // This also catches a duplicate event for the previous change, because the watch was set again after the
+    // first event.
     if (this.#firedCount > 0) throw new Error("the library's watch fired without a change");
     await client.setData(watchedPath, "changed");
     while (this.#firedCount === 0) await pause(10);
@@ -87,8 +91,9 @@ export class LibraryClient {
   }
 
   /**
-   * The library waits for ever for a server that is paused (its read timeout is commented out). As the Java client does,
-   * it leaves one here that was silent for two thirds of the session, or for its share of it before the first answer.
+   * The library waits forever for a paused server (its read timeout is commented out). Like the Java client,
+   * this disconnects from a server that is unresponsive for two-thirds of the session timeout or, before the
+   * first response, for the timeout divided by the number of servers.
    */
   async #leaveTheSilent(client: NodeClient): Promise<void> {
     let socket: Socket | undefined;

@@ -1,6 +1,7 @@
 /**
- * Three servers with localSessionsEnabled, two of ours and one of Apache's: at each of them, while Apache leads and while
- * ours does, sessions stay where they began until they create an ephemeral node, and belong to the ensemble from then on.
+ * Tests localSessionsEnabled with two Zabra servers and one ZooKeeper server. On every server, and with
+ * either implementation as leader, a session must stay local until it creates an ephemeral node, and must be
+ * global from then on.
  *
  *   npx tsx compat/ensemble/localSessions.ts [--members zabra,apache,zabra]
  */
@@ -50,7 +51,7 @@ async function ask(client: RawClient, what: number, ...body: readonly Buffer[]):
   return reply.body;
 }
 
-/** The owner of a node, after a sync; null if it is not there. */
+/** Syncs and returns a node's ephemeral owner, or null if the node does not exist. */
 async function ownerOf(place: Place, path: string): Promise<bigint | null> {
   const client = await connect(place);
   await ask(client, type.sync, text("/"));
@@ -71,7 +72,7 @@ async function requireSessions(place: Place, expected: string): Promise<void> {
   require(found === expected, `${place.kind} counts ${found} sessions instead of ${expected}`);
 }
 
-/** A session that is local is shown as one, beside those of the ensemble, of which there are none. */
+/** Checks that `dump` lists one local session and no global sessions. */
 async function requireLocalDump(place: Place): Promise<void> {
   const dump = await askWord(place.port, "dump");
   const isLeader = /^Mode: leader$/m.test(await askWord(place.port, "srvr"));
@@ -110,7 +111,7 @@ async function inMulti(home: Place, away: Place, path: string): Promise<void> {
   require((await ownerOf(away, `${path}/m`)) === null, "the multi's ephemeral has outlived its session");
 }
 
-/** Upgraded and left alone: the leader ends it, whoever that is. */
+/** Checks that the leader expires an abandoned upgraded session, whichever server is the leader. */
 async function expires(home: Place, away: Place, path: string): Promise<void> {
   const client = await connect(home, undefined, 2 * tickTimeMs);
   await ask(client, type.create, createBody(`${path}/x`, undefined, ephemeral));
@@ -149,7 +150,7 @@ for (const [i, kind] of kinds.entries()) {
 }
 const [first, second, third] = places;
 
-/** All that sessions do, at every server, under that leader. */
+/** Runs all session checks on every server under the given leader. */
 async function under(leader: Place): Promise<void> {
   await serving(places);
   await check(`server ${leader.sid} leads`, async () => {
@@ -171,7 +172,8 @@ async function under(leader: Place): Promise<void> {
 }
 
 try {
-  // Of two servers that know the same, the one with the higher id leads; a third one follows.
+  // Of two servers with the same data, the one with the higher ID becomes leader. A third server that joins
+  // later follows.
   await launch(first, servers);
   await launch(second, servers);
   await serving([first, second]);

@@ -1,11 +1,12 @@
 /**
- * Three servers under load, of ours, of Apache's or of both, and faults from a seed: the leader or a follower killed,
- * all of them killed, one paused, one after the other restarted, also as the other implementation on the same folder.
- * After each round all members must show one tree, in which everything is that was acknowledged, no session may be
- * lost, that of a client library among them, and nobody may have found a digest that does not fit.
+ * Runs three servers under load (Zabra, ZooKeeper or a mix) and injects faults chosen from a seed: killing
+ * the leader, a follower or all servers, pausing a server, or a rolling restart. A server may restart as the
+ * other implementation on the same data directory. After each round, all members must have the same tree with
+ * every acknowledged write, no session may be lost (including that of a third-party client library), and no
+ * member may have reported a digest mismatch.
  *
- *   npm run loop:ensemble -- [--seconds 60] [--rounds N] [--seed N] [--members zabra,zabra,apache] [--migrate]
- *     [--fault killLeaderAhead]
+ *   npm run loop:ensemble -- [--seconds 60] [--rounds N] [--seed N] [--members zabra,zabra,apache]
+ *     [--migrate] [--fault killLeaderAhead]
  */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -41,10 +42,11 @@ function log(message: string): void {
 }
 
 const ensemble = new LoadedEnsemble(places, random, log);
-// A leader may be paused for the 4 s of syncLimit before it is replaced, and knows of no ping in that time.
+// A leader can be paused for the 4 s of syncLimit before it is replaced, and it sees no pings during that
+// time.
 const client = new LibraryClient(places, 10_000);
 
-/** The server comes back, with --migrate maybe as one of the other kind. */
+/** Restarts the server. With --migrate, it may restart as the other implementation. */
 async function back(place: Place): Promise<void> {
   if (values.migrate && random() < 0.5) place.kind = place.kind === "zabra" ? "apache" : "zabra";
   await place.launch();
@@ -77,8 +79,9 @@ const faults: Readonly<Record<string, () => Promise<void>>> = {
     await Promise.all([back(one), back(other)]);
   },
   /**
-   * What a leader has logged when all others had gone has to go when they have elected another one: that one sends TRUNC
-   * if it has proposed nothing yet, for which clients are kept from it.
+   * Transactions that a leader logged after losing all followers must be discarded once the followers elect a
+   * new leader. The new leader sends TRUNC only if it has not proposed anything yet, so clients are kept away
+   * from it.
    */
   async killLeaderAhead() {
     const { leader, followers } = await ensemble.leaderAndFollowers();

@@ -1,7 +1,7 @@
 /**
- * Servers that have an address in each of two networks (multiAddress.enabled): one network goes away without a word, then
- * the other, while clients write; the members find each other in the one that is left. The networks are addresses of the
- * loopback device in a network namespace of their own, so no other process is disturbed.
+ * Tests servers that have an address in each of two networks (multiAddress.enabled). While clients write,
+ * first one network and then the other fails silently, and the members must reconnect over the remaining one.
+ * The networks are loopback addresses in a private network namespace, so other processes are unaffected.
  *
  *   npx tsx compat/ensemble/manyAddresses.ts [--members zabra,apache,zabra] [--verbose]
  */
@@ -20,7 +20,7 @@ const { values } = parseArgs({
     verbose: { type: "boolean", default: false },
   },
 });
-/** What a member may need to notice that the others are silent, and to find them again. */
+/** Time allowed for a member to detect that its peers are unresponsive and reconnect to them. */
 const patienceMs = 30_000;
 
 enterNamespace();
@@ -49,7 +49,10 @@ async function check(what: string, run: () => Promise<void>): Promise<void> {
   }
 }
 
-/** Somebody leads and all others follow, for longer than silence would go unnoticed. */
+/**
+ * Waits until there is a leader that all other members follow, and this holds for longer than it takes to
+ * detect an unresponsive peer.
+ */
 async function standing(): Promise<void> {
   const endMs = performance.now() + patienceMs;
   for (let calmMs = 0; calmMs < 5000;) {
@@ -70,7 +73,7 @@ try {
     keys[`server.${sid}`] = at.join("|");
   }
   for (const place of places) {
-    // Apache reads the lines of the servers before the key.
+    // Use a system property, because ZooKeeper parses the server lines before it reads this setting.
     if (place.kind !== "zabra") place.props = ["-Dzookeeper.multiAddress.enabled=true"];
     await place.prepare(keys);
     await place.launch();

@@ -13,27 +13,27 @@ import { createBody, RawClient, text } from "../../test/support/rawClient.ts";
 const inService = /^Mode: (leader|follower|observer)$/m;
 const createType = 1;
 const syncType = 9;
-/** Behind a digest that did not fit for a known reason. */
+/** Number of additional writes to perform after a digest mismatch with a known cause. */
 const furtherWrites = 200;
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** A member: its place stays, its server comes and goes. */
+/** An ensemble member. Its ID, port and directory persist across server restarts. */
 export class Place {
   readonly folder: string;
   readonly sid: number;
-  /** `zabra`, `apache`, or an older one as `apache-3.8.4`. */
+  /** `zabra`, `apache`, or a specific version such as `apache-3.8.4`. */
   kind: string;
   port = 0;
   server: Launched | null = null;
-  /** -D words of its next launch. */
+  /** System properties (-D arguments) for the next launch. */
   props: readonly string[] = [];
-  /** Words before the command of its next launch. */
+  /** Command prefix for the next launch. */
   prefix: readonly string[] = [];
   /** Whether ZooKeeper runs here without a locale. It then logs a mismatch for each digest in UTF-8. */
   hasAsciiJvm = false;
   #keys: Record<string, string> = {};
-  /** What ran here from when on. */
+  /** The start time and implementation of each launch. */
   readonly #launches: { readonly time: string; readonly kind: string }[] = [];
 
   constructor(parent: string, sid: number, kind: string) {
@@ -42,7 +42,7 @@ export class Place {
     this.kind = kind;
   }
 
-  /** @param keys The members, and what else is not as usual. */
+  /** @param keys The `server.N` lines and any other non-default settings. */
   async prepare(keys: Readonly<Record<string, string>>): Promise<void> {
     if (this.port === 0) this.port = await freePort();
     this.#keys = { tickTime: "500", initLimit: "20", syncLimit: "8", ...keys };
@@ -57,7 +57,7 @@ export class Place {
       keepsLog: true,
       props: this.props,
       prefix: this.prefix,
-      // What a server has changed of it stays, whichever kind comes back.
+      // Preserve the server's changes to zoo.cfg, whichever implementation starts next.
       config: join(this.folder, "zoo.cfg"),
     };
     this.#launches.push({ time: new Date().toISOString().slice(11, 19), kind: this.kind });
@@ -66,7 +66,10 @@ export class Place {
     this.server = await Launched.spawn(name, this.folder, { ...options, environment });
   }
 
-  /** What ran here at a time of the day, as logs have it, hh:mm:ss; a loop may run past midnight. */
+  /**
+   * Returns the implementation that was running at a time of day, in the logs' hh:mm:ss format. Handles runs
+   * that cross midnight.
+   */
   kindAt(time: string): string {
     const age = (launched: string): number => (seconds(time) - seconds(launched) + 86_400) % 86_400;
     const launches = this.#launches.map((launch) => ({ ...launch, ageSeconds: age(launch.time) }));
@@ -88,12 +91,15 @@ export class Place {
   }
 }
 
-/** Members that run, and clients that write through them, wherever they are served, and know what was acknowledged. */
+/**
+ * Running members, plus clients that write through any serving member and track which writes were
+ * acknowledged.
+ */
 export class LoadedEnsemble {
-  /** Those that run; clients are served by these alone. */
+  /** The running members. Clients connect only to these. */
   places: readonly Place[];
   readonly writers: readonly Writer[];
-  /** Requests that each of them has under way. */
+  /** Number of in-flight requests per writer. */
   readonly #outstanding: number;
   readonly #random: () => number;
   readonly #log: (message: string) => void;
@@ -117,7 +123,10 @@ export class LoadedEnsemble {
     return this.writers.reduce((sum, writer) => sum + writer.ackedCount, 0);
   }
 
-  /** Runs something while all write; afterwards all members must show one tree, with everything that was acknowledged. */
+  /**
+   * Calls `run` while all writers are active. Afterward, all members must have the same tree with every
+   * acknowledged write.
+   */
   async whileWriting(run: () => Promise<void>): Promise<void> {
     this.#isWriting = true;
     const writes = Promise.all(this.writers.map((writer) => this.#keepWriting(writer)));
@@ -138,7 +147,10 @@ export class LoadedEnsemble {
     await this.#compare();
   }
 
-  /** What each member counts for itself must be the same, too: a quota, with limits that nobody reaches. */
+  /**
+   * Sets a quota with unreachable limits, so that the quota stats, which each member computes locally, are
+   * also compared.
+   */
   async #setQuota(): Promise<void> {
     const quota = `/zookeeper/quota/${this.writers[0].name}`;
     const client = await RawClient.open(this.places[0].port);
@@ -167,7 +179,7 @@ export class LoadedEnsemble {
     };
   }
 
-  /** Writes through whoever serves, and moves on with its session when that one is gone. */
+  /** Writes through any serving member, and moves the session to another member when that one goes down. */
   async #keepWriting(writer: Writer): Promise<void> {
     while (this.#isWriting) {
       const place = this.places[Math.floor(this.#random() * this.places.length)];
@@ -185,7 +197,7 @@ export class LoadedEnsemble {
           )
         )
           throw error;
-        // The server went away in between. That a session is lost shows when all is calm.
+        // The server went down in the meantime. A lost session is detected later, once the ensemble is idle.
         this.#log(`${writer.name} at ${place.sid}: ${String(error)}`);
         writer.hangUp();
         await pause(50);
@@ -215,7 +227,7 @@ export class LoadedEnsemble {
     }
   }
 
-  /** Until all members have come to one zxid and stay there. */
+  /** Waits until all members have converged on the same zxid and it stops changing. */
   async #calm(): Promise<void> {
     let before = "";
     for (let i = 0; i < 100; i++) {
@@ -224,7 +236,7 @@ export class LoadedEnsemble {
       );
       const now = zxids.join();
       if (new Set(zxids).size === 1 && now === before) return;
-      // A follower without a transaction in the epoch has the zxid before it.
+      // A follower with no transaction in the current epoch still reports a zxid from the previous epoch.
       if (i > 20 && now === before) return;
       before = now;
       await pause(300);
@@ -248,7 +260,7 @@ export class LoadedEnsemble {
     }
     const excused: Place[] = [];
     for (const place of this.places) if (!(await hasNoMismatch(place, this.places))) excused.push(place);
-    // Every session is alive: the server takes it back.
+    // Verify that every session is still alive by reconnecting it.
     for (const writer of this.writers) {
       await writer.connect(this.places[Math.floor(this.#random() * this.places.length)].port);
       const done = writer.write(0);
@@ -258,7 +270,10 @@ export class LoadedEnsemble {
     if (excused.length > 0) await this.#requireNoMore(excused);
   }
 
-  /** An excuse is for what was found once: the same tree fits again, and over further writes nobody may find more. */
+  /**
+   * A known cause excuses only the mismatches already reported. The digests must match again, so further
+   * writes must not produce any new mismatches.
+   */
   async #requireNoMore(excused: readonly Place[]): Promise<void> {
     this.#log(`digests did not fit for a known reason at ${excused.map(({ sid }) => sid).join(" ")}`);
     const before = await Promise.all(excused.map(({ port }) => mismatchesCount(port)));
@@ -280,7 +295,7 @@ export class LoadedEnsemble {
   }
 }
 
-/** Rejects after 10 s, since a server that is paused answers nothing. */
+/** Rejects after 10 s, since a paused server never responds. */
 export async function within<T>(work: Promise<T>, late = "no answer in time"): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const end = new Promise<never>((_, reject) => {
@@ -295,8 +310,12 @@ export async function within<T>(work: Promise<T>, late = "no answer in time"): P
 }
 
 /**
- * An Apache leader sends fuzzy snapshots, and an Apache follower that gets one compares digests while it cannot fit. Such
- * complaints are told apart by our logs: nobody of ours sent it one. False: there are such.
+ * Returns true if the member reported no digest mismatch, and false if its mismatches have a known cause.
+ * Throws otherwise.
+ *
+ * A ZooKeeper leader sends fuzzy snapshots, and a ZooKeeper follower that receives one compares digests
+ * before they can match. These mismatches are identified from Zabra's logs, which must show that no Zabra
+ * server sent the snapshot.
  */
 async function hasNoMismatch(place: Place, places: readonly Place[]): Promise<boolean> {
   if (place.server === null || (place.hasAsciiJvm && place.kind.startsWith("apache"))) return true;
@@ -313,8 +332,10 @@ async function hasNoMismatch(place: Place, places: readonly Place[]): Promise<bo
 }
 
 /**
- * A snapshot that Apache wrote while a transaction was applied may hold the digest of the one before. Where nothing stands
- * behind it in the log, we complain of the zxid in its name, as Apache does (docs/differences.md, Disk).
+ * Checks whether all of Zabra's digest mismatches come from snapshots written by ZooKeeper. A snapshot that
+ * ZooKeeper wrote while applying a transaction may contain the previous transaction's digest. If nothing
+ * follows it in the log, Zabra reports a mismatch at the zxid in the snapshot's name, as ZooKeeper does
+ * (docs/differences.md, Disk).
  */
 function isOfApachesFile(place: Place): boolean {
   const written = join(place.folder, "apache.log");
@@ -331,8 +352,9 @@ function isOfApachesFile(place: Place): boolean {
 }
 
 /**
- * The same, of an Apache server that complains of a snapshot that it wrote itself. The digest in it may be of a later zxid
- * than the one in its name, which Apache says when it loads it.
+ * Like `isOfApachesFile`, but for a ZooKeeper server that reports a mismatch for its own snapshot. The
+ * snapshot's digest may be for a later zxid than the one in its name, which ZooKeeper logs when it loads the
+ * snapshot.
  */
 function isOfItsOwnFile({ folder }: Place): boolean {
   const text = readFileSync(join(folder, "apache.log"), "utf8");
@@ -371,7 +393,7 @@ function seconds(time: string): number {
   return hours * 3600 + minutes * 60 + rest;
 }
 
-/** When it wrote the configuration is each server's own. */
+/** Omits /zookeeper/config, because each server writes it at a different time. */
 function withoutLocal<T>(nodes: ReadonlyMap<string, T>): ReadonlyMap<string, T> {
   return new Map([...nodes].filter(([path]) => path !== "/zookeeper/config"));
 }

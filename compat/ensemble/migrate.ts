@@ -1,15 +1,16 @@
 /**
- * A running ensemble goes over from Apache's servers to ours and back, one server at a time on the same folders, while
- * clients write: voters and observers, from an older Apache, and to it again. After each step all members must show one
- * tree, with everything that was acknowledged, and every session must be alive, that of a client library among them, which
- * is at each server when that one goes. With --reconfig the members are in dynamic configuration files, and in the middle of
- * each way the last of them changes its role.
+ * Migrates a running ensemble from ZooKeeper to Zabra and back, one server at a time on the same data
+ * directories, while clients write. Covers voters and observers, starting from and returning to an older
+ * ZooKeeper version. After each step, all members must have the same tree with every acknowledged write, and
+ * every session must be alive. This includes the session of a third-party client library, which is connected
+ * to each server when that server stops. With --reconfig, the membership is in dynamic configuration files,
+ * and the last member changes its role halfway through each direction.
  *
- * --service runs the members as in serviceSetup.ts, and moves the leader last. --light then replaces the steady
- * traffic with occasional writes.
+ * --service runs the members as in serviceSetup.ts and migrates the leader last. Adding --light replaces the
+ * steady traffic with occasional writes.
  *
- *   npm run compat:migrate -- [--voters 3] [--observers 0] [--from apache-3.8.4] [--to apache] [--reconfig] [--seed N] [--verbose]
- *     [--service [--light]]
+ *   npm run compat:migrate -- [--voters 3] [--observers 0] [--from apache-3.8.4] [--to apache]
+ *     [--reconfig] [--seed N] [--verbose] [--service [--light]]
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -44,7 +45,7 @@ const log = (message: string): void => void (values.verbose && process.stdout.wr
 const ensemble = new LoadedEnsemble(places, seeded(Number(values.seed)), log);
 const client = new LibraryClient(places, 6_000);
 const service = values.service ? new ServiceSetup(places) : null;
-/** What stands behind `server.N=`. */
+/** The value of each member's `server.N=` line. */
 const lines = new Map<Place, string>();
 let passed = 0;
 let failed = 0;
@@ -72,7 +73,7 @@ async function step(name: string, run: () => Promise<void>): Promise<void> {
   }
 }
 
-/** One server after the other goes, and comes back as another kind. */
+/** Performs a rolling restart in which each server comes back as the given implementation. */
 async function goOver(kind: string): Promise<void> {
   const last = service === null ? undefined : (await ensemble.leaderAndFollowers()).leader;
   for (const place of places.toSorted((a, b) => Number(a === last) - Number(b === last))) {

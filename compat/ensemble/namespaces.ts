@@ -6,8 +6,9 @@ import { join } from "node:path";
 const inside = "ZABRA_IN_NAMESPACE";
 
 /**
- * Runs the program once more in a network namespace of its own, in which it may do as it likes, and ends with its exit
- * code; inside of it this does nothing. Needs `unshare` and a system that lets anybody make namespaces.
+ * Re-executes the script in a private network namespace, where it has full privileges, and exits with its
+ * exit code. Inside the namespace, only brings up the loopback interface. Requires `unshare` and a system
+ * that allows unprivileged namespaces.
  */
 export function enterNamespace(): void {
   if (process.env[inside] !== undefined) {
@@ -24,17 +25,17 @@ export function ip(...words: readonly string[]): void {
   execFileSync("ip", words);
 }
 
-/** No machine has it: what is sent there is swallowed. */
+/** An unused MAC address. Packets sent to it are silently dropped. */
 const nobody = "02:00:00:00:00:99";
 
 /**
- * Machines on one switch, each a network namespace of its own, and this process beside them. A cut link swallows what goes
- * one way over it; nobody is told.
+ * Simulated machines, each a separate network namespace, connected to this process by a virtual switch. A cut
+ * link silently drops packets in one direction.
  */
 export class Machines {
   readonly #numbers: readonly number[];
   readonly #cut = new Set<string>();
-  /** Addresses of those that have moved. */
+  /** Current addresses of the machines whose address has changed. */
   readonly #moved = new Map<number, string>();
 
   constructor(numbers: readonly number[]) {
@@ -57,17 +58,20 @@ export class Machines {
     ip("-n", name, "link", "set", "eth0", "up");
   }
 
-  /** Words that run a command on it. */
+  /** Returns the command prefix for running a command on the machine. */
   prefixOf(number: number): readonly string[] {
     return ["ip", "netns", "exec", `s${number}`];
   }
 
-  /** Where it can be reached. */
+  /** Returns the machine's current IP address. */
   addressOf(number: number): string {
     return this.#moved.get(number) ?? addressOf(number);
   }
 
-  /** Gives machines other addresses. What is sent to an address that nobody has then is swallowed, without an error. */
+  /**
+   * Assigns new addresses to machines. Packets sent to an address that is left unassigned are silently
+   * dropped.
+   */
   move(addresses: ReadonlyMap<number, string>): void {
     const old = new Set([...addresses.keys()].map((number) => this.addressOf(number)));
     for (const number of addresses.keys()) ip("-n", `s${number}`, "addr", "flush", "dev", "eth0");
@@ -96,7 +100,7 @@ export class Machines {
     ip("neigh", "flush", "dev", "switch");
   }
 
-  /** What `from` sends to `to` does not arrive any more. */
+  /** Drops all packets from `from` to `to`. */
   cut(from: number, to: number): void {
     if (from === to) return;
     this.#cut.add(`${from} ${to}`);
@@ -104,7 +108,7 @@ export class Machines {
     ip("-n", `s${from}`, ...there);
   }
 
-  /** Between each of these and all others, both ways. */
+  /** Partitions the given machines from all other machines, in both directions. */
   isolate(some: readonly number[]): void {
     for (const one of some)
       for (const other of this.#numbers) {
@@ -122,7 +126,7 @@ export class Machines {
     this.#cut.clear();
   }
 
-  /** Lets clients of this process reach a port of the machine as if it were here. */
+  /** Forwards a local port to the same port on the machine, so that clients in this process can reach it. */
   async forward(port: number, number: number): Promise<void> {
     const server = createServer((near) => {
       const far = connect({ host: this.addressOf(number), port });
@@ -134,7 +138,7 @@ export class Machines {
   }
 }
 
-/** Names of machines, for this process and all of them. */
+/** Hostnames for the machines, resolvable from this process and from every machine. */
 export class HostNames {
   readonly #machines: Machines;
   readonly #numbers: readonly number[];
@@ -142,9 +146,9 @@ export class HostNames {
   readonly #nameOf: (number: number) => string;
 
   /**
-   * @param folder Where the file of the names is written.
+   * @param folder Directory in which to write the hosts file.
    *
-   * @param nameOf By default, they are called zoo1 and so on.
+   * @param nameOf Returns a machine's hostname. Defaults to zoo1, zoo2 and so on.
    */
   constructor(
     machines: Machines,
@@ -160,7 +164,7 @@ export class HostNames {
     execFileSync("mount", ["--bind", this.#file, "/etc/hosts"]);
   }
 
-  /** From here on the names lead to where the machines are. */
+  /** Updates the hosts file with the machines' current addresses. */
   publish(): void {
     const lines = this.#numbers.map(
       (number) => `${this.#machines.addressOf(number)} ${this.#nameOf(number)}\n`,

@@ -1,9 +1,11 @@
 /**
- * Servers that know each other by names, on machines whose addresses change with each start, as those of containers do:
- * all are stopped and come back, at once or one after the other, while clients write. New addresses are known under the
- * names only some time after the start (--lag), and old ones swallow what is sent there, or belong to another server.
+ * Tests servers that address each other by hostname, on machines whose IP addresses change on every start, as
+ * with containers. All servers are restarted, together or one at a time, while clients write. Hostnames
+ * resolve to the new addresses only after a delay (--lag), and the old addresses either drop packets or
+ * belong to another server.
  *
- *   npx tsx compat/ensemble/newAddresses.ts [--members zabra,zabra,zabra] [--lag 1500] [--most 5000] [--verbose]
+ *   npx tsx compat/ensemble/newAddresses.ts [--members zabra,zabra,zabra] [--lag 1500] [--most 5000]
+ *     [--verbose]
  */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -24,7 +26,7 @@ const { values } = parseArgs({
   },
 });
 const lagMs = Number(values.lag);
-/** From the moment at which all names are right until all members serve. */
+/** Maximum time from when all hostnames resolve correctly until all members are serving. */
 const servingMsMax = Number(values.most);
 
 enterNamespace();
@@ -37,7 +39,7 @@ const log = (message: string): void => void (values.verbose && process.stdout.wr
 const ensemble = new LoadedEnsemble(places, seeded(1), log);
 const library = new LibraryClient(places, 10_000);
 
-/** Until members notice that another one is silent: syncLimit. */
+/** Time for members to detect an unresponsive peer (syncLimit). */
 const silenceMs = 4000;
 let lastHost = 100;
 const freshAddresses = (some: readonly Place[]): Map<number, string> =>
@@ -45,7 +47,10 @@ const freshAddresses = (some: readonly Place[]): Map<number, string> =>
 const othersAddresses = (): Map<number, string> =>
   new Map(places.map(({ sid }, i) => [sid, machines.addressOf(places[(i + 1) % places.length].sid)]));
 
-/** Loses the machine of a member, which nobody is told, and starts it elsewhere; answers as `moveAll`. */
+/**
+ * Simulates the silent loss of a member's machine and restarts the member at a new address. Returns the time
+ * until all members are serving, like `moveAll`.
+ */
 async function lose(place: Place): Promise<number> {
   machines.move(freshAddresses([place]));
   await place.server?.kill();
@@ -56,7 +61,10 @@ async function lose(place: Place): Promise<number> {
   return performance.now() - startMs;
 }
 
-/** Stops members, and starts them elsewhere; answers how long all needed to serve from then on. */
+/**
+ * Stops members and restarts them at new addresses. Returns how long it takes all members to start serving
+ * after the restart and the hostname update.
+ */
 async function moveAll(
   some: readonly Place[],
   addresses: ReadonlyMap<number, string>,
@@ -82,7 +90,7 @@ async function checkMove(name: string, run: () => Promise<number>, noticeMs = 0)
       }),
     );
   } catch (error) {
-    // The writers do not know where they are, so nothing after this would tell anything.
+    // The writers' state is unknown, so any further results would be meaningless.
     fail(error, `${name}: `);
     for (const { server } of places) await server?.kill();
     end(folder);

@@ -1,8 +1,9 @@
 /**
- * Observers that learn from followers (observerMasterPort): one of Apache's under a follower of ours and one of ours under
- * a follower of Apache's, while ours leads and while Apache leads. Clients of the observers read, write, sync, watch, move
- * and expire; the observers come back after a while and as new; they hear of a reconfiguration, and of the end of their
- * master's leader.
+ * Tests observers that sync from a follower (observerMasterPort): a ZooKeeper observer attached to a Zabra
+ * follower and a Zabra observer attached to a ZooKeeper follower, first with a Zabra leader and then with a
+ * ZooKeeper leader. The observers' clients read, write, sync, set watches, move between servers and expire.
+ * The observers rejoin both with their data and empty, learn of a reconfiguration, and handle the loss of
+ * their observer master's leader.
  *
  *   npx tsx compat/ensemble/observerMaster.ts
  */
@@ -28,7 +29,9 @@ interface Place {
   readonly sid: number;
   kind: string;
   readonly port: number;
-  /** Where it takes observers, or looks for the follower that does. */
+  /**
+   * The port on which a follower accepts observers, or on which an observer connects to its observer master.
+   */
   masterPort: number;
   server: Launched | null;
 }
@@ -60,7 +63,7 @@ async function ask(client: RawClient, what: number, ...body: readonly Buffer[]):
   return reply.body;
 }
 
-/** The owner of a node, after a sync; null if it is not there. */
+/** Syncs, then returns the znode's ephemeral owner, or null if the znode does not exist. */
 async function ownerOf(client: RawClient, path: string): Promise<bigint | null> {
   await ask(client, type.sync, text("/"));
   const { err, body } = await client.ask(2, type.exists, text(path), Buffer.of(0));
@@ -86,7 +89,8 @@ async function launch(place: Place): Promise<void> {
   const at = join(folder, String(place.sid));
   mkdirSync(join(at, "data"), { recursive: true });
   writeFileSync(join(at, "data", "myid"), String(place.sid));
-  // What a reconfiguration has written goes with the first launch's file.
+  // Reuse the config file from the first launch so that changes written by a reconfiguration survive a
+  // restart.
   const config = join(at, "zoo.cfg");
   place.server = await Launched.spawn(place.kind, at, { keys, port: place.port, keepsLog: true, config });
 }
@@ -112,7 +116,10 @@ async function readsAndWrites(observer: Place, leader: Place, path: string): Pro
   require((await ownerOf(witness, `${path}/e`)) === null, "the ephemeral has outlived its session");
 }
 
-/** To the leader, to the observer's master, and back. */
+/**
+ * Moves a session from the observer to the leader and to the observer master, returning to the observer each
+ * time.
+ */
 async function moves(observer: Place, leader: Place, path: string, master: Place): Promise<void> {
   let client = await connect(observer);
   const { sessionId } = client;
@@ -130,7 +137,10 @@ async function moves(observer: Place, leader: Place, path: string, master: Place
   require(late.sessionId === 0n, "a session that was closed is let in");
 }
 
-/** A silent one expires; one beside it that is heard of at the observer alone does not. */
+/**
+ * Checks that an idle session expires, while a second session that is active only on the observer stays
+ * alive.
+ */
 async function expires(observer: Place, leader: Place, path: string): Promise<void> {
   const silent = await connect(observer, undefined, 2 * tickTimeMs);
   const alive = await connect(observer, undefined, 2 * tickTimeMs);
@@ -146,7 +156,10 @@ async function expires(observer: Place, leader: Place, path: string): Promise<vo
   await ask(alive, type.closeSession);
 }
 
-/** Writes that the observer has missed reach it, whether it has its folder or not. */
+/**
+ * Checks that a restarted observer catches up on the writes it missed, both with and without its data
+ * directory.
+ */
 async function comesBack(observer: Place, leader: Place, path: string): Promise<void> {
   const witness = await connect(leader);
   await ask(witness, type.create, createBody(path));
@@ -164,7 +177,10 @@ async function comesBack(observer: Place, leader: Place, path: string): Promise<
   }
 }
 
-/** Null while the observer takes no clients: a reconfiguration may have it call its master anew, for a tenth of a second. */
+/**
+ * Returns whether the config lists the server, or null while the observer is not accepting clients. A
+ * reconfiguration can make the observer reconnect to its observer master, which takes about 100 ms.
+ */
 async function isNamed({ port }: Place, sid: number): Promise<boolean | null> {
   const config = await configOf(port).catch(() => null);
   return config === null ? null : config.includes(`server.${sid}=`);
@@ -202,12 +218,16 @@ for (const [sid, kind, masterPort] of [
 }
 const [ours, second, apaches] = voters;
 
-/** All that observers do, under that leader; each of `pairs` is an observer and its master. */
+/**
+ * Runs all observer checks under the given leader. Each entry of `pairs` is an observer and its observer
+ * master.
+ */
 async function under(leader: Place, pairs: readonly (readonly [Place, Place])[]): Promise<void> {
   await leader.server?.serving(serves.leader);
   for (const [observer, master] of pairs) {
     await master.server?.serving(serves.follower);
-    // An observer that has found no master open, as on a busy machine, learns from the leader until it starts again.
+    // An observer that finds no observer master listening, which can happen on a busy machine, syncs from the
+    // leader until it is restarted.
     await observer.server?.stop();
     await launch(observer);
     await observer.server?.serving(serves.observer);
@@ -237,7 +257,8 @@ async function under(leader: Place, pairs: readonly (readonly [Place, Place])[])
 }
 
 try {
-  // Of two servers that know the same, the one with the higher id leads; a third one follows.
+  // When two servers have the same data, the higher ID wins the election. A third server that starts later
+  // follows.
   await launch(ours);
   await launch(second);
   await second.server?.serving(serves.leader);
@@ -248,7 +269,8 @@ try {
     [apacheObserver, ours],
     [oursObserver, apaches],
   ]);
-  // Apache leads then; the second server comes back as one of Apache's, and as the master of our observer.
+  // Hand leadership to ZooKeeper. The second server restarts as a ZooKeeper server and becomes the observer
+  // master for the Zabra observer.
   await second.server?.stop();
   await apaches.server?.serving(serves.leader);
   second.kind = "apache";

@@ -1,7 +1,8 @@
 /**
- * Two servers with an oracle (oraclePath), ours and one of Apache's: the one that the oracle lets goes on when the other is
- * killed, as leader or as follower before, and the other one joins it when it is back; without the oracle's word nobody is
- * served.
+ * Tests a two-server ensemble with an oracle (oraclePath), made up of one Zabra server and one ZooKeeper
+ * server. When one server is killed, the server that the oracle authorizes keeps serving, whether it was the
+ * leader or the follower, and the killed server rejoins after a restart. Without the oracle's authorization,
+ * no clients are served.
  *
  *   npx tsx compat/ensemble/oracle.ts [--members zabra,apache]
  */
@@ -63,7 +64,7 @@ function oracleOf({ sid }: Place): string {
   return join(folder, `oracle-${sid}`);
 }
 
-/** Lets that server go on alone, or nobody. */
+/** Authorizes the given server to continue alone. Null authorizes neither server. */
 function allow(allowed: Place | null): void {
   for (const place of places) writeFileSync(oracleOf(place), place === allowed ? "1\n" : "0\n");
 }
@@ -83,7 +84,10 @@ for (const [i, kind] of values.members.split(",").entries()) {
   servers[`server.${i + 1}`] = `127.0.0.1:${await freePort()}:${await freePort()}`;
 }
 
-/** `leader` leads and is killed: its follower, which the oracle lets, leads alone, and is joined. */
+/**
+ * Kills `leader` and checks that the follower, authorized by the oracle, leads alone until the old leader
+ * rejoins.
+ */
 async function takesOver(leader: Place, follower: Place, path: string): Promise<void> {
   allow(follower);
   await write(follower, `${path}-before`);
@@ -96,12 +100,16 @@ async function takesOver(leader: Place, follower: Place, path: string): Promise<
   await write(leader, `${path}-after`);
 }
 
-/** `leader` loses its follower and goes on, with the sessions that it has; then the follower is back. */
+/**
+ * Kills the follower and checks that `leader` keeps serving its existing sessions, then restarts the
+ * follower.
+ */
 async function goesOn(leader: Place, follower: Place, path: string): Promise<void> {
   allow(leader);
   const client = await connect(leader);
   await follower.server?.kill();
-  // This one may have been proposed to the follower as well: it is answered when that is known to be gone.
+  // This write may have been proposed to the follower too. It completes once the leader detects that the
+  // follower is down.
   await ask(client, type.create, createBody(`${path}-lost`));
   await ask(client, type.create, createBody(`${path}-alone`));
   require(mode.leader.test(await askWord(leader.port, "srvr")), "it does not lead any more");
@@ -112,7 +120,10 @@ async function goesOn(leader: Place, follower: Place, path: string): Promise<voi
   await ask(client, type.closeSession);
 }
 
-/** Nobody is let: `leader` stops serving, and goes on when the other one is back. */
+/**
+ * Checks that `leader` stops serving when the oracle authorizes neither server, and resumes when the follower
+ * returns.
+ */
 async function stops(leader: Place, follower: Place, path: string): Promise<void> {
   allow(null);
   await follower.server?.kill();

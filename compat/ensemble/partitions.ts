@@ -1,11 +1,13 @@
 /**
- * Servers on machines of their own under load, and links between them that swallow what goes over them, from a seed: the
- * leader or a follower is alone, is not heard or does not hear, two do not hear each other, nobody hears anybody, and all
- * that again and again. Clients reach every server all the time. After each round all links are whole, and all members
- * must show one tree, in which everything is that was acknowledged; no session may be lost, and nobody may have found a
- * digest that does not fit.
+ * Network partition test. The servers run under load on separate simulated hosts, and a seeded random
+ * schedule drops the packets on links between them: the leader or a follower is isolated, cannot send or
+ * cannot receive; two servers cannot reach each other; or all servers are isolated. Partitions may also flap.
+ * Clients can reach every server at all times. After each round all links are restored, and all members must
+ * have the same tree, containing every acknowledged write. No session may be lost, and no server may report a
+ * digest mismatch.
  *
- *   npm run loop:partitions -- [--seconds 60] [--rounds N] [--seed N] [--members zabra,apache,zabra] [--verbose]
+ *   npm run loop:partitions -- [--seconds 60] [--rounds N] [--seed N] [--members zabra,apache,zabra]
+ *     [--verbose]
  */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -43,7 +45,7 @@ function anyOf<T>(some: readonly T[]): T {
   return some[Math.floor(random() * some.length)];
 }
 
-/** Which links are cut, of a leader and those that follow it. */
+/** The partition types. Each function blocks a set of links, given the leader and its followers. */
 const partitions: Readonly<Record<string, (leader: number, followers: readonly number[]) => void>> = {
   leaderAlone: (leader) => machines.isolate([leader]),
   followerAlone: (_, followers) => machines.isolate([anyOf(followers)]),

@@ -1,11 +1,12 @@
 /**
- * An ensemble that grows from one server to five and shrinks again, under load, from a seed: servers of ours, of Apache's
- * or of both join and leave, the leader among them, become observers and voters again, move to other ports, and are killed
- * in the middle of it. After each round all members must show one tree and one configuration, in which everything is that
- * was acknowledged, and no session may be lost.
+ * Seeded reconfiguration test in which an ensemble under load grows from one server to five and shrinks
+ * again. Servers (Zabra, ZooKeeper or a mix) join and leave, including the leader. They also switch between
+ * observer and voter, move to different ports, and are killed during a reconfiguration. After each round, all
+ * members must have the same configuration and the same tree, containing every acknowledged write, and no
+ * session may be lost.
  *
- *   npm run loop:reconfig -- [--seconds 60] [--rounds N] [--seed N] [--kinds zabra,apache] [--only killAllInTheMiddle]
- *     [--verbose]
+ *   npm run loop:reconfig -- [--seconds 60] [--rounds N] [--seed N] [--kinds zabra,apache]
+ *     [--only killAllInTheMiddle] [--verbose]
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -39,7 +40,7 @@ function log(message: string): void {
   if (values.verbose) process.stdout.write(`${message}\n`);
 }
 
-/** Where a member is, as its line server.N says. */
+/** A member's ports and role, as listed in its server.N line. */
 interface Line {
   quorumPort: number;
   electionPort: number;
@@ -76,7 +77,7 @@ async function change(asked: Reconfiguration): Promise<void> {
   await changeConfig(() => pick(ensemble.places), asked, log);
 }
 
-/** Each answers false where it does not fit the ensemble as it is. */
+/** Each step returns false if it does not apply to the ensemble in its current state. */
 const steps: Readonly<Record<string, () => Promise<boolean>>> = {
   async join() {
     if (ensemble.places.length >= membersMax) return false;

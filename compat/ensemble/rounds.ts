@@ -2,20 +2,23 @@ import { rmSync } from "node:fs";
 import type { LoadedEnsemble, Place } from "./members.ts";
 import { betweenKinds } from "./synchronisations.ts";
 
-/** A loop of rounds over an ensemble that is made anew for it. */
+/** A test loop that runs rounds against a newly created ensemble. */
 export interface Rounds {
   readonly ensemble: LoadedEnsemble;
-  /** Of the members; kept if a round fails. */
+  /** Directory that holds the members' files. It is retained if a round fails. */
   readonly folder: string;
-  /** What begins the line of a failure, and of the loop: seed and members. */
+  /** Returns the seed and members, which are printed at the start of the loop and in each failure line. */
   title(): string;
-  /** Runs one and answers its kind; rejects if something does not hold. */
+  /** Runs one round and returns the name of its type. Rejects if a check fails. */
   round(number: number): Promise<string>;
   readonly roundsMax: number;
   readonly endMs: number;
 }
 
-/** Launches the members, runs rounds until one fails, prints what there was, and ends the process. */
+/**
+ * Launches the members, runs rounds until one fails or a limit is reached, prints a summary, and exits the
+ * process.
+ */
 export async function runRounds(rounds: Rounds): Promise<never> {
   const { ensemble, folder, roundsMax, endMs } = rounds;
   const places: readonly Place[] = ensemble.places;

@@ -1,6 +1,7 @@
 /**
- * An ensemble that grows from one server to three and five, and shrinks to one again, while clients write. Each server is
- * on a machine of its own and known by its name, as a pod is. A new one starts with the members that it finds, and itself.
+ * Scales an ensemble from one server to three, then to five, and back down to one while clients write. Like a
+ * pod, each server runs on its own simulated host and is addressed by hostname. A new server starts with a
+ * config that lists the current members and itself.
  *
  *   npx tsx compat/ensemble/scale.ts [--kind zabra] [--verbose]
  */

@@ -1,8 +1,9 @@
 /**
- * Three servers, two of ours and one of Apache's, that go over to TLS (or to logins by SASL) step by step: each step is a
- * restart of one after the other, while clients write. Then one of each kind shows a certificate (or a password) that is
- * not good and has to stay out, and plain text, or a caller without a login, is turned away on every port. After each step
- * all members must show one tree, in which everything is that was acknowledged, and no session may be lost.
+ * Migrates an ensemble of two Zabra servers and one ZooKeeper server to quorum TLS (or SASL authentication)
+ * in steps. Each step is a rolling restart while clients write. Then one server of each implementation
+ * presents an invalid certificate (or password) and must be kept out of the ensemble, and every port must
+ * reject a plaintext or unauthenticated connection. After each step, all members must have the same tree,
+ * containing every acknowledged write, and no session may be lost.
  *
  *   npx tsx compat/ensemble/secured.ts tls|sasl [--seed N] [--members zabra,apache,zabra] [--verbose]
  */
@@ -30,14 +31,18 @@ if (what !== "tls" && what !== "sasl") throw new Error("say tls or sasl");
 const folder = mkdtempSync(join(tmpdir(), "zabra-secured-"));
 const stores = fileURLToPath(new URL("../../test/fixtures/tls/", import.meta.url));
 /**
- * No client may wait longer for a server that takes its writes, whoever is restarted. It is the time of an election, which took
- * up to 3.6 s on a machine with ten times the work for its cores; a leader that no follower finds waits for initLimit, 10 s.
+ * Maximum time that writes may be unavailable while any server restarts. It allows for one election, which
+ * took up to 3.6 s on a machine whose CPUs were overloaded tenfold. By contrast, a leader that no follower
+ * connects to waits for initLimit (10 s).
  */
 const silenceMsMax = 5_000;
 
 type Keys = Readonly<Record<string, string>>;
 
-/** A way to protect the ports: three steps to it, and what a server has that is to be refused. */
+/**
+ * A mechanism for securing the ports: its three migration steps, and the settings of a server that must be
+ * rejected.
+ */
 interface Protection {
   readonly steps: readonly { readonly name: string; readonly keys: Keys }[];
   readonly bad: Keys;
@@ -86,7 +91,10 @@ function byLogins(): Protection {
   };
 }
 
-/** The -D word of a file in which the learner has this password. */
+/**
+ * Writes a JAAS file in which the learner uses the given password, and returns the -D argument that points to
+ * it.
+ */
 function jaas(password: string): string[] {
   const file = join(folder, `jaas-${password}`);
   const digest = "org.apache.zookeeper.server.auth.DigestLoginModule required";
@@ -100,7 +108,8 @@ function jaas(password: string): string[] {
 
 const random = seeded(Number(values.seed));
 const places = values.members.split(",").map((kind, i) => new Place(folder, i + 1, kind));
-// Not many at a time: it is the restarts that take long enough, and all is compared after each step.
+// Keep the write concurrency low, because the restarts take a long time and all data is compared after each
+// step.
 const ensemble = new LoadedEnsemble(places, random, log, 1);
 const servers: Record<string, string> = {};
 const ports = new Map<Place, { quorum: number; election: number }>();
@@ -137,7 +146,10 @@ async function noteLeader(): Promise<void> {
   if (leader !== undefined) leaders.add(leader.kind);
 }
 
-/** One after the other, with clients that write; answers how long they had to wait at most, in ms. */
+/**
+ * Performs a rolling restart while clients write. Returns the longest time without an acknowledged write, in
+ * ms.
+ */
 async function restartEach(keys: Keys, props: readonly string[]): Promise<number> {
   let silenceMs = 0;
   await ensemble.whileWriting(async () => {
@@ -163,7 +175,10 @@ async function restartEach(keys: Keys, props: readonly string[]): Promise<number
   return silenceMs;
 }
 
-/** A member that is not believed stays out, the others go on, and it comes back when it is itself again. */
+/**
+ * Checks that a member with invalid credentials is kept out while the other members keep serving, and that it
+ * rejoins once its credentials are restored.
+ */
 async function staysOut(place: Place, { bad, badProps, props, steps }: Protection): Promise<void> {
   const others = places.filter((other) => other !== place);
   await place.server?.stop();
@@ -182,7 +197,10 @@ async function staysOut(place: Place, { bad, badProps, props, steps }: Protectio
   await ensemble.whileWriting(() => pause(200));
 }
 
-/** A caller that is no member, in plain text and without a login: an observer's first words, on either port. */
+/**
+ * Checks that the port rejects a non-member that connects in plaintext without authenticating. Sends an
+ * observer's initial message, whether the port is the election port or the quorum port.
+ */
 async function isTurnedAway(port: number): Promise<void> {
   const socket = connect(port, "127.0.0.1");
   let answered = 0;
@@ -195,7 +213,7 @@ async function isTurnedAway(port: number): Promise<void> {
   const end = await Promise.race([closed, late]);
   socket.destroy();
   if (end !== "closed") throw new Error(`port ${port} keeps it`);
-  // An alert of TLS or a word of SASL that says no, at most; a vote has 44 bytes and more.
+  // The reply may be at most a TLS alert or a SASL rejection. A vote is at least 44 bytes.
   if (answered > 32) throw new Error(`port ${port} answers it ${answered} bytes`);
 }
 

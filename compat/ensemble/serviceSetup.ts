@@ -8,20 +8,21 @@ import { pause, within, type Place } from "./members.ts";
 const credentials = "jürgen:pässwört";
 const root = "/zürich";
 const beat = "/beat";
-/** Longer than the pause after which a follower trusts the leader's digest. */
+/** Longer than the idle period after which a follower trusts the leader's digest. */
 const lightIntervalMs = 400;
 const writesAfterStep = 6;
 
 /**
- * Runs the members as services often run: without a locale, with options in zkEnv.sh and a short whitelist.
- * Their data has non-ASCII paths, protected by a non-ASCII password.
+ * Runs the members the way system services often run: with no locale, with options in zkEnv.sh, and with a
+ * short four-letter command whitelist. The data has non-ASCII paths that are protected by a non-ASCII
+ * password.
  */
 export class ServiceSetup {
   static readonly settings = { "4lw.commands.whitelist": "srvr,mntr" };
-  /** Number of acknowledged writes of the light traffic. */
+  /** Number of writes acknowledged during `whileWritingLightly`. */
   ackedCount = 0;
   readonly #places: readonly Place[];
-  /** The znodes that only the owner of the password can use. */
+  /** Paths of the znodes that can only be accessed with the password. */
   readonly #protectedPaths = [root];
   #beatVersion = 0;
 
@@ -30,7 +31,7 @@ export class ServiceSetup {
     const options = [
       "-Dzookeeper.authProvider.1=org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider",
       "-Dzookeeper.ensembleAuthName=production",
-      // The manual asks for this option if passwords are not ASCII. It is the default of this JVM already.
+      // The manual requires this option for non-ASCII passwords. It is already the default in this JVM.
       "-Dfile.encoding=US-ASCII",
     ];
     for (const place of places) {
@@ -42,7 +43,7 @@ export class ServiceSetup {
     }
   }
 
-  /** Creates the data while all members are ZooKeeper's. */
+  /** Creates the initial data while all members still run ZooKeeper. */
   async seed(): Promise<void> {
     await withClient(this.#places, async (zk) => {
       await zk.create(root, "", { acl: "creator" });
@@ -52,7 +53,10 @@ export class ServiceSetup {
     });
   }
 
-  /** Runs a step while one client writes with pauses, and continues for a few writes after it. */
+  /**
+   * Runs a step while one client writes at a low rate, then performs a few more writes after the step
+   * completes.
+   */
   async whileWritingLightly(run: () => Promise<void>): Promise<void> {
     await withClient(this.#places, async (zk) => {
       let isRunning = true;
@@ -73,7 +77,10 @@ export class ServiceSetup {
     });
   }
 
-  /** Checks each member: the password and the script's options work, nothing is lost, no digest differs. */
+  /**
+   * Checks on each member that the password and the zkEnv.sh options work, no write is lost, and there is no
+   * digest mismatch.
+   */
   async verify(): Promise<void> {
     for (const place of this.#places) {
       await withClient([place], async (zk) => {
@@ -97,7 +104,10 @@ export class ServiceSetup {
   }
 }
 
-/** The scheme `ensemble` fails unless the options of the script are in effect. */
+/**
+ * Runs `use` with an authenticated client. The `ensemble` scheme fails unless the zkEnv.sh options are in
+ * effect.
+ */
 async function withClient(places: readonly Place[], use: (zk: ZooKeeper) => Promise<void>): Promise<void> {
   const auth = [
     { scheme: "digest", auth: credentials },

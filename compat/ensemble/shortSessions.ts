@@ -1,10 +1,10 @@
-// Sessions that ping as clients do, one at each port, in a process of their own; started by stalls.ts.
+// Child process started by stalls.ts. It keeps sessions alive on each port by pinging like a regular client.
 import { CreateMode } from "../../protocol/flags.ts";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { createBody, RawClient } from "../../test/support/rawClient.ts";
 import { pause } from "./members.ts";
 
-/** How they have fared since the process was asked last. */
+/** The lost sessions and the highest ping latency since the previous report. */
 export interface SessionsReport {
   readonly lost: readonly string[];
   readonly longestMs: number;
@@ -12,7 +12,7 @@ export interface SessionsReport {
 
 const pingType = 11;
 const pingXid = -2;
-/** For a second session on each port, which owns an ephemeral znode and so needs a lease. */
+/** Timeout of the second session on each port, which owns an ephemeral znode and therefore needs a lease. */
 const holderTimeoutMs = 4000;
 const [timeoutMs, ...ports] = process.argv.slice(2).map(Number);
 let lost: string[] = [];

@@ -1,8 +1,9 @@
 /**
- * Work that could keep an ensemble from hearing of each other in time, at tickTime 500 and syncLimit 4: a million znodes are
- * made; one client reads all their names; a session with 100,000 ephemerals closes; the largest multi; a member without
- * a disk gets everything, and all write snapshots. Meanwhile sessions of one second live on every member. No leader may
- * lose its followers, and no such session its life.
+ * Runs workloads that could delay heartbeats within an ensemble, with tickTime 500 and syncLimit 4: creating
+ * a million znodes, listing all of them from one client, closing a session with 100,000 ephemerals, running
+ * the largest possible multi, and fully syncing a member that lost its data, with all members writing
+ * snapshots. Sessions with a one-second timeout stay connected to every member throughout. The leader must
+ * not lose its followers, and none of those sessions may expire.
  *
  *   npm run compat:stalls -- [--nodes 1000000] [--members zabra,zabra,zabra]
  */
@@ -40,7 +41,7 @@ const op = { delete: 2, getChildren: 8, multi: 14 } as const;
 let passed = 0;
 let failed = 0;
 
-/** Sessions as short as can be, in a process that does nothing else. */
+/** Sessions with the minimum timeout, kept alive by a dedicated process. */
 class ShortSessions {
   readonly #child: ChildProcess;
 
@@ -55,7 +56,7 @@ class ShortSessions {
     return new ShortSessions(child);
   }
 
-  /** How they have fared until now. */
+  /** Returns the report for the period since the previous call. */
   async take(): Promise<SessionsReport> {
     const answer = once(this.#child, "message");
     this.#child.send("take");
@@ -75,7 +76,10 @@ async function standing(): Promise<string> {
     .join();
 }
 
-/** Runs it, and holds the ensemble against what it was before. `but`: a member that is not looked at. */
+/**
+ * Runs a workload and checks that no session was lost and no election started. The member `but` is excluded
+ * from the checks.
+ */
 async function check(what: string, run: () => Promise<void>, but: Place | null = null): Promise<void> {
   const others = places.filter((place) => place !== but);
   const sessions = await ShortSessions.open(others);
@@ -144,7 +148,7 @@ async function closeManyEphemerals(): Promise<void> {
   await client.close();
 }
 
-/** Deletes as many nodes as a request of a megabyte holds. */
+/** Deletes as many znodes as fit in a 1 MB multi request. */
 async function largestMulti(): Promise<void> {
   const parts: Buffer[] = [];
   let bytes = 0;

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Place } from "./members.ts";
 
-/** A learner was sent what it lacks; `time` is that of the log, hh:mm:ss. */
+/** One sync of a learner with the leader. `time` is the timestamp from the log, as hh:mm:ss. */
 interface Synchronisation {
   readonly time: string;
   readonly sid: number;
@@ -12,8 +12,8 @@ interface Synchronisation {
 const ways = ["DIFF", "TRUNC", "SNAP"];
 
 /**
- * How often a leader of one kind has brought a learner of the other up to date, and by what, as lines to print; none
- * where there was but one kind.
+ * Returns printable lines that count, by sync type, how often a leader of one implementation synced a learner
+ * of the other. Returns an empty string if only one implementation ran.
  */
 export function betweenKinds(places: readonly Place[]): string {
   const hasBoth = ["zabra", "apache"].every((kind) =>
@@ -45,7 +45,10 @@ function ofOurs(log: string): Synchronisation[] {
   return Array.from(log.matchAll(line), ([, time, sid, way]) => ({ time, sid: Number(sid), way }));
 }
 
-/** Apache names the learner of a DIFF and of most TRUNCs; a TRUNC of what is newer than all that it has, and a SNAP, not. */
+/**
+ * Parses the syncs in a ZooKeeper log. ZooKeeper logs the learner's ID when it sends a DIFF and for most
+ * TRUNCs, but not for a SNAP or for a TRUNC of a learner that is ahead of the leader's newest transaction.
+ */
 function ofApache(log: string): Synchronisation[] {
   const found: Synchronisation[] = [];
   for (const line of log.split("\n")) {

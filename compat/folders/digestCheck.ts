@@ -1,12 +1,15 @@
 import { askWord } from "../fourletter/rawClient.ts";
 import type { Launched } from "./launched.ts";
 
-/** What Apache and we log when the digest of the tree is not the one that stands in a log or a snapshot. */
+/**
+ * Matches the messages that ZooKeeper and Zabra log when the tree digest differs from the digest in a
+ * transaction log or snapshot.
+ */
 const complaint = /digests are not matching|digest mismatch|tree digest differs/i;
 
 /**
- * A server holds the digests in its files against its own tree, while it loads and while it serves. Throws if it has
- * found one that does not fit, by its log or by its counter.
+ * Throws if the server's log or mismatch counter shows a digest mismatch. A server compares the digests in
+ * its files with its own tree, both while loading and while serving.
  */
 export async function requireNoMismatch(server: Launched): Promise<void> {
   const line = server
@@ -15,12 +18,12 @@ export async function requireNoMismatch(server: Launched): Promise<void> {
     .find((text) => complaint.test(text));
   if (line !== undefined) throw new Error(`${server.name} reports: ${line}`);
   const count = await mismatchesCount(server.port);
-  // Apache's answer breaks off where a client has written limits of a quota that cannot be read.
+  // ZooKeeper truncates its `mntr` response if a client has written quota limits that cannot be parsed.
   if (count === undefined && server.name === "apache") return;
   if (count !== "0") throw new Error(`${server.name} counts ${count} digest mismatches`);
 }
 
-/** What `mntr` says; undefined if it does not. */
+/** Returns the digest mismatch count from `mntr`, or undefined if the response does not include it. */
 export async function mismatchesCount(port: number): Promise<string | undefined> {
   return /zk_digest_mismatches_count\s+(\d+)/.exec(await askWord(port, "mntr"))?.[1];
 }

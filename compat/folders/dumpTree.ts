@@ -1,11 +1,11 @@
 import { int, RawClient, text } from "../../test/support/rawClient.ts";
 
-/** User and password whose digest `Launched` makes the super user. */
+/** Superuser credentials. `Launched` configures their digest as the server's superDigest. */
 export const superUser = "super:golden";
 const statBytes = 68;
 const noNode = -101;
 
-/** Stat as it came, field by field. */
+/** The fields of a Stat, exactly as received. */
 export interface ZnodeStat {
   readonly czxid: bigint;
   readonly mzxid: bigint;
@@ -20,26 +20,26 @@ export interface ZnodeStat {
   readonly pzxid: bigint;
 }
 
-/** One znode as a super user sees it. */
+/** A znode as read by the superuser. */
 export interface ZnodeDump {
   readonly data: string;
-  /** Null is not the same as empty. */
+  /** The raw data. Null data is distinct from empty data. */
   readonly bytes: Buffer | null;
-  /** The vector of ACLs, as bytes. */
+  /** The serialized ACL vector. */
   readonly acl: Buffer;
   readonly stat: ZnodeStat;
-  /** In the order of the answer. */
+  /** Child names, in the order in which the server returned them. */
   readonly children: readonly string[];
   readonly ephemeralOwner: bigint;
 }
 
 export interface TreeDump {
-  /** The newest zxid that the server had answered with. */
+  /** The latest zxid that the server returned in a reply. */
   readonly zxid: bigint;
   readonly nodes: ReadonlyMap<string, ZnodeDump>;
 }
 
-/** Data, Stat, ACL and children of every znode from `root` down, by path. */
+/** Returns the data, Stat, ACL and children of every znode in the subtree at `root`, keyed by path. */
 export async function dumpTree(port: number, root = "/", credentials = superUser): Promise<TreeDump> {
   const client = await RawClient.open(port);
   try {
@@ -54,7 +54,10 @@ export async function dumpTree(port: number, root = "/", credentials = superUser
   }
 }
 
-/** A node may leave by itself while the tree is read (containers, TTL, expiry); then it is read again. */
+/**
+ * Reads the tree, and retries if the server deletes a znode during the read (container cleanup, TTL or
+ * session expiry).
+ */
 async function stableNodes(client: RawClient, root: string): Promise<Map<string, ZnodeDump>> {
   for (let attempt = 0; attempt < 5; attempt++) {
     const nodes = await readNodes(client, root);
@@ -85,7 +88,7 @@ async function readNodes(client: RawClient, root: string): Promise<Map<string, Z
       }
       if (err !== 0) throw new Error(`${path}: error ${err} in a dump`);
       const found = nodeOf(data.body, acl.body, names(children.body));
-      // Each server writes the config node for itself.
+      // Skip the config znode, which each server writes locally.
       if (path !== "/zookeeper/config") nodes.set(path, found);
       open = open.concat(found.children.map((name) => (path === "/" ? `/${name}` : `${path}/${name}`)));
     }

@@ -11,26 +11,32 @@ import { superUser } from "./dumpTree.ts";
 const superDigest = `super:${createHash("sha1").update(superUser).digest("base64")}`;
 const launchers = fileURLToPath(new URL("../launch/", import.meta.url));
 
-/** What a launch has beyond its folder. */
+/** Options for launching a server, in addition to its directory. */
 export interface LaunchOptions {
-  /** Lines of zoo.cfg in place of, or beside, those that every launch has; `dataDir` is `<folder>/data` by default. */
+  /** zoo.cfg settings that override or extend the defaults. `dataDir` defaults to `<folder>/data`. */
   readonly keys?: Readonly<Record<string, string>>;
-  /** -D words, read by both kinds of servers. */
+  /** -D arguments, which both Zabra and ZooKeeper read. */
   readonly props?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
-  /** Words before the command, as of `ip netns exec`. */
+  /** Arguments to prepend to the command, such as `ip netns exec`. */
   readonly prefix?: readonly string[];
-  /** Client port; a free one by default. */
+  /** Client port. Defaults to a free port. */
   readonly port?: number;
-  /** What a member of an ensemble has to answer to count as started; by default it must stand alone. */
+  /**
+   * Pattern that an ensemble member's `srvr` response must match for it to count as started. Defaults to
+   * standalone mode.
+   */
   readonly modes?: RegExp;
-  /** Path of the config, which is written only if it is not there; by default one in the folder, written anew. */
+  /**
+   * Path of the config file, which is written only if it does not exist. By default, a file in the server's
+   * directory is rewritten on every launch.
+   */
   readonly config?: string;
-  /** The log goes on where an earlier launch of the name left it. */
+  /** Whether to append to the log of an earlier launch with the same name. */
   readonly keepsLog?: boolean;
 }
 
-/** One server in a process of its own, on a folder that others may have used before. */
+/** A server running in a child process, on a directory that other servers may have used before. */
 export class Launched {
   readonly name: string;
   readonly port: number;
@@ -51,8 +57,8 @@ export class Launched {
   }
 
   /**
-   * Starts `compat/launch/<name>` and resolves when it serves. Small limits make snapshots and rolls frequent. Config and
-   * log are written into the folder.
+   * Starts `compat/launch/<name>` and resolves once the server is serving. Low limits cause frequent
+   * snapshots and log rollovers. The config and the log are written to `folder`.
    */
   static async start(name: string, folder: string, options: LaunchOptions = {}): Promise<Launched> {
     const launched = await Launched.#spawn(name, folder, options);
@@ -65,14 +71,17 @@ export class Launched {
     return launched;
   }
 
-  /** A launch that ends with SIGKILL after that many ms, wherever the server is then. */
+  /**
+   * Launches a server and kills it with SIGKILL after `ms` milliseconds, however far its startup has
+   * progressed.
+   */
   static async falseStart(name: string, folder: string, ms: number, options: LaunchOptions): Promise<void> {
     const launched = await Launched.#spawn(name, folder, options);
     await new Promise((resolve) => setTimeout(resolve, ms));
     await launched.kill();
   }
 
-  /** As `start`, without a wait. */
+  /** Like `start`, but does not wait until the server is serving. */
   static async spawn(name: string, folder: string, options: LaunchOptions): Promise<Launched> {
     return Launched.#spawn(name, folder, options);
   }
@@ -115,7 +124,10 @@ export class Launched {
     return new Launched(name, port, child, log);
   }
 
-  /** Asked by a word, since every session that is opened, also in vain, stays in the folder. */
+  /**
+   * Waits until the server is serving. Polls with a four-letter command, because every attempt to open a
+   * session, even a failed one, is persisted in the data directory.
+   */
   async serving(modes = /Mode: standalone/): Promise<void> {
     const deadline = Date.now() + 60_000;
     while (Date.now() < deadline) {
@@ -135,7 +147,7 @@ export class Launched {
     return this.log().split("\n").slice(-15).join("\n");
   }
 
-  /** Ends it in good order, and answers how it ended. */
+  /** Stops the server gracefully and returns its exit status. */
   async stop(): Promise<string> {
     return this.#end("SIGTERM");
   }
@@ -144,7 +156,10 @@ export class Launched {
     await this.#end("SIGKILL");
   }
 
-  /** Stops it in its tracks for a while: nothing is answered and nothing closed. */
+  /**
+   * Suspends the process for `ms` milliseconds. During that time it neither responds nor closes any
+   * connection.
+   */
   async pause(ms: number): Promise<void> {
     this.#process.kill("SIGSTOP");
     await new Promise((resolve) => setTimeout(resolve, ms));

@@ -1,8 +1,9 @@
 /**
- * Servers killed in the middle of their work, on one folder: whoever starts next must know everything that any of them
- * acknowledged. With two kinds of servers they also must show the same tree and the same sessions. The seed decides for
- * each round how snapshots are compressed, how often they are made, where the logs are, when the server is killed and
- * so on (roundSettings.ts); what the clients do in the meantime also depends on how fast they are answered.
+ * Crash recovery test. Servers are repeatedly killed under load on a single data directory, and the next
+ * server to start must have every write that any earlier server acknowledged. When two implementations are
+ * used, both must also load the same tree and the same sessions. For each round, the seed determines the
+ * snapshot compression and frequency, the log location, when the server is killed, and so on
+ * (roundSettings.ts). The clients' operations also depend on response times.
  *
  *   npm run loop:kill -- [--seconds 60] [--rounds N] [--seed N]
  *   npm run loop:folders -- [--seconds 60] [--rounds N] [--seed N] [--server-a zabra] [--server-b apache]
@@ -41,7 +42,7 @@ const random = seeded(seed);
 const folder = mkdtempSync(join(tmpdir(), "zabra-loop-"));
 mkdirSync(join(folder, "data"));
 const writers = ["a", "b", "c", "d"].map((name) => new Writer(name, random));
-/** Ephemerals of sessions that were closed. */
+/** Paths of ephemeral znodes whose sessions have been closed. */
 const closedPaths: string[] = [];
 let passed = 0;
 let failed = 0;
@@ -70,7 +71,10 @@ async function round(number: number, settings: RoundSettings): Promise<void> {
   if (servers.length > 1) await compareTrees(options);
 }
 
-/** The tree, once every writer has found in it what it was told, and no session but theirs is there. */
+/**
+ * Dumps the tree and verifies that it contains every writer's acknowledged writes and that only the writers'
+ * sessions exist.
+ */
 async function dumped(server: Launched): Promise<TreeDump> {
   const { sessions } = await dumpSessions(server.port);
   const expected = writers.map((writer) => `0x${BigInt.asUintN(64, writer.sessionId).toString(16)}`);
@@ -84,7 +88,10 @@ async function dumped(server: Launched): Promise<TreeDump> {
   return dump;
 }
 
-/** Both kinds of server open the folder as the crash has left it and must show the same. */
+/**
+ * Starts each implementation on the data directory left by the crash and checks that both load the same
+ * state.
+ */
 async function compareTrees(options: LaunchOptions): Promise<void> {
   const dumps: TreeDump[] = [];
   const sessions: SessionDump[] = [];

@@ -1,6 +1,7 @@
 /**
- * Folders that older servers of Apache have written, under load and to the kill: ours starts on them with the same tree
- * and the same sessions, whose clients go on, and reads again what it has added itself.
+ * Tests data directories written by older ZooKeeper versions that were killed under load. Zabra must start
+ * from each directory with the same tree and sessions, let the clients resume those sessions, and recover its
+ * own later writes after a restart.
  *
  *   npm run compat:older -- [--versions 3.4.14,3.6.4,3.8.4,3.9.5] [--rounds 3] [--seed N] [--server zabra]
  */
@@ -34,10 +35,13 @@ interface State {
   readonly sessions: SessionDump;
 }
 
-/** Several servers of the version one after the other, each killed, then ours on what they leave. */
+/**
+ * Starts and kills the given ZooKeeper version several times, then runs Zabra on the resulting data
+ * directory.
+ */
 async function check(version: string, folder: string): Promise<State> {
   const random = seeded(seed);
-  // Containers and TTL nodes came with 3.5.
+  // Container and TTL znodes were introduced in ZooKeeper 3.5.
   const writers = ["a", "b"].map((name) => new Writer(name, random, !version.startsWith("3.4.")));
   let options: LaunchOptions = {};
   for (let round = 0; round < Number(values.rounds); round++) {
@@ -77,20 +81,26 @@ async function compare(
   if (differences.length > 0) throw new Error(differences.slice(0, 20).join("\n"));
 }
 
-/** The clients of the old server find their sessions and all that they were told, go on, and find that too. */
+/**
+ * Checks that the old server's clients keep their sessions and acknowledged writes, and that their new writes
+ * survive a restart.
+ */
 async function goOn(folder: string, options: LaunchOptions, writers: readonly Writer[]): Promise<void> {
   await loaded(values.server, folder, inFolder(options, folder), writers, 300);
   const { tree } = await opened(values.server, folder, inFolder(options, folder));
   for (const writer of writers) verifyWriter(writer, tree.nodes, tree.zxid);
 }
 
-/** The same settings for a copy of the folder. */
+/** Returns the same launch options, adjusted for a copy of the directory. */
 function inFolder(options: LaunchOptions, folder: string): LaunchOptions {
   if (options.keys?.["dataLogDir"] === undefined) return options;
   return { ...options, keys: { ...options.keys, dataLogDir: join(folder, "log") } };
 }
 
-/** Killed between making a log and writing its header, a server older than 3.9 refuses its own folder: 3.9 drops the file. */
+/**
+ * Deletes empty transaction logs. If ZooKeeper is killed between creating a log and writing its header,
+ * versions before 3.9 fail to start from that directory, whereas 3.9 deletes the file.
+ */
 function dropEmptyLog(folder: string): void {
   for (const place of ["data", "log"].map((name) => join(folder, name, "version-2"))) {
     if (!existsSync(place)) continue;

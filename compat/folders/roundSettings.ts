@@ -2,21 +2,21 @@ import { existsSync, mkdirSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import type { LaunchOptions } from "./launched.ts";
 
-/** What differs from round to round; all of it follows from the seed and the number of the round. */
+/** Settings that vary between rounds. All of them are derived from the seed and the round number. */
 export interface RoundSettings {
   readonly compression: "" | "none" | "gz" | "snappy";
   readonly snapCount: number;
-  /** In KiB; 0 switches it off. */
+  /** In KiB. 0 disables preallocation. */
   readonly preAllocSize: number;
   readonly dataLogDirApart: boolean;
   readonly autopurge: boolean;
-  /** A server that is killed that long after its launch, before the one of this round; null for none. */
+  /** If not null, an extra server is launched before the round's server and killed after this delay. */
   readonly falseStartMs: number | null;
   readonly killAfterMs: number;
   readonly signal: "SIGKILL" | "SIGTERM";
 }
 
-/** Numbers in [0, 1) that the seed decides. */
+/** Returns a seeded pseudorandom generator of numbers in [0, 1). */
 export function seeded(seed: number): () => number {
   let state = seed | 1;
   return () => {
@@ -25,10 +25,10 @@ export function seeded(seed: number): () => number {
   };
 }
 
-/** The settings of one round. They do not depend on how fast the earlier rounds went. */
+/** Returns the settings for one round. They do not depend on the timing of earlier rounds. */
 export function roundSettings(seed: number, round: number): RoundSettings {
   const random = seeded(Math.imul(seed + 1, 2654435761) ^ Math.imul(round + 1, 40503 * 65537));
-  // The first numbers of neighbouring seeds are alike.
+  // Discard the first few values, which are similar for adjacent seeds.
   for (let i = 0; i < 5; i++) random();
   const pick = <T>(...values: readonly T[]): T => values[Math.floor(random() * values.length)];
   return {
@@ -43,7 +43,7 @@ export function roundSettings(seed: number, round: number): RoundSettings {
   };
 }
 
-/** zoo.cfg lines and -D words for a server on `folder`. */
+/** Returns the zoo.cfg settings and -D arguments for a server that runs in `folder`. */
 export function launchOptions(settings: RoundSettings, folder: string): LaunchOptions {
   const { compression, snapCount, preAllocSize, dataLogDirApart, autopurge } = settings;
   return {
@@ -57,7 +57,9 @@ export function launchOptions(settings: RoundSettings, folder: string): LaunchOp
   };
 }
 
-/** Puts the logs of a stopped server where the next round looks for them, as an operator would. */
+/**
+ * Moves a stopped server's transaction logs to the directory that the next round uses, as an operator would.
+ */
 export function moveLogs(folder: string, apart: boolean): void {
   const folders = [join(folder, "data", "version-2"), join(folder, "log", "version-2")];
   const [from, to] = apart ? folders : folders.toReversed();

@@ -1,19 +1,21 @@
 import { askWord } from "../fourletter/rawClient.ts";
 
-/** Which sessions a server knows, and what they own. */
+/** The sessions on a server and the ephemeral znodes that they own. */
 export interface SessionDump {
-  /** As hex, sorted. */
+  /** Session IDs in hex, sorted. */
   readonly sessions: readonly string[];
-  /** `<session>: <path> <path> …`, sorted by session, paths sorted. */
+  /**
+   * Lines of the form `<session>: <path> <path> …`. Both the lines and the paths within each line are sorted.
+   */
   readonly ephemerals: readonly string[];
 }
 
-/** Reads the answer to the word `dump`. */
+/** Sends the `dump` four-letter command and parses the response. */
 export async function dumpSessions(port: number): Promise<SessionDump> {
   return parseSessionDump(await askWord(port, "dump"));
 }
 
-/** `text` is an answer to `dump` of a server alone; throws if its parts are not there. */
+/** Parses a standalone server's `dump` response. Throws if the expected sections are missing. */
 export function parseSessionDump(text: string): SessionDump {
   const parts = /Session Sets[^\n]*\n([^]*?)ephemeral nodes dump:\n([^]*?)(?:Connections dump:|$)/.exec(text);
   if (parts === null) throw new Error(`this is no session dump:\n${text}`);
@@ -28,7 +30,9 @@ export function parseSessionDump(text: string): SessionDump {
   return { sessions: sessions.sort(), ephemerals: ephemerals.sort() };
 }
 
-/** A line for each kind of thing that differs; empty if both servers know the same. */
+/**
+ * Returns one line per difference, or an empty array if both servers have the same sessions and ephemerals.
+ */
 export function sessionDifferences(
   [one, other]: readonly [SessionDump, SessionDump],
   [left, right]: readonly [string, string],

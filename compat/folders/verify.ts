@@ -2,8 +2,9 @@ import type { ZnodeDump } from "./dumpTree.ts";
 import type { Known, Writer } from "./writer.ts";
 
 /**
- * Holds a tree against what a writer was told: nothing acknowledged is lost or undone, nothing is there that nobody
- * asked for. What was under way at the crash may have happened or not; the writer goes on from what it finds.
+ * Verifies a tree against a writer's acknowledged writes: no acknowledged write may be lost or rolled back,
+ * and the tree may not contain anything that was never requested. Requests that were in flight during the
+ * crash may or may not have been applied, so the writer adopts the state found in the tree.
  */
 export function verifyWriter(writer: Writer, tree: ReadonlyMap<string, ZnodeDump>, zxid: bigint): void {
   if (zxid < writer.lastZxid) throw new Error(`zxid ${zxid} after ${writer.lastZxid} was acknowledged`);

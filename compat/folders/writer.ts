@@ -11,7 +11,10 @@ const op = {
   createTTL: 21,
   closeSession: -11,
 } as const;
-/** Read by nobody but a super user; still the writer may delete such a node, since its parent lets it. */
+/**
+ * An ACL that lets only the superuser read the znode. The writer can still delete the znode, because the
+ * parent's ACL allows it.
+ */
 const closedAcl = Buffer.concat([
   int(2),
   int(31),
@@ -25,36 +28,43 @@ const errorResult = -1;
 const nodeExists = -110;
 const knownMax = 1000;
 
-/** A znode as it was acknowledged. */
+/** The last acknowledged state of a znode. */
 export interface Known {
   readonly data: string;
   readonly acl: Buffer;
   readonly ephemeral: boolean;
 }
 
-/** A request under way: what will be true of `path` once it is acknowledged; null: it is gone. */
+/**
+ * An in-flight request. `known` is the state of `path` once the request is acknowledged, or null for a
+ * delete.
+ */
 interface Pending {
   readonly path: string;
   readonly known: Known | null;
-  /** A multi that changes nothing; its reply says so behind a header without an error. */
+  /**
+   * True for a multi that is expected to fail. The failure is reported in the reply body, and the reply
+   * header has no error.
+   */
   readonly fails: boolean;
-  /** A set of the counter that goes along. */
+  /** The counter value that this request sets, if any. */
   readonly counter: number | null;
 }
 
 /**
- * One session that writes as fast as it is answered below a node of its own and remembers what was acknowledged:
- * nodes of all kinds made, set, deleted and given other ACLs, multis that succeed and fail, a counter that only grows.
+ * A session that writes as fast as the server responds, under its own parent znode, and records which writes
+ * were acknowledged. The workload creates, updates and deletes znodes of all types, changes their ACLs, sends
+ * multis that succeed and multis that fail, and increments a monotonic counter.
  */
 export class Writer {
   readonly name: string;
-  /** Every znode below `/<name>` that must be there. */
+  /** All znodes under `/<name>` that must exist. */
   readonly known = new Map<string, Known>();
-  /** Paths of requests that were never answered: their outcome is open. */
+  /** Paths of requests that never received a reply, so their outcome is unknown. */
   readonly open = new Set<string>();
-  /** The highest value that was acknowledged. */
+  /** Highest counter value acknowledged. */
   counter = 0;
-  /** The highest value that was sent. */
+  /** Highest counter value sent. */
   counterSent = 0;
   lastZxid = 0n;
   ackedCount = 0;
@@ -68,7 +78,10 @@ export class Writer {
   readonly #random: () => number;
   readonly #extended: boolean;
 
-  /** Without `extended` there are no containers and TTL nodes, which old servers do not know. */
+  /**
+   * If `extended` is false, the writer creates no container or TTL znodes, which older servers do not
+   * support.
+   */
   constructor(name: string, random: () => number, extended = true) {
     this.name = name;
     this.#random = random;
@@ -83,7 +96,10 @@ export class Writer {
     return `/${this.name}/counter`;
   }
 
-  /** Connects, the second time with the session of the first. Throws if the session is gone. */
+  /**
+   * Connects to the server. Later calls resume the session from the first call, and throw if it no longer
+   * exists.
+   */
   async connect(port: number): Promise<void> {
     const client = await RawClient.open(port);
     const isNew = this.#session === 0n;
@@ -106,14 +122,14 @@ export class Writer {
       [this.counterPath, "0"],
     ]) {
       const reply = await client.ask(1, op.create, text(path), text(data), openAcl, int(0));
-      // An earlier connection may have broken before the answer.
+      // The znode may already exist if an earlier connection was lost before the reply arrived.
       if (reply.err !== 0 && reply.err !== nodeExists)
         throw new Error(`${path} was refused with ${reply.err}`);
     }
     this.#hasNodes = true;
   }
 
-  /** Keeps `outstanding` requests under way until the connection breaks; throws at an answer that cannot be right. */
+  /** Keeps `outstanding` requests in flight until the connection is lost. Throws on an invalid reply. */
   async write(outstanding: number): Promise<void> {
     const client = this.#client;
     if (client === null) return;
@@ -136,7 +152,7 @@ export class Writer {
     this.#client = null;
   }
 
-  /** Breaks the connection off, so that `write` comes to its end. */
+  /** Closes the connection, which causes `write` to return. */
   hangUp(): void {
     this.#client?.close();
   }
@@ -149,7 +165,10 @@ export class Writer {
     else this.known.set(path, known);
   }
 
-  /** A session that was closed in good order leaves no ephemeral behind; the path of the one that it had. */
+  /**
+   * Creates an ephemeral znode in a new session and closes the session gracefully. Returns the znode's path,
+   * which must no longer exist.
+   */
   async closedSession(port: number): Promise<string> {
     const path = `/${this.name}/closed${this.#made++}`;
     const client = await RawClient.open(port);
@@ -163,10 +182,11 @@ export class Writer {
 
   #send(client: RawClient, pending: readonly Pending[]): Pending {
     const xid = ++this.#xid;
-    // Beyond a limit more is deleted than made, so that a long run ends with trees like those of a short one.
+    // Above the limit, deletes outnumber creates, so that the tree in a long run stays similar to the tree in
+    // a short run.
     const isFull = this.known.size > knownMax && this.#random() < 0.5;
     const random = isFull ? 0 : Math.floor(this.#random() * 10);
-    // Only nodes that nothing under way touches have a state to start from.
+    // Pick only znodes with no in-flight request, because only their current state is known.
     const busy = new Set(pending.map(({ path }) => path));
     const old = random < 4 ? this.#pick(busy) : null;
     if (old === null) return this.#sendNew(client, xid, random);
@@ -181,7 +201,7 @@ export class Writer {
       return { path, known: { ...known, acl: closedAcl }, fails: false, counter: null };
     }
     if (random === 2) {
-      // The second check fails, so the delete must not have happened either.
+      // The second operation, a check, fails, so the delete must be rolled back.
       const deletes = multiOp(op.delete, text(path), int(-1));
       client.send(xid, op.multi, deletes, multiOp(op.check, text(this.counterPath), int(-7)), multiEnd);
       return { path, known, fails: true, counter: null };
@@ -219,7 +239,7 @@ export class Writer {
     return pending;
   }
 
-  /** One of the older known nodes, cheaply: the map is in order of creation. */
+  /** Picks one of the oldest known znodes. This is cheap because the map is in creation order. */
   #pick(busy: ReadonlySet<string>): [string, Known] | null {
     let skip = Math.floor(this.#random() * 20);
     for (const entry of this.known) {

@@ -8,7 +8,10 @@ import { askWord, RawClient } from "./rawClient.ts";
 const USAGE = "usage: tsx compat/fourletter/check.ts --launch <launcher> [--json]\n";
 const SESSION_TIMEOUT_MS = 10_000;
 
-/** In the order of the recording: what changes the server comes last. */
+/**
+ * The four-letter commands in the order in which they were recorded. Commands that change server state come
+ * last.
+ */
 const words =
   "conf cons dirs dump envi gtmk hash isro mntr ruok srvr stat wchc wchp wchs crst srst stmk".split(" ");
 
@@ -18,7 +21,10 @@ interface WordResult {
   readonly difference: LineDifference | null;
 }
 
-/** Brings a server to the state of the recording: an ephemeral, a watch on a node and one on a missing node. */
+/**
+ * Recreates the state in which the recording was made: an ephemeral znode, a watch on an existing znode and a
+ * watch on a missing znode.
+ */
 async function prepare(port: number): Promise<RawClient> {
   const client = await RawClient.open(port, SESSION_TIMEOUT_MS);
   for (const path of ["/rec", "/rec/s0", "/rec/s0/a"]) await client.create(path, 0);

@@ -1,16 +1,19 @@
 import { maskText } from "../../test/support/maskText.ts";
 
-/** Words whose recorded text holds nothing that differs from run to run, given the same state. */
+/** Commands whose output is identical in every run, given the same server state. */
 const unmaskedWords: ReadonlySet<string> = new Set(["crst", "gtmk", "isro", "ruok", "srst", "stmk", "wchs"]);
 
-/** The first line in which two texts differ; a missing line is null. */
+/** The first line at which two texts differ. A missing line is null. */
 export interface LineDifference {
   readonly line: number;
   readonly expected: string | null;
   readonly actual: string | null;
 }
 
-/** Compares a word's answer with the recorded one line by line, once numbers, addresses and times are masked. */
+/**
+ * Compares a command's response with the recorded response line by line, after masking numbers, addresses and
+ * times.
+ */
 export function firstDifference(
   word: string,
   expectedText: string,
@@ -32,7 +35,7 @@ function comparableLines(word: string, text: string): string[] {
   return word === "dump" ? withOneBucketEach(lines) : lines;
 }
 
-/** Apache lists connections in an order of chance. */
+/** Sorts the connection lines, because ZooKeeper lists connections in arbitrary order. */
 function withConnectionsSorted(lines: readonly string[]): string[] {
   const first = lines.findIndex((line) => line.startsWith(" /"));
   if (first < 0) return [...lines];
@@ -44,7 +47,10 @@ function withConnectionsSorted(lines: readonly string[]): string[] {
   ];
 }
 
-/** Whether two things expire at the same tick, and whether an empty tick is still listed, is a matter of timing. */
+/**
+ * Keeps only the first expiry bucket of each section. Whether two entries expire in the same tick, and
+ * whether an empty bucket is still listed, depends on timing.
+ */
 function withOneBucketEach(lines: readonly string[]): string[] {
   let seen = false;
   return lines.filter((line) => {

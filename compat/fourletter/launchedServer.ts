@@ -11,7 +11,7 @@ const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 10_000;
 const POLL_MS = 100;
 
-/** A standalone server of its own folder and port, started as `<launcher> <zoo.cfg>`. */
+/** A standalone server with its own directory and port, started as `<launcher> <zoo.cfg>`. */
 export class LaunchedServer {
   readonly port: number;
   readonly #launcher: string;
@@ -27,7 +27,10 @@ export class LaunchedServer {
     this.#folder = folder;
   }
 
-  /** Starts a server with the given whitelist, -D words and other keys, and waits until it serves. */
+  /**
+   * Starts a server with the given whitelist, -D arguments and additional settings, and waits until it is
+   * serving.
+   */
   static async start(
     launcher: string,
     whitelist: string,
@@ -54,7 +57,7 @@ export class LaunchedServer {
         .map(([key, value]) => `${key}=${value}\n`)
         .join(""),
     );
-    // The server runs in its own folder, so a launcher named from here must be found from there.
+    // The server runs in its own working directory, so a relative launcher path must be resolved first.
     const spawnServer = (): ChildProcess =>
       spawn(resolve(launcher), [config], {
         cwd: folder,
@@ -71,7 +74,7 @@ export class LaunchedServer {
     return server;
   }
 
-  /** Kills the server, awaits `whileDown`, and starts the server again with its data. */
+  /** Kills the server, awaits `whileDown`, and restarts the server with the same data. */
   async restart(whileDown: () => Promise<void>): Promise<void> {
     const exit = once(this.#child, "exit");
     this.#child.kill("SIGKILL");
@@ -84,7 +87,7 @@ export class LaunchedServer {
     }
   }
 
-  /** Ends the server and removes its folder. */
+  /** Stops the server and removes its directory. */
   async stop(): Promise<void> {
     if (this.#child.pid !== undefined && !this.#ended) {
       const exit = once(this.#child, "exit");

@@ -1,6 +1,8 @@
 import { connect, type Socket } from "node:net";
 
-/** Request types and flags used here, spelled out: this client shares no code with the server that it checks. */
+/**
+ * Opcodes and error codes are redefined here so that this client shares no code with the server under test.
+ */
 const CREATE = 1;
 const EXISTS = 3;
 const GET_DATA = 4;
@@ -8,7 +10,10 @@ const CLOSE_SESSION = -11;
 const NO_NODE = -101;
 const REPLY_TIMEOUT_MS = 10_000;
 
-/** A client that makes one request at a time, in bytes of its own making; enough to bring a server into a known state. */
+/**
+ * A minimal client that encodes its own packets and sends one request at a time. It supports just enough to
+ * put a server into a known state.
+ */
 export class RawClient {
   readonly #socket: Socket;
   #received = Buffer.alloc(0);
@@ -48,7 +53,7 @@ export class RawClient {
     await this.#request(GET_DATA, Buffer.concat([text(path), Buffer.of(watch ? 1 : 0)]));
   }
 
-  /** Also of a node that is not there, which is what a watch for its creation needs. */
+  /** Also succeeds if the znode does not exist, which is needed to watch for its creation. */
   async exists(path: string, watch: boolean): Promise<void> {
     await this.#request(EXISTS, Buffer.concat([text(path), Buffer.of(watch ? 1 : 0)]), [0, NO_NODE]);
   }
@@ -96,7 +101,10 @@ export class RawClient {
   }
 }
 
-/** Sends a four-letter word, with what follows it, and gives the answer up to the end of the stream. */
+/**
+ * Sends a four-letter command followed by `extra`, and returns the response once the server closes the
+ * connection.
+ */
 export function askWord(port: number, word: string, extra: Buffer = Buffer.alloc(0)): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];

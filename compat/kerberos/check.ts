@@ -1,5 +1,6 @@
-// Logs in by Kerberos as users do, with a KDC of its own on the loopback: npx tsx compat/kerberos/check.ts
-// [word of a check]
+// End-to-end tests of Kerberos authentication, using a private KDC on the loopback interface.
+//
+//   npx tsx compat/kerberos/check.ts [substring of a check name]
 import { execFile, execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
@@ -68,7 +69,7 @@ function expect(found: string, wanted: RegExp): void {
 
 let serverCount = 0;
 
-/** Runs something against a server whose clients log in by Kerberos. */
+/** Runs `use` against a server that authenticates clients with Kerberos. */
 async function withServer(
   kind: string,
   options: LaunchOptions,
@@ -90,7 +91,7 @@ async function withServer(
 
 const jars = execFileSync(join(compat, "java", "client-jars"), ["3.9.6"], { encoding: "utf8" }).trim();
 
-/** What the official client says. */
+/** Runs the official Java client and returns its output. */
 async function java(server: { readonly port: number }, ...words: string[]): Promise<string> {
   const jvm = ["-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", ...props];
   const program = ["-cp", `${jars}/*`, join(here, "Login.java"), `localhost:${server.port}`];
@@ -200,7 +201,10 @@ const own = {
   "quorum.auth.kerberos.servicePrincipal": "zkquorum/_HOST",
 };
 
-/** Runs something with members that log in at each other. The last one leads if all start at once. */
+/**
+ * Runs `use` with ensemble members that authenticate to each other. If all members start together, the last
+ * one becomes the leader.
+ */
 async function withMembers(
   kinds: readonly string[],
   use: (places: readonly Place[], keys: Readonly<Record<string, string>>) => Promise<void>,
@@ -255,13 +259,13 @@ await check("members: the example of the manual", () =>
   }),
 );
 
-/** A KDC that accepts connections and says nothing. */
+/** A KDC that accepts connections but never responds. */
 const silent = createServer(() => undefined).listen(0, "127.0.0.1");
 await new Promise((listening) => silent.once("listening", listening));
 const { port: silentPort } = silent.address() as AddressInfo;
 const silentConfig = realm.configWith("silent.conf", `127.0.0.1:${silentPort}`);
 
-/** Waits until one of the logs has some words. */
+/** Waits until the log of one of the servers matches the pattern. */
 async function told(places: readonly Place[], words: RegExp): Promise<void> {
   for (let i = 0; i < 300; i++) {
     if (places.some((place) => words.test(place.server?.log() ?? ""))) return;
@@ -280,7 +284,7 @@ await check("members: logs tell of a stranger and of a silent KDC", () =>
     await third.server?.kill();
     await launch(third, keys, propsWith(silentConfig));
     await told([third], /no ticket for zkquorum\/localhost@ZABRA\.TEST yet: the KDC does not answer/);
-    // The thread that waits for the KDC must not hold up the end.
+    // The thread that is waiting for the KDC must not delay shutdown.
     const sinceMs = Date.now();
     expect((await third.server?.stop()) ?? "", /exit code 0/);
     if (Date.now() - sinceMs > 5000) throw new Error(`it ended after ${Date.now() - sinceMs} ms`);

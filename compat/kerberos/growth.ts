@@ -6,10 +6,14 @@ import { GssLibrary, type GssIdentity, type Koffi } from "../../src/node/gss/gss
 import { realmName, type Realm } from "./realm.ts";
 
 const loginCount = 3000;
-/** The smallest block of malloc has 32 bytes, and each login has two ends. */
+/**
+ * The smallest malloc block is 32 bytes, and each authentication involves both an initiator and an acceptor.
+ */
 const bytesPerLoginMax = 60;
 
-/** Returns a function that tells how many bytes malloc has given out, after the garbage is collected. */
+/**
+ * Returns a function that runs garbage collection and then reports the number of bytes allocated by malloc.
+ */
 function mallocMeter(koffi: Koffi): () => Promise<number> {
   const fields = "arena ordblks smblks hblks hblkhd usmblks fsmblks uordblks fordblks keepcost".split(" ");
   koffi.struct("MallocInfo", Object.fromEntries(fields.map((name) => [name, "size_t"])));
@@ -22,7 +26,10 @@ function mallocMeter(koffi: Koffi): () => Promise<number> {
   };
 }
 
-/** Throws if whole logins, both of whose ends are in this process, leave memory outside the heap. */
+/**
+ * Throws if complete authentication exchanges leak native memory. Both sides of each exchange run in this
+ * process.
+ */
 export async function loginsLeaveNothing(realm: Realm): Promise<void> {
   const koffi: Koffi = createRequire(import.meta.url)("koffi");
   const names = ["growth/localhost", "grower"];
@@ -48,7 +55,7 @@ export async function loginsLeaveNothing(realm: Realm): Promise<void> {
   };
   const used = mallocMeter(koffi);
   const after: number[] = [];
-  // The first round compiles the code and fills the caches.
+  // The first round warms up the JIT compiler and the caches.
   for (let round = 0; round < 2; round++) {
     for (let count = 0; count < loginCount; count++) logIn(2 * count, 2 * count + 1);
     after.push(await used());

@@ -10,21 +10,21 @@ import { RunningProgram } from "../console/runningProgram.ts";
 import { pause } from "../ensemble/members.ts";
 import { realmName, type Realm } from "./realm.ts";
 
-/* Logins of the built client library and of `zabra shell`. */
+/* Kerberos authentication checks for the built client library and `zabra shell`. */
 
 const program = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
 const { connect }: typeof import("../../src/client/node/nodeClient.ts") = createRequire(import.meta.url)(
   "../../dist/package/client.js",
 );
 
-/** What the checks work with. The servers are `zookeeper/localhost`. */
+/** Fixtures for the checks. The servers use the principal `zookeeper/localhost`. */
 export interface Setting {
   readonly realm: Realm;
-  /** Has the keys of `app`. */
+  /** Keytab that contains the keys of `app`. */
   readonly keyTab: string;
-  /** Has the section `App`. */
+  /** JAAS file that contains the `App` section. */
   readonly jaas: string;
-  /** A krb5.conf whose KDC says nothing. */
+  /** A krb5.conf whose KDC never responds. */
   readonly silentConfig: string;
 }
 
@@ -34,7 +34,7 @@ async function nameOf(zk: ZooKeeper): Promise<string | undefined> {
   return (await zk.whoAmI()).find(({ scheme }) => scheme === "sasl")?.id;
 }
 
-/** Runs something with variables that the library of Kerberos reads. */
+/** Calls `run` with the given environment variables set for the Kerberos library. */
 async function withVariables(variables: Record<string, string>, run: () => Promise<void>): Promise<void> {
   const before = { ...process.env };
   Object.assign(process.env, variables);
@@ -56,7 +56,10 @@ function shell(words: readonly string[], variables: Record<string, string>): Pro
   );
 }
 
-/** Throws unless each way to name a principal gives its id, in the library and in the shell. */
+/**
+ * Checks that every way of specifying a principal yields the expected ID, in both the client library and
+ * `zabra shell`.
+ */
 export async function eachWayLogsIn({ realm, keyTab, jaas }: Setting, port: number): Promise<void> {
   const ticketCache = realm.ticket("app", keyTab);
   const server = `localhost:${port}`;
@@ -92,7 +95,9 @@ export async function eachWayLogsIn({ realm, keyTab, jaas }: Setting, port: numb
     );
 }
 
-/** Throws unless a page of `zabra console` has the principal of the command line. */
+/**
+ * Checks that a browser session in `zabra console` authenticates as the principal given on the command line.
+ */
 export async function consoleLogsIn({ realm, keyTab }: Setting, port: number): Promise<void> {
   const words = [program, "console", `localhost:${port}`, "--principal", "app", "--keytab", keyTab];
   const running = new RunningProgram([process.execPath, ...words], { KRB5_CONFIG: realm.config });
@@ -106,7 +111,7 @@ export async function consoleLogsIn({ realm, keyTab }: Setting, port: number): P
   }
 }
 
-/** Throws unless a session whose tickets have ended waits for a KDC that is away, and then logs in again. */
+/** Checks that a session with expired tickets waits for an unreachable KDC and then reauthenticates. */
 export async function outlastsTheKdc({ realm }: Setting, port: number): Promise<void> {
   const lifeSeconds = 2;
   realm.add("brief", "-maxlife", `${lifeSeconds} seconds`);
@@ -128,7 +133,10 @@ export async function outlastsTheKdc({ realm }: Setting, port: number): Promise<
   }).finally(() => proxy.close());
 }
 
-/** Throws unless each failure names its cause. The server at `plainPort` has no SASL. */
+/**
+ * Checks that each error message states the cause of the failure. The server at `plainPort` has SASL
+ * disabled.
+ */
 export async function failuresAreNamed(setting: Setting, port: number, plainPort: number): Promise<void> {
   const { realm, keyTab, silentConfig } = setting;
   const none = join(realm.folder, "none");
@@ -151,7 +159,7 @@ export async function failuresAreNamed(setting: Setting, port: number, plainPort
     await refused({ kerberos: app }, /does not log in clients by SASL/, `localhost:${plainPort}`);
     const away = realm.configWith("away.conf", `127.0.0.1:${await freePort()}`);
     const kerberos = { principal: "app/host", keyTab };
-    // `keepSession` tries again after an error of this class.
+    // `keepSession` retries after this type of error.
     await withVariables({ KRB5_CONFIG: away }, () =>
       rejects(connect(`localhost:${port}`, { kerberos }), {
         name: "ConnectionLossError",
@@ -164,7 +172,7 @@ export async function failuresAreNamed(setting: Setting, port: number, plainPort
       /cannot log in by Kerberos at localhost: .*; get a ticket: kinit\n.*AuthFailed\nexit code 1$/,
     );
   });
-  // In a process of its own, which has to end although its thread waits.
+  // Use a separate process, which must exit even though one of its threads is still waiting for the KDC.
   const words = [
     "--server",
     `localhost:${port}`,

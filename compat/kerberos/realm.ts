@@ -8,10 +8,10 @@ import { freePort } from "../../test/support/freePorts.ts";
 /** Name of the realm. */
 export const realmName = "ZABRA.TEST";
 
-/** A Kerberos realm with a KDC of its own on 127.0.0.1, whose files are all in one folder. */
+/** A Kerberos realm with a private KDC on 127.0.0.1. All of its files are in one directory. */
 export class Realm {
   readonly folder: string;
-  /** The file for KRB5_CONFIG and java.security.krb5.conf. */
+  /** Path of the file to use for KRB5_CONFIG and java.security.krb5.conf. */
   readonly config: string;
   readonly #env: Record<string, string | undefined>;
   #kdc: ChildProcess | null = null;
@@ -25,7 +25,7 @@ export class Realm {
     this.#env = { ...process.env, PATH: path, KRB5_CONFIG: this.config, KRB5_KDC_PROFILE: profile };
   }
 
-  /** Makes an empty realm in `folder` and starts its KDC. */
+  /** Creates an empty realm in `folder` and starts its KDC. */
   static async start(folder: string): Promise<Realm> {
     mkdirSync(folder, { recursive: true });
     const realm = new Realm(folder);
@@ -37,12 +37,15 @@ export class Realm {
     return realm;
   }
 
-  /** Adds a principal with a random key. `options` are those of kadmin's addprinc. */
+  /** Adds a principal with a random key. `options` are passed to kadmin's addprinc command. */
   add(principal: string, ...options: string[]): void {
     this.#run("kadmin.local", "-r", realmName, "addprinc", "-randkey", ...options, principal);
   }
 
-  /** Writes the keys of principals to a key tab and returns its path. Their keys change unless `keeps`. */
+  /**
+   * Writes the principals' keys to a keytab and returns its path. If `keeps` is false, new keys are
+   * generated.
+   */
   keyTab(name: string, principals: readonly string[], keeps = true): string {
     const file = join(this.folder, name);
     const words = keeps ? ["-norandkey"] : [];
@@ -50,14 +53,14 @@ export class Realm {
     return file;
   }
 
-  /** Writes a krb5.conf whose KDC is at another address. */
+  /** Writes a krb5.conf that points to a different KDC address, and returns its path. */
   configWith(name: string, kdc: string): string {
     const file = join(this.folder, name);
     writeFileSync(file, clientConfig(kdc));
     return file;
   }
 
-  /** Gets a ticket by a key tab. Returns the file that holds it. */
+  /** Obtains a ticket using a keytab. Returns the path of the credential cache. */
   ticket(principal: string, keyTab: string, ...options: string[]): string {
     const cache = join(this.folder, `cache-${principal.replace(/\W/g, "-")}-${options.join("")}`);
     this.#run("kinit", "-c", `FILE:${cache}`, "-k", "-t", keyTab, ...options, principal);

@@ -9,20 +9,23 @@ import { createBody, RawClient } from "../../test/support/rawClient.ts";
 const createType = 1;
 const pingType = 11;
 const writesCount = 200;
-/** A write waits for its fdatasync, which took up to 60 ms on a busy machine. A KDC is waited for over 20 s. */
+/**
+ * Maximum latency. A write waits for fdatasync, which took up to 60 ms on a busy machine, whereas a KDC
+ * request blocks for more than 20 s.
+ */
 const waitMsMax = 2000;
 
 interface Options {
   readonly folder: string;
-  /** A krb5.conf whose KDC never answers. */
+  /** A krb5.conf whose KDC never responds. */
   readonly krb5Config: string;
   readonly keyTab: string;
   readonly loginsCount: number;
 }
 
 /**
- * In the process of a server, logins at other servers wait for a KDC. Throws if a write or a heartbeat of a client
- * waits as well.
+ * Starts quorum authentication attempts that block on the KDC, in the same process as a server. Throws if
+ * they delay a client's writes or pings.
  */
 export async function loginsDoNotDelay({ folder, krb5Config, keyTab, loginsCount }: Options): Promise<void> {
   const server = await startServer({ dataDir: join(folder, "durable") });
@@ -79,7 +82,7 @@ export async function loginsDoNotDelay({ folder, krb5Config, keyTab, loginsCount
   }
 }
 
-/** Returns how long a client has waited at most for a durable write or the answer to a heartbeat, in ms. */
+/** Returns the highest latency of a durable write followed by a ping, in ms. */
 async function longestWait(port: number): Promise<number> {
   const client = await RawClient.open(port);
   let longestMs = 0;

@@ -14,7 +14,7 @@ function byKeyTab(principal: string, keyTab: string): Parameters<typeof GssLogin
   return { principal, usesKeyTab: true, keyTab, usesTicketCache: false, ticketCache: null };
 }
 
-/** Throws unless a server has valid tickets for twice as long as each of them lives. */
+/** Checks that a server holds valid tickets continuously for twice the ticket lifetime. */
 export async function ticketsAreRenewed(realm: Realm): Promise<void> {
   realm.add("short", "-maxlife", `${lifeSeconds} seconds`);
   const login = byKeyTab("short", realm.keyTab("short.keytab", ["short"]));
@@ -31,7 +31,7 @@ export async function ticketsAreRenewed(realm: Realm): Promise<void> {
   }
 }
 
-/** Throws unless a server gets new tickets after another one has got a key in place of its old one. */
+/** Checks that a server obtains new tickets after a peer's key has been rotated. */
 export async function newKeyIsFound(realm: Realm): Promise<void> {
   realm.add("zkquorum/moved");
   const file = realm.keyTab("moved.keytab", ["zkquorum/moved"]);

@@ -1,13 +1,14 @@
 /**
- * Checks that a lock held through kazoo, Curator or go-zookeeper is suspended before another client takes it,
- * with the holder on a partitioned server and a session timeout far below syncLimit.
+ * Checks that a lock held through kazoo, Curator or go-zookeeper is suspended before another client acquires
+ * it. The holder is connected to a partitioned server, and its session timeout is far below syncLimit.
  *
  *   npx tsx compat/locks/check.ts [--libraries kazoo,curator,go] [--scenarios follower,…] [--timeout 3000]
  *                                 [--leader apache] [--followers apache]
  *
- * A holder program takes the holder's server, the contender's server, the lock's path, the session timeout in
- * ms, and `idles` or `reads`. It prints `ready` once it holds the lock, `suspended` and `resumed` for the
- * holder's connection, and `taken` when the contender has the lock.
+ * The arguments of a holder program are the holder's server, the contender's server, the lock path, the
+ * session timeout in ms, and `idles` or `reads`. The program prints `ready` once it holds the lock,
+ * `suspended` and `resumed` when the holder's connection state changes, and `taken` when the contender
+ * acquires the lock.
  */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -29,7 +30,7 @@ const { values } = parseArgs({
 });
 
 const holdersVariable = "ZABRA_LOCK_HOLDERS";
-// Downloads need the real network, so the programs are built before the namespace is entered.
+// Downloads need the real network, so build the programs before entering the network namespace.
 if (process.env[holdersVariable] === undefined) {
   const directory = mkdtempSync(join(tmpdir(), "zabra-locks-"));
   const commands = values.libraries.split(",").map((name) => [name, buildHolder(name, directory)]);
@@ -53,12 +54,15 @@ interface Scenario {
   readonly holder: "leader" | "follower" | "observer";
   readonly voters?: number;
   readonly settings?: Readonly<Record<string, string>>;
-  /** What the holders must go through: losing the lock, reconnecting, or nothing at all. */
+  /** Expected outcome for the holders. If unset, they are expected to lose the lock. */
   readonly outcome?: "reconnected" | "undisturbed";
   run(servers: Servers): Promise<void> | void;
 }
 
-/** The restart makes the majority elect a leader long before the old leader gives up. */
+/**
+ * Partitions the leader and the holder's server from the majority. Restarting the majority makes it elect a
+ * new leader long before the old leader steps down.
+ */
 async function depose({ all, leader, holder }: Servers): Promise<void> {
   machines.isolate([leader.sid, holder.sid]);
   const majority = all.filter((place) => place !== leader && place !== holder);
@@ -78,7 +82,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
   observerMaster: {
     holder: "observer",
     settings: { observerMasterPort: "2191" },
-    // The observer keeps its master, whichever follower that is.
+    // Keep the observer connected to its observer master, whichever follower that is.
     run: async (servers) => {
       const log = servers.holder.server?.log() ?? "";
       const master = Number([...log.matchAll(/its master server (\d+)/g)].at(-1)?.[1]);
@@ -88,7 +92,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
   },
   pausedFollower: {
     holder: "follower",
-    // It wakes up partitioned, just before the clients would time out.
+    // The follower resumes while partitioned, just before its clients would time out.
     run: async (servers) => {
       isolateHolder(servers);
       await servers.holder.server?.pause(Number(values.timeout) * 0.3);
@@ -113,7 +117,7 @@ async function until(what: string, isDone: () => boolean): Promise<void> {
   }
 }
 
-/** Starts the servers so that the voter with the highest ID leads. */
+/** Starts the servers so that the voter with the highest ID becomes the leader. */
 async function start(name: string, scenario: Scenario, all: Place[]): Promise<Servers> {
   const { voters = 3 } = scenario;
   const settings: Record<string, string> = { tickTime: "1000", syncLimit: "15", minSessionTimeout: "100" };
@@ -140,7 +144,7 @@ async function start(name: string, scenario: Scenario, all: Place[]): Promise<Se
   return { all, leader, followers: all.slice(0, voters - 1), holder };
 }
 
-/** Returns a description of the outcome, which begins with `WRONG` if the guarantee is broken. */
+/** Returns a description of the outcome, which starts with `WRONG` if the guarantee was violated. */
 function judge(client: LockClient, { outcome }: Scenario): string {
   const names = client.events.map(({ name }) => name);
   const takenMs = client.timeOf("taken");

@@ -4,7 +4,9 @@ import { createInterface } from "node:readline";
 
 const here = import.meta.dirname;
 
-/** Installs or compiles what a library's holder program needs, and returns its command. */
+/**
+ * Installs or compiles the dependencies of a library's holder program, and returns the command that runs it.
+ */
 export function buildHolder(library: string, directory: string): readonly string[] {
   const run = (program: string, args: readonly string[], cwd = here): string =>
     execFileSync(program, args, { cwd, encoding: "utf8" }).trim();
@@ -18,7 +20,7 @@ export function buildHolder(library: string, directory: string): readonly string
       return ["java", ...flags, "-cp", `${directory}:${jars}`, "Holder"];
     }
     case "go":
-      // The module of the Go suite pins the library's version.
+      // Build in the Go test suite's module, which pins the library version.
       run("go", ["build", "-o", join(directory, "holder"), join(here, "go/holder.go")], join(here, "../go"));
       return [join(directory, "holder")];
     default:
@@ -26,7 +28,7 @@ export function buildHolder(library: string, directory: string): readonly string
   }
 }
 
-/** A running holder program, with the events that it has printed. */
+/** A running holder program and the events it has printed. */
 export class LockClient {
   readonly name: string;
   readonly events: { readonly name: string; readonly atMs: number }[] = [];
@@ -42,7 +44,7 @@ export class LockClient {
     });
   }
 
-  /** When the event first occurred; undefined if it has not. */
+  /** Returns the time at which the event first occurred, or undefined if it has not occurred. */
   timeOf(event: string): number | undefined {
     return this.events.find(({ name }) => name === event)?.atMs;
   }

@@ -1,8 +1,8 @@
 /**
- * Runs the commands of the manual as they stand there: npm run compat:manual
+ * Runs the commands in the manual exactly as written: npm run compat:manual
  *
- * They use the ports 2181, 2191 and 8080, so they run in a network namespace of their own. Every command is run, except
- * for those that another check runs.
+ * The commands use ports 2181, 2191 and 8080, so they run in a separate network namespace. Every command is
+ * run unless another check covers it.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -16,7 +16,7 @@ import { blocksOf, commandsOf, root, type ManualCommand } from "./commands.ts";
 import { checkSecuring } from "./securing.ts";
 import { adminServerOf, typeIn } from "./shell.ts";
 
-/** Who runs the commands that this check leaves alone. */
+/** Commands that this check skips, each with the check that covers it or the reason for skipping it. */
 const elsewhere: readonly (readonly [RegExp, string])[] = [
   [/^npm (ci|start|test|pack|install)\b|^npx /, "npm: .ci/run, compat:package and compat:managers"],
   [/^npm run binary|^\.\/dist\/zabra-/, "one file: compat:binary"],
@@ -27,7 +27,7 @@ const elsewhere: readonly (readonly [RegExp, string])[] = [
   [/^zabra (backup|restore|export) /, "compat/backup/check.ts"],
   [/--cert own\.pem/, "TLS: compat/admin/compare.ts"],
 ];
-/** Servers that run until they are stopped, and what they say once they serve. */
+/** Commands that run a server in the foreground, each with the output that signals readiness. */
 const foreground: readonly (readonly [RegExp, RegExp])[] = [[/ensemble 3/, /\bleader\b/]];
 const pages = {
   checkout: ["README.md", "docs/first-steps.md"],
@@ -42,14 +42,14 @@ symlinkSync(join(root, "dist", "bin", "zabra.js"), join(bin, "zabra"));
 const python = execFileSync(join(root, "compat", "python", "environment"), { encoding: "utf8" }).trim();
 const env = { ...process.env, PATH: `${bin}:${python}/bin:${process.env["PATH"]}` };
 
-/** Makes a folder in which the manual's reader stands. */
+/** Creates a working directory in which to run the manual's commands. */
 function place(name: string): string {
   const path = join(folder, name);
   mkdirSync(path);
   return path;
 }
 
-/** Runs a server until it says that it serves. Then it must stop in good order. */
+/** Runs a server until it reports that it is ready, then checks that it shuts down gracefully. */
 async function serveOnce(text: string, cwd: string, ready: RegExp): Promise<void> {
   const child = spawn("bash", ["-c", `exec ${text}`], { cwd, env, stdio: ["ignore", "pipe", "inherit"] });
   const late = setTimeout(() => child.kill("SIGKILL"), 60_000);
@@ -63,12 +63,15 @@ async function serveOnce(text: string, cwd: string, ready: RegExp): Promise<void
   if (code !== 0 || !ready.test(said)) throw new Error(`ended with ${code}: ${said}`);
 }
 
-/** What a server says once it serves, if the command runs one until it is stopped. */
+/** Returns the readiness pattern if the command runs a server in the foreground. */
 function readyOf(text: string): RegExp | undefined {
   return foreground.find(([pattern]) => pattern.test(text))?.[1];
 }
 
-/** Runs the servers of some pages, one after the other. They need their ports for themselves. */
+/**
+ * Runs the foreground servers from the given pages one at a time, because each needs exclusive use of its
+ * ports.
+ */
 async function serveAll(names: readonly string[], cwd: string): Promise<void> {
   for (const { page, line, text } of names.flatMap(commandsOf)) {
     const ready = readyOf(text);
@@ -77,7 +80,7 @@ async function serveAll(names: readonly string[], cwd: string): Promise<void> {
   }
 }
 
-/** Runs the other commands of some pages. Later ones know the variables that earlier ones set. */
+/** Runs the remaining commands from the given pages. Shell variables carry over to later commands. */
 async function typeAll(names: readonly string[], cwd: string): Promise<void> {
   const known: string[] = [];
   for (const { page, line, text } of names.flatMap(commandsOf)) {
@@ -89,7 +92,10 @@ async function typeAll(names: readonly string[], cwd: string): Promise<void> {
   }
 }
 
-/** Commands that other ones need before the manual comes to them. */
+/**
+ * Returns the first matching command on a page. Used for prerequisites of commands that appear earlier in the
+ * manual.
+ */
 function first(page: string, pattern: RegExp): ManualCommand {
   const found = commandsOf(page).find(({ text }) => pattern.test(text));
   if (found === undefined) throw new Error(`${page} has no command like ${pattern}`);

@@ -4,27 +4,33 @@ import { fileURLToPath } from "node:url";
 
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 
-/** A command that a page tells people to type. */
+/** A command that a manual page instructs the reader to run. */
 export interface ManualCommand {
   readonly page: string;
   readonly line: number;
-  /** As it stands there, with its comment. */
+  /** The command exactly as written, including its comment. */
   readonly text: string;
 }
 
-/** Programs whose commands within a sentence or a table count. Other words in code are names. */
+/**
+ * Programs whose inline code spans, in prose or tables, count as commands. Any other inline code is treated
+ * as a name.
+ */
 const programs = /^(?:curl|zabra|npx|npm|docker|kubectl|systemctl|iostat|node dist\/bin) \S/;
-/** A name that people replace, such as <file>; words that may be left out; the name of a command alone. */
+/**
+ * Matches incomplete commands: those with a placeholder such as <file>, optional arguments, or only a command
+ * name.
+ */
 const unfinished = /<[\w .]+>|\[\w+\]|…|^(?:zabra|curl|systemctl) -?\w+$/;
 
-/** Returns the text of each block of code in a language, in the order of the page. */
+/** Returns the contents of each code block in the given language, in page order. */
 export function blocksOf(page: string, language: string): string[] {
   const text = readFileSync(join(root, page), "utf8");
   const found = text.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, "gm"));
   return Array.from(found, ([, block]) => block);
 }
 
-/** Returns the commands of a page in their order: lines of blocks for a shell, and code within sentences. */
+/** Returns a page's commands in order, taken from shell code blocks and from inline code. */
 export function commandsOf(page: string): ManualCommand[] {
   const commands: ManualCommand[] = [];
   let language: string | null = null;
@@ -47,16 +53,16 @@ export function commandsOf(page: string): ManualCommand[] {
   return commands;
 }
 
-/** A block of code that readers type or save as a whole. */
+/** A code block that the reader runs or saves as a whole. */
 export interface Example {
   readonly line: number;
   readonly language: string;
   readonly text: string;
-  /** The sentence before it begins with "On each server". */
+  /** Whether the preceding paragraph contains "on each server". */
   readonly isForServers: boolean;
 }
 
-/** Returns the blocks of a page that have a language, in their order. */
+/** Returns a page's code blocks that specify a language, in page order. */
 export function examplesOf(page: string): Example[] {
   const text = readFileSync(join(root, page), "utf8");
   return Array.from(text.matchAll(/^```(\w+)\n([^]*?)^```$/gm), ({ 1: language, 2: block, index }) => {

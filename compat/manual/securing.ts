@@ -10,7 +10,9 @@ import { adminServerOf, typeIn } from "./shell.ts";
 const page = "docs/securing.md";
 const numbers = [1, 2, 3];
 
-/** Three servers under the names of the page, each on a machine of its own, in a folder of its own. */
+/**
+ * Three servers with the hostnames used on the page, each on its own simulated host and in its own directory.
+ */
 class Servers {
   readonly #folder: string;
   readonly #env: NodeJS.ProcessEnv;
@@ -36,7 +38,10 @@ class Servers {
     return join(this.#folder, `zk${number}`);
   }
 
-  /** Types commands on each machine, in the folder of its zoo.cfg and with the name of the server. */
+  /**
+   * Runs the commands on each host, in the directory that contains its zoo.cfg, substituting that server's
+   * name.
+   */
   async typeOnEach(text: string): Promise<void> {
     this.#isOutdated = true;
     for (const number of numbers) {
@@ -47,7 +52,7 @@ class Servers {
     }
   }
 
-  /** Starts them with what their files say now. */
+  /** Starts the servers, or restarts them if their files may have changed. */
   async serve(): Promise<void> {
     if (!this.#isOutdated) return;
     await this.stop();
@@ -69,7 +74,9 @@ class Servers {
   }
 }
 
-/** Apache's shell as `zkCli.sh`, with the options that its script takes from the environment. */
+/**
+ * Installs the ZooKeeper CLI as `zkCli.sh`. Like the real script, it reads JVM options from the environment.
+ */
 function installShell(bin: string): void {
   const jars = execFileSync(join(root, "compat/java/client-jars"), ["3.9.6"], { encoding: "utf8" }).trim();
   const java = "java -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error";
@@ -78,7 +85,10 @@ function installShell(bin: string): void {
   chmodSync(join(bin, "zkCli.sh"), 0o755);
 }
 
-/** What must hold when the page has been typed: applications use their znodes, and nobody else gets in. */
+/**
+ * Python script that verifies the result of following the page: applications can use their znodes, and all
+ * other clients are rejected.
+ */
 const outcome = `
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
@@ -110,7 +120,10 @@ for stranger in dict(hosts="zk1:2181"), tls, dict(hosts="zk1:2181", sasl_options
         raise AssertionError(f"{stranger} gets in")
 `;
 
-/** Types the page from top to bottom: what is for each server there, and the rest in the folder of a client. */
+/**
+ * Runs the page's examples in order. Server examples run on each server, and the rest run in a client
+ * directory.
+ */
 export async function checkSecuring(folder: string, bin: string, env: NodeJS.ProcessEnv): Promise<void> {
   installShell(bin);
   const servers = new Servers(folder, env);
@@ -120,7 +133,7 @@ export async function checkSecuring(folder: string, bin: string, env: NodeJS.Pro
   };
   const type = async ({ language, text, isForServers }: Example): Promise<void> => {
     if (isForServers) return servers.typeOnEach(text);
-    // The first commands make the certificates that the servers need.
+    // Do not start the servers for the first example, which creates the certificates that they need.
     if (known.length > 0) await servers.serve();
     if (language === "python") return run(text);
     await typeIn([...known, text].join("\n"), { cwd: folder, env });

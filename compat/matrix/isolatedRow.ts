@@ -5,19 +5,25 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { RowOrder, RowResult } from "./rowForm.ts";
 
-/** A row is ended after this time, beside that of its fault. Each wait within it gives up much earlier. */
+/**
+ * A row is killed after this time, plus an allowance for the fault duration. Every wait within a row times
+ * out much earlier.
+ */
 const rowMsMax = 240_000;
 
-/** Runs a command as the first process of new namespaces. The kernel ends all in them when this process ends. */
+/**
+ * Command prefix that runs a command as PID 1 in new namespaces. When this process exits, the kernel kills
+ * every process in those namespaces.
+ */
 export const isolation = [
   ..."setpriv --pdeathsig KILL unshare --map-root-user --net --mount".split(" "),
   ..."--pid --fork --kill-child --mount-proc".split(" "),
 ];
 
-/** The flags of the launcher, and one that keeps the JVM from leaving a file when it is killed. */
+/** The launcher's JVM flags, plus a flag that prevents a killed JVM from leaving a file behind. */
 const jvmFlags = "-Xmx1g -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData";
 
-/** Runs one row in a new folder. `signal` ends it early. */
+/** Runs one row in a new directory. `signal` aborts the row. */
 export async function isolatedRow(
   order: RowOrder,
   folder: string,

@@ -1,9 +1,9 @@
 /**
- * The fault matrix: nine workloads against real ensembles under each fault, with Apache as the control.
+ * The fault matrix: runs nine workloads against real ensembles under each fault, with Apache ZooKeeper as the
+ * control.
  *
- *   npm run compat:matrix -- [--servers zabra,apache,mixed] [--faults a,b] [--size 3|5] [--seconds 2] [--seed
- * N]
- *     [--jobs 1] [--planted [--bugs a,b]] [--slice] [--keep]
+ *   npm run compat:matrix -- [--servers zabra,apache,mixed] [--faults a,b] [--size 3|5] [--seconds 2]
+ *     [--seed N] [--jobs 1] [--planted [--bugs a,b]] [--slice] [--keep]
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
@@ -42,8 +42,8 @@ function canRun(order: RowOrder): boolean {
 async function runRows(orders: readonly RowOrder[], folder: string, signal: AbortSignal): Promise<Row[]> {
   const library = join(folder, "preload.so");
   execFileSync("gcc", ["-shared", "-fPIC", "-O2", "-o", library, pathOf("machines/preload.c"), "-ldl"]);
-  // A row has no way out, so the launcher fetches Apache's jars here. It then ends for lack of a
-  // configuration.
+  // Rows have no external network access, so run the launcher here to download the ZooKeeper jars. It then
+  // exits because the config file does not exist.
   if (orders.some(({ servers }) => servers !== "zabra"))
     spawnSync(pathOf("../launch/apache"), [join(folder, "none.cfg")]);
   const rows: Row[] = [];

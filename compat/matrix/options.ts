@@ -3,19 +3,19 @@ import { allFaults } from "./faults/allFaults.ts";
 import { allPlanted } from "./planted.ts";
 import type { RowOrder } from "./rowForm.ts";
 
-/** The rows of `--slice`, all with Zabra alone. */
+/** The rows selected by `--slice`, all of which run against Zabra only. */
 const sliceFaults = ["killedLeader", "pausedLeader", "cutOffLeader", "tornWrites"];
 const sliceBugs = ["staleRead", "noSync"];
 
 export interface Options {
   readonly orders: readonly RowOrder[];
-  /** So many rows run at the same time. */
+  /** Number of rows to run concurrently. */
   readonly jobs: number;
-  /** The folders of rows that pass are kept, too. */
+  /** Whether to also retain the directories of rows that pass. */
   readonly keeps: boolean;
 }
 
-/** Reads the command line. Throws if a value is not one of those that its option knows. */
+/** Parses the command line. Throws if an option has an invalid value. */
 export function readOptions(): Options {
   const { values } = parseArgs({
     options: {
@@ -61,7 +61,7 @@ function isPromised({ fault, servers }: RowOrder): boolean {
   return servers === "zabra" || allFaults[fault].readsWithoutSync !== true;
 }
 
-/** The names in a list with commas, or all known ones without a list. */
+/** Returns the names in a comma-separated list, or all known names if no list is given. */
 function chosen(option: string, list: string | undefined, known: readonly string[]): readonly string[] {
   const names = list?.split(",") ?? known;
   const unknown = names.find((name) => !known.includes(name));

@@ -4,13 +4,13 @@ import { Mode, Op, sync, textAt, type Request } from "./clients/requests.ts";
 import type { Cluster, Setup } from "./machines/cluster.ts";
 import type { Column } from "./rowForm.ts";
 
-/** A bug that is planted from outside. The servers are the same as in any other row. */
+/** A bug that is injected from outside the servers. The servers are the same as in any other row. */
 export interface Planted extends Setup {
-  /** The fault of its row; `none` by default. */
+  /** The fault to run in this bug's row. Defaults to `none`. */
   readonly fault?: string;
-  /** Each of these columns must turn red. */
+  /** Columns that must all report a failure. */
   readonly turnsRed: readonly Column[];
-  /** Returns what a relay before each member does to the traffic of one connection. */
+  /** Returns the hooks that the proxy in front of each member applies to one connection. */
   lie?(): Lie;
   plant?(cluster: Cluster): void;
 }
@@ -19,18 +19,18 @@ function isFor({ type, body }: Request, op: number, prefix: string): boolean {
   return type === op && textAt(body).startsWith(prefix);
 }
 
-/** Returns a function that answers true at each nth call. */
+/** Returns a function that returns true on every nth call. */
 function everyNth(n: number): () => boolean {
   let count = 0;
   return () => ++count % n === 0;
 }
 
-/** A request whose last field, a version or the mode of a znode, has another value. */
+/** Returns a copy of the request with its last field (a version or a create mode) replaced by `value`. */
 function endingWith({ type, body }: Request, value: number): Request {
   return { type, body: Buffer.concat([body.subarray(0, -4), int(value)]) };
 }
 
-/** The planted bugs, each with the checkers that must find it. */
+/** The injected bugs, each with the checkers that must detect it. */
 export const allPlanted: Readonly<Record<string, Planted>> = {
   staleRead: {
     turnsRed: ["register"],
@@ -58,7 +58,7 @@ export const allPlanted: Readonly<Record<string, Planted>> = {
     turnsRed: ["sequence"],
     lie() {
       const isDue = everyNth(10);
-      // The reply to a sync looks like the reply to a create: it holds the path of the request.
+      // A sync reply has the same format as a create reply: it contains the request's path.
       const forged = sync("/sequence/n-0000099999");
       return {
         request: (request) => (isFor(request, Op.create, "/sequence/") && isDue() ? forged : undefined),
@@ -72,7 +72,7 @@ export const allPlanted: Readonly<Record<string, Planted>> = {
       return {
         reply(request, body) {
           if (isFor(request, Op.create, "/lock/")) created = textAt(body).slice("/lock/".length);
-          // Each client sees its own znode alone.
+          // Each client sees only its own znode.
           return isFor(request, Op.getChildren2, "/lock")
             ? Buffer.concat([int(1), text(created)])
             : undefined;
@@ -94,7 +94,7 @@ export const allPlanted: Readonly<Record<string, Planted>> = {
       return {
         request({ type, body }) {
           if (type !== Op.multi || !isDue()) return undefined;
-          // The header of an operation, and that of the end, has nine bytes. A path has four before it.
+          // Each operation header and the end marker are 9 bytes long. A path has a 4-byte length prefix.
           const last = body.lastIndexOf("/transfers/") - 4 - 9;
           return { type, body: Buffer.concat([body.subarray(0, last), body.subarray(-9)]) };
         },

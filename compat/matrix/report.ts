@@ -9,7 +9,10 @@ export interface Row {
   readonly tookMs: number;
 }
 
-/** A row passes without a finding, but for those that Apache is known for. A planted bug must be found. */
+/**
+ * A row passes if it has no findings other than known ZooKeeper issues. A row with an injected bug passes
+ * only if the bug is detected.
+ */
 export function hasPassed({ order, result: { findings } }: Row): boolean {
   const red = findings.filter(({ known }) => known === undefined).map(({ column }) => column);
   if (order.planted === undefined) return red.length === 0;
@@ -20,7 +23,7 @@ export function titleOf({ fault, planted, servers }: RowOrder): string {
   return `${planted === undefined ? fault : `planted ${planted}`}, ${servers}`;
 }
 
-/** One line for the row, and the first findings of each column below it. */
+/** Formats a summary line for the row, followed by the first few findings in each column. */
 export function linesOf(row: Row): string {
   const { order, result, tookMs } = row;
   const figures = `${operationsOf(result)} operations, no write for ${secondsOf(result.gapMsMax)}`;
@@ -39,7 +42,7 @@ export function linesOf(row: Row): string {
   return lines.join("\n");
 }
 
-/** All rows as a Markdown table. */
+/** Formats all rows as a Markdown table. */
 export function tableOf(rows: readonly Row[]): string {
   const head = ["fault", "servers", ...columns, "operations", "longest without a write", "help"];
   const body = rows.map(({ order, result }) => [

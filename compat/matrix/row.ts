@@ -1,6 +1,6 @@
 /**
- * One row of the matrix. matrix.ts starts it as the first process of namespaces of its own, so that its
- * machines, disks and servers end with it.
+ * Runs one row of the matrix. matrix.ts starts this script as PID 1 in its own namespaces, so that the row's
+ * simulated hosts, disks and servers are cleaned up when it exits.
  *
  *   row.ts <order as JSON> <folder> <preloaded library>
  */
@@ -50,7 +50,7 @@ async function run(): Promise<void> {
   const hold = (): Promise<void> => pause(order.seconds * 1000);
   proof = await fault.strike({ cluster, load, leader, follower, random, hold });
   await supervisor.recover();
-  // A planted bug needs a number of operations to show, however slow the machine is.
+  // An injected bug needs a minimum number of operations to show up, regardless of how slow the machine is.
   for (let round = planted === undefined ? 1 : 3; round > 0; round--) await load.progress();
   await load.stop();
   await supervisor.recover();
@@ -64,7 +64,10 @@ async function run(): Promise<void> {
   isJudged = true;
 }
 
-/** The new session of a dump is a write, so the member has applied all earlier writes. */
+/**
+ * Dumps the member's tree. Creating the session for the dump is a write, which ensures that the member has
+ * applied all earlier writes.
+ */
 function treeOf({ sid, port }: Member): Promise<Tree> {
   return until(`server ${sid} shows its tree`, async () => {
     const dump = dumpTree(port).catch(() => undefined);
@@ -72,7 +75,9 @@ function treeOf({ sid, port }: Member): Promise<Tree> {
   });
 }
 
-/** Marks the findings for which Apache is known. Only a member of Apache's has that excuse. */
+/**
+ * Marks a finding that matches a known ZooKeeper issue. Only findings caused by a ZooKeeper member qualify.
+ */
 function withExcuse(finding: Finding): Finding {
   if (planted !== undefined) return finding;
   const apaches = members.filter(({ kind }) => kind === "apache");

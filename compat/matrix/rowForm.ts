@@ -1,4 +1,7 @@
-/* What the command tells the process of a row, and what it hears back. Both travel as JSON. */
+/*
+ * The input that the matrix command passes to a row's process, and the result that it gets back. Both are
+ * serialized as JSON.
+ */
 
 export const workloadNames = [
   "register",
@@ -13,7 +16,9 @@ export const workloadNames = [
 ] as const;
 export type WorkloadName = (typeof workloadNames)[number];
 
-/** `trees` compares the members. `run` tells that the fault has struck, and that all members came back. */
+/**
+ * `trees` compares the members' trees. `run` reports whether the fault took effect and all members recovered.
+ */
 export const columns = [...workloadNames, "trees", "run"] as const;
 export type Column = (typeof columns)[number];
 
@@ -23,32 +28,35 @@ export interface RowOrder {
   /** `zabra`, `apache` or `mixed`. */
   readonly servers: string;
   readonly size: number;
-  /** How long the fault lasts at least, once it has struck. */
+  /** Minimum duration of the fault after it takes effect. */
   readonly seconds: number;
   readonly seed: number;
 }
 
-/** A broken promise. */
+/** A violation of a guarantee. */
 export interface Finding {
   readonly column: Column;
   readonly message: string;
   /**
-   * The member that is at fault, and the table's label for the fault, if Apache ZooKeeper is known to have
-   * it.
+   * The member at fault and the label for the results table. Set only if Apache ZooKeeper is known to have
+   * this issue.
    */
   readonly blame?: { readonly sid: number; readonly label: string };
-  /** What the table shows if Apache is known for this. Such a finding does not fail the command. */
+  /**
+   * The label shown in the results table if this is a known ZooKeeper issue. Known issues do not fail the
+   * run.
+   */
   readonly known?: string;
 }
 
 export interface RowResult {
   readonly findings: readonly Finding[];
-  /** False if the row has ended before the checkers saw a tree. */
+  /** False if the row ended before the checkers could inspect a tree. */
   readonly isJudged: boolean;
   readonly done: Readonly<Record<string, number>>;
   readonly gapMsMax: number;
-  /** What shows that the fault has struck. */
+  /** Evidence that the fault took effect. */
   readonly proof: string;
-  /** What the harness had to do as supervisor or operator. */
+  /** The interventions that the harness performed as a supervisor or operator. */
   readonly help: readonly string[];
 }

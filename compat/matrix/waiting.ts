@@ -1,9 +1,12 @@
 import { pause } from "../ensemble/members.ts";
 
-/** How long anything may take that has to happen. A busy machine needs a small part of it. */
+/** Timeout for any expected event. Even a busy machine needs only a fraction of it. */
 export const patienceMs = 60_000;
 
-/** Asks until the answer is neither false nor undefined, and returns it. `what` names the awaited event. */
+/**
+ * Polls until the result is neither false nor undefined, and returns the result. `what` describes the awaited
+ * event.
+ */
 export async function until<T>(
   what: string,
   ask: () => T | false | undefined | Promise<T | false | undefined>,
@@ -17,7 +20,7 @@ export async function until<T>(
   }
 }
 
-/** Returns the result of the work, or `late` if the work takes longer than `ms`. */
+/** Returns the result of `work`, or `late` if `work` takes longer than `ms`. */
 export async function orElse<T, Late>(work: Promise<T>, ms: number, late: Late): Promise<T | Late> {
   let timer: NodeJS.Timeout | undefined;
   const end = new Promise<Late>((resolve) => (timer = setTimeout(() => resolve(late), ms)));

@@ -1,5 +1,7 @@
-// The Prometheus exporters of Apache and of Zabra after the same steps of the same clients: npx tsx compat/metrics/compare.ts.
-// Both texts are read by the parser of Prometheus's Python client. promtool, if it is there, tests the alert rules.
+// Compares the Prometheus exporters of ZooKeeper and Zabra after the same client workload. Both outputs are
+// parsed with the Prometheus Python client. If promtool is installed, it is used to test the alert rules.
+//
+//   npx tsx compat/metrics/compare.ts
 import { execFileSync, spawnSync } from "node:child_process";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,7 +14,10 @@ import { LaunchedServer } from "../fourletter/launchedServer.ts";
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const environment = pythonEnvironment();
 
-/** Returns the folder of a Python with the packages of compat/python. Without it, nothing can be compared. */
+/**
+ * Returns the path of a Python environment with the packages from compat/python. The comparison is skipped if
+ * there is none.
+ */
 function pythonEnvironment(): string {
   const made = spawnSync(here("../python/environment"), { encoding: "utf8" });
   if (made.status === 0) return made.stdout.trim();
@@ -26,13 +31,13 @@ interface Family {
   readonly samples: readonly (readonly [name: string, labels: Record<string, string>, value: string])[];
 }
 
-/** A scrape: the type and the labels of each name, and the value of each sample. */
+/** A parsed scrape: the type and label names of each metric, and the value of each sample. */
 interface Scrape {
   readonly kinds: ReadonlyMap<string, string>;
   readonly values: ReadonlyMap<string, number>;
 }
 
-/** Names for the parameter `name[]`, which asks for some samples only. */
+/** Values for the `name[]` query parameter, which filters the samples. */
 const someNames = [
   "znode_count",
   "readlatency",
@@ -43,7 +48,10 @@ const someNames = [
   "",
 ];
 
-/** Values that the steps change alike, and neither time nor the inside of a server. */
+/**
+ * Metrics that the workload must change by the same amount on both servers, because they depend on neither
+ * timing nor server internals.
+ */
 const equalValues = `approximate_data_size bytes_received_count connection_drop_count connection_rejected
   connection_request_count connection_revalidate_count ephemerals_count global_sessions large_requests_rejected
   last_client_response_size local_sessions max_client_response_size min_client_response_size num_alive_connections
@@ -58,7 +66,9 @@ const equalValues = `approximate_data_size bytes_received_count connection_drop_
 
 const type = { create: 1, delete: 2, exists: 3, getData: 4, setData: 5, getChildren: 8, close: -11 };
 
-/** Requests of two clients, each answered before the next. The second one stays. */
+/**
+ * Sends requests from two clients, one request at a time. Returns the second client, which stays connected.
+ */
 async function steps(port: number): Promise<RawClient> {
   const [first, second] = [await RawClient.open(port), await RawClient.open(port)];
   for (const client of [first, second]) await client.connect();
@@ -105,7 +115,7 @@ function parse(scraped: string): Scrape {
     const labels = new Set(samples.flatMap(([, each]) => Object.keys(each)));
     kinds.set(name, `${kind} ${[...labels].toSorted().join(",")}`.trim());
     for (const [withSuffix, each, value] of samples) {
-      // The parser ends the names of counters in _total, which the text does not.
+      // The parser appends _total to counter names, although the exported text has no such suffix.
       const sample = kind === "counter" ? withSuffix.replace(/_total$/, "") : withSuffix;
       const labelText = Object.entries(each).map(([label, text_]) => `${label}="${text_}"`);
       values.set(labelText.length === 0 ? sample : `${sample}{${labelText.join(",")}}`, Number(value));
@@ -114,7 +124,10 @@ function parse(scraped: string): Scrape {
   return { kinds, values };
 }
 
-/** Scrapes until nothing changes. A thread of Apache's adds to the summaries after clients have their replies. */
+/**
+ * Scrapes until the output is stable. ZooKeeper updates its summaries on a separate thread, after clients
+ * have received their replies.
+ */
 async function settled(url: string): Promise<string> {
   const ofTime = /^(jvm_|process_|uptime|open_file).*$/gm;
   for (let before = ""; ; await sleep(200)) {
@@ -124,7 +137,7 @@ async function settled(url: string): Promise<string> {
   }
 }
 
-/** The names of the samples, with labels, that the exporter gives for each of `someNames`. */
+/** Returns the sample names, including labels, that the exporter returns for each entry of `someNames`. */
 async function askedBySome(url: string): Promise<string> {
   const texts = await Promise.all(
     someNames.map(async (name) => (await fetch(`${url}?name[]=${name}`)).text()),
@@ -148,7 +161,7 @@ async function scrape(launcher: string): Promise<Scrape & { readonly some: strin
     const { kinds, values } = parse(await settled(url));
     client.close();
     const some = await askedBySome(url);
-    // The launcher has asked both servers, but not equally often.
+    // Compare deltas, because the launcher polled each server a different number of times.
     const changes = Array.from(
       values,
       ([name, value]) => [name, value - (before.values.get(name) ?? 0)] as const,

@@ -4,14 +4,14 @@ const library = createRequire(process.env.ZK_NATIVE)("zookeeper");
 export const { constants } = library;
 const patienceMs = 30_000;
 
-/** Fails when the promise is not settled within half a minute; says what was waited for. */
+/** Rejects if the promise does not settle within 30 seconds. The error message includes `what`. */
 export function soon(promise, what) {
   let timer;
   const late = new Promise((_, reject) => {
     timer = setTimeout(() => reject(new Error(`${what} did not come`)), patienceMs);
   });
   const awaited = Promise.race([promise, late]).finally(() => clearTimeout(timer));
-  // A scenario that has failed elsewhere no longer waits for it.
+  // Avoid an unhandled rejection if the scenario fails elsewhere and never awaits this promise.
   awaited.catch(() => undefined);
   return awaited;
 }
@@ -21,7 +21,7 @@ export function emitted(client, event) {
   return soon(new Promise((resolve) => client.once(event, resolve)), `the client's event ${event}`);
 }
 
-/** The code with which a request fails; fails if it does not fail. */
+/** Returns the error code of a failed request. Throws if the request succeeds. */
 export async function codeOf(request) {
   try {
     await request;
@@ -31,17 +31,18 @@ export async function codeOf(request) {
   throw new Error("a request that had to fail did not");
 }
 
-/** Sessions of one scenario, closed after it. */
+/** The sessions of one scenario, which are closed when the scenario ends. */
 export class Clients {
   #open = [];
 
   async open(server, options = {}) {
-    // The library gives a session up after ten turns without an answer, which a server that starts anew may take.
+    // By default, the library abandons a session after ten polls without a response, and a server restart can
+    // take longer than that.
     const patience = { timeout: 20_000, response_counter_limit: 100_000 };
     const config = { connect: server.address, debug_level: 1, ...patience, ...options };
     const client = new library.Promise({ ...config, host_order_deterministic: true, data_as_buffer: true });
     this.#open.push(client);
-    // An expired session is never connected: the library closes the client.
+    // An expired session never connects. The library closes the client instead.
     const refused = new Promise((_, reject) => {
       client.once("close", () => {
         this.#open = this.#open.filter((one) => one !== client);
@@ -55,7 +56,7 @@ export class Clients {
     return client;
   }
 
-  /** A client whose root for this scenario exists. */
+  /** Opens a client and creates the scenario's root znode if it does not exist. */
   async rooted(server, root, options) {
     const client = await this.open(server, options);
     if (!(await client.pathExists(root, false))) await client.create(root, "", 0);
@@ -69,7 +70,10 @@ export class Clients {
     await closed;
   }
 
-  /** One after another and to the end: the library may mix up sockets that close and open at the same time. */
+  /**
+   * Closes the clients one at a time and waits for each, because the library can confuse sockets that are
+   * closed and opened concurrently.
+   */
   async closeAll() {
     for (const client of this.#open) {
       const closed = emitted(client, "close");

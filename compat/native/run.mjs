@@ -1,4 +1,4 @@
-// Runs the scenarios one after another; see suite.
+// Runs the scenarios sequentially. See the `suite` script.
 import { Clients } from "./clients.mjs";
 import { Server } from "./server.mjs";
 import { sessions } from "./scenarios/sessions.mjs";

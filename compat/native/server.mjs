@@ -7,7 +7,10 @@ import { join } from "node:path";
 
 const launchMsMax = 60_000;
 
-/** A free port below the range of near ends: a client that tries again there could end up connected to itself. */
+/**
+ * Returns a free port below the ephemeral port range. Within that range, a retrying client could end up
+ * connected to itself.
+ */
 async function freePort() {
   for (;;) {
     const port = 12_000 + Math.floor(Math.random() * 18_000);
@@ -23,12 +26,12 @@ async function freePort() {
   }
 }
 
-/** The answer to a four-letter word; empty when nobody answers. */
+/** Returns the response to a four-letter command, or an empty string if the server does not respond. */
 function ask(port, word) {
   return new Promise((resolve) => {
     let text = "";
     const socket = connect(port, "127.0.0.1", () => socket.write(word));
-    // Apache can lose a word that comes while it starts.
+    // ZooKeeper can drop a command that arrives during startup.
     socket.setTimeout(1000, () => socket.destroy());
     socket.on("data", (chunk) => (text += chunk));
     socket.on("error", () => resolve(""));
@@ -36,7 +39,7 @@ function ask(port, word) {
   });
 }
 
-/** A server that $ZK_LAUNCH runs, on a folder that outlives its process. */
+/** A server started by $ZK_LAUNCH, with a data directory that persists across restarts. */
 export class Server {
   static async start() {
     const server = new Server();

@@ -3,7 +3,10 @@ import { fileURLToPath } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 
 const launcher = fileURLToPath(new URL("../launch/apache", import.meta.url));
-/** Passes the failures into the network namespace, which cannot reach a Maven repository. */
+/**
+ * Environment variable that passes download failures into the network namespace, which cannot reach a Maven
+ * repository.
+ */
 const variable = "ZABRA_UNFETCHED_VERSIONS";
 const fetchSeconds = 180;
 
@@ -20,8 +23,8 @@ function fetchVersion(version: string): string | null {
 }
 
 /**
- * Fetches the default version and the versions that the checks have in their names. Returns the reason for
- * each check whose version is unavailable. Call it before `enterNamespace`.
+ * Downloads the default ZooKeeper version and every version that appears in a check name. Returns the reason
+ * for each check whose version is unavailable. Must be called before `enterNamespace`.
  */
 export function fetchVersions(checkNames: readonly string[]): Readonly<Record<string, string>> {
   if (process.env[variable] === undefined) {

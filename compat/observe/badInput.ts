@@ -8,7 +8,10 @@ import { Production } from "./production.ts";
 import { Relay, relayHost } from "./relay.ts";
 import { afterwards, newFolder, require, requireEqual, tell, type Check } from "./scene.ts";
 
-/** The command has ended with 1 and one sentence that has all of `says`, and no process is left. */
+/**
+ * Asserts that the command exits with code 1, prints a one-line error that matches every pattern in `says`,
+ * and leaves no processes behind.
+ */
 export async function requireRefusal(observer: Observer, says: readonly RegExp[]): Promise<void> {
   require((await observer.ended()) === 1, `the exit code is not 1\n     ${observer.story}`);
   const sentence = observer.stderr.trim();
@@ -18,7 +21,10 @@ export async function requireRefusal(observer: Observer, says: readonly RegExp[]
   requireEqual(observer.processes(), [], "processes that are left");
 }
 
-/** The same for a new start, which also prints nothing else and leaves no folder. */
+/**
+ * Starts a new observer and applies `requireRefusal`. Also asserts that stdout is empty and no directory is
+ * left behind.
+ */
 export async function refuses(
   addresses: string,
   says: readonly RegExp[],
@@ -81,7 +87,9 @@ async function withoutLeader(): Promise<void> {
   await refuses(production.addresses(), [RegExp(`1:${stays.port}`)]);
 }
 
-/** Wrong words are refused before anything is asked, with 1 or with the code of bad arguments. */
+/**
+ * Invalid arguments are rejected before any server is contacted, with exit code 1 or the usage error code.
+ */
 async function wrongWords(): Promise<void> {
   const address = `127.0.0.1:${await freePort()}`;
   for (const [addresses, named, ...words] of [

@@ -1,9 +1,9 @@
 /**
- * `zabra observe` beside real ensembles; README.md says what is checked.
+ * Tests `zabra observe` against real ensembles. See README.md for what is checked.
  *
  *   npx tsx compat/observe/check.ts [--slice] [--list] [--seed N] [--passes 2] [word…]
  *
- * Words choose the checks whose name has all of them.
+ * Positional arguments select the checks whose names contain all of them.
  */
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
@@ -72,7 +72,7 @@ async function runOne({ name, needs, run }: Check): Promise<void> {
     hasPassed = true;
     say(`ok ${name} (${Math.round((Date.now() - beganMs) / 1000)} s)`);
   });
-  // Nobody knows in what state it has left them.
+  // A failed check may have left the shared ensembles in an unknown state.
   if (!hasPassed) await Production.dropShared();
 }
 
@@ -86,7 +86,8 @@ if (reason !== null) {
   process.exit(0);
 }
 const unavailable = fetchVersions(chosen.map(({ name }) => name));
-// The command takes the usual ports, and asks port 8080 of the members' hosts: here all of them are the checks' own.
+// The command binds the default ports and queries port 8080 on the members' hosts. Inside the namespace, all
+// of those ports belong to the checks.
 enterNamespace();
 leadNameTo("127.0.0.1");
 let isStopping = false;

@@ -3,17 +3,20 @@ import { createBody, int, RawClient, text } from "../../test/support/rawClient.t
 import { pause, type Place } from "../ensemble/members.ts";
 import { afterwards, require, until } from "./scene.ts";
 
-/* The clients of an ensemble that is observed. */
+/* Client helpers for the observed ensemble. */
 
 const nodeExists = -110;
 let namesCount = 0;
 
-/** A path below the root that no check has had. */
+/** Returns a top-level path that no other check has used. */
 export function newPath(name: string): string {
   return `/${name}-${++namesCount}`;
 }
 
-/** A session that outlasts any check without a ping. Its connection ends with the check. */
+/**
+ * Opens a session that, by default, outlives any check without pinging. The connection is closed when the
+ * check ends.
+ */
 export async function session(port: number, timeoutMs = 3_600_000): Promise<RawClient> {
   const client = await RawClient.open(port);
   afterwards(() => client.close());
@@ -21,7 +24,7 @@ export async function session(port: number, timeoutMs = 3_600_000): Promise<RawC
   return client;
 }
 
-/** Answers the body of the reply, and throws at an error. */
+/** Sends a request and returns the reply body. Throws if the reply has an error. */
 export async function ask(client: RawClient, type: number, ...body: readonly Buffer[]): Promise<Buffer> {
   const reply = await client.ask(1, type, ...body);
   require(reply.err === 0, `request ${type} was refused with ${reply.err}`);
@@ -37,14 +40,14 @@ export function multiBody(operations: readonly (readonly [type: number, body: Bu
   return Buffer.concat([...operations.flatMap(([type, body]) => [...head(type, 0), body]), ...head(-1, 1)]);
 }
 
-/** Creates a znode in a session of its own. */
+/** Creates a znode using a new session. */
 export async function put(port: number, path: string, data = ""): Promise<void> {
   const client = await session(port);
   await ask(client, OpCode.create, createBody(path, Buffer.from(data)));
   await ask(client, OpCode.closeSession);
 }
 
-/** Creates a znode and sets it so many times. */
+/** Creates a znode and updates it `count` times. */
 export async function writeOften(port: number, path: string, count: number): Promise<void> {
   const client = await session(port);
   await ask(client, OpCode.create, createBody(path));
@@ -53,13 +56,13 @@ export async function writeOften(port: number, path: string, count: number): Pro
   await ask(client, OpCode.closeSession);
 }
 
-/** Null if the znode is not there. */
+/** Returns the znode's data, or null if the znode does not exist. */
 export async function dataAt(client: RawClient, path: string): Promise<string | null> {
   const { err, body } = await client.ask(1, OpCode.getData, text(path), Buffer.of(0));
   return err === 0 ? body.subarray(4, 4 + body.readInt32BE(0)).toString() : null;
 }
 
-/** Creates znodes of 1 KB. */
+/** Creates `count` znodes of 1 KB each. */
 export async function fill(port: number, count: number): Promise<void> {
   const client = await session(port);
   const data = Buffer.alloc(1000, "x");
@@ -71,7 +74,10 @@ export async function fill(port: number, count: number): Promise<void> {
   await ask(client, OpCode.closeSession);
 }
 
-/** One client keeps 200 sets under way, so that the leader never rests. Answers what ends it. */
+/**
+ * Keeps 200 setData requests in flight from one client, so that the leader is never idle. Returns a function
+ * that stops the load.
+ */
 export async function flood(port: number): Promise<() => void> {
   const client = await session(port);
   const path = newPath("flood");
@@ -85,10 +91,12 @@ export async function flood(port: number): Promise<() => void> {
   return () => client.close();
 }
 
-/** Four clients that set a znode each at a steady pace, at whichever of the places serves. */
+/**
+ * Four clients that each update their own znode at a constant rate, connecting to any member that is serving.
+ */
 export class Load {
   ackedCount = 0;
-  /** Writes that were refused, or whose connection broke. */
+  /** Number of writes that were rejected or lost their connection. */
   failedCount = 0;
   slowestMs = 0;
   readonly #places: readonly Place[];

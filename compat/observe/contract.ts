@@ -13,7 +13,10 @@ import { isProgress, Observer, program, signal } from "./observer.ts";
 import { Production } from "./production.ts";
 import { afterwards, newFolder, require, requireEqual, tell, until, type Check } from "./scene.ts";
 
-/* What the command does beside an ensemble that is as it comes, of each version. */
+/*
+ * Checks the behavior of `zabra observe` against an ensemble with the default configuration, for each
+ * version.
+ */
 
 const notReadOnly = -119;
 const login = { Authorization: "digest operator:secret" };
@@ -33,7 +36,10 @@ async function firstLine(production: Production, observer: Observer): Promise<vo
   require(page.ok && /<html/i.test(await page.text()), `the console answers ${page.status}, and no page`);
 }
 
-/** Sessions come and go at the observer and try every kind of write; the ensemble has no transaction more. */
+/**
+ * Opens and closes sessions on the observer and attempts every type of write. Checks that none of this
+ * creates a transaction in the ensemble.
+ */
 async function costsNothing(production: Production, observer: Observer, path: string): Promise<void> {
   const leader = await production.leader();
   const before = await leader.zxid();
@@ -60,7 +66,7 @@ async function costsNothing(production: Production, observer: Observer, path: st
     const said = await answer.text();
     require(answer.status >= 400 && /observ/i.test(said), `${command} gets ${answer.status} ${said}`);
   }
-  // What the observer has sent on is ahead of this.
+  // Any request that the observer forwarded to the leader is ordered before this sync.
   const last = await session(observer.port);
   await last.ask(1, OpCode.sync, text("/"));
   requireEqual(await leader.zxid(), before, "the leader's zxid");
@@ -70,7 +76,7 @@ async function showsWrites(observer: Observer, path: string, count: number): Pro
   const answer = await fetch(`${observer.console}commands/hot_paths`);
   const { paths } = (await answer.json()) as { paths: { path: string; writes: number }[] };
   const writes = paths.find((one) => one.path === path)?.writes ?? 0;
-  // Above some dozen requests a second the counts are estimates.
+  // Above a few dozen requests per second, the counts are estimates.
   require(writes > count / 3 && writes < count * 3, `hot_paths has ${writes} of ${count} writes of ${path}`);
 }
 
@@ -93,7 +99,7 @@ async function mainPath(production: Production): Promise<void> {
   const line = await observer.line(`${least} are compared`, (one) => Number(one["compared"]) >= least);
   require(isProgress(line) && /^0x[0-9a-f]+$/.test(String(line["zxid"])), JSON.stringify(line));
   if (!production.isOld) require(Number(line["compared"]) < 620, `too many: ${JSON.stringify(line)}`);
-  // With 3.4 it has a session of its own at a follower by now.
+  // With ZooKeeper 3.4, the observer has already opened its own session on a follower at this point.
   await costsNothing(production, observer, hot);
   requireEqual(production.snapshotsSent() - snapshots, 1, "snapshots that were sent");
   await observer.stop();
@@ -215,7 +221,7 @@ async function stopsByItself(production: Production): Promise<void> {
   const dataDir = join(newFolder("open"), "data");
   mkdirSync(dataDir);
   chmodSync(dataDir, 0o755);
-  // One address that nobody has does no harm.
+  // One unreachable address must not cause a failure.
   const addresses = `127.0.0.1:9,${production.addresses()}`;
   const observer = await Observer.start(addresses, { dataDir, words: ["--for", "25s"] });
   requireEqual((statSync(dataDir).mode & 0o777).toString(8), "700", "the mode of a folder that was there");

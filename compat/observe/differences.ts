@@ -7,7 +7,7 @@ import { Production, type Form } from "./production.ts";
 import { atUsualPorts, Relay, relayHost } from "./relay.ts";
 import { require, requireEqual, tell, until, type Check } from "./scene.ts";
 
-/* One byte is changed somewhere, and the command has to tell. */
+/* Each check corrupts one byte, and `zabra observe` must report the difference. */
 
 async function requireDifferent(observer: Observer, sinceMs: number): Promise<void> {
   const line = await observer.line(
@@ -24,7 +24,7 @@ async function requireDifferent(observer: Observer, sinceMs: number): Promise<vo
   require(files.some((name) => name.startsWith("snapshot.")), "the folder has not stayed");
 }
 
-/** A znode with a text that stands nowhere else; answers the text. */
+/** Creates a znode with unique data and returns that data. */
 async function putNeedle(production: Production, path = newPath("needle")): Promise<string> {
   const needle = `the data of ${path}.`;
   await put((await production.follower()).port, path, needle);
@@ -42,14 +42,14 @@ async function inFolder(production: Production, kind: "snapshot" | "log"): Promi
   const snapshots = production.snapshotsSent();
   const again = (): Promise<Observer> => Observer.spawn(production.addresses(), { dataDir: first.dataDir });
   await requireDifferent(await again(), Date.now());
-  // Whatever starts it again, the difference is not forgotten.
+  // The difference must still be reported after a restart.
   await requireDifferent(await again(), Date.now());
   requireEqual(production.snapshotsSent() - snapshots, 0, "snapshots that would hide it");
 }
 
 /**
- * @param perSecond Other writes. With none, the end of the writer's session is the only transaction that
- * follows.
+ * @param perSecond Rate of background writes. If it is 0, the only transaction that follows is the close of
+ *   the writer's session.
  */
 async function inTransaction(production: Production, perSecond: number): Promise<void> {
   const relay = await Relay.open(production);
@@ -75,7 +75,8 @@ async function inSnapshot(production: Production): Promise<void> {
 }
 
 /**
- * Until the leader rests, its digests may be false ones from before the start. The first rest has to decide.
+ * Until the leader is idle, its digests may be mispredictions carried over from before the observer started.
+ * The difference must be reported at the first idle period.
  */
 async function inSnapshotFlooded(production: Production): Promise<void> {
   const relay = await Relay.open(production);
@@ -90,7 +91,7 @@ async function inSnapshotFlooded(production: Production): Promise<void> {
   await requireDifferent(observer, Date.now());
 }
 
-/** A follower comes back from a log with a changed byte, which Apache lets pass. */
+/** Restarts a follower from a log with a corrupted byte, which ZooKeeper does not reject. */
 async function amongVoters(form: Form): Promise<void> {
   const production = await Production.own(form);
   const path = newPath("needle");

@@ -11,25 +11,25 @@ import { Production } from "./production.ts";
 import { Relay, relayHost } from "./relay.ts";
 import { afterwards, newFolder, require, requireEqual, tell, until, type Check } from "./scene.ts";
 
-/* Things go wrong with the observer while clients write, and the leader is measured. */
+/* Injects faults into the observer while clients write, and measures the impact on the leader. */
 
-/** Some 55 MB: more than all buffers between the leader and the observer hold. */
+/** About 55 MB, which is more than all the buffers between the leader and the observer can hold. */
 const znodes = 50_000;
-/** The first snapshot, and the one more that an hour allows. */
+/** The initial snapshot plus the one additional snapshot that is allowed per hour. */
 const snapshotsMax = 2;
 
-/** What a fault has to work with. */
+/** The context passed to a fault. */
 interface Scene {
   readonly production: Production;
   readonly watch: LeaderWatch;
-  /** Of the row in the table. */
+  /** Name of the row in the results table. */
   readonly name: string;
 }
 
 type Moment = "within the snapshot" | "in step";
 type Fault = (observer: Observer, relay: Relay) => void;
 
-/** Starts the command behind a relay, and resolves when the fault has begun. */
+/** Starts the observer behind a relay, and resolves once the fault has been injected. */
 async function struck(
   { production, watch }: Scene,
   moment: Moment,
@@ -46,14 +46,17 @@ async function struck(
     await Promise.race([begun, observer.ended().catch(() => undefined)]);
     require(hasBegun, `no snapshot has begun\n     ${observer.story}`);
   }
-  // Notes the watcher while it still has its parent.
+  // Record the watchdog process's PID while its parent is still alive.
   observer.processes();
   fault(observer, relay);
   watch.faultBegins();
   return [observer, relay];
 }
 
-/** Gives it the time to come back or to end, and answers which it did. An end has to be explained. */
+/**
+ * Gives the observer time to recover or exit, and returns a description of the outcome. If it exits, it must
+ * print a reason.
+ */
 async function outcome(observer: Observer): Promise<string> {
   await observer.ended(8).catch(() => undefined);
   if (observer.exit === undefined) {
@@ -78,7 +81,10 @@ function suffers(moment: Moment, fault: Fault): (scene: Scene) => Promise<void> 
   };
 }
 
-/** The command replaces its second process: afterwards it is still ended when it stands still. */
+/**
+ * Checks that the observer replaces a lost watchdog process, and that the new watchdog kills the observer if
+ * it hangs.
+ */
 async function losesWatcher(scene: Scene, name: NodeJS.Signals): Promise<void> {
   let lost = 0;
   const [observer] = await struck(scene, "within the snapshot", ({ watcherPid }) => {
@@ -97,7 +103,7 @@ async function losesWatcher(scene: Scene, name: NodeJS.Signals): Promise<void> {
   await scene.watch.end(scene.name, `goes on; paused later, it ${await outcome(observer)}`, 1);
 }
 
-/** From now on it gets no more memory from the system. */
+/** Prevents the process from allocating any more memory. */
 function starve({ pid }: Observer): void {
   const kilobytes = /^VmData:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
   execFileSync("prlimit", ["--pid", String(pid), "--core=0", `--data=${Number(kilobytes) * 1024}`]);
@@ -109,7 +115,7 @@ async function smallDisk({ production, watch, name }: Scene, moment: Moment): Pr
   afterwards(() => execFileSync("umount", ["--lazy", disk]));
   const start = { dataDir: join(disk, "data") };
   const observer = await Observer[moment === "in step" ? "start" : "spawn"](production.addresses(), start);
-  // Fails when the disk is full.
+  // This write fails once the disk is full.
   if (moment === "in step")
     await writeFile(join(disk, "ballast"), Buffer.alloc(2 ** 28)).catch(() => undefined);
   await observer.ended();
@@ -119,8 +125,9 @@ async function smallDisk({ production, watch, name }: Scene, moment: Moment): Pr
 }
 
 /**
- * Within a snapshot only the leader's kernel ends it. This network gives up after 6 tries, some 25 s, in place of the 15
- * tries and 15 minutes that are usual; until then the queue grows with all that is written.
+ * Partitions the observer from the leader. During a snapshot, only the leader's kernel can close the
+ * connection, and the leader's queue grows with every write until then. The check therefore lowers the TCP
+ * retry limit to 6 (about 25 s) from the default of 15 (15 minutes).
  */
 async function cutOff(scene: Scene, moment: Moment): Promise<void> {
   const retries = "/proc/sys/net/ipv4/tcp_retries2";
@@ -138,7 +145,7 @@ async function tooLarge({ production, watch, name }: Scene): Promise<void> {
   const relay = await Relay.open(production);
   const observer = await Observer.spawn(production.addresses(relayHost), { words: ["--max-snapshot", "5m"] });
   await requireRefusal(observer, [/--max-snapshot/]);
-  // It has to remember the snapshot, or a loop of restarts would ask for more.
+  // The observer must record the snapshot attempt, or a restart loop would keep requesting snapshots.
   requireEqual(readdirSync(observer.dataDir), ["observe.json"], "what is left in its folder");
   await watch.isFree();
   await watch.end(name, `ends with 1 after ${Math.round(relay.leaderBytes / 1e6)} MB`, 1);
@@ -167,7 +174,10 @@ function contentOf(dataDir: string): string[] {
   return readdirSync(folder).map((name) => `${name} ${sumOf(join(folder, name))}`);
 }
 
-/** Answers the folder of an observer that has seen so many elections, and some writes. */
+/**
+ * Runs the given number of elections, lets an observer replicate some writes, and returns the observer's data
+ * directory.
+ */
 async function folderAfter(production: Production, elections: number): Promise<string> {
   for (let i = 0; i < elections; i++) await production.elect();
   const observer = await Observer.start(production.addresses());
@@ -186,7 +196,7 @@ async function refusesFolder(production: Production, dataDir: string, name: stri
   requireEqual(contentOf(dataDir), content, "the files of the folder");
 }
 
-/** The folder has later epochs than the leader. */
+/** Uses a data directory from another ensemble, whose epochs are higher than the leader's. */
 async function wrongEnsemble(kind: string, name: string): Promise<void> {
   const production = await Production.shared({ kind, znodes });
   const other = await Production.beside({ kind: "zabra" });
@@ -195,7 +205,10 @@ async function wrongEnsemble(kind: string, name: string): Promise<void> {
   await refusesFolder(production, dataDir, name);
 }
 
-/** Only the history tells the two apart. Without elections the folder looks as if it were a little behind. */
+/**
+ * Uses a data directory from before the ensemble was rebuilt, so only the history distinguishes the two
+ * ensembles. With no elections, the directory appears to be only slightly behind.
+ */
 async function rebuilt(kind: string, name: string, elections: number): Promise<void> {
   const production = await Production.own({ kind });
   const dataDir = await folderAfter(production, elections);
@@ -203,7 +216,7 @@ async function rebuilt(kind: string, name: string, elections: number): Promise<v
   await refusesFolder(production, dataDir, name);
 }
 
-/** A leader of 3.4 has nothing but a snapshot for one that lacks more than 500 transactions. */
+/** A 3.4 leader can only send a snapshot to a learner that is more than 500 transactions behind. */
 async function startsAgainAndAgain({ production, watch, name }: Scene): Promise<void> {
   let observer = await Observer.start(production.addresses());
   const start = { dataDir: observer.dataDir };
@@ -220,7 +233,7 @@ async function startsAgainAndAgain({ production, watch, name }: Scene): Promise<
   }
   tell(observer.stderr.trim());
   await observer.stop();
-  // The leader begins one at each start, and is hung up on.
+  // The leader starts sending a snapshot on every start, even when the observer then disconnects.
   await watch.end(name, "takes two snapshots, then waits", 4);
 }
 

@@ -18,7 +18,7 @@ const heads = [
 ];
 const rows: string[][] = [];
 
-/** Writes to an ensemble, and measures its leader five times a second. */
+/** Generates write load on an ensemble and samples its leader five times per second. */
 export class LeaderWatch {
   readonly load: Load;
   readonly #production: Production;
@@ -50,7 +50,7 @@ export class LeaderWatch {
     const leader = await production.leader();
     await until("an earlier observer has left", async () => (await leader.look()).observers === 0);
     const load = await Load.start(production.members, writesPerSecond, writeBytes);
-    // The leader keeps its last 500 transactions, which at first are the large ones that have made the tree.
+    // The leader caches its last 500 transactions. Flush out the large transactions that built the tree.
     await load.goesOn(550);
     const before = await leader.look("tidy");
     await load.goesOn(20);
@@ -61,18 +61,21 @@ export class LeaderWatch {
     return this.#production.snapshotsSent() - this.#snapshotsBefore;
   }
 
-  /** The time until the leader is free counts from here. Without this, the table has none. */
+  /**
+   * Starts timing how long the leader takes to drop the observer. If this is never called, that table cell is
+   * empty.
+   */
   faultBegins(): void {
     this.#faultMs = Date.now();
   }
 
-  /** Waits until the leader has let go of the observer. */
+  /** Waits until the leader has dropped the observer. */
   async isFree(seconds = 60): Promise<void> {
     await until("the leader lets go", async () => (await this.#leader.look()).observers === 0, seconds);
     if (this.#faultMs > 0) this.#freeAfterMs = Date.now() - this.#faultMs;
   }
 
-  /** Notes the figures, and requires that the ensemble has come through unharmed. */
+  /** Records the measurements and asserts that the ensemble was unaffected. */
   async end(name: string, command: string, snapshotsMax: number): Promise<void> {
     const { load } = this;
     await load.goesOn(300);
@@ -110,7 +113,7 @@ export class LeaderWatch {
   }
 }
 
-/** All that was measured, in Markdown; empty if nothing was. */
+/** Returns all measurements as a Markdown table, or an empty string if there are none. */
 export function harmTable(): string {
   if (rows.length === 0) return "";
   const lines = [heads, heads.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |\n`);

@@ -12,24 +12,24 @@ import { afterwards, newFolder, require, requireEqual, until } from "./scene.ts"
 export const program =
   process.env["ZABRA_PROGRAM"] ?? fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
 
-/** A line of standard output. One that is no JSON object has only `notJson`. */
+/** A parsed line of stdout. A line that is not a JSON object has only a `notJson` property. */
 export type Line = Readonly<Record<string, unknown>>;
 
 export interface Start {
   readonly dataDir?: string;
   readonly words?: readonly string[];
-  /** Without options for folder and ports. */
+  /** If true, no data directory or port options are passed. */
   readonly isBare?: boolean;
 }
 
-/** One run of `zabra observe`, seen from outside. */
+/** A `zabra observe` process, tested as a black box. */
 export class Observer {
   readonly lines: Line[] = [];
   readonly dataDir: string;
-  /** Its working directory. */
+  /** The process's working directory. */
   readonly folder = newFolder("observer");
   stderr = "";
-  /** The exit code or the signal, once its output has ended, too. */
+  /** The exit code or signal. It is set once the process has exited and its output streams have closed. */
   exit: number | string | undefined;
   readonly #process: ChildProcess;
   readonly #seen = new Set<number>();
@@ -37,7 +37,7 @@ export class Observer {
   private constructor(words: readonly string[], dataDir?: string) {
     this.dataDir = dataDir ?? join(this.folder, "zabra-observe");
     const named = dataDir === undefined ? [] : ["--data-dir", dataDir];
-    // A session of its own, by which its processes are found when their parent is gone.
+    // Start a new process session, so that child processes can still be found after their parent exits.
     const child = spawn(process.execPath, [program, "observe", ...words, ...named], {
       cwd: this.folder,
       detached: true,
@@ -64,19 +64,19 @@ export class Observer {
     return new Observer([addresses, ...ports.map(String), ...words], dataDir);
   }
 
-  /** Resolves with the first line, when the tree is complete. */
+  /** Starts an observer and resolves when it prints its first line, which means that its tree is complete. */
   static async start(addresses: string, start: Start = {}): Promise<Observer> {
     const observer = await Observer.spawn(addresses, start);
     await observer.line("the first line", (line) => "connectString" in line);
     return observer;
   }
 
-  /** Of the process that the user started, which holds the connections. */
+  /** PID of the main process, which the user starts and which holds the connections. */
   get pid(): number {
     return this.#process.pid ?? 0;
   }
 
-  /** Of the process that watches it. */
+  /** PID of the watchdog process. */
   get watcherPid(): number {
     const others = this.processes().filter((pid) => pid !== this.pid);
     require(others.length === 1, `the command has ${others.length} further processes, not one`);
@@ -100,7 +100,7 @@ export class Observer {
     return [`exit: ${this.exit ?? "none"}`, ...lines, this.stderr.slice(-1200)].join("\n     ");
   }
 
-  /** Those of its processes that live. */
+  /** Returns the PIDs of the command's processes that are still running. */
   processes(): number[] {
     const found: number[] = [];
     for (const pid of readdirSync("/proc").map(Number).filter(Number.isInteger)) {
@@ -112,7 +112,10 @@ export class Observer {
     return found;
   }
 
-  /** The first line from `from` on that fits. Throws if the command ends without one. */
+  /**
+   * Waits for the first matching line at or after index `from`. Throws if the command exits without printing
+   * one.
+   */
   async line(what: string, fits: (line: Line) => boolean, from = 0, seconds?: number): Promise<Line> {
     const find = (): Line | undefined => {
       const found = this.lines.slice(from).find(fits);
@@ -124,18 +127,18 @@ export class Observer {
     });
   }
 
-  /** The next line of progress. */
+  /** Waits for the next progress line. */
   async progress(): Promise<Line> {
     return this.line("a line of progress", isProgress, this.lines.length);
   }
 
-  /** Waits until it says that it has compared more than so far. */
+  /** Waits until the observer reports a higher `compared` count. */
   async comparesMore(): Promise<void> {
     const before = Number(this.lines.findLast(isProgress)?.["compared"] ?? 0);
     await this.line("it compares more", (line) => Number(line["compared"]) > before, this.lines.length);
   }
 
-  /** Waits until it has what the ensemble has now. */
+  /** Waits until the observer has caught up with the leader's current zxid. */
   async catchesUp(production: Production): Promise<void> {
     const zxid = await (await production.leader()).zxid();
     await until(`the observer has 0x${zxid.toString(16)}`, async () => {
@@ -144,7 +147,7 @@ export class Observer {
     });
   }
 
-  /** Reads every znode here and at the leader. Nobody may write meanwhile. */
+  /** Compares every znode on the observer and the leader. There must be no concurrent writes. */
   async hasTreeOf(production: Production, credentials?: string): Promise<void> {
     const theirs = await dumpTree((await production.leader()).port);
     await this.catchesUp(production);
@@ -164,12 +167,15 @@ export class Observer {
     await until("no process of the command is left", () => this.processes().length === 0, 30);
   }
 
-  /** Stops it as the contract says, and requires that it has found no difference. Answers the last line. */
+  /**
+   * Stops the observer with a signal, and asserts that it shuts down as specified and found no difference.
+   * Returns its last line.
+   */
   async stop(name: NodeJS.Signals = "SIGTERM"): Promise<Line> {
     this.processes();
     this.#process.kill(name);
     const exit = await this.ended();
-    // Without a first line it has compared nothing, which is no success.
+    // If the observer never printed its first line, it compared nothing, which counts as a failure.
     const [code, differ] = "connectString" in this.first ? [0, 0] : [1, undefined];
     require(exit === code, `${name} does not end it with ${code}\n     ${this.story}`);
     requireEqual(this.processes(), [], "processes that are left");
@@ -189,7 +195,7 @@ export function isProgress(line: Line): boolean {
   return "zxid" in line && "compared" in line && !("event" in line) && !("end" in line);
 }
 
-/** To a process that may be gone. */
+/** Sends a signal to a process, unless the process has already exited. */
 export function signal(pid: number, name: NodeJS.Signals): void {
   if (statOf(pid).length > 0) process.kill(pid, name);
 }
@@ -203,7 +209,10 @@ function parsed(line: string): Line {
   }
 }
 
-/** State, parent, group, session and so on; nothing of a process that is gone. */
+/**
+ * Returns the /proc stat fields (state, parent, process group, session and so on), or an empty array if the
+ * process has exited.
+ */
 function statOf(pid: number): string[] {
   try {
     return readFileSync(`/proc/${pid}/stat`, "utf8")

@@ -10,7 +10,10 @@ import { Production, type Member } from "./production.ts";
 import { requireEqual, tell, until, type Check } from "./scene.ts";
 import { dynamic } from "./settings.ts";
 
-/* A day's work in a few minutes, in an order that a seed gives. No difference may be told. */
+/*
+ * Compresses a day of routine operations into a few minutes, in a seeded random order. The observer must not
+ * report any difference.
+ */
 
 interface Day {
   readonly production: Production;
@@ -60,7 +63,10 @@ async function multisFail(day: Day): Promise<void> {
     await client.ask(1, OpCode.multi, multiBody(operations));
 }
 
-/** Apache's leader stumbles over the second operation, with the first one in its digest. */
+/**
+ * The ZooKeeper leader fails on the second operation, after it has already added the first operation to its
+ * digest.
+ */
 async function multiBreaksOff(day: Day): Promise<void> {
   const client = await session(anyMember(day).port);
   const noId = [text(newPath("never")), int(0), int(1), int(31), text("digest"), int(-1), int(0)];
@@ -91,7 +97,7 @@ async function goByThemselves(day: Day): Promise<void> {
   for (const path of [brief, container]) await vanishes(client, path);
 }
 
-/** A quota's counts are data that each server writes for itself. */
+/** Sets a quota. Each server writes the quota statistics locally. */
 async function setsQuota(day: Day): Promise<void> {
   const client = await session(anyMember(day).port);
   const path = newPath("limited");
@@ -187,7 +193,10 @@ async function work(kind: string, seed: number, passes: number): Promise<void> {
   tell(`${load.ackedCount} writes beside; ${JSON.stringify(await day.observer.stop())}`);
 }
 
-/** A false digest spoils all that follow while the leader never rests, also across a restart of the observer. */
+/**
+ * While the leader is never idle, one mispredicted digest makes all later digests wrong, even across an
+ * observer restart.
+ */
 async function flooded(kind: string): Promise<void> {
   const production = await Production.own({ kind });
   const start = (dataDir?: string): Promise<Observer> =>
@@ -208,14 +217,17 @@ async function flooded(kind: string): Promise<void> {
   await day.observer.stop();
 }
 
-/** The digests of the root and of a path that is not ASCII; the latter depends on the charset of the leader's JVM. */
+/**
+ * Checks the digests of the root znode and of non-ASCII paths. The latter depend on the charset of the
+ * leader's JVM.
+ */
 async function oddPaths(kind: string, charset: string): Promise<void> {
   const production = await Production.own({ kind, props: [`-Dfile.encoding=${charset}`] });
   const client = await session((await production.leader()).port);
   await ask(client, OpCode.create, createBody("/früh"));
   let observer = await Observer.start(production.addresses());
   const isBelieved = async (): Promise<void> => {
-    // Longer than it takes to tell a difference: first in silence, then beside writes.
+    // Wait longer than it takes to report a difference, first with no traffic and then after some writes.
     await pause(4000);
     await writeOften((await production.follower()).port, newPath("plain"), 10);
     await pause(4000);
@@ -242,7 +254,7 @@ async function oddPaths(kind: string, charset: string): Promise<void> {
   await observer.stop();
 }
 
-/** @param passes How often each kind of event happens. */
+/** @param passes Number of times that each type of event occurs. */
 export function ordinaryChecks(seed: number, passes: number): Check[] {
   const days = ["apache-3.9.6", "apache-3.6.4", "apache-3.4.14", "zabra"].map((kind) => ({
     name: `ordinary work ${kind}: nothing is told`,

@@ -11,24 +11,27 @@ import { afterwards, newFolder, require, runFolder, until } from "./scene.ts";
 
 export type Keys = Readonly<Record<string, string>>;
 
-/** The host in the list of members. Apache finds it at 127.0.0.1, everybody else where `leadNameTo` says. */
+/**
+ * Hostname used in the member list. ZooKeeper resolves it to 127.0.0.1, and all other processes resolve it to
+ * the address set by `leadNameTo`.
+ */
 export const membersName = "members";
 
-/** What an ensemble of three is like. */
+/** Options for a three-member ensemble. */
 export interface Form {
-  /** As of a `Place`: `apache`, `apache-3.4.14`, `zabra`. */
+  /** The implementation, in the same format as for `Place`: `apache`, `apache-3.4.14` or `zabra`. */
   readonly kind: string;
   readonly keys?: Keys;
   readonly props?: readonly string[];
-  /** Of each member, in the list. By default `membersName`. */
+  /** Each member's host in the member list. Defaults to `membersName`. */
   readonly hosts?: readonly string[];
-  /** `own`: each on a port of its own. `usual`: on port 8080 of its host. */
+  /** With `own`, each AdminServer has its own port. With `usual`, each listens on port 8080 of its host. */
   readonly adminServers?: "own" | "usual";
-  /** Znodes of 1 KB that it begins with. */
+  /** Number of 1 KB znodes to create at startup. */
   readonly znodes?: number;
 }
 
-/** What `LeaderProbe.java` answers. */
+/** The values reported by `LeaderProbe.java`. */
 export interface LeaderLook {
   readonly observers: number;
   readonly queuedPackets: number;
@@ -36,7 +39,7 @@ export interface LeaderLook {
   readonly heapBytes: number;
 }
 
-/** A member with the ports that it has beside that for clients. */
+/** An ensemble member, including its non-client ports. */
 export class Member extends Place {
   host = membersName;
   quorumPort = 0;
@@ -56,17 +59,17 @@ export class Member extends Place {
     return join(this.folder, "data");
   }
 
-  /** What follows `server.N=` in a static list. */
+  /** The value of the member's `server.N` setting in a static config. */
   get line(): string {
     return `${this.host}:${this.quorumPort}:${this.electionPort}`;
   }
 
-  /** Its line for a reconfiguration. */
+  /** Returns the member's server line for a reconfiguration. */
   joining(role = "participant"): string {
     return `server.${this.sid}=${this.line}:${role};127.0.0.1:${this.port}`;
   }
 
-  /** The last transaction that it has applied. */
+  /** Returns the zxid of the last transaction that the member has applied. */
   async zxid(): Promise<bigint> {
     return zxidAt(this.port);
   }
@@ -81,7 +84,7 @@ export class Member extends Place {
 
 let kept: { readonly form: string; readonly production: Production } | null = null;
 
-/** The ensemble that is observed: three voters with the times of Apache's sample configuration. */
+/** The observed ensemble: three voters with the timing settings from ZooKeeper's sample configuration. */
 export class Production {
   readonly form: Form;
   readonly folder: string;
@@ -92,13 +95,13 @@ export class Production {
     this.folder = newFolder(form.kind);
   }
 
-  /** For the running check alone. */
+  /** Stops any shared ensemble and starts an ensemble for the current check only. */
   static async own(form: Form): Promise<Production> {
     await Production.dropShared();
     return Production.beside(form);
   }
 
-  /** For the running check alone, and a shared one stays. */
+  /** Starts an ensemble for the current check only, and leaves any shared ensemble running. */
   static async beside(form: Form): Promise<Production> {
     const production = new Production(form);
     afterwards(() => production.kill());
@@ -106,7 +109,7 @@ export class Production {
     return production;
   }
 
-  /** Stays for the next check, if that asks for the same form. */
+  /** Returns an ensemble that the next check reuses if it requests the same options. */
   static async shared(form: Form): Promise<Production> {
     if (kept?.form === JSON.stringify(form)) return kept.production;
     await Production.dropShared();
@@ -125,7 +128,7 @@ export class Production {
     return this.form.kind.startsWith("apache-3.4");
   }
 
-  /** The client ports, as a user types them. */
+  /** Returns the client addresses as a connect string. */
   addresses(host = "127.0.0.1"): string {
     return this.members.map(({ port }) => `${host}:${port}`).join();
   }
@@ -143,7 +146,7 @@ export class Production {
     if (this.form.znodes !== undefined) await fill((await this.leader()).port, this.form.znodes);
   }
 
-  /** Its next launch has a new zoo.cfg with these members. */
+  /** Writes a new zoo.cfg that lists the given members. It takes effect at the member's next launch. */
   async configure(member: Member, members: readonly Member[] = this.members): Promise<void> {
     const { keys, props = [], adminServers } = this.form;
     const isDynamic = keys?.["reconfigEnabled"] === "true";
@@ -155,7 +158,7 @@ export class Production {
       syncLimit: "5",
       snapCount: "100000",
       preAllocSize: "4096",
-      // As each version has it by default.
+      // Use each version's default.
       "4lw.commands.whitelist": this.isOld ? "*" : "srvr",
       "admin.enableServer": String(adminServers !== undefined),
       "admin.serverAddress": isUsual ? member.host : "127.0.0.1",
@@ -165,7 +168,7 @@ export class Production {
       ),
       ...keys,
     });
-    // A place takes no version with a hyphen from its kind.
+    // `Place` cannot parse a version that contains a hyphen out of `kind`.
     if (member.kind.endsWith("-beta"))
       member.prefix = ["env", member.kind.replace("apache-", "APACHE_VERSION=")];
     member.props = member.kind === "zabra" ? props : [...props, ...javaWords(member.probePort)];
@@ -190,7 +193,7 @@ export class Production {
     });
   }
 
-  /** Loses all data and begins anew, at the same addresses. */
+  /** Wipes all data and restarts the ensemble at the same addresses. */
   async rebuild(): Promise<void> {
     await this.kill();
     for (const member of this.members) {
@@ -200,7 +203,7 @@ export class Production {
     await this.serving();
   }
 
-  /** Kills the leader, and starts it again when there is another one. */
+  /** Kills the leader and restarts it once a new leader has been elected. */
   async elect(): Promise<void> {
     const leader = await this.leader();
     await leader.server?.kill();
@@ -209,7 +212,10 @@ export class Production {
     await this.serving();
   }
 
-  /** Snapshots that its members have begun to send to anybody, by their logs. */
+  /**
+   * Returns the number of snapshots that the members have started sending to any learner, according to their
+   * logs.
+   */
   snapshotsSent(): number {
     const logs = this.members.map(({ server }) => server?.log() ?? "").join("");
     return logs.match(/Sending snapshot last zxid|and gets SNAP/g)?.length ?? 0;
@@ -229,7 +235,7 @@ function hostsText(address: string): string {
   return `127.0.0.1 localhost ${hostname()}\n${address} ${membersName}\n`;
 }
 
-/** Changes /etc/hosts, as the mount namespace of this run sees it. */
+/** Points the members' hostname at `address` by changing /etc/hosts within this run's mount namespace. */
 export function leadNameTo(address: string): void {
   const file = join(runFolder(), "hosts");
   const isMounted = existsSync(file);
@@ -237,7 +243,7 @@ export function leadNameTo(address: string): void {
   if (!isMounted) execFileSync("mount", ["--bind", file, "/etc/hosts"]);
 }
 
-/** Gives a JVM the probe, and host names of its own. */
+/** Returns JVM arguments that load the probe agent and use a separate hosts file. */
 function javaWords(probePort: number): string[] {
   const cwd = runFolder();
   if (!existsSync(join(cwd, "probe.jar"))) {
@@ -246,7 +252,7 @@ function javaWords(probePort: number): string[] {
     execFileSync("javac", ["-d", cwd, fileURLToPath(new URL("LeaderProbe.java", import.meta.url))]);
     execFileSync("jar", ["cfm", "probe.jar", "manifest", "LeaderProbe.class"], { cwd });
   }
-  // A full collection is to leave no garbage, so that two of them can be compared.
+  // A full GC must leave no garbage behind, so that heap sizes after two collections are comparable.
   return [
     "-XX:MarkSweepDeadRatio=0",
     `-javaagent:${cwd}/probe.jar=${probePort}`,

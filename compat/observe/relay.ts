@@ -6,7 +6,7 @@ import { afterwards } from "./scene.ts";
 
 export const relayHost = "127.0.0.2";
 
-/** Gives each member the port 2181 of its own host, and answers these addresses. */
+/** Proxies port 2181 on each member's host to that member, and returns those addresses. */
 export async function atUsualPorts({ members }: Production): Promise<string> {
   for (const { host, port } of members) {
     const server = createServer((near) => {
@@ -21,11 +21,12 @@ export async function atUsualPorts({ members }: Production): Promise<string> {
 }
 
 /**
- * The network between an observer and an ensemble. It has the members' ports at another address, to which their name
- * leads while it is open. It reads no faster than the other end does, and an end that closes is closed on the other side.
+ * A TCP proxy between an observer and an ensemble. It listens on the members' ports at a different address,
+ * and the members' hostname resolves to that address while the relay is open. It propagates backpressure and
+ * connection closes from one side to the other.
  */
 export class Relay {
-  /** What leaders have sent to the observer. */
+  /** Number of bytes that leaders have sent to the observer. */
   leaderBytes = 0;
   changedCount = 0;
   #needle: Buffer | null = null;
@@ -33,7 +34,7 @@ export class Relay {
   #isCut = false;
   readonly #sockets = new Set<Socket>();
 
-  /** @param closed Ports of each member that it does not pass on. */
+  /** @param closed The ports of each member that the relay does not forward. */
   static async open(
     production: Production,
     closed: readonly ("quorumPort" | "electionPort")[] = [],
@@ -51,17 +52,17 @@ export class Relay {
     return relay;
   }
 
-  /** The last byte of this text is changed the first time that a leader sends it. */
+  /** Corrupts the last byte of `needle` the first time a leader sends it. */
   change(needle: string): void {
     this.#needle = Buffer.from(needle);
   }
 
-  /** Acts when the leader has sent so many bytes, before another one passes. */
+  /** Calls `act` once the leader has sent the given number of bytes, before any more data is forwarded. */
   at(bytes: number, act: () => void): void {
     this.#mark = { bytes, act };
   }
 
-  /** The kernel drops each packet from and to the relay, so that neither end hears anything. Needs `nft`. */
+  /** Makes the kernel silently drop all packets to and from the relay. Requires `nft`. */
   cut(): void {
     const drops = `ip saddr ${relayHost} drop; ip daddr ${relayHost} drop;`;
     const input = `table ip cut { chain arriving { type filter hook input priority 0; ${drops} }; }\n`;
@@ -93,7 +94,7 @@ export class Relay {
     afterwards(() => server.close());
   }
 
-  /** Sees each chunk before it is passed on. */
+  /** Inspects each chunk before it is forwarded. */
   #watch(far: Socket): void {
     let tail = Buffer.alloc(0);
     far.on("data", (chunk: Buffer) => {

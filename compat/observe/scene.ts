@@ -3,13 +3,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pause } from "../ensemble/members.ts";
 
-/* What all checks of this folder share: their form, their folders, waiting, and tidying up. */
+/*
+ * Helpers shared by all checks in this directory: the `Check` type, temporary directories, polling and
+ * cleanup.
+ */
 
-/** One check. Words of the command line choose it by its name. */
+/** A check. Command-line arguments select checks by name. */
 export interface Check {
   readonly name: string;
   readonly isInSlice?: boolean;
-  /** A program that it needs beyond those that all need. */
+  /** A program that this check requires, in addition to those that all checks require. */
   readonly needs?: string;
   run(): Promise<void>;
 }
@@ -18,7 +21,7 @@ let parent: string | null = null;
 let foldersCount = 0;
 const undoings: (() => unknown)[] = [];
 
-/** The folder of everything that a run writes. */
+/** Returns the directory that holds all files written by this run. */
 export function runFolder(): string {
   return (parent ??= mkdtempSync(join(tmpdir(), "zabra-observe-")));
 }
@@ -29,7 +32,10 @@ export function newFolder(name: string): string {
   return folder;
 }
 
-/** Is done when the running check is over, however it ends; the last one first. */
+/**
+ * Registers a cleanup function to run when the current check ends, whether it passes or fails. Cleanups run
+ * in reverse order.
+ */
 export function afterwards(undo: () => unknown): void {
   undoings.push(undo);
 }
@@ -49,7 +55,10 @@ export function requireEqual(found: unknown, expected: unknown, what: string): v
   require(one === other, `${what}: ${one}, not ${other}`);
 }
 
-/** Asks until the answer is neither false nor undefined. The limit is for a machine that is very busy. */
+/**
+ * Polls until the result is neither false nor undefined. The default timeout allows for a heavily loaded
+ * machine.
+ */
 export async function until<T>(
   what: string,
   ask: () => T | false | undefined | Promise<T | false | undefined>,
@@ -64,7 +73,7 @@ export async function until<T>(
   }
 }
 
-/** A figure or a remark below the name of a check. */
+/** Prints a measurement or note under the check's name. */
 export function tell(line: string): void {
   process.stdout.write(`   ${line}\n`);
 }

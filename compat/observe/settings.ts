@@ -10,7 +10,9 @@ import { Observer } from "./observer.ts";
 import { Member, Production, type Keys } from "./production.ts";
 import { newFolder, require, requireEqual, type Check } from "./scene.ts";
 
-/* Ensembles that are not as they come: reconfigured, secured, with followers that take observers. */
+/*
+ * Checks against ensembles with non-default settings: reconfiguration, quorum security and observer masters.
+ */
 
 const stores = fileURLToPath(new URL("../../test/fixtures/tls/", import.meta.url));
 const loopback = ["127.0.0.1", "127.0.0.1", "127.0.0.1"];
@@ -32,7 +34,10 @@ async function observes(production: Production, words: readonly string[]): Promi
   return observer;
 }
 
-/** In the end the leader is a server that the observer can know from a new list alone. */
+/**
+ * Reconfigures the ensemble until the leader is a server that the observer can only know from an updated
+ * member list.
+ */
 async function reconfigured(kind: string): Promise<void> {
   const production = await Production.own({ kind, keys: dynamic });
   const { members } = production;
@@ -56,7 +61,8 @@ async function reconfigured(kind: string): Promise<void> {
   await load.goesOn(20);
   await observer.comparesMore();
   await load.stop();
-  // Once every named server is gone, the observer cannot verify that anonymous clients may read.
+  // Once all servers given on the command line are down, the observer cannot verify that anonymous clients
+  // have read access.
   const credentials = readFileSync(String(observer.first["login"]), "utf8").trim();
   await observer.hasTreeOf(production, members.length === 1 ? credentials : undefined);
   require(!(await configOf(comes.port)).includes("server.254"), "it has become a member");
@@ -73,7 +79,10 @@ async function takesFreeId(): Promise<void> {
   await observer.stop();
 }
 
-/** It would count as a voter and never vote. */
+/**
+ * The observer must exit if it is added as a voter, because it would count toward the quorum size but never
+ * vote.
+ */
 async function isAddedAsVoter(): Promise<void> {
   const production = await Production.own({ kind: "apache-3.9.6", keys: dynamic });
   const observer = await Observer.start(production.addresses());
@@ -142,7 +151,7 @@ async function withLogins(kind: string): Promise<void> {
   await refuses(production.addresses(), [/login|password/], [...configWords(keys), jaasFile("guessed")]);
 }
 
-/** Servers of 3.4 that do not answer `conf` tell nothing of their members. */
+/** ZooKeeper 3.4 servers do not expose their member list if `conf` is disabled. */
 async function byOption(): Promise<void> {
   const keys = { "4lw.commands.whitelist": "srvr" };
   const production = await Production.own({ kind: "apache-3.4.14", keys });
@@ -151,7 +160,7 @@ async function byOption(): Promise<void> {
   await (await observes(production, words)).stop();
 }
 
-/** Servers that were 3.4 a moment ago: some of them lack /zookeeper/config. */
+/** Observes servers that were just upgraded from 3.4, some of which do not have /zookeeper/config. */
 async function afterUpgrade(): Promise<void> {
   const production = await Production.own({
     kind: "apache-3.4.14",

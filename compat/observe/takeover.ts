@@ -7,12 +7,15 @@ import { Member, Production, type Keys } from "./production.ts";
 import { afterwards, tell, until, type Check } from "./scene.ts";
 import { dynamic } from "./settings.ts";
 
-/* The three ways of taking over, and back. Clients write all the time, and keep their sessions. */
+/*
+ * Tests the three ways of migrating to Zabra, each followed by a rollback. Clients write throughout and keep
+ * their sessions.
+ */
 
-/** An ensemble of Apache's that has been observed, and the clients that know what was acknowledged. */
+/** A ZooKeeper ensemble that has been observed, plus clients that track their acknowledged writes. */
 class Move {
   readonly production: Production;
-  /** The machine of the observer, with its folder. */
+  /** The member that takes over the observer's host and data directory. */
   readonly newcomer: Member;
   readonly #clients: LoadedEnsemble;
 
@@ -23,7 +26,7 @@ class Move {
   }
 
   static async begin(kind: string, keys: Keys = {}): Promise<Move> {
-    // The clients' comparison asks mntr.
+    // The clients' consistency check uses `mntr`.
     const more = { "4lw.commands.whitelist": "*", ...keys };
     const production = await Production.own({ kind, keys: more });
     const move = new Move(production, await Member.at(production.folder, 4, "zabra"));
@@ -37,13 +40,16 @@ class Move {
     return move;
   }
 
-  /** Clients write at these members meanwhile. Afterwards these have one tree, with all that was acknowledged. */
+  /**
+   * Calls `run` while clients write to the given members. Afterward, those members must have the same tree,
+   * containing every acknowledged write.
+   */
   async step(members: readonly Member[], run: () => Promise<void>): Promise<void> {
     this.#clients.places = [...members];
     await this.#clients.whileWriting(run);
   }
 
-  /** Starts a member anew, with another zoo.cfg if `members` are given. */
+  /** Restarts a member. If `members` is given, the new zoo.cfg lists those members. */
   async restart(member: Member, kind = member.kind, members?: readonly Member[]): Promise<void> {
     await member.server?.stop();
     member.kind = kind;
@@ -57,7 +63,10 @@ class Move {
     return [...this.production.members.filter((member) => member !== leader), leader];
   }
 
-  /** Shows that the newcomer votes: without it, those that are left are no majority. */
+  /**
+   * Verifies that the new member votes, by killing another member so that there is no majority without the
+   * new one.
+   */
   async needsNewcomer(): Promise<void> {
     const [one, other] = this.production.members.filter((member) => member !== this.newcomer);
     await this.step([other, this.newcomer], async () => {
@@ -68,7 +77,10 @@ class Move {
     await one.serving();
   }
 
-  /** For the way back. Its id is the highest: a member of ours calls nobody back whom its list lacks. */
+  /**
+   * Creates a ZooKeeper member for the rollback. It needs the highest ID, because Zabra does not dial back a
+   * server that is missing from its member list.
+   */
   async apacheAgain(): Promise<Member> {
     const member = await Member.at(this.production.folder, 5, this.production.form.kind);
     afterwards(() => member.server?.kill());
@@ -128,7 +140,8 @@ async function byRestarts(kind: string): Promise<void> {
   const add = async (comes: Member): Promise<void> => {
     const all = [...members, comes];
     await move.step(all, async () => {
-      // With four in the list three have to run, so the new one has to follow before another one stops.
+      // A four-member list needs three servers running, so the new server must be following before another
+      // one stops.
       await production.configure(comes, all);
       await comes.launch();
       await comes.serving();
@@ -139,7 +152,7 @@ async function byRestarts(kind: string): Promise<void> {
   const remove = async (goes: Member): Promise<void> => {
     const stays = members.filter((member) => member !== goes);
     await move.step(stays, async () => {
-      // Nobody follows a leader that its own list lacks.
+      // A server does not follow a leader that is missing from its own member list.
       if ((await production.leader()) === goes) await move.restart(goes);
       for (const member of await move.leaderLast())
         if (member !== goes) await move.restart(member, member.kind, stays);
@@ -158,8 +171,9 @@ async function byRestarts(kind: string): Promise<void> {
 }
 
 /**
- * Apache 3.8.4 is left out where one of its servers joins under load with an empty folder. It may throw in the middle of
- * that, under a leader of its own kind, and then reports digests that do not fit.
+ * ZooKeeper 3.8.4 is excluded from the checks in which a ZooKeeper server joins under load with an empty data
+ * directory. That version can throw while joining, even with a 3.8.4 leader, and then reports digest
+ * mismatches.
  */
 export const takeoverChecks: Check[] = [
   { name: "takeover apache-3.9.6: the same machines, and back", run: () => sameMachines("apache-3.9.6") },

@@ -1,4 +1,4 @@
-// Packs the package, installs it as people do, and uses it in each test runner: npm run compat:package
+// Packs the package, installs it as a user would, and uses it from each test runner: npm run compat:package
 import { execFile, spawnSync } from "node:child_process";
 import {
   copyFileSync,
@@ -22,12 +22,12 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "zabra-package-"));
 const project = join(folder, "project");
 const installed = join(project, "node_modules", "zabra");
-/** Two runs side by side; more take no less time on two cores. */
+/** Number of concurrent runs. More than two is no faster on two cores. */
 const lanes = 2;
 
 const execute = promisify(execFile);
 
-/** Runs a program in the project; what it prints is the reason where it fails. */
+/** Runs a program in the project. If it fails, the error includes its output. */
 async function run(program: string, ...words: string[]): Promise<void> {
   const env = { ...process.env, CI: "true", NO_COLOR: "1" };
   const bin = join(project, "node_modules", ".bin", program);
@@ -40,10 +40,10 @@ async function run(program: string, ...words: string[]): Promise<void> {
   }
 }
 
-/** Packs what `npm ci` has built, and unpacks it where npm would install it. */
+/** Packs the build output of `npm ci` and installs the tarball into the project. */
 async function install(): Promise<void> {
   cpSync(join(root, "compat", "package", "project"), project, { recursive: true });
-  // Each extension is another kind of module to the compiler.
+  // The compiler treats each extension as a different module format.
   for (const name of ["module.mts", "commonjs.cts"])
     copyFileSync(join(project, "types", "use.ts"), join(project, "types", name));
   writeFileSync(join(project, "server.pem"), makeCertificate({ hosts: ["localhost", "127.0.0.1"] }).pem);
@@ -63,17 +63,22 @@ async function install(): Promise<void> {
   );
 }
 
-/** Files of the package, by paths in it. */
+/** Returns the paths of all files in the installed package. */
 function packedFiles(): string[] {
   return readdirSync(installed, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name));
 }
 
-/** Bytes that a first server in memory may have Node compile: they are most of the time until it serves. */
+/**
+ * Maximum bytes of code that starting the first in-memory server may load. Compiling that code accounts for
+ * most of the startup time.
+ */
 const firstBytesMax = 800_000;
 
-/** Starts a server in memory; answers the files of the package that are loaded then, and after how many milliseconds. */
+/**
+ * Starts an in-memory server. Returns the package files that it loaded and the startup time in milliseconds.
+ */
 async function firstServer(): Promise<{ readonly files: readonly string[]; readonly ms: number }> {
   const code = `const startMs = performance.now();
     import("zabra").then(({ startServer }) => startServer()).then(() => {
@@ -85,7 +90,7 @@ async function firstServer(): Promise<{ readonly files: readonly string[]; reado
   return JSON.parse(stdout);
 }
 
-/** A login by Kerberos with a key tab that is missing; answers why the server does not start. */
+/** Starts a server configured for Kerberos with a missing keytab, and returns the startup error. */
 async function startByKerberos(): Promise<string> {
   const module = "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true";
   const file = join(project, "jaas.conf");
@@ -95,7 +100,9 @@ async function startByKerberos(): Promise<string> {
   return (await execute(process.execPath, ["-e", code], { cwd: project })).stdout;
 }
 
-/** Does what the manual says of spaces with a test runner, in a folder of the project. */
+/**
+ * Follows the manual's recipe for using spaces with the given test runner, in a subdirectory of the project.
+ */
 async function followRecipe(runner: string): Promise<void> {
   const cwd = mkdtempSync(join(project, "spaces-"));
   const env = { ...process.env, CI: "true", NO_COLOR: "1" };
@@ -151,7 +158,8 @@ await check("a first server in memory loads little", async () => {
 });
 await check("Kerberos finds koffi, which npm has installed with the package", async () => {
   const reason = await startByKerberos();
-  // Without the system's library, only koffi can say so.
+  // If the system library is missing, that error can only come from koffi, so it also proves that koffi was
+  // loaded.
   if (!/file '\/no\/keytab' not found|libgssapi_krb5; install it/.test(reason)) throw new Error(reason);
 });
 await check("a test costs little on a test server, and a space leaves nothing", async () => {

@@ -1,4 +1,6 @@
-// Installs the packed package with each package manager, and uses it on each line of Node: npm run compat:managers -- [manager…]
+// Installs the package tarball with each package manager and runs it on each Node release line.
+//
+//   npm run compat:managers -- [manager…]
 import { execFileSync, type ExecFileSyncOptions } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +16,7 @@ const folder = realpathSync(mkdtempSync(join(tmpdir(), "zabra-managers-")));
 const tools = join(cache, "managers");
 const tool = (...path: string[]): string => join(tools, "node_modules", ...path);
 
-/** The newest of each line that the package is made for. */
+/** The supported Node release lines. The latest release of each is tested. */
 const nodeLines = ["20", "22", "24", "26"];
 const versions = {
   pnpm: "12.30.1",
@@ -24,10 +26,10 @@ const versions = {
 };
 
 interface Manager {
-  /** Words that install what package.json names. */
+  /** Command that installs the dependencies in package.json. */
   readonly install: readonly string[];
   readonly files?: Readonly<Record<string, string>>;
-  /** Whether packages stay in their archives, and Node is told by yarn's files where to look. */
+  /** Whether packages stay in their archives and Node resolves them through Yarn's Plug'n'Play files. */
   readonly isPlugAndPlay?: boolean;
 }
 
@@ -41,7 +43,7 @@ const managers: Readonly<Record<string, Manager>> = {
   bun: { install: [tool("@oven", `bun-${here}`, "bin", "bun"), "install"] },
 };
 
-/** Serves like the program, and says so in its words. */
+/** A script that embeds a server and prints the same ready message as the `zabra` executable. */
 const embedding = `import { startServer } from "zabra";
 const [dataDir] = process.argv.slice(2);
 const server = await startServer(dataDir === undefined ? {} : { dataDir });
@@ -57,7 +59,9 @@ function run([command, ...words]: readonly string[], options: ExecFileSyncOption
   }).toString();
 }
 
-/** A project that has the package installed, and how Node runs there. */
+/**
+ * Creates a project with the package installed. Returns the directory and environment for running Node in it.
+ */
 function makeProject(name: string, archive: string): { cwd: string; env: NodeJS.ProcessEnv } {
   const { install, files, isPlugAndPlay } = managers[name];
   const cwd = join(folder, name);
@@ -75,13 +79,16 @@ function makeProject(name: string, archive: string): { cwd: string; env: NodeJS.
   return { cwd, env: { ...process.env, NODE_OPTIONS: isPlugAndPlay === true ? loading : "" } };
 }
 
-/** What starts the program: yarn has it in an archive, which only a Node with yarn's files can read. */
+/**
+ * Returns the command that starts `zabra`. With Plug'n'Play, it is inside an archive that Node can only read
+ * with Yarn's loader.
+ */
 function programOf(name: string, cwd: string): string[] {
   if (managers[name].isPlugAndPlay !== true) return [join(cwd, "node_modules", ".bin", "zabra")];
   return ["node", run([...yarn4.slice(0, 2), "bin", "zabra"], { cwd }).trim()];
 }
 
-/** Starts, writes, starts again on the same folder and reads. */
+/** Starts a server, writes a znode, restarts the server on the same directory, and reads the znode back. */
 async function useTwice(
   command: readonly string[],
   place: { cwd: string; env: NodeJS.ProcessEnv },

@@ -1,4 +1,5 @@
-// A smoke test of the built program. The arguments are the command that starts Node; the default is this Node.
+// Smoke test for the built program. The arguments are the command that starts Node, and default to the
+// current Node executable.
 import assert from "node:assert/strict";
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
@@ -68,11 +69,11 @@ function startServer(config: string): Promise<Zabra> {
   return new Zabra(config).waitFor("ready: serving");
 }
 
-/** Writes until the server is killed in the middle of a request. Returns the acknowledged paths. */
+/** Writes znodes, then kills the server while a request is in flight. Returns the acknowledged paths. */
 async function writeAndKill(port: number, server: Zabra): Promise<string[]> {
   const client = await connectClient(`127.0.0.1:${port}`);
   const paths = Array.from({ length: 300 }, (_, index) => `/znode-${index}`);
-  // Several batches, so that the server takes snapshots and rotates its log in between.
+  // Write in several batches, so that the server takes snapshots and rotates its log in between.
   for (let start = 0; start < paths.length; start += 50)
     await Promise.all(paths.slice(start, start + 50).map((path) => client.create(path, path)));
   const inFlight = client.create("/in-flight", "/in-flight").then(

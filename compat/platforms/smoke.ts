@@ -30,7 +30,10 @@ function requireNode(platform: string, major: string): string {
   }
 }
 
-/** The scenario itself runs under Wine, because Node for Windows cannot use the pipes of a Linux parent. */
+/**
+ * The scenario itself must run under Wine, because Node for Windows cannot use pipes inherited from a Linux
+ * parent.
+ */
 function runUnderWine(): number | null {
   requireCommand("wine", "wine and wine64");
   // Wine 8 cannot run Node 24.
@@ -49,14 +52,17 @@ function runUnderWine(): number | null {
     const args = [node, "--no-warnings", scenario];
     return spawnSync("wine", args, { ...options, env, stdio: ["ignore", output, output] }).status;
   } finally {
-    // Stops only the processes of this prefix.
+    // This stops only the processes in this Wine prefix.
     spawnSync("wineserver", ["-k"], { env });
     process.stdout.write(readFileSync(log));
     rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
-/** The scenario runs natively, because an emulated process cannot start another one without binfmt_misc. */
+/**
+ * The scenario itself runs natively, because an emulated process cannot spawn another emulated process
+ * without binfmt_misc.
+ */
 function runOnArm64(): number | null {
   requireCommand("qemu-aarch64", "qemu-user");
   const hasLibraries = ["libc.so.6", "libstdc++.so.6", "libatomic.so.1"].every((name) =>

@@ -1,5 +1,9 @@
-// Every way of docs/operating.md to back up and restore, as an operator goes it: npx tsx compat/restore/check.ts [word…]
-// Words choose checks by their names. FIRST_PORT: ports from there on, instead of free ones.
+// Tests every backup and restore procedure in docs/operating.md, the way an operator would perform it.
+//
+//   npx tsx compat/restore/check.ts [word…]
+//
+// Arguments select checks by name. Set FIRST_PORT to use consecutive ports from that number instead of
+// arbitrary free ports.
 import { cp, mkdir, readdir, rename, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { backUp, putIntoPlace, restoreLive } from "./manual.ts";
@@ -16,7 +20,7 @@ import {
   takeSnapshot,
 } from "./servers.ts";
 
-/** Restores a snapshot of one kind of server into the other one. */
+/** Takes a snapshot from a server of one implementation and restores it into a server of another. */
 async function streams(from: string, to: string): Promise<void> {
   const source = await lone(from, await folderFor(`${from}-to-${to}-source`));
   const target = await lone(to, await folderFor(`${from}-to-${to}-target`));
@@ -48,7 +52,7 @@ async function newestSnapshot(folder: string): Promise<string> {
   return join(version2, newest);
 }
 
-/** Moves `version-2` away and puts a snapshot into a new one. */
+/** Moves `version-2` aside and creates a new one that contains only the given snapshot. */
 async function replaceData(folder: string, snapshot: string): Promise<void> {
   const version2 = join(folder, "data", "version-2");
   await rename(version2, join(folder, "before")).catch(() => undefined);
@@ -57,13 +61,14 @@ async function replaceData(folder: string, snapshot: string): Promise<void> {
 }
 
 /**
- * Copies a snapshot file with one znode to `<folder>-copy`, and returns its name. Leaves the server stopped.
+ * Creates a snapshot that contains the given znode, copies it to `<folder>-copy`, and returns its file name.
+ * Leaves the server stopped.
  */
 async function snapshotWith(folder: string, path: string): Promise<string> {
   let { server } = await lone("zabra", folder);
   await create(server.port, path);
   await server.stop();
-  // A lone server writes a snapshot soon after a start that has replayed transactions.
+  // A standalone server writes a snapshot shortly after a startup that replayed transactions.
   ({ server } = await lone("zabra", folder));
   while (basename(await newestSnapshot(folder)) === "snapshot.0")
     await new Promise((go) => setTimeout(go, 50));
@@ -73,7 +78,10 @@ async function snapshotWith(folder: string, path: string): Promise<string> {
   return basename(file);
 }
 
-/** A lone server gets a snapshot alone, and then the folders of a stopped server. */
+/**
+ * Restores a standalone server first from a single snapshot file, and then from a copy of a stopped server's
+ * data directory.
+ */
 async function loneFiles(): Promise<void> {
   const folder = await folderFor("lone");
   const snapshot = join(`${folder}-copy`, await snapshotWith(folder, "/a"));
@@ -96,7 +104,7 @@ async function loneFiles(): Promise<void> {
   await server.stop();
 }
 
-// ---- an ensemble -----------------------------------------------------------------------------------------
+// Ensemble checks
 
 async function withEnsemble(
   name: string,
@@ -104,7 +112,7 @@ async function withEnsemble(
   kinds: readonly string[] = ["zabra", "zabra", "zabra"],
   keys: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  // A fourth member only observes.
+  // The fourth member, if any, is an observer.
   const ensemble = new Ensemble(name, kinds, keys, [4]);
   await ensemble.prepare();
   try {
@@ -157,7 +165,7 @@ const loneToEnsemble = (): Promise<void> =>
 
 /** Restores a running ensemble through its leader. */
 async function liveEnsemble(ensemble: Ensemble): Promise<void> {
-  // The first member joins a leader of the other two.
+  // Start the first member last, so that one of the other two is the leader.
   const [first, ...others] = ensemble.places;
   await ensemble.start(others);
   await ensemble.start([first]);
@@ -175,7 +183,10 @@ async function liveEnsemble(ensemble: Ensemble): Promise<void> {
   await ensemble.expect({ "/a": true, "/b": false, "/c": true });
 }
 
-/** The lines of the guide for a lone server: back up, check, restore live, restore from the file. */
+/**
+ * Runs the operating guide's commands on a standalone server: back up, verify, restore online, and restore
+ * from the file.
+ */
 async function manualLone(compression: string): Promise<void> {
   const keys = { "snapshot.compression.method": compression };
   const folder = await folderFor(`manual-${compression}`);
@@ -191,7 +202,7 @@ async function manualLone(compression: string): Promise<void> {
   ({ server, admin } = await lone("zabra", folder, keys));
   await expectNodes(server.port, { "/a": true, "/b": false, "/c": false });
   await server.stop();
-  // The way back.
+  // Roll back to ZooKeeper.
   await putIntoPlace(join(folder, "data"), backup);
   ({ server } = await lone("zabra", folder, keys));
   await server.stop();
@@ -200,7 +211,7 @@ async function manualLone(compression: string): Promise<void> {
   await server.stop();
 }
 
-/** The same lines, typed at each member in turn. */
+/** Runs the operating guide's commands against each member in turn. */
 async function manualEnsemble(ensemble: Ensemble): Promise<void> {
   await ensemble.start();
   const [first] = ensemble.places;
@@ -220,9 +231,12 @@ async function manualEnsemble(ensemble: Ensemble): Promise<void> {
   await ensemble.expect({ "/a": true, "/b": false, "/c": false });
 }
 
-/** A leader of Apache cannot restore for others. A member says so, and nothing changes. */
+/**
+ * A ZooKeeper leader cannot restore the other members. Checks that a Zabra member reports this and that no
+ * data changes.
+ */
 async function apacheLeads(ensemble: Ensemble): Promise<void> {
-  // Of two new servers, the one with the higher id is elected.
+  // Between two empty servers, the one with the higher ID wins the election.
   const [first, second, last] = ensemble.places;
   await ensemble.start([last, first]);
   await ensemble.start([second]);
@@ -235,7 +249,7 @@ async function apacheLeads(ensemble: Ensemble): Promise<void> {
   if (refused.ok || !/Stop that server until one of Zabra leads/.test(why))
     throw new Error(`the answer is ${why}`);
   await ensemble.expect({ "/a": true, "/b": true });
-  // What the answer advises.
+  // Follow the advice in the error response.
   await last.server?.stop();
   await restore(ensemble.adminOf(first), snapshot);
   await ensemble.start([last]);

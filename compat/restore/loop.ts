@@ -1,6 +1,8 @@
-// Restores a running ensemble again and again through any member while clients write, and kills its leader in the
-// middle of every third restore: npx tsx compat/restore/loop.ts [seconds]. All members must end with one tree, and each restore that is not
-// interrupted must succeed.
+// Repeatedly restores a running ensemble through a random member while clients write, and kills the leader
+// during every third restore. All members must end up with the same tree, and every uninterrupted restore
+// must succeed.
+//
+//   npx tsx compat/restore/loop.ts [seconds]
 import { rm } from "node:fs/promises";
 import { createBody, RawClient } from "../../test/support/rawClient.ts";
 import { pause } from "../ensemble/members.ts";
@@ -8,10 +10,10 @@ import { Ensemble, parent, postRestore, takeSnapshot } from "./servers.ts";
 
 const createType = 1;
 const writerCount = 6;
-/** Time for the members to agree, in tries of a quarter of a second. */
+/** Maximum number of polls, 250 ms apart, while waiting for the members to converge. */
 const triesMax = 100;
 
-/** Creates znodes until `isOver`, through whatever server answers. */
+/** Creates znodes through any available server until `isOver` returns true. */
 async function write(ensemble: Ensemble, number: number, isOver: () => boolean): Promise<void> {
   for (let count = 0; !isOver(); count++) {
     try {
@@ -25,7 +27,7 @@ async function write(ensemble: Ensemble, number: number, isOver: () => boolean):
   }
 }
 
-/** Returns the last zxid and the number of znodes of each member. */
+/** Returns each member's last zxid and znode count. */
 async function states(ensemble: Ensemble): Promise<string[]> {
   return Promise.all(
     ensemble.places.map(async (place) => {

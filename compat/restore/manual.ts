@@ -8,7 +8,7 @@ import { superUser } from "../folders/dumpTree.ts";
 const run = promisify(execFile);
 const root = fileURLToPath(new URL("../../", import.meta.url));
 
-/** The commands of the operating guide that back up and restore over HTTP, as they stand there. */
+/** Returns the operating guide's HTTP backup or restore commands, exactly as written. */
 async function linesOfManual(command: "snapshot" | "restore"): Promise<string[]> {
   const guide = await readFile(join(root, "docs/operating.md"), "utf8");
   const lines = guide
@@ -18,14 +18,17 @@ async function linesOfManual(command: "snapshot" | "restore"): Promise<string[]>
   return lines;
 }
 
-/** Runs a line of the guide in a folder, with the login and the port of this server. */
+/** Runs a command from the guide in `folder`, substituting this server's credentials and port. */
 async function type(line: string, folder: string, admin: string): Promise<void> {
   const words = line.replace("localhost:8080/commands", admin);
   const script = `set -e; login='Authorization: digest ${superUser}'; ${words}`;
   await run("bash", ["-c", script], { cwd: folder });
 }
 
-/** Backs up as the guide says, and checks the file. Returns its path, and the zxid that names it. */
+/**
+ * Takes a backup as described in the guide and verifies the file. Returns its path and the zxid to use in the
+ * snapshot's file name.
+ */
 export async function backUp(folder: string, admin: string): Promise<{ file: string; zxid: string }> {
   const file = join(folder, "backup");
   for (const line of await linesOfManual("snapshot")) {
@@ -33,19 +36,19 @@ export async function backUp(folder: string, admin: string): Promise<{ file: str
     const [, name = ""] = / -o (\S+)/.exec(line) ?? [];
     await rename(join(folder, name), file);
   }
-  // It ends with an error if the file is incomplete.
+  // This command fails if the file is incomplete.
   const { stdout } = await run(process.execPath, [join(root, "dist/bin/zabra.js"), "snapshot", file]);
   const [, zxid = ""] = /last processed zxid 0x([0-9a-f]+)$/.exec(stdout.trim()) ?? [];
   if (zxid === "") throw new Error(`the last line has no zxid: ${stdout.trim().split("\n").at(-1)}`);
   return { file, zxid };
 }
 
-/** Restores the file `backup` in a folder as the guide says, while the servers run. */
+/** Restores the `backup` file in `folder` into the running servers, as described in the guide. */
 export async function restoreLive(folder: string, admin: string): Promise<void> {
   for (const line of await linesOfManual("restore")) await type(line, folder, admin);
 }
 
-/** Puts a backup into place as the guide says under "From files". The server is stopped. */
+/** Installs a backup as described in the guide's "From files" section. The server must be stopped. */
 export async function putIntoPlace(
   dataDir: string,
   { file, zxid }: { readonly file: string; readonly zxid: string },

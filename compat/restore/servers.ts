@@ -10,25 +10,28 @@ import { Launched } from "../folders/launched.ts";
 const createType = 1;
 const existsType = 3;
 const syncType = 9;
-/** Everybody has all rights on `/`, so any login may restore. */
+/** The ACL on `/` grants all permissions to everyone, so any credentials are allowed to restore. */
 const login = { Authorization: "digest operator:secret" };
-/** Folder of everything that a run writes. The program deletes it at its end. */
+/** Directory for all files written by a run. It is deleted when the run ends. */
 export const parent = mkdtempSync(join(tmpdir(), "zabra-restore-"));
-/** FIRST_PORT: ports from there on, instead of free ones. */
+/**
+ * If FIRST_PORT is set, ports are assigned consecutively from that number instead of being arbitrary free
+ * ports.
+ */
 let nextPort = Number(process.env["FIRST_PORT"] ?? 0);
 
 async function port(): Promise<number> {
   return nextPort === 0 ? freePort() : nextPort++;
 }
 
-/** Makes a folder with a data folder in it. */
+/** Creates a directory with a `data` subdirectory. */
 export async function folderFor(name: string): Promise<string> {
   const folder = join(parent, name);
   await mkdir(join(folder, "data"), { recursive: true });
   return folder;
 }
 
-/** Creates znodes as a client with a session of its own. */
+/** Creates znodes using a new session. */
 export async function create(clientPort: number, ...paths: readonly string[]): Promise<void> {
   const client = await RawClient.open(clientPort);
   if (!(await client.connect())) throw new Error("no session");
@@ -39,7 +42,7 @@ export async function create(clientPort: number, ...paths: readonly string[]): P
   client.close();
 }
 
-/** Checks which znodes a server has, after it has everything from its leader. */
+/** Syncs the server with its leader, then checks which znodes exist. */
 export async function expectNodes(
   clientPort: number,
   expected: Readonly<Record<string, boolean>>,
@@ -54,7 +57,7 @@ export async function expectNodes(
   client.close();
 }
 
-/** Lone servers of the running check. */
+/** Standalone servers started by the current check. */
 export const launched: Launched[] = [];
 
 /** A running standalone server. */
@@ -64,7 +67,7 @@ export interface Lone {
   readonly admin: string;
 }
 
-/** Starts a standalone server with its AdminServer, on a folder that may hold data. */
+/** Starts a standalone server with its AdminServer enabled, in a directory that may already contain data. */
 export async function lone(
   kind: string,
   folder: string,
@@ -84,7 +87,7 @@ export async function lone(
   return { server, folder, admin: `http://127.0.0.1:${adminPort}/commands` };
 }
 
-/** Runs the admin command `snapshot`. */
+/** Runs the `snapshot` admin command and returns the snapshot. */
 export async function takeSnapshot(admin: string): Promise<Uint8Array<ArrayBuffer>> {
   const response = await fetch(`${admin}/snapshot?streaming=true`, { headers: login });
   if (!response.ok) throw new Error(`snapshot: ${response.status} ${await response.text()}`);
@@ -94,27 +97,27 @@ export async function takeSnapshot(admin: string): Promise<Uint8Array<ArrayBuffe
   return content;
 }
 
-/** Runs the admin command `restore`, and returns whatever it answers. */
+/** Runs the `restore` admin command and returns the response, whether or not it succeeded. */
 export async function postRestore(admin: string, body: Uint8Array<ArrayBuffer>): Promise<Response> {
   const headers = { ...login, "Content-Type": "application/octet-stream" };
   return fetch(`${admin}/restore?ensemble=true`, { method: "POST", headers, body });
 }
 
-/** Does the same, and fails unless the server is restored. */
+/** Like `postRestore`, but throws unless the restore succeeds. */
 export async function restore(admin: string, body: Uint8Array<ArrayBuffer>): Promise<void> {
   const response = await postRestore(admin, body);
   const answer = await response.text();
   if (!response.ok || !/"last_zxid"/.test(answer)) throw new Error(`restore: ${response.status} ${answer}`);
 }
 
-/** Members on one machine, each with its AdminServer. */
+/** An ensemble on a single machine, with an AdminServer on each member. */
 export class Ensemble {
   readonly places: readonly Place[];
   readonly #admins = new Map<Place, string>();
   readonly #more: Readonly<Record<string, string>>;
   readonly #observers: readonly number[];
 
-  /** @param more Further keys of each member. */
+  /** @param more Additional settings for every member. */
   constructor(
     name: string,
     kinds: readonly string[],

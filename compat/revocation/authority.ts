@@ -5,14 +5,14 @@ import { join } from "node:path";
 
 const serverUrl = "{server}";
 
-/** A certificate of a test: its extensions, in which `{server}` stands for the URL of the authority. */
+/** A test certificate. In `extensions`, `{server}` is a placeholder for the CA's URL. */
 export interface Leaf {
   readonly name: string;
   readonly extensions: string;
   readonly isRevoked?: boolean;
 }
 
-/** A certificate authority made with openssl, which publishes lists and answers by OCSP on the loopback. */
+/** An openssl-based certificate authority that serves CRLs and OCSP responses on the loopback interface. */
 export class Authority {
   readonly #folder: string;
   readonly #server: Server;
@@ -47,7 +47,10 @@ export class Authority {
     this.#server.close();
   }
 
-  /** Path of a file of the authority, such as `ca.pem` or `<name>.pem`, which has a certificate and its key. */
+  /**
+   * Returns the path of one of the CA's files, such as `ca.pem` or `<name>.pem`, which contains a certificate
+   * and its key.
+   */
   path(name: string): string {
     return join(this.#folder, name);
   }
@@ -126,7 +129,7 @@ export class Authority {
         return null;
       }
     }
-    // Java asks by GET where the question is short.
+    // Java sends short OCSP requests with GET.
     const asked =
       question.length > 0 ? question : Buffer.from(decodeURIComponent(path.slice("/ocsp/".length)), "base64");
     if (!path.startsWith("/ocsp")) return null;

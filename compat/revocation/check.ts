@@ -1,5 +1,7 @@
-// Revoked certificates at Apache's server and at Zabra: which clients each lets in, with ssl.crl and with ssl.ocsp.
-// npx tsx compat/revocation/check.ts
+// Compares certificate revocation in ZooKeeper and Zabra: which clients each server accepts with ssl.crl and
+// with ssl.ocsp.
+//
+//   npx tsx compat/revocation/check.ts
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -27,13 +29,13 @@ const leaves: readonly Leaf[] = [
   { name: "unanswered-and-revoked", extensions: responder("nobody") + list("list"), isRevoked: true },
 ];
 
-/** ConnectRequest with its length: no session yet, 10 s of timeout, 16 bytes of password. */
+/** A length-prefixed ConnectRequest for a new session, with a 10 s timeout and a 16-byte password. */
 const connectRequest = Buffer.alloc(49);
 connectRequest.writeInt32BE(45, 0);
 connectRequest.writeInt32BE(10_000, 16);
 connectRequest.writeInt32BE(16, 28);
 
-/** Resolves with whether a server gives a session to a client with this certificate. */
+/** Returns whether the server grants a session to a client with the given certificate. */
 async function isServed(port: number, authority: Authority, name: string): Promise<boolean> {
   const pem = await readFile(authority.path(`${name}.pem`));
   const ca = await readFile(authority.path("ca.pem"));
@@ -92,7 +94,7 @@ try {
         `${isSame ? "ok" : "FAIL"} ${setting}, ${theirs}${isSame ? "" : ` by Apache, not here`}\n`,
       );
     }
-    // A check in which every client is refused, or none, would show nothing.
+    // The comparison is meaningless if all clients are rejected or all are accepted.
     if (new Set(apache.map((line) => line.replace(/.*: /, ""))).size < 2) failed++;
   }
 } finally {

@@ -1,5 +1,7 @@
-// Apache's zkCli and `zabra shell` with the same one-line commands at the same server: npx tsx compat/shell/compare.ts.
-// With --record, what zkCli answers also becomes the golden answers of `npm test`.
+// Runs the same one-line commands through ZooKeeper's zkCli and `zabra shell` against one server, and
+// compares the output. With --record, zkCli's output is also saved as the golden file for `npm test`.
+//
+//   npx tsx compat/shell/compare.ts
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -15,7 +17,7 @@ const program = here("../../dist/bin/zabra.js");
 const golden = here("../../test/golden/shell/answers.json");
 const commands = readFileSync(here("commands.txt"), "utf8").trimEnd().split("\n").map(wordsOf);
 
-/** The classes of Apache ZooKeeper, which compat/launch/apache fetches. */
+/** Returns the classpath for Apache ZooKeeper, whose jars compat/launch/apache downloads. */
 function classPath(): string {
   const fetched = spawnSync(here("../launch/apache"), ["/dev/null"], { encoding: "utf8", timeout: 100_000 });
   if (fetched.error !== undefined) throw fetched.error;
@@ -25,7 +27,7 @@ function classPath(): string {
 
 const textOf = (base64: string): string => Buffer.from(base64.slice(1), "base64").toString();
 
-/** Runs all commands by zkCli, in one JVM. */
+/** Runs all commands through zkCli in a single JVM. */
 async function apacheRuns(before: readonly string[]): Promise<ShellRun[]> {
   const flags = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8"];
   const java = spawn("java", [...flags, "-cp", classPath(), here("ZkCliRunner.java")], {
@@ -44,7 +46,7 @@ async function apacheRuns(before: readonly string[]): Promise<ShellRun[]> {
   return runs;
 }
 
-/** Commands that the built program runs in a process of its own. The others run in this one, which takes less time. */
+/** Number of commands to run by spawning the built program. The rest run in-process, which is faster. */
 const ownProcessMax = 8;
 
 async function builtRun(before: readonly string[], words: readonly string[]): Promise<ShellRun> {

@@ -1,8 +1,10 @@
 /**
- * Known bugs of client libraries, each shown by one test and one fault of `zabra dev`: npx tsx compat/testing/bugs.ts [word…]
+ * Reproduces known bugs in client libraries, each with one test and one fault injected by `zabra dev`.
  *
- * The tests say what is right. So they fail with the library that has the bug, for the reason that is named here, and pass with
- * the one where it is mended. Words select by title.
+ *   npx tsx compat/testing/bugs.ts [word…]
+ *
+ * The tests assert the correct behavior, so they fail with the affected library version, for the reason
+ * listed here, and pass with the fixed version. Arguments select runs by title.
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -10,9 +12,9 @@ import { root } from "../manual/commands.ts";
 
 interface Run {
   readonly title: string;
-  /** A command below compat/testing. */
+  /** The command to run, relative to compat/testing. */
   readonly command: readonly string[];
-  /** What the failed test says. A test without it passes. */
+  /** Expected failure output. If unset, the test is expected to pass. */
   readonly says?: RegExp;
 }
 

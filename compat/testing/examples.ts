@@ -3,17 +3,17 @@ import { dirname, join } from "node:path";
 import { root } from "../manual/commands.ts";
 import { typeIn } from "../manual/shell.ts";
 
-/** Returns the sections of a page by their titles. What stands before the first one has the title "". */
+/** Returns a page's sections, keyed by title. The text before the first heading has the title "". */
 export function sectionsOf(page: string): Map<string, string> {
   const [start, ...sections] = readFileSync(join(root, page), "utf8").split(/^## /m);
   return new Map([["", start], ...sections.map((text) => [text.split("\n")[0], text] as const)]);
 }
 
 /**
- * Does what a section says, one block after the other. Returns its commands. A test file with "job" in its name
- * is saved twice, so that two files use the same paths side by side.
+ * Executes a section's code blocks in order and returns its shell commands. A test file with "job" in its
+ * name is saved twice, so that two test files use the same paths concurrently.
  *
- * @param typed What the reader has typed into the same shell before.
+ * @param typed Commands that the reader has already entered in the same shell.
  */
 export async function follow(
   text: string | undefined,

@@ -1,8 +1,10 @@
 /**
- * Follows docs/testing.md and the pages below it as a reader does: npx tsx compat/testing/page.ts [section…]
+ * Follows the instructions in docs/testing.md and its subpages as a reader would.
  *
- * Each section of the first page has a folder, in which the other pages go on. Commands are typed as they stand, and programs are saved under the name in the sentence
- * before them.
+ *   npx tsx compat/testing/page.ts [section…]
+ *
+ * Each section of the main page gets its own directory, which the subpages continue to use. Commands are run
+ * exactly as written, and each program is saved under the file name given in the preceding sentence.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -26,7 +28,7 @@ const env = {
   PATH: `${join(folder, "global", "bin")}:${python}/bin:${process.env["PATH"]}`,
 };
 
-/** What a project has before its reader comes to the page. */
+/** Files that each project is assumed to contain before the reader follows the page. */
 const projects: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   TypeScript: { "package.json": '{ "private": true }' },
   Java: { "pom.xml": readFileSync(join(root, "compat/testing/page.pom.xml"), "utf8") },
@@ -42,13 +44,16 @@ function place(section: string): string {
 }
 
 const spaces = sectionsOf("docs/testing/spaces.md");
-/** What goes on in the project of a section. */
+/** Subpage sections that continue in the project of a main page section. */
 const sequels: Readonly<Record<string, readonly (string | undefined)[]>> = {
   Python: [sectionsOf("docs/testing/client-bugs.md").get("Python"), spaces.get("pytest")],
   Java: [spaces.get("JUnit 5")],
   Go: [spaces.get("Go")],
 };
-/** A plugin of pytest must not get into the environment that other checks use, too. */
+/**
+ * Installs packages into a separate directory, so that a pytest plugin does not leak into the environment
+ * shared with other checks.
+ */
 const withOwnPackages = { ...env, PIP_TARGET: join(folder, "pip"), PYTHONPATH: join(folder, "pip") };
 
 const words = process.argv.slice(2);
@@ -58,7 +63,8 @@ const sections = sectionsOf("docs/testing.md");
 const known: string[] = [];
 await check("the package", async () => {
   const commands = await follow(sections.get(""), { cwd: place("start"), env });
-  // The shell that installs is not the one that tests, but the reader's is.
+  // Each block runs in a new shell, whereas a reader uses a single shell, so carry the variable assignments
+  // over.
   known.push(
     ...commands
       .join("")

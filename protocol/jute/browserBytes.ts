@@ -1,6 +1,6 @@
 import { decodeLikeJvm, encodeUnits } from "./stringsByHand.ts";
 
-/** Bytes with the functions for strings that Node's Buffer has, for browsers. */
+/** Browser replacement for Node's Buffer that implements its string methods. */
 class BrowserBytes extends Uint8Array<ArrayBufferLike> {
   utf8Slice(start: number, end: number): string {
     return decodeLikeJvm(this, start, end);
@@ -17,7 +17,7 @@ class BrowserBytes extends Uint8Array<ArrayBufferLike> {
   }
 }
 
-/** What `strings.ts` needs of Node's `Buffer`. */
+/** The subset of Node's `Buffer` API that `strings.ts` needs. */
 export const browserBuffer = {
   allocUnsafeSlow: (size: number): BrowserBytes => new BrowserBytes(new ArrayBuffer(size)),
   from: (bytes: ArrayBufferLike, offset: number, length: number): BrowserBytes =>

@@ -1,18 +1,18 @@
-/** Reason why the codec refused some bytes. */
+/** Reason why the codec rejected its input. */
 export type JuteErrorCode =
-  | "EOF" // the bytes end before the record does
-  | "LENGTH" // a length or count that no legal message has
+  | "EOF" // the input ends in the middle of the record
+  | "LENGTH" // a length or count is out of range
   | "VALUE"; // a value that the field's type does not allow
 
 /**
- * The only error that decoding throws. Its message names record, field and offset, so a log line tells which
- * byte of which message is wrong.
+ * The only error that decoding throws. Its message includes the record, field and offset, so that a log line
+ * identifies the offending message and byte.
  */
 export class JuteError extends Error {
   readonly code: JuteErrorCode;
-  /** Offset of the fault in the buffer that was read. */
+  /** Offset of the error in the input buffer. */
   readonly offset: number;
-  /** `Record.field`, once the record's codec has added it; "" before that. */
+  /** `Record.field`, or "" until the record's codec has added it. */
   readonly field: string;
 
   constructor(code: JuteErrorCode, offset: number, detail: string, field = "") {
@@ -27,7 +27,7 @@ export class JuteError extends Error {
   /** The message without field and offset. */
   readonly detail: string;
 
-  /** Returns the same error with `name` in front of its field path. */
+  /** Returns a copy of this error with `name` prepended to its field path. */
   within(name: string): JuteError {
     const path =
       this.field === "" ? name : this.field.startsWith("[") ? name + this.field : `${name}.${this.field}`;

@@ -4,14 +4,14 @@ import { readText } from "./textCache.ts";
 import { asBytes, type Bytes } from "./strings.ts";
 
 /**
- * Longest buffer or string that Apache accepts by default, in bytes: jute.maxbuffer (0xfffff) plus an extra
- * size that is as large.
+ * Maximum buffer or string length that ZooKeeper accepts by default, in bytes: jute.maxbuffer (0xfffff) plus
+ * an extra size of the same amount.
  */
 export const juteLengthMaxDefault = 2 * 0xfffff;
 
 /**
- * Copies bytes[start, end). `memory` is the buffer of `bytes`, and `offset` is where `bytes` begins in it.
- * Reading these two from `bytes` would take longer than a small copy.
+ * Copies bytes[start, end). `memory` is the underlying buffer of `bytes`, and `offset` is its byte offset.
+ * Both are passed in because reading them from `bytes` would cost more than a small copy.
  */
 export type BufferKeeper = (
   bytes: Uint8Array,
@@ -22,30 +22,30 @@ export type BufferKeeper = (
 ) => Uint8Array;
 
 /**
- * Reads jute's primitive types from a range of bytes, in place and big-endian, as java.io.DataInput does.
- * Each length is checked against `lengthMax` and the end of the range before anything is allocated. One
- * reader can serve many frames, see `reset`.
+ * Reads jute primitive types from a byte range without copying, in big-endian order like java.io.DataInput.
+ * Every length is checked against `lengthMax` and the end of the range before anything is allocated. A reader
+ * can be reused for many frames (see `reset`).
  */
 export class JuteReader {
   /** Offset in `bytes` of the next byte to read. */
   position = 0;
   /** Offset after the last byte that may be read. */
   end = 0;
-  /** Longest buffer or string, in bytes (jute.maxbuffer + extrasize). */
+  /** Maximum buffer or string length, in bytes (jute.maxbuffer + extrasize). */
   lengthMax: number;
   #bytes: Bytes;
-  /** The array as the caller passed it, by which `reset` recognises it. */
+  /** The array that the caller passed in, so that `reset` can recognize it. */
   #given: Uint8Array;
   #view: DataView;
-  /** Memory of the bytes. Making a view from it takes a third of the time that `subarray` takes. */
+  /** The underlying buffer. Creating a view from it takes a third of the time of `subarray`. */
   #buffer: ArrayBufferLike;
   #offset: number;
-  /** Copies the buffers that must outlast the frame. If it is null, the reader returns views of the frame. */
+  /** Copies buffers that must outlive the frame. If null, the reader returns views of the frame. */
   keeper: BufferKeeper | null = null;
-  /** The memory that the reader's views cover from end to end, for `resetWithin`; null if they do not. */
+  /** The underlying buffer if the reader's views span all of it, otherwise null. Used by `resetWithin`. */
   #whole: ArrayBufferLike | null = null;
 
-  /** @param lengthMax Longest buffer or string, in bytes. */
+  /** @param lengthMax Maximum buffer or string length, in bytes. */
   constructor(bytes: Uint8Array, start = 0, end = bytes.length, lengthMax = juteLengthMaxDefault) {
     this.lengthMax = lengthMax;
     this.#given = bytes;
@@ -57,7 +57,7 @@ export class JuteReader {
     this.end = end;
   }
 
-  /** The array that is being read. It belongs to the caller, who decides how long it stays valid. */
+  /** The array being read. The caller owns it and controls how long it stays valid. */
   get bytes(): Uint8Array {
     return this.#bytes;
   }
@@ -67,7 +67,7 @@ export class JuteReader {
     return this.end - this.position;
   }
 
-  /** Points the reader at `bytes[start, end)`. Allocates nothing if it has this array already. */
+  /** Points the reader at `bytes[start, end)`. Does not allocate if the reader already uses this array. */
   reset(bytes: Uint8Array, start: number, end: number): void {
     if (bytes !== this.#given) {
       this.#given = bytes;
@@ -82,8 +82,8 @@ export class JuteReader {
   }
 
   /**
-   * Points the reader at one of many views of the same memory, without an allocation. Positions count from
-   * the beginning of that memory.
+   * Points the reader at one of many views of the same buffer, without allocating. Positions are relative to
+   * the start of that buffer.
    */
   resetWithin({ buffer, byteOffset, byteLength }: Uint8Array): void {
     if (buffer !== this.#whole) {
@@ -105,7 +105,7 @@ export class JuteReader {
     return at;
   }
 
-  /** Skips these bytes if they come next, and tells whether they did. */
+  /** Skips `expected` if the input continues with those bytes. Returns true if they were skipped. */
   skip(expected: Uint8Array): boolean {
     const at = this.position;
     if (this.end - at < expected.length) return false;
@@ -118,7 +118,7 @@ export class JuteReader {
     return this.#bytes[this.#take(1)];
   }
 
-  /** Reads one byte. Any value but 0 is true. */
+  /** Reads one byte. Any nonzero value is true. */
   readBoolean(): boolean {
     return this.#bytes[this.#take(1)] !== 0;
   }
@@ -147,7 +147,10 @@ export class JuteReader {
     return length;
   }
 
-  /** Throws the right error. With both messages in `#readLength`, V8 makes a string of each length read. */
+  /**
+   * Throws the appropriate error. If both messages were built in `#readLength`, V8 would convert every length
+   * that is read to a string.
+   */
   #refuseLength(at: number, length: number): never {
     if (length < 0 || length > this.lengthMax)
       throw new JuteError("LENGTH", at, `length ${length} is not in 0..${this.lengthMax}`);
@@ -155,7 +158,7 @@ export class JuteReader {
     throw new JuteError("EOF", at, `length ${length} goes past the end, ${left} bytes left`);
   }
 
-  /** Reads a buffer or null. The result is a view of the frame: to keep it, copy it or set `keeper`. */
+  /** Reads a buffer or null. The result is a view of the frame. To retain it, copy it or set `keeper`. */
   readBuffer(): Uint8Array | null {
     const length = this.#readLength();
     if (length < 0) return null;
@@ -165,26 +168,28 @@ export class JuteReader {
     return new Uint8Array(this.#buffer, this.#offset + at, length);
   }
 
-  /** Skips a buffer and returns its length, or -1 for null. The buffer then ends at `position`. */
+  /**
+   * Skips a buffer and returns its length, or -1 for null. Afterward, `position` is the end of the buffer.
+   */
   skipBuffer(): number {
     const length = this.#readLength();
     if (length > 0) this.position += length;
     return length;
   }
 
-  /** Reads `size` bytes that have no length in front. The result is a view. */
+  /** Reads `size` bytes with no length prefix. The result is a view. */
   readBytes(size: number): Uint8Array {
     const at = this.#take(size);
     return new Uint8Array(this.#buffer, this.#offset + at, size);
   }
 
-  /** Reads a text of `size` bytes that has no length in front. */
+  /** Reads a string of `size` bytes with no length prefix. */
   readText(size: number): string {
     const at = this.#take(size);
     return readText(this.#bytes, this.#view, at, at + size);
   }
 
-  /** Reads a string or null. Decoding never fails, see jute/strings.ts. */
+  /** Reads a string or null. Decoding never fails (see jute/strings.ts). */
   readString(): string | null {
     const length = this.#readLength();
     if (length < 0) return null;
@@ -195,8 +200,8 @@ export class JuteReader {
 
   /**
    * Reads the element count of a vector. -1 means null. Any other count below 1 means an empty list, as in
-   * Apache (observed with -2). `elementBytesMin` is the shortest encoding of an element. It bounds the count
-   * by the bytes left, before anything is allocated.
+   * ZooKeeper (observed with -2). `elementBytesMin` is the minimum encoded size of an element. It is used to
+   * check the count against the remaining bytes before anything is allocated.
    */
   readVectorCount(elementBytesMin: number): number {
     const at = this.position;

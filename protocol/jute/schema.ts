@@ -3,8 +3,8 @@ import { JuteReader } from "./reader.ts";
 import { JuteWriter } from "./writer.ts";
 
 /**
- * A field type of the schema: how a value is read and written, and, as `T`, its type in TypeScript.
- * `bytesMin` is the shortest encoding. It bounds how many elements a vector may claim.
+ * A schema field type, which defines how a value is read and written. `T` is its TypeScript type. `bytesMin`
+ * is the minimum encoded size, which limits the element count that a vector may declare.
  */
 export interface JuteType<T> {
   readonly name: string;
@@ -16,11 +16,11 @@ export interface JuteType<T> {
 /** A type that can be a whole message or body. */
 export interface Codec<T> extends JuteType<T> {
   /**
-   * Reads a value from bytes[start, end) and ignores any bytes after it, as Apache does. Throws a JuteError
-   * that names record, field and offset.
+   * Decodes a value from bytes[start, end), ignoring trailing bytes as ZooKeeper does. On invalid input,
+   * throws a JuteError that identifies the record, field and offset.
    */
   decode(bytes: Uint8Array, start?: number, end?: number): T;
-  /** Returns the bytes of a value in an array that the caller owns. */
+  /** Encodes a value into a new array owned by the caller. */
   encode(value: T): Uint8Array;
 }
 
@@ -39,21 +39,24 @@ const primitive = <T>(
   write: (writer: JuteWriter, value: T) => void,
 ): JuteType<T> => ({ name, bytesMin, read, write });
 
-/** One byte. Any value but 0 reads as true. */
+/** One byte. Any nonzero value is read as true. */
 export const boolean = primitive(
   "boolean",
   1,
   (r) => r.readBoolean(),
   (w, v: boolean) => w.writeBoolean(v),
 );
-/** Signed 32 bits, as a number. */
+/** A signed 32-bit integer, represented as a number. */
 export const int = primitive(
   "int",
   4,
   (r) => r.readInt(),
   (w, v: number) => w.writeInt(v),
 );
-/** Signed 64 bits, always as a bigint, so that every zxid, session id, time and TTL is exact. */
+/**
+ * A signed 64-bit integer, always represented as a bigint so that zxids, session IDs, times and TTLs are
+ * exact.
+ */
 export const long = primitive(
   "long",
   8,
@@ -67,7 +70,7 @@ export const buffer = primitive(
   (r) => r.readBuffer(),
   (w, v: Uint8Array | null) => w.writeBuffer(v),
 );
-/** Text or null (length -1), encoded as jute/strings.ts explains. */
+/** A string or null (length -1). See jute/strings.ts for the encoding. */
 export const ustring = primitive(
   "ustring",
   4,
@@ -75,14 +78,14 @@ export const ustring = primitive(
   (w, v: string | null) => w.writeString(v),
 );
 
-/** A counted list or null. `element` is the type of its elements, for code that walks the schema. */
+/** A length-prefixed list or null. `element` is the element type, for code that walks the schema. */
 export interface VectorType<T> extends JuteType<T[] | null> {
   readonly element: JuteType<T>;
 }
 
 /**
- * Declares a counted list or null (count -1). Throws a RangeError if an element may take no bytes, because
- * then nothing would bound the count.
+ * Declares a length-prefixed list or null (count -1). Throws a RangeError if an element can be encoded in
+ * zero bytes, because the count would then be unbounded.
  */
 export function vector<T>(element: JuteType<T>): VectorType<T> {
   if (element.bytesMin < 1) throw new RangeError(`vector of ${element.name}, which may take no bytes`);
@@ -115,8 +118,8 @@ export function vector<T>(element: JuteType<T>): VectorType<T> {
 export type RecordShape = Readonly<Record<string, JuteType<unknown>>>;
 
 /**
- * Declares a record. The order of the keys in `shape` is the order on the wire. `byHand` does the same as
- * `shape` in half the time. It is for the few records that busy servers read and write all the time.
+ * Declares a record. The key order of `shape` is the wire order. `byHand` is a handwritten codec that is
+ * equivalent to `shape` but twice as fast. Use it for the few records on a busy server's hot path.
  */
 export function record<S extends RecordShape>(
   name: string,
@@ -166,7 +169,7 @@ export function record<T extends object>(
       return byHand.read(reader);
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
-      // Read the record again field by field, to name the field at fault.
+      // Reread the record field by field to identify the invalid field.
       reader.position = start;
       return read(reader);
     }
@@ -175,8 +178,8 @@ export function record<T extends object>(
 }
 
 /**
- * Throws a TypeError for what `encode` would drop: a field that is not there while one of the record is
- * missing, as after a slip of the pen, and a number that its bytes cannot hold.
+ * Throws a TypeError if `encode` would silently lose data: the value lacks a field and has an unknown one
+ * (probably a typo), or a number does not fit in its field.
  */
 function checkFields(name: string, fields: RecordType<unknown>["fields"], value: object): void {
   const source = value as Record<string, unknown>;
@@ -193,7 +196,7 @@ function checkFields(name: string, fields: RecordType<unknown>["fields"], value:
   }
 }
 
-/** Numbers without a sign stand for the same bytes. */
+/** Unsigned values are also accepted, because they encode to the same bytes as their signed equivalents. */
 function fits(type: JuteType<unknown>, value: unknown): boolean {
   if (type === int && typeof value !== "bigint") {
     const number = Number(value);
@@ -203,8 +206,8 @@ function fits(type: JuteType<unknown>, value: unknown): boolean {
 }
 
 /**
- * Declares a message that is not a plain record, by its own `read` and `write`. `read` may use everything up
- * to the reader's end. It throws only JuteErrors.
+ * Declares a message that is not a plain record, using custom `read` and `write` functions. `read` may
+ * consume all remaining input and must throw only JuteErrors.
  */
 export function codec<T>(
   name: string,

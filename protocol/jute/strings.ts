@@ -2,13 +2,14 @@ import { browserBuffer } from "./browserBytes.ts";
 import { decodeLikeJvm, encodeUnits } from "./stringsByHand.ts";
 
 /**
- * Strings as the JVM of an Apache server reads and writes them (observed; golden/wire/string_encoding).
- * - Reading is UTF-8 in which each ill-formed piece becomes U+FFFD. A three-byte surrogate counts as one
- *   piece.
- * - Writing encodes each UTF-16 unit on its own, so a code point above U+FFFF takes six bytes (CESU-8).
+ * Encodes and decodes strings the way the JVM of a ZooKeeper server does (observed;
+ * golden/wire/string_encoding).
+ * - Decoding is UTF-8, with each ill-formed sequence replaced by U+FFFD. A three-byte surrogate counts as one
+ *   sequence.
+ * - Encoding handles each UTF-16 code unit separately, so a code point above U+FFFF takes six bytes (CESU-8).
  *
- * This is the only file of `protocol` that knows Node: its Buffer decodes about three times as fast as
- * TextDecoder. It uses only the functions that are declared here. In a browser, `browserBytes.ts` has them.
+ * This is the only file in `protocol` that uses Node APIs, because Buffer decodes about three times as fast
+ * as TextDecoder. It uses only the methods declared here. In browsers, `browserBytes.ts` provides them.
  */
 interface NodeBytes extends Uint8Array {
   utf8Slice(start: number, end: number): string;
@@ -22,27 +23,27 @@ interface NodeBuffer {
 }
 declare const Buffer: NodeBuffer | undefined;
 
-/** What web pages know as `Buffer` lacks the fast functions. */
+/** The `Buffer` polyfills used by web pages lack the fast string methods. */
 const buffer: NodeBuffer =
   typeof Buffer !== "undefined" && "utf8Slice" in (Buffer.prototype ?? {}) ? Buffer : browserBuffer;
 
-/** Bytes with Node's fast functions for strings. */
+/** A byte array with Node's fast string methods. */
 export type Bytes = NodeBytes;
 
-/** Allocates `size` zeroed bytes that no other code shares: they are not taken from Node's pool. */
+/** Allocates `size` zeroed bytes outside Node's buffer pool, so the memory is not shared with other code. */
 export function allocateBytes(size: number): Bytes {
   return buffer.allocUnsafeSlow(size).fill(0) as Bytes;
 }
 
 /**
- * Allocates `size` bytes without clearing them, for a writer that shows only what it has written. They are
- * not taken from Node's pool.
+ * Allocates `size` uninitialized bytes outside Node's buffer pool, for a writer that exposes only the bytes
+ * it has written.
  */
 export function allocateUnwritten(size: number): Bytes {
   return buffer.allocUnsafeSlow(size);
 }
 
-/** Returns the same memory, as the type that has the fast functions for strings. */
+/** Returns a view of the same memory that has the fast string methods. */
 export function asBytes(bytes: Uint8Array): Bytes {
   return "utf8Slice" in bytes
     ? (bytes as Bytes)
@@ -51,29 +52,30 @@ export function asBytes(bytes: Uint8Array): Bytes {
 
 const replacement = "\ufffd";
 
-/** Decodes `bytes[start, end)` by the JVM's rules. Never throws. */
+/** Decodes `bytes[start, end)` using the JVM's rules. Never throws. */
 export function decodeString(bytes: Bytes, start: number, end: number): string {
   let i = start;
   while (i < end && bytes[i] <= 0x7f) i++;
   if (i === end) return bytes.latin1Slice(start, end);
   const text = bytes.utf8Slice(start, end);
-  // Node's decoder follows WHATWG, which splits ill-formed input into more pieces than the JVM does.
+  // Node's decoder follows WHATWG, which splits ill-formed input into more sequences than the JVM does.
   return text.includes(replacement) ? decodeLikeJvm(bytes, start, end) : text;
 }
 
-/** Returns the most bytes that `encodeString` may write for `text`. */
+/** Returns the maximum number of bytes that `encodeString` can write for `text`. */
 export function encodedLengthMax(text: string): number {
   return text.length * 3;
 }
 
 /**
- * Writes `text` at `offset` and returns the number of bytes written. The caller has made room for
- * `encodedLengthMax(text)`.
+ * Writes `text` at `offset` and returns the number of bytes written. The caller must reserve
+ * `encodedLengthMax(text)` bytes.
  */
 export function encodeString(bytes: Bytes, text: string, offset: number): number {
   const length = text.length;
   const written = bytes.utf8Write(text, offset, length * 3);
-  // Most texts are ASCII. Any other may have surrogates, which Node writes as four bytes or as U+FFFD.
+  // Most strings are ASCII. Other strings may contain surrogates, which Node writes as four bytes or as
+  // U+FFFD.
   return written === length || !hasSurrogate(text) ? written : encodeUnits(bytes, text, offset);
 }
 

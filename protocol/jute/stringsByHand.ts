@@ -1,9 +1,13 @@
 /*
- * Strings byte by byte: what no function of Node or a browser does as the JVM does, see strings.ts.
+ * Byte-by-byte string encoding and decoding, for the cases in which neither Node nor browsers match the JVM.
+ * See strings.ts.
  */
 const replacement = "\ufffd";
 
-/** Decodes as sun.nio.cs.UTF_8 does. The length of each ill-formed piece decides how many U+FFFD appear. */
+/**
+ * Decodes like sun.nio.cs.UTF_8. The length of each ill-formed sequence determines how many U+FFFD characters
+ * are produced.
+ */
 export function decodeLikeJvm(bytes: Uint8Array, start: number, end: number): string {
   let out = "";
   let i = start;
@@ -78,8 +82,8 @@ function isContinuation(byte: number): boolean {
 }
 
 /**
- * Writes each UTF-16 unit of `text` on its own, at `offset`, and returns the number of bytes written. The
- * caller has made room.
+ * Encodes each UTF-16 code unit of `text` separately, starting at `offset`, and returns the number of bytes
+ * written. The caller must reserve enough space.
  */
 export function encodeUnits(bytes: Uint8Array, text: string, offset: number): number {
   let at = offset;

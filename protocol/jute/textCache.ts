@@ -1,10 +1,10 @@
 import { decodeString, encodeString, type Bytes } from "./strings.ts";
 
 /*
- * A table of recent ASCII texts, found by their bytes. Clients name the same few paths again and again.
- * Reading a known text takes a tenth of the time of a new one. Maps find it by the hash that the string
- * already has. Writing its bytes takes less time than encoding it. Bytes are compared and copied as 32-bit
- * words, little-endian on every machine.
+ * A cache of recent ASCII strings, keyed by their bytes. Clients use the same few paths repeatedly. Reading a
+ * cached string takes a tenth of the time of decoding a new one, and Map lookups can reuse the hash already
+ * stored in the string. Writing its cached bytes is also faster than encoding it. Bytes are compared and
+ * copied as 32-bit words, little-endian on every platform.
  */
 
 const lengthMin = 4;
@@ -12,17 +12,17 @@ const lengthMax = 128;
 const textsMax = 4096;
 const wordsMax = lengthMax / 4;
 
-/** The known texts. The place of a text follows from its length and a few of its characters. */
+/** The cached strings. A string's slot is derived from its length and a few of its characters. */
 const texts: string[] = Array.from({ length: textsMax }, () => "");
 /**
- * The bytes of the texts. Those of the text at a place begin at `place * wordsMax`. If its length is no
- * multiple of 4, the last word overlaps the one before.
+ * The bytes of the cached strings. The bytes for slot `place` start at `place * wordsMax`. If the length is
+ * not a multiple of 4, the last word overlaps the previous one.
  */
 const words = new Int32Array(textsMax * wordsMax);
 
 /**
- * Computes the place of a text from its length and four of its characters. The caller passes them, because
- * reading a character costs more than this whole function.
+ * Computes the slot of a string from its length and four of its characters. The caller passes the characters
+ * in because reading one costs more than this entire function.
  */
 function placeOf(
   length: number,
@@ -35,7 +35,7 @@ function placeOf(
   return (hash ^ (hash >>> 15)) & (textsMax - 1);
 }
 
-/** Does the same as `decodeString`, but faster if the text is known. `view` shows the same bytes. */
+/** Like `decodeString`, but faster if the string is cached. `view` must cover the same memory as `bytes`. */
 export function readText(bytes: Bytes, view: DataView, start: number, end: number): string {
   const length = end - start;
   if (length < lengthMin || length > lengthMax) return decodeString(bytes, start, end);
@@ -57,7 +57,7 @@ function hasBytes(first: number, view: DataView, start: number, end: number): bo
   return at === end || view.getInt32(end - 4, true) === words[word];
 }
 
-/** Stores the bytes of a text; returns false if they are not ASCII. */
+/** Caches the bytes of a string. Returns false if they are not ASCII. */
 function remember(first: number, view: DataView, start: number, end: number): boolean {
   let word = first;
   let at = start;
@@ -68,8 +68,8 @@ function remember(first: number, view: DataView, start: number, end: number): bo
 }
 
 /**
- * Encodes a text as `encodeString` does, and remembers it. The path of a create goes to the log first and to
- * its client next.
+ * Encodes a string like `encodeString` and caches it. The path of a create request is written twice: first to
+ * the log and then in the reply to the client.
  */
 export function writeText(bytes: Bytes, view: DataView, text: string, at: number): number {
   const { length } = text;
@@ -83,7 +83,7 @@ export function writeText(bytes: Bytes, view: DataView, text: string, at: number
   );
   if (texts[place] !== text) {
     const written = encodeString(bytes, text, at);
-    // As many bytes as characters: the text is ASCII.
+    // One byte per character means that the string is ASCII.
     if (written === length) texts[place] = remember(place * wordsMax, view, at, at + length) ? text : "";
     return written;
   }

@@ -3,28 +3,28 @@ import { isLittleEndian, longCell, longHalves, lowerHalf, upperHalf } from "../l
 import { writeText } from "./textCache.ts";
 import { allocateUnwritten, encodeString, type Bytes } from "./strings.ts";
 
-/** The block of all writers without room, so that they take no memory of their own. */
+/** Buffer shared by all zero-capacity writers, so that they allocate no memory. */
 const noBlock = allocateUnwritten(0);
 const noView = new DataView(noBlock.buffer, 0, 0);
-/** The first block of such a writer is at least this large. */
+/** Minimum size of the first buffer that a zero-capacity writer allocates. */
 const firstCapacity = 256;
 
 /**
- * Writes jute's primitive types into one growing block. `beginFrame` and `endFrame` fill in a length that is
- * known only afterwards. So a frame is written once and never copied. Blocks are not cleared, but only bytes
- * below `length` are ever shown.
+ * Writes jute primitive types into a growable buffer. `beginFrame` and `endFrame` fill in a length prefix
+ * after the content is written, so a frame is written once and never copied. Buffers are not zeroed, but only
+ * the bytes below `length` are ever exposed.
  */
 export class JuteWriter {
   /** Number of bytes written so far, which is also the position of the next byte. */
   length = 0;
   #bytes: Bytes;
-  /** Memory of the block, kept here because it is needed often. */
+  /** The underlying ArrayBuffer, cached because it is accessed frequently. */
   #buffer: ArrayBufferLike;
   #view: DataView;
   #capacity: number;
   readonly #allocate: (size: number) => Bytes;
 
-  /** @param allocate Returns a new block, which must begin where its memory does. */
+  /** @param allocate Returns a new buffer, which must start at offset 0 of its underlying memory. */
   constructor(capacity = 256, allocate = allocateUnwritten) {
     this.#allocate = allocate;
     this.#bytes = capacity === 0 ? noBlock : allocate(capacity);
@@ -40,43 +40,44 @@ export class JuteWriter {
     this.#capacity = bytes.length;
   }
 
-  /** Size of the block in bytes. */
+  /** Size of the buffer in bytes. */
   get capacity(): number {
     return this.#capacity;
   }
 
   /**
-   * Makes room for `size` more bytes. The block at least doubles, so that n bytes cost O(n) copies in all.
+   * Ensures capacity for `size` more bytes. The buffer at least doubles when it grows, so writing n bytes
+   * copies O(n) bytes in total.
    */
   reserve(size: number): void {
     if (this.length + size > this.#capacity) this.#grow(size);
   }
 
-  /** Keeps `reserve` small, so that V8 inlines it into the many functions that call it. */
+  /** Split out to keep `reserve` small enough for V8 to inline into its many callers. */
   #grow(size: number): void {
     const grown = this.#allocate(Math.max(this.length + size, this.#capacity * 2 || firstCapacity));
     grown.set(this.#bytes.subarray(0, this.length));
     this.#useBlock(grown);
   }
 
-  /** Forgets what was written, but keeps the block. */
+  /** Discards the written bytes but keeps the buffer. */
   clear(): void {
     this.length = 0;
   }
 
-  /** Returns a view of what was written. It shares the writer's memory and is valid until the next write. */
+  /** Returns a view of the written bytes. It shares the writer's memory and is valid until the next write. */
   view(start = 0, end = this.length): Uint8Array {
     return new Uint8Array(this.#buffer, start, end - start);
   }
 
   /**
-   * Returns the same as `view`, as the type that Node's sockets accept unchanged. It takes longer to make.
+   * Like `view`, but returns the type that Node's sockets accept without conversion. It is slower to create.
    */
   chunk(): Uint8Array {
     return this.#bytes.subarray(0, this.length);
   }
 
-  /** Returns a copy of what was written, which the caller owns. */
+  /** Returns a copy of the written bytes, owned by the caller. */
   copy(): Uint8Array {
     const out = allocateUnwritten(this.length);
     out.set(this.#bytes.subarray(0, this.length));
@@ -84,8 +85,8 @@ export class JuteWriter {
   }
 
   /**
-   * Hands the block over to the caller, trimmed to what was written. The writer starts a new one of
-   * `capacity` bytes.
+   * Transfers ownership of the buffer to the caller, trimmed to the written bytes. The writer continues with
+   * a new buffer of `capacity` bytes.
    */
   detach(capacity = 256): Uint8Array {
     const out = this.#bytes.subarray(0, this.length);
@@ -94,7 +95,7 @@ export class JuteWriter {
     return out;
   }
 
-  /** Reserves `size` bytes, which the caller fills in through `target`. Returns where they begin. */
+  /** Reserves `size` bytes for the caller to fill in through `target`. Returns their start offset. */
   claim(size: number): number {
     this.reserve(size);
     const at = this.length;
@@ -102,7 +103,9 @@ export class JuteWriter {
     return at;
   }
 
-  /** The block, valid until the writer needs more room. Writing many numbers here takes half the time. */
+  /**
+   * A view of the buffer, valid until the buffer grows. Writing many numbers directly to it is twice as fast.
+   */
   get target(): DataView {
     return this.#view;
   }
@@ -140,14 +143,14 @@ export class JuteWriter {
     this.length += 8;
   }
 
-  /** Writes bytes without a length in front. */
+  /** Writes bytes with no length prefix. */
   writeBytes(bytes: Uint8Array): void {
     this.reserve(bytes.length);
     copyAll(bytes, this.#bytes, this.length);
     this.length += bytes.length;
   }
 
-  /** Writes `length` bytes of `bytes` from `start` on. */
+  /** Writes `length` bytes of `bytes`, starting at `start`. */
   writePart(bytes: Uint8Array, start: number, length: number): void {
     this.reserve(length);
     copyPart(bytes, start, start + length, this.#bytes, this.length);
@@ -155,20 +158,20 @@ export class JuteWriter {
   }
 
   /**
-   * Writes `length` bytes of `words`, from the word `from` on. `words` must cover its whole buffer. This is
-   * the fastest way for up to some hundred bytes.
+   * Writes `length` bytes of `words`, starting at word index `from`. `words` must span its entire buffer.
+   * This is the fastest method for up to a few hundred bytes.
    */
   writeWords(words: Int32Array, from: number, length: number): void {
     if (!isLittleEndian || length > wordsBytesMax)
       return this.writePart(new Uint8Array(words.buffer), from * 4, length);
-    // Up to three extra bytes are copied, which the next write covers. With a variable for `true`, this
-    // function takes twice as long.
+    // Copies up to three extra bytes, which the next write overwrites. Replacing the literal `true` with a
+    // variable makes this function twice as slow.
     this.reserve(length + 3);
     const view = this.#view;
     const end = this.length + length;
     let at = this.length;
     let word = from;
-    // Four words a round: V8 checks the memory of both arrays again in each round.
+    // Copy four words per iteration, because V8 rechecks the memory of both arrays on every iteration.
     for (; at + 16 <= end; at += 16, word += 4) {
       view.setInt32(at, words[word], true);
       view.setInt32(at + 4, words[word + 1], true);
@@ -194,7 +197,7 @@ export class JuteWriter {
     this.length += 4 + written;
   }
 
-  /** Writes text without a length in front. */
+  /** Writes a string with no length prefix. */
   writeText(text: string): void {
     this.reserve(text.length * 3);
     this.length += encodeString(this.#bytes, text, this.length);
@@ -205,7 +208,7 @@ export class JuteWriter {
     this.writeInt(count);
   }
 
-  /** Reserves four bytes for a length; returns the mark for `endFrame`. */
+  /** Reserves four bytes for a length prefix and returns the mark to pass to `endFrame`. */
   beginFrame(): number {
     const mark = this.length;
     this.writeInt(0);
@@ -217,7 +220,7 @@ export class JuteWriter {
     this.#view.setInt32(mark, this.length - mark - 4);
   }
 
-  /** Takes back everything after the first `length` bytes. */
+  /** Discards everything after the first `length` bytes. */
   truncate(length: number): void {
     this.length = length;
   }

@@ -2,9 +2,9 @@ import type { Codec } from "../jute/schema.ts";
 import { OpCode, requestTypes } from "../opcodes.ts";
 import { MultiRequest, MultiResponse } from "./multiRecords.ts";
 
-/** Tables of the record that is the body of each frame (spec/client.md#opcodes). */
+/** Tables that map each opcode to the record type of its frame body (spec/client.md#opcodes). */
 
-/** Request bodies by opcode. Opcodes that no client may send are missing, except createSession. */
+/** Request bodies by opcode. Opcodes that clients may not send are omitted, except for createSession. */
 export const requestBodies = {
   ...recordsOf("request"),
   [OpCode.multi]: MultiRequest,
@@ -12,9 +12,9 @@ export const requestBodies = {
 } as const;
 
 /**
- * Reply bodies by the opcode of the request, for ReplyHeader.err 0. With any other err, the frame ends after
- * the header. There are two exceptions: a failed sasl has a null token, and a multiRead that held a write has
- * the results so far.
+ * Reply bodies by request opcode, for replies whose ReplyHeader.err is 0. With any other err, the frame ends
+ * after the header. There are two exceptions: a failed sasl reply carries a null token, and the reply to a
+ * multiRead that contained a write carries the results up to that point.
  */
 export const replyBodies = {
   ...recordsOf("reply"),
@@ -42,12 +42,12 @@ function indexByOpCode(table: Readonly<Record<number, unknown>>): Map<number, Co
   return new Map(Object.entries(table).map(([opCode, body]) => [Number(opCode), body as Codec<unknown>]));
 }
 
-/** Returns the codec of a request's body, or undefined if no client may send this opcode. */
+/** Returns the codec for a request body, or undefined if clients may not send this opcode. */
 export function requestBodyOf(opCode: number): Codec<unknown> | undefined {
   return requestBodyByOpCode.get(opCode);
 }
 
-/** Returns the codec of a successful reply's body, or undefined if there is no such reply. */
+/** Returns the codec for the body of a successful reply, or undefined if the opcode has none. */
 export function replyBodyOf(opCode: number): Codec<unknown> | undefined {
   return replyBodyByOpCode.get(opCode);
 }

@@ -12,21 +12,21 @@ import {
 } from "../jute/schema.ts";
 import { JuteWriter } from "../jute/writer.ts";
 
-/** Records of the client wire, as zookeeper.jute declares them (org.apache.zookeeper.data and .proto). */
+/** Records of the client protocol, as declared in zookeeper.jute (org.apache.zookeeper.data and .proto). */
 
 /** The empty body of a frame that ends after its header. */
 export const Empty = record<Record<never, never>>("Empty", {});
 export type Empty = Infer<typeof Empty>;
 
-/** An identity: an authentication scheme, such as `digest`, and an id in the form of that scheme. */
+/** An identity: an authentication scheme, such as `digest`, and an ID in that scheme's format. */
 export const Id = record("Id", { scheme: ustring, id: ustring });
 export type Id = Infer<typeof Id>;
 
-/** An entry of an ACL: an identity and what it may do, as bits of `Perms`. */
+/** An ACL entry: an identity and its permissions, as a bitmask of `Perms`. */
 export const ACL = record("ACL", { perms: int, id: Id });
 export type ACL = Infer<typeof ACL>;
 
-/** The only ACL entry of nearly every znode: everybody may do everything. */
+/** The open ACL entry, which grants all permissions to anyone. Nearly every znode has only this entry. */
 const openEntry: ACL = Object.freeze({ perms: 31, id: Object.freeze({ scheme: "world", id: "anyone" }) });
 const anyList = vector(ACL);
 const openBytes = bytesOf([openEntry]);
@@ -38,8 +38,8 @@ function bytesOf(list: ACL[]): Uint8Array {
 }
 
 /**
- * An ACL: a list of entries, or null. The open list is recognised by its bytes, because decoding it would
- * cost more than the rest of a create.
+ * An ACL: a list of entries, or null. The open ACL is recognized by its bytes, because decoding it would cost
+ * more than the rest of a create request.
  */
 export const AclList: VectorType<ACL> = {
   ...anyList,
@@ -71,8 +71,8 @@ export const ClientInfo = record("ClientInfo", { authScheme: ustring, user: ustr
 export type ClientInfo = Infer<typeof ClientInfo>;
 
 /**
- * First message of a client. Clients since 3.4 add a byte for read-only mode. It is read separately, because
- * the reply has that byte only if the request has it.
+ * The first message from the client. Since 3.4, clients append a byte for read-only mode. That byte is read
+ * separately, because the response includes it only if the request does.
  */
 export const ConnectRequest = record("ConnectRequest", {
   protocolVersion: int,
@@ -83,7 +83,10 @@ export const ConnectRequest = record("ConnectRequest", {
 });
 export type ConnectRequest = Infer<typeof ConnectRequest>;
 
-/** First message of the server: the session and its timeout in ms, which is 0 if the session is refused. */
+/**
+ * The first message from the server: the session and its timeout in ms. The timeout is 0 if the session is
+ * rejected.
+ */
 export const ConnectResponse = record("ConnectResponse", {
   protocolVersion: int,
   timeOut: int,
@@ -92,15 +95,15 @@ export const ConnectResponse = record("ConnectResponse", {
 });
 export type ConnectResponse = Infer<typeof ConnectResponse>;
 
-/** Head of each request: the client's number for it, and its opcode. */
+/** Header of every request: the client-assigned xid and the opcode. */
 export const RequestHeader = /* @__PURE__ */ record("RequestHeader", { xid: int, type: int });
 export type RequestHeader = Infer<typeof RequestHeader>;
 
-/** Head of each reply and event: the xid of the request or a value of `Xid`, a zxid, and an `ErrorCode`. */
+/** Header of every reply and watch event: the request's xid or an `Xid` value, a zxid, and an `ErrorCode`. */
 export const ReplyHeader = record("ReplyHeader", { xid: int, zxid: long, err: int });
 export type ReplyHeader = Infer<typeof ReplyHeader>;
 
-/** Head of each operation and result in a multi. `done` marks the end of the list. */
+/** Header of each operation and result in a multi. `done` marks the end of the list. */
 export const MultiHeader = record("MultiHeader", { type: int, done: boolean, err: int });
 export type MultiHeader = Infer<typeof MultiHeader>;
 
@@ -161,7 +164,7 @@ export type Create2Response = Infer<typeof Create2Response>;
 export const DeleteRequest = record("DeleteRequest", { path: ustring, version: int });
 export type DeleteRequest = Infer<typeof DeleteRequest>;
 
-/** Body of deleteContainer, also as a client may send it. */
+/** Body of deleteContainer, which clients can also send. */
 export const DeleteContainerRequest = record("DeleteContainerRequest", { path: ustring });
 export type DeleteContainerRequest = Infer<typeof DeleteContainerRequest>;
 
@@ -169,7 +172,7 @@ export type DeleteContainerRequest = Infer<typeof DeleteContainerRequest>;
 export const CheckVersionRequest = record("CheckVersionRequest", { path: ustring, version: int });
 export type CheckVersionRequest = Infer<typeof CheckVersionRequest>;
 
-/** Reads and writes path, data and version: the fields of a setData and of its transaction. */
+/** Reads and writes path, data and version, the fields shared by the setData request and its transaction. */
 export const pathDataVersion: Pick<JuteType<SetDataRequest>, "read" | "write"> = {
   read(reader) {
     const path = reader.readString();
@@ -216,7 +219,7 @@ export type GetACLRequest = Infer<typeof GetACLRequest>;
 export const GetACLResponse = record("GetACLResponse", { acl: AclList, stat: Stat });
 export type GetACLResponse = Infer<typeof GetACLResponse>;
 
-/** Body of exists. `watch` leaves a watch, also on a znode that does not exist. */
+/** Body of exists. `watch` sets a watch, even if the znode does not exist. */
 export const ExistsRequest = record("ExistsRequest", { path: ustring, watch: boolean });
 export type ExistsRequest = Infer<typeof ExistsRequest>;
 
@@ -224,7 +227,7 @@ export type ExistsRequest = Infer<typeof ExistsRequest>;
 export const ExistsResponse = record("ExistsResponse", { stat: Stat });
 export type ExistsResponse = Infer<typeof ExistsResponse>;
 
-/** Body of getData. `watch` leaves a watch on the znode. */
+/** Body of getData. `watch` sets a watch on the znode. */
 export const GetDataRequest = record(
   "GetDataRequest",
   { path: ustring, watch: boolean },
@@ -246,7 +249,7 @@ export type GetDataRequest = Infer<typeof GetDataRequest>;
 export const GetDataResponse = record("GetDataResponse", { data: buffer, stat: Stat });
 export type GetDataResponse = Infer<typeof GetDataResponse>;
 
-/** Body of getChildren and getChildren2. `watch` leaves a watch on the list of children. */
+/** Body of getChildren and getChildren2. `watch` sets a watch on the list of children. */
 export const GetChildrenRequest = record("GetChildrenRequest", { path: ustring, watch: boolean });
 export type GetChildrenRequest = Infer<typeof GetChildrenRequest>;
 
@@ -258,7 +261,7 @@ export type GetChildrenResponse = Infer<typeof GetChildrenResponse>;
 export const GetChildren2Response = record("GetChildren2Response", { children: vector(ustring), stat: Stat });
 export type GetChildren2Response = Infer<typeof GetChildren2Response>;
 
-/** Body of getEphemerals: asks for the session's ephemeral znodes whose paths begin with `prefixPath`. */
+/** Body of getEphemerals, which lists the session's ephemeral znodes whose paths start with `prefixPath`. */
 export const GetEphemeralsRequest = record("GetEphemeralsRequest", { prefixPath: ustring });
 export type GetEphemeralsRequest = Infer<typeof GetEphemeralsRequest>;
 
@@ -270,7 +273,7 @@ export type GetEphemeralsResponse = Infer<typeof GetEphemeralsResponse>;
 export const GetAllChildrenNumberRequest = record("GetAllChildrenNumberRequest", { path: ustring });
 export type GetAllChildrenNumberRequest = Infer<typeof GetAllChildrenNumberRequest>;
 
-/** Reply to getAllChildrenNumber: the number of all descendants. */
+/** Reply to getAllChildrenNumber: the total number of descendants. */
 export const GetAllChildrenNumberResponse = record("GetAllChildrenNumberResponse", { totalNumber: int });
 export type GetAllChildrenNumberResponse = Infer<typeof GetAllChildrenNumberResponse>;
 
@@ -283,8 +286,8 @@ export const SyncResponse = record("SyncResponse", { path: ustring });
 export type SyncResponse = Infer<typeof SyncResponse>;
 
 /**
- * Body of setWatches: the watches that a client sets again after it has reconnected. `relativeZxid` is the
- * last zxid that it has seen.
+ * Body of setWatches: the watches that a client re-registers after reconnecting. `relativeZxid` is the last
+ * zxid that the client has seen.
  */
 export const SetWatches = record("SetWatches", {
   relativeZxid: long,
@@ -294,7 +297,7 @@ export const SetWatches = record("SetWatches", {
 });
 export type SetWatches = Infer<typeof SetWatches>;
 
-/** Body of setWatches2: as setWatches, with persistent watches. */
+/** Body of setWatches2: the same as setWatches, plus persistent watches. */
 export const SetWatches2 = record("SetWatches2", {
   relativeZxid: long,
   dataWatches: vector(ustring),
@@ -322,8 +325,8 @@ export const WhoAmIResponse = record("WhoAmIResponse", { clientInfo: vector(Clie
 export type WhoAmIResponse = Infer<typeof WhoAmIResponse>;
 
 /**
- * Body of reconfig: either joining and leaving servers, or all new members. `curConfigId` is the version that
- * the current config must have, or -1.
+ * Body of reconfig: either the joining and leaving servers, or the complete new membership. `curConfigId` is
+ * the expected version of the current config, or -1.
  */
 export const ReconfigRequest = record("ReconfigRequest", {
   joiningServers: ustring,
@@ -341,6 +344,6 @@ export type SASLToken = Infer<typeof SASLToken>;
 export const ErrorResponse = record("ErrorResponse", { err: int });
 export type ErrorResponse = Infer<typeof ErrorResponse>;
 
-/** Body of createSession if a client sends this opcode itself; timeout in ms. */
+/** Body of createSession when a client sends this opcode directly. The timeout is in ms. */
 export const CreateSessionRequest = record("CreateSessionRequest", { timeOut: int });
 export type CreateSessionRequest = Infer<typeof CreateSessionRequest>;

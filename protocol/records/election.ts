@@ -4,21 +4,24 @@ import { codec } from "../jute/schema.ts";
 import type { JuteWriter } from "../jute/writer.ts";
 import { epochOf } from "../longs.ts";
 
-/** Messages of the election port (spec/peer.md#initial-message and #notification). */
+/** Messages on the election port (spec/peer.md#initial-message and #notification). */
 
 /** First eight bytes of the initial message since 3.5. */
 export const ElectionProtocol = { V1: -65536n, V2: -65535n } as const;
 
-/** Longest address text of an initial message, in bytes (InitialMessage.maxBuffer). */
+/** Maximum length of the address string in an initial message, in bytes (InitialMessage.maxBuffer). */
 export const initialAddressBytesMax = 2048;
 
-/** Server id that observers of old versions call with. The accepting server gives them another. */
+/**
+ * Server ID that observers running old versions connect with. The accepting server assigns them a different
+ * ID.
+ */
 export const anonymousObserverSid = 0x7fffffffffffffffn;
 
 /**
- * First message of the server that opens the connection. `addresses` are its election addresses as
- * `host:port`, with IPv6 in brackets: one with V1, one or more with V2. Before 3.5, the message is the sid
- * alone; the other two fields are then null.
+ * The first message from the server that opens the connection. `addresses` lists its election addresses as
+ * `host:port`, with IPv6 addresses in brackets: exactly one for V1, one or more for V2. Before 3.5, the
+ * message contains only the sid, and the other two fields are null.
  */
 export interface InitialMessage {
   protocolVersion: (typeof ElectionProtocol)[keyof typeof ElectionProtocol] | null;
@@ -27,9 +30,9 @@ export interface InitialMessage {
 }
 
 /**
- * Codec of an initial message. It splits the address text at "|" in every version, as Apache does. Hosts and
- * ports are not checked here. Apache closes the connection if a text is no address, so the caller must check
- * them, too.
+ * Codec for the initial message. Like ZooKeeper, it splits the address string on "|" in every protocol
+ * version. It does not validate hosts and ports. The caller must do that, because ZooKeeper closes the
+ * connection on an invalid address.
  */
 export const InitialMessage = codec<InitialMessage>("InitialMessage", 8, readInitial, (writer, message) => {
   if (message.protocolVersion === null || message.addresses === null) return writer.writeLong(message.sid);
@@ -63,28 +66,28 @@ export type PeerState = (typeof PeerState)[keyof typeof PeerState];
 /** Notification.version since 3.5: the notification carries a config. */
 export const notificationVersion = 0x2;
 
-/** Longest notification, in bytes without the length in front (QuorumCnxManager.PACKETMAXSIZE). */
+/** Maximum size of a notification in bytes, excluding the length prefix (QuorumCnxManager.PACKETMAXSIZE). */
 export const notificationBytesMax = 1024 * 512;
 
-/** Sizes of the two older bodies. */
+/** Body sizes of the two legacy formats. */
 const bytesWithoutEpoch = 28;
 const bytesWithoutVersion = 40;
 
 /** A vote and the state of the server that sends it. */
 export interface Notification {
-  /** One of `PeerState`. Any other number makes the notification void. */
+  /** One of `PeerState`. A notification with any other value is ignored. */
   state: number;
-  /** Server id of the proposed leader. */
+  /** Server ID of the proposed leader. */
   leader: bigint;
   /** Last zxid of the proposed leader. */
   zxid: bigint;
-  /** Logical clock of the sender, or that of the election that it has finished. */
+  /** The sender's logical clock, or the logical clock of the election that it has completed. */
   electionEpoch: bigint;
-  /** currentEpoch of the proposed leader. If the body has none, it is taken from the zxid. */
+  /** currentEpoch of the proposed leader. Derived from the zxid if the body lacks this field. */
   peerEpoch: bigint;
   /**
-   * 2 if there is a config. It is 0 for a body of 28 or 40 bytes, even if 40 bytes hold another number. Votes
-   * of version 0 are compared by leader only.
+   * 2 if the notification includes a config. Always 0 for a 28-byte or 40-byte body, even if the 40-byte body
+   * contains a different value. Version 0 votes are compared by leader only.
    */
   version: number;
   /** The sender's committed config, or "" below version 2. */
@@ -92,8 +95,9 @@ export interface Notification {
 }
 
 /**
- * Codec of a notification, without its length. The long form is written from version 2 on, and 40 bytes below
- * it. Reading throws a JuteError where Apache drops the notification (FastLeaderElection.WorkerReceiver).
+ * Codec for a notification, excluding its length prefix. It writes the long format for version 2 and later,
+ * and the 40-byte format for earlier versions. Reading throws a JuteError in the cases where ZooKeeper drops
+ * the notification (FastLeaderElection.WorkerReceiver).
  */
 export const Notification = codec<Notification>(
   "Notification",

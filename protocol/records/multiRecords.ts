@@ -22,11 +22,15 @@ import {
 } from "./client.ts";
 
 /**
- * Bodies of multi and multiRead, in both directions (spec/client.md#multi). Each record follows a
- * MultiHeader, and a header with `done` ends the list. Unlike a vector, the list has no count in front.
+ * Request and reply bodies of multi and multiRead (spec/client.md#multi). Each record is preceded by a
+ * MultiHeader, and a header with `done` set terminates the list. Unlike a vector, the list has no count
+ * prefix.
  */
 
-/** One operation of a request. Any mix can be decoded; the server decides which mixes are legal. */
+/**
+ * One operation in a request. The codec accepts any combination of operations. The server decides which
+ * combinations are valid.
+ */
 export type MultiRequestOp =
   | {
       readonly type: typeof OpCode.create | typeof OpCode.create2 | typeof OpCode.createContainer;
@@ -40,9 +44,9 @@ export type MultiRequestOp =
   | { readonly type: typeof OpCode.getChildren; readonly record: GetChildrenRequest };
 
 /**
- * One result. createContainer and createTTL have the result of create2. `error` is a failed operation of a
- * multiRead, or any operation of a failed multi. In a failed multi, the operations before the failure have
- * code 0, and those after it have RUNTIMEINCONSISTENCY.
+ * One result. createContainer and createTTL return the same result as create2. `error` represents a failed
+ * operation in a multiRead, or any operation in a failed multi. In a failed multi, the operations before the
+ * failure have code 0, and those after it have RUNTIMEINCONSISTENCY.
  */
 export type MultiResult =
   | { readonly type: typeof OpCode.create; readonly record: CreateResponse }
@@ -53,13 +57,15 @@ export type MultiResult =
   | { readonly type: typeof OpCode.getChildren; readonly record: GetChildrenResponse }
   | { readonly type: typeof OpCode.error; readonly record: ErrorResponse };
 
-/** Size of a header. The shortest body has this size, too: it is only the end marker. */
+/**
+ * Size of a header. This is also the minimum body size, since an empty list consists only of the end marker.
+ */
 const headerBytes = 9;
 
 /** MultiHeader.err of an operation in a request, and of every end marker. */
 const noError = -1;
 
-/** Request body of multi and multiRead. Headers are written with err -1, as Apache's clients do. */
+/** Request body of multi and multiRead. Headers are written with err -1, as ZooKeeper's clients do. */
 export const MultiRequest = codec<MultiRequestOp[]>(
   "MultiRequest",
   headerBytes,
@@ -73,7 +79,7 @@ export const MultiRequest = codec<MultiRequestOp[]>(
   },
 );
 
-/** Reply body of multi and multiRead. The code of an error stands in its header and again in its body. */
+/** Reply body of multi and multiRead. An error result carries its code in both its header and its body. */
 export const MultiResponse = codec<MultiResult[]>(
   "MultiResponse",
   headerBytes,
@@ -88,8 +94,8 @@ export const MultiResponse = codec<MultiResult[]>(
 );
 
 /**
- * Reads items until a header says `done`. Like Apache, it ignores the end marker's type and the err of every
- * header (observed).
+ * Reads items until it reaches a header with `done` set. Like ZooKeeper, it ignores the end marker's type and
+ * the err field of every header (observed).
  */
 function readUntilDone<T>(reader: JuteReader, readItem: (reader: JuteReader, type: number) => T): T[] {
   const items: T[] = [];
@@ -112,7 +118,10 @@ function writeEnd(writer: JuteWriter): void {
   MultiHeader.write(writer, { type: -1, done: true, err: noError });
 }
 
-/** Reads the operation after a MultiHeader of this type. Throws a JuteError if no operation has the type. */
+/**
+ * Reads the operation that follows a MultiHeader of the given type. Throws a JuteError if the type is not a
+ * valid operation.
+ */
 export function readMultiRequestOp(reader: JuteReader, type: number): MultiRequestOp {
   switch (type) {
     case OpCode.create:

@@ -51,20 +51,23 @@ const nameByPacketType = new Map<number, string>(
   Object.entries(PacketType).map(([name, type]) => [type, name]),
 );
 
-/** Returns the name of a packet type for messages, or `unknown N`. */
+/** Returns the name of a packet type for use in messages, or `unknown N`. */
 export function packetTypeName(type: number): string {
   return nameByPacketType.get(type) ?? `unknown ${type}`;
 }
 
 const anyIds = vector(Id);
 const noIds = Uint8Array.of(0xff, 0xff, 0xff, 0xff);
-/** Longest list of identities that is remembered, in bytes. */
+/** Maximum size of an identity list that is cached, in bytes. */
 const knownIdsBytesMax = 256;
-/** The latest identities and their bytes. They repeat often, because a client's requests come in a row. */
+/**
+ * The most recently read identities and their encoding. They repeat often, because a client's requests tend
+ * to arrive consecutively.
+ */
 let lastIds: Id[] = [];
 let lastIdsBytes = new Uint8Array(4);
 
-/** A list of identities or null. A list that was read may be shared, and is then frozen. */
+/** A list of identities or null. A decoded list may be shared, in which case it is frozen. */
 const Ids: VectorType<Id> = {
   ...anyIds,
   read(reader) {
@@ -81,8 +84,9 @@ const Ids: VectorType<Id> = {
 };
 
 /**
- * The packet of both directions. The next packet follows without a length in front. The type decides what
- * zxid and data mean. Empty data and authinfo are null on the wire, except for a touch table without entries.
+ * The packet format used in both directions. Packets are sent back to back with no length prefix. The type
+ * determines the meaning of zxid and data. Empty data and authinfo are encoded as null, except for an empty
+ * touch table.
  */
 export const QuorumPacket = record(
   "QuorumPacket",
@@ -110,12 +114,14 @@ export const QuorumPacket = record(
 );
 export type QuorumPacket = Infer<typeof QuorumPacket>;
 
-/** Protocol version of learner and leader since 3.4. Peers below it skip LEADERINFO and ACKEPOCH. */
+/**
+ * Version of the learner-leader protocol since 3.4. Peers with an older version skip LEADERINFO and ACKEPOCH.
+ */
 export const learnerProtocolVersion = 0x10000;
 
 /**
- * Data of FOLLOWERINFO and OBSERVERINFO. Older peers stop after the sid (8 bytes) or the protocol version (12
- * bytes). Missing fields are null here, and null fields are left out when written.
+ * Data of FOLLOWERINFO and OBSERVERINFO. Older peers send only the sid (8 bytes), or the sid and protocol
+ * version (12 bytes). Missing fields are read as null, and null fields are omitted when writing.
  */
 export interface LearnerInfo {
   sid: bigint;
@@ -124,7 +130,9 @@ export interface LearnerInfo {
   configVersion: bigint | null;
 }
 
-/** Codec of the three forms. A size between two of them counts as the shorter one (LearnerHandler.run). */
+/**
+ * Codec for all three formats. A size between two formats is read as the shorter one (LearnerHandler.run).
+ */
 export const LearnerInfo = codec<LearnerInfo>(
   "LearnerInfo",
   8,
@@ -150,11 +158,11 @@ export type LeaderInfo = Infer<typeof LeaderInfo>;
 export const AckEpoch = record("AckEpoch", { currentEpoch: int });
 export type AckEpoch = Infer<typeof AckEpoch>;
 
-/** Data of COMMITANDACTIVATE: the server that is to lead after the reconfiguration. */
+/** Data of COMMITANDACTIVATE: the server designated to lead after the reconfiguration. */
 export const ActivateInfo = record("ActivateInfo", { designatedLeader: long });
 export type ActivateInfo = Infer<typeof ActivateInfo>;
 
-/** Data of INFORMANDACTIVATE. `txn` is what INFORM would carry, as a view. */
+/** Data of INFORMANDACTIVATE. `txn` is a view of the same payload that INFORM would carry. */
 export interface InformAndActivate {
   designatedLeader: bigint;
   txn: Uint8Array;
@@ -174,7 +182,7 @@ export const InformAndActivate = codec<InformAndActivate>(
 export const Touch = record("Touch", { sessionId: long, timeout: int });
 export type Touch = Infer<typeof Touch>;
 
-/** Data of a learner's PING: touches up to the end, without a count. */
+/** Data of a learner's PING: a list of touches that extends to the end of the data, with no count prefix. */
 export const TouchTable = codec<Touch[]>(
   "TouchTable",
   0,
@@ -205,8 +213,9 @@ export const RevalidateResponse = record("RevalidateResponse", { sessionId: long
 export type RevalidateResponse = Infer<typeof RevalidateResponse>;
 
 /**
- * Data of REQUEST: a client's request that a learner forwards. `body` is the request record of `type` as the
- * client sent it, as a view. It is the timeout for createSession and empty for closeSession.
+ * Data of REQUEST: a client request forwarded by a learner. `body` is a view of the request record for
+ * `type`, exactly as the client sent it. It contains the timeout for createSession and is empty for
+ * closeSession.
  */
 export interface LearnerRequest {
   sessionId: bigint;
@@ -233,14 +242,15 @@ export const LearnerRequest = codec<LearnerRequest>(
 );
 
 /**
- * Packet of the SASL exchange between servers, on both ports. Like QuorumPacket, it has no length in front.
+ * Packet of the SASL exchange between servers, used on both the quorum and election ports. Like QuorumPacket,
+ * it has no length prefix.
  */
 export const QuorumAuthPacket = record("QuorumAuthPacket", { magic: long, status: int, token: buffer });
 export type QuorumAuthPacket = Infer<typeof QuorumAuthPacket>;
 
 /**
- * Value of QuorumAuthPacket.magic. Apache's source negates a literal that has already overflowed, so this
- * positive number is sent (golden/peer/quorum_sasl_digest).
+ * Value of QuorumAuthPacket.magic. ZooKeeper's source negates a literal that has already overflowed, so the
+ * value on the wire is positive (golden/peer/quorum_sasl_digest).
  */
 export const quorumAuthMagic = 0x5f2435013501edccn;
 
@@ -248,8 +258,8 @@ export const quorumAuthMagic = 0x5f2435013501edccn;
 export const QuorumAuthStatus = { IN_PROGRESS: 0, SUCCESS: 1, ERROR: -1 } as const;
 
 /**
- * Tells whether the next eight bytes begin a QuorumAuthPacket, and leaves them unread. Throws a JuteError
- * with code EOF if there are fewer.
+ * Returns true if the next eight bytes start a QuorumAuthPacket, without consuming them. Throws a JuteError
+ * with code EOF if fewer than eight bytes remain.
  */
 export function nextIsQuorumAuth(reader: JuteReader): boolean {
   const at = reader.position;

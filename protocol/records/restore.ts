@@ -1,31 +1,34 @@
 import { boolean, int, long, record, ustring, type Infer } from "../jute/schema.ts";
 
 /*
- * Packets by which a learner passes on a snapshot that its leader is to restore. They are QuorumPackets on a
- * connection of their own to the quorum port, all of one type. Apache does not have them. Its leader closes a
- * connection that begins with an unknown type.
+ * Packets that a learner uses to forward a snapshot for its leader to restore. They are QuorumPackets of a
+ * single type, sent over a dedicated connection to the quorum port. Apache ZooKeeper does not support them:
+ * its leader closes a connection that starts with an unknown packet type.
  *
  *     learner: RestoreCall ->
- *                             <- no data: go on
- *     learner: pieces of the snapshot, then no data ->
+ *                             <- no data: continue
+ *     learner: snapshot chunks, then no data ->
  *                             <- RestoreOutcome, at any time
  */
 
 /** "ZRST", the value of QuorumPacket.type. */
 export const restorePacketType = 0x5a525354;
 
-/** The first packet: who passes the snapshot on, and its length in bytes, or 0 if that is unknown. */
+/**
+ * The first packet: the ID of the forwarding server and the snapshot size in bytes, or 0 if the size is
+ * unknown.
+ */
 export const RestoreCall = record("RestoreCall", { sid: long, bytes: long });
 export type RestoreCall = Infer<typeof RestoreCall>;
 
-/** How the restore has ended. `problem` is null if the ensemble has the restored state. */
+/** The result of the restore. `problem` is null if the ensemble has the restored state. */
 export const RestoreOutcome = record("RestoreOutcome", {
   problem: ustring,
-  /** Whether the snapshot is at fault, and not the leader. */
+  /** True if the failure was caused by the snapshot rather than by the leader. */
   isOfSnapshot: boolean,
   zxid: long,
   nodeCount: int,
-  /** Whether another member had sent the same snapshot just before. */
+  /** True if another member had just sent the same snapshot. */
   isRepeated: boolean,
 });
 export type RestoreOutcome = Infer<typeof RestoreOutcome>;

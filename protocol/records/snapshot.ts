@@ -5,14 +5,14 @@ import type { JuteWriter } from "../jute/writer.ts";
 import { ACL } from "./client.ts";
 
 /**
- * Parts of a snapshot file, in the order of the file (spec/disk.md#snapshot-format). Parts 2 to 5
- * are also the body that a leader sends after SNAP. The records are for a reader that takes one part after
- * another. `SnapshotBody` is for bytes that are all in memory.
+ * The parts of a snapshot file, in file order (spec/disk.md#snapshot-format). Parts 2 to 5 also form the body
+ * that a leader sends after SNAP. Use the individual records to read a snapshot incrementally, and
+ * `SnapshotBody` when all the bytes are in memory.
  */
 
 /**
- * Part 1, which also begins every log: magic, version 2 and a dbid. Nobody checks the dbid, which is 0 in
- * logs and -1 in snapshots.
+ * Part 1, which is also the header of every transaction log: magic, version 2 and a dbid. The dbid is 0 in
+ * logs and -1 in snapshots, and is never checked.
  */
 export const FileHeader = record("FileHeader", { magic: int, version: int, dbid: long });
 export type FileHeader = Infer<typeof FileHeader>;
@@ -27,11 +27,14 @@ export const fileVersion = 2;
 export const SnapshotSession = record("SnapshotSession", { sessionId: long, timeout: int });
 export type SnapshotSession = Infer<typeof SnapshotSession>;
 
-/** Part 3: an ACL and the id by which nodes refer to it. Each server numbers its ACLs on its own. */
+/** Part 3: an ACL and the ID that nodes use to refer to it. Each server numbers its ACLs independently. */
 export const AclEntry = record("AclEntry", { id: long, acl: vector(ACL) });
 export type AclEntry = Infer<typeof AclEntry>;
 
-/** The stored part of a znode's stat: 60 bytes. Unlike for clients, `cversion` counts creates only. */
+/**
+ * The persisted part of a znode's stat (60 bytes). Unlike in the stat that clients see, `cversion` counts
+ * only creates.
+ */
 export const StatPersisted = record("StatPersisted", {
   czxid: long,
   mzxid: long,
@@ -45,11 +48,11 @@ export const StatPersisted = record("StatPersisted", {
 });
 export type StatPersisted = Infer<typeof StatPersisted>;
 
-/** Part 4 without the path in front. `acl` is an AclEntry.id, or -1 for world:anyone with all permissions. */
+/** Part 4 without the leading path. `acl` is an AclEntry.id, or -1 for world:anyone with all permissions. */
 export const DataNode = record("DataNode", { data: buffer, acl: long, stat: StatPersisted });
 export type DataNode = Infer<typeof DataNode>;
 
-/** Part 4: a znode. The root has path "", and a parent stands before its children. */
+/** Part 4: a znode. The root has the path "", and a parent always precedes its children. */
 export const SnapshotNode = record("SnapshotNode", {
   path: ustring,
   data: buffer,
@@ -58,10 +61,12 @@ export const SnapshotNode = record("SnapshotNode", {
 });
 export type SnapshotNode = Infer<typeof SnapshotNode>;
 
-/** Part 5: the end of the nodes. It stands where the path of a next node would. */
+/** Part 5: the marker that terminates the nodes. It appears where the next node's path would be. */
 export const nodesEndPath = "/";
 
-/** Part 6: the unsigned Adler-32 of all bytes before it, and "/". It is repeated after parts 7 and 8. */
+/**
+ * Part 6: the unsigned Adler-32 of all preceding bytes, followed by "/". It is repeated after parts 7 and 8.
+ */
 export const Seal = record("Seal", { adler: long, path: ustring });
 export type Seal = Infer<typeof Seal>;
 
@@ -69,12 +74,13 @@ export type Seal = Infer<typeof Seal>;
 export const SnapshotDigest = record("SnapshotDigest", { zxid: long, version: int, digest: long });
 export type SnapshotDigest = Infer<typeof SnapshotDigest>;
 
-/** Part 7 of servers before digest version 2: the digest is a hexadecimal text. */
+/** Part 7 as written before digest version 2, with the digest as a hexadecimal string. */
 export const SnapshotDigestV1 = record("SnapshotDigestV1", { zxid: long, version: int, digest: ustring });
 export type SnapshotDigestV1 = Infer<typeof SnapshotDigestV1>;
 
 /**
- * Part 8: `lastProcessedZxid` when the snapshot was complete. A starting server uses the file name instead.
+ * Part 8: `lastProcessedZxid` at the time the snapshot completed. On startup, the server uses the zxid in the
+ * file name instead.
  */
 export const SnapshotZxid = record("SnapshotZxid", { zxid: long });
 export type SnapshotZxid = Infer<typeof SnapshotZxid>;
@@ -82,14 +88,14 @@ export type SnapshotZxid = Infer<typeof SnapshotZxid>;
 /** The string after the body of SNAP. */
 export const snapSignature = "BenWasHere";
 
-/** Parts 2 to 5. The lists are as on disk; only their format is checked. */
+/** Parts 2 to 5. The lists are exactly as stored on disk. Only their format is validated. */
 export interface SnapshotBody {
   sessions: SnapshotSession[];
   acls: AclEntry[];
   nodes: SnapshotNode[];
 }
 
-/** Codec of the body of SNAP and of a snapshot file. Node data are views of the bytes read. */
+/** Codec for the body of SNAP and of a snapshot file. Each node's data is a view of the input bytes. */
 export const SnapshotBody = codec<SnapshotBody>("SnapshotBody", 12, readBody, writeBody);
 
 const sessions = vector(SnapshotSession);
@@ -104,7 +110,7 @@ function readBody(reader: JuteReader): SnapshotBody {
     }
   };
   return {
-    // Apache loops while its count is positive, so it reads a null list as an empty one.
+    // ZooKeeper loops while the count is positive, so it treats a null list as empty.
     sessions: part("sessions", () => sessions.read(reader)) ?? [],
     acls: part("acls", () => acls.read(reader)) ?? [],
     nodes: part("nodes", () => readNodes(reader)),

@@ -2,11 +2,11 @@ import { boolean, buffer, int, long, record, ustring, vector, type Infer } from 
 import { AclList, pathDataVersion } from "./client.ts";
 
 /**
- * Transactions as logs and proposals hold them (org.apache.zookeeper.txn;
+ * Transaction records as they appear in logs and proposals (org.apache.zookeeper.txn;
  * spec/disk.md#txn-records).
  */
 
-/** Head of every transaction: 32 bytes. */
+/** Header of every transaction (32 bytes). */
 export const TxnHeader = record(
   "TxnHeader",
   {
@@ -89,7 +89,9 @@ export const CreateTxn = record(
 );
 export type CreateTxn = Infer<typeof CreateTxn>;
 
-/** Oldest form of CreateTxn. It has no parentCVersion: the parent's cversion rises by one. */
+/**
+ * The oldest format of CreateTxn. It has no parentCVersion, so the parent's cversion is incremented by one.
+ */
 export const CreateTxnV0 = record("CreateTxnV0", {
   path: ustring,
   data: buffer,
@@ -142,17 +144,17 @@ export const CreateSessionTxn = record("CreateSessionTxn", { timeOut: int });
 export type CreateSessionTxn = Infer<typeof CreateSessionTxn>;
 
 /**
- * Record of closeSession: the ephemeral znodes that are deleted with the session. Older servers and those
- * with closeSessionTxn.enabled=false leave the whole record out.
+ * Record of closeSession: the ephemeral znodes that are deleted with the session. Older servers, and servers
+ * with closeSessionTxn.enabled=false, omit the record entirely.
  */
 export const CloseSessionTxn = record("CloseSessionTxn", { paths2Delete: vector(ustring) });
 export type CloseSessionTxn = Infer<typeof CloseSessionTxn>;
 
-/** Record of a refused write. Its transaction takes a zxid and has no digest. */
+/** Record of a rejected write. The transaction consumes a zxid and has no digest. */
 export const ErrorTxn = record("ErrorTxn", { err: int });
 export type ErrorTxn = Infer<typeof ErrorTxn>;
 
-/** One operation of a multi. `data` is the record of its type. */
+/** One operation in a multi. `data` is the encoded record for its type. */
 export const Txn = record("Txn", { type: int, data: buffer });
 export type Txn = Infer<typeof Txn>;
 

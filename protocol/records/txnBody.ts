@@ -20,12 +20,15 @@ import {
   TxnHeader,
 } from "./txn.ts";
 
-/** Whole transactions, as PROPOSAL and INFORM carry them. A log has them between a length and an end byte. */
+/**
+ * Complete transactions, as carried by PROPOSAL and INFORM. In a log, each one is preceded by its length and
+ * followed by an end-of-record byte.
+ */
 
 /**
- * An operation of a transaction: its type and the record of that type. The type stands in the transaction's
- * header; in a multi, it stands in front of the operation. A null record of closeSession is the empty body
- * that servers with closeSessionTxn.enabled=false write.
+ * An operation in a transaction: its type and the corresponding record. The type is stored in the transaction
+ * header or, in a multi, before each operation. A null closeSession record represents the empty body written
+ * by servers with closeSessionTxn.enabled=false.
  */
 export type TxnOp =
   | { readonly type: typeof OpCode.create | typeof OpCode.create2; readonly record: CreateTxn }
@@ -40,13 +43,14 @@ export type TxnOp =
   | { readonly type: typeof OpCode.error; readonly record: ErrorTxn }
   | { readonly type: typeof OpCode.multi; readonly record: readonly TxnOp[] };
 
-/**
- * A transaction as it is logged. `op.type` repeats `header.type`. Buffers in it are views of the bytes read.
- */
+/** A logged transaction. `op.type` duplicates `header.type`. Its buffers are views of the input bytes. */
 export interface LoggedTxn {
   readonly header: TxnHeader;
   readonly op: TxnOp;
-  /** Digest of the tree after the transaction, signed. It is null for errors and if digests are off. */
+  /**
+   * Signed digest of the tree after the transaction. Null for error transactions and when digests are
+   * disabled.
+   */
   readonly digest: TxnDigest | null;
 }
 
@@ -54,9 +58,9 @@ const headerBytes = 32;
 const digestBytes = 12;
 
 /**
- * Codec of header, record and digest (SerializeUtils.deserializeTxn; spec/disk.md#txn-records).
- * Fewer than 12 bytes after the record are no digest and are ignored. So is everything after a digest. A
- * create of the oldest form is read with parentCVersion -1 and written in the newer form.
+ * Codec for the header, record and digest (SerializeUtils.deserializeTxn; spec/disk.md#txn-records). If fewer
+ * than 12 bytes follow the record, they are not a digest and are ignored. Anything after the digest is also
+ * ignored. A create in the oldest format is read with parentCVersion -1 and written in the newer format.
  */
 export const LoggedTxn: Codec<LoggedTxn> = codec<LoggedTxn>(
   "LoggedTxn",
@@ -74,14 +78,15 @@ export const LoggedTxn: Codec<LoggedTxn> = codec<LoggedTxn>(
 );
 
 /**
- * Reads the transaction in bytes[start, end). Throws a JuteError, also for a buffer longer than
- * `juteLengthMaxDefault`. For longer buffers, give `LoggedTxn.read` a reader with a higher bound.
+ * Decodes the transaction in bytes[start, end). Throws a JuteError if it is malformed or contains a buffer
+ * longer than `juteLengthMaxDefault`. To allow longer buffers, call `LoggedTxn.read` with a reader that has a
+ * higher limit.
  */
 export function decodeTxn(bytes: Uint8Array, start = 0, end = bytes.length): LoggedTxn {
   return LoggedTxn.decode(bytes, start, end);
 }
 
-/** Returns the bytes of a transaction in an array that the caller owns. */
+/** Encodes a transaction into a new array owned by the caller. */
 export function encodeTxn(txn: LoggedTxn): Uint8Array {
   return LoggedTxn.encode(txn);
 }
@@ -131,8 +136,8 @@ export function writeTxnOp(writer: JuteWriter, op: TxnOp): void {
 }
 
 /**
- * Reads the record of an operation of this type; the reader then stands after it. Throws a JuteError, also
- * for a type that no log holds.
+ * Reads the record for an operation of the given type and advances the reader past it. Throws a JuteError if
+ * the record is malformed or the type is not valid in a log.
  */
 export function readTxnOp(reader: JuteReader, type: number): TxnOp {
   switch (type) {
@@ -167,7 +172,9 @@ export function readTxnOp(reader: JuteReader, type: number): TxnOp {
   }
 }
 
-/** Reads a record and adds its name to an error, because the type decides which record it is. */
+/**
+ * Reads a record and adds the record's name to any error, because the record varies with the operation type.
+ */
 function named<T>(record: JuteType<T>, reader: JuteReader): T {
   try {
     return record.read(reader);
@@ -176,7 +183,10 @@ function named<T>(record: JuteType<T>, reader: JuteReader): T {
   }
 }
 
-/** Reads a create. Logs of 3.3 lack parentCVersion, which is then -1: the parent's cversion rises by one. */
+/**
+ * Reads a create. Logs written by 3.3 lack parentCVersion. It is then read as -1, which means that the
+ * parent's cversion is incremented by one.
+ */
 function readCreate(reader: JuteReader): CreateTxn {
   const start = reader.position;
   try {
@@ -189,10 +199,10 @@ function readCreate(reader: JuteReader): CreateTxn {
 }
 
 /**
- * Tells whether a closeSession has a list of paths. It has none if its body is empty or if the digest follows
- * at once. The digest is 12 bytes that begin with its version, 2. As a list, they would have to be two empty
- * paths. Apache does read that digest as a list. Mostly the list runs past the end, which also counts as an
- * empty body (tried on 3.9.5).
+ * Returns true if a closeSession transaction includes a list of paths. There is no list if the body is empty
+ * or the digest directly follows the header. The digest is 12 bytes and starts with its version, 2, so as a
+ * list it could only be two empty paths. ZooKeeper does parse that digest as a list. The list usually runs
+ * past the end of the input, which ZooKeeper also treats as an empty body (tested on 3.9.5).
  */
 function hasClosePaths(reader: JuteReader): boolean {
   if (reader.remaining !== digestBytes) return reader.remaining > 0;
@@ -226,10 +236,10 @@ function readMulti(reader: JuteReader): TxnOp[] {
   return ops;
 }
 
-/** Reads one operation. Bytes after its record, but within its length, are ignored. */
+/** Reads one operation. Trailing bytes within its declared length are ignored. */
 function readMultiOp(reader: JuteReader): TxnOp {
   const type = reader.readInt();
-  // Without this check, a multi could hold multis, nested as deep as its bytes reach.
+  // Without this check, multis could be nested to a depth limited only by the input size.
   if (!multiTypes.has(type)) {
     throw new JuteError("VALUE", reader.position - 4, `operation type ${type}`, "type");
   }

@@ -3,7 +3,7 @@ import type { ACL } from "../../protocol/records/client.ts";
 import { permBit, permsText } from "../core/auth/aclText.ts";
 import { checkOptions, shown, text, type OptionKinds } from "../core/optionKinds.ts";
 
-/** Who may do what: `perms` has letters of `cdrwa` for create, delete, read, write and admin. */
+/** An ACL entry. `perms` consists of letters from `cdrwa`, for create, delete, read, write and admin. */
 export interface AclEntry {
   readonly scheme: string;
   readonly id: string;
@@ -11,8 +11,8 @@ export interface AclEntry {
 }
 
 /**
- * The ACL of a znode. `open` lets everybody do everything, `read` lets everybody read, and `creator` lets
- * only those do anything who have logged in as its creator.
+ * The ACL of a znode. `open` grants all permissions to anyone, and `read` grants read permission to anyone.
+ * `creator` grants all permissions only to clients that authenticate as the znode's creator.
  */
 export type AclForm = "open" | "read" | "creator" | readonly AclEntry[];
 
@@ -28,7 +28,9 @@ const entryKinds: OptionKinds<AclEntry> = {
   perms: { takes: (value) => typeof value === "string", write: 'letters of "cdrwa", as in "r"' },
 };
 
-/** Returns the entries for the wire. Throws a TypeError that says what to write instead. */
+/**
+ * Converts an ACL to its wire format. On invalid input, throws a TypeError that describes the expected value.
+ */
 export function aclOf(form: AclForm): ACL[] {
   if (typeof form === "string" && Object.hasOwn(shorthands, form)) return [shorthands[form]];
   if (!Array.isArray(form))
@@ -50,7 +52,7 @@ function permsOf(letterText: string): number {
   return perms;
 }
 
-/** Returns the entries of an ACL as a caller reads them. */
+/** Converts an ACL from its wire format to the entries returned to the caller. */
 export function aclEntries(acl: readonly ACL[] | null): AclEntry[] {
   return (acl ?? []).map(({ perms, id }) => ({
     scheme: id.scheme ?? "",

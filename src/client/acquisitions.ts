@@ -1,14 +1,17 @@
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 
 /*
- * Tracks what a failed task may have left in its session. The session counts the application's own ephemeral
- * znodes and watches, and never learns of their removal. Recipes register theirs here until they are removed.
+ * Tracks the resources that a failed task may have left in its session. The session counts the ephemeral
+ * znodes and watches that the application creates directly, but is not notified when they are removed.
+ * Recipes register their resources here until they are released.
  */
 
 const activeIds = new WeakMap<ZooKeeper, Set<number>>();
 let lastId = 0;
 
-/** Registers a lock, a watch or a call that may acquire one. Call the result once it is released. */
+/**
+ * Registers a lock, a watch, or a call that may acquire one. Call the returned function after releasing it.
+ */
 export function trackAcquisition(zk: ZooKeeper): () => void {
   const id = ++lastId;
   const ids = (activeIds.get(zk) ?? new Set<number>()).add(id);

@@ -1,11 +1,12 @@
 import type { ClientWorld } from "./clientWorld.ts";
 
-/** A timer that comes later than that, in ms, shows that the process was busy or stopped. */
+/** A timer that fires more than this many ms late indicates that the process was busy or suspended. */
 const lateMs = 20;
 
 /**
- * Calls `run` after some time, unless the function that it returns is called before. If the process was busy
- * then, the call waits a moment more: answers that have arrived meanwhile are read first, and may prevent it.
+ * Calls `run` after `ms` and returns a function that cancels the call. If the timer fires late because the
+ * process was busy, the call is delayed briefly so that responses that have already arrived are read first
+ * and can cancel it.
  */
 export function afterReading(
   world: Pick<ClientWorld, "after" | "nowMs">,

@@ -11,13 +11,16 @@ export class Backoff {
   #startedMs = Infinity;
   #delayMs = delayMsMin;
 
-  /** Marks the start of an attempt in a session. One that outlasts the longest delay resets the delay. */
+  /**
+   * Marks the start of an attempt in a session. An attempt that lasts longer than the maximum delay resets
+   * the delay.
+   */
   start(world: ClientWorld): void {
     this.#world = world;
     this.#startedMs = world.nowMs();
   }
 
-  /** Waits before the next attempt. Resolves early when one of the signals fires. */
+  /** Waits before the next attempt. Resolves early if any of the signals is aborted. */
   async wait(...signals: (AbortSignal | undefined)[]): Promise<void> {
     if (signals.some((signal) => signal?.aborted === true)) return;
     const world = this.#world;

@@ -9,23 +9,29 @@ import { writeOnce } from "./writeOnce.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
 
-/** A znode that holds others up for as long as it exists. Calls reject when the session ends first. */
+/** A znode that blocks waiting clients for as long as it exists. Pending calls reject if the session ends. */
 export interface Barrier {
-  /** Creates the znode, unless it is there. It outlasts the session. */
+  /** Creates the barrier znode if it does not exist. The znode outlives the session. */
   raise(options?: RequestOptions): Promise<void>;
-  /** Deletes the znode, if it is there. All who wait go on. */
+  /** Deletes the barrier znode if it exists, which releases all waiting clients. */
   lift(options?: RequestOptions): Promise<void>;
-  /** Resolves when the barrier is lifted, even if it is raised again at once. */
+  /** Resolves when the barrier is lifted, even if it is immediately raised again. */
   wait(options?: RequestOptions): Promise<void>;
 }
 
-/** Returns the barrier at a path, as Curator's DistributedBarrier has it. It sends nothing yet. */
+/**
+ * Returns a barrier at `path` that is compatible with Curator's DistributedBarrier. This call sends no
+ * requests.
+ */
 export function barrier(zk: ZooKeeper, path: string, barrierOptions: AclOptions = {}): Barrier {
   checkRecipe("barrier", zk, path, barrierOptions, { acl: recipeAcl });
   const { acl } = barrierOptions;
-  // A write that is just repeated could undo what another one has done meanwhile.
+  // Blindly retrying a write could undo a change that another client made in the meantime.
   const receipts = parentOf(path);
-  /** Resolves with the czxid of the barrier that is up. The server of this session may be behind. */
+  /**
+   * Resolves with the barrier's czxid if it is raised. Syncs first, because this session's server may be
+   * lagging.
+   */
   const present = async (signal: AbortSignal | undefined): Promise<bigint | undefined> => {
     const send = () => Promise.all([zk.sync({ signal }), zk.exists(path, { signal })]);
     return (await retryThrottled(zk, send, signal))[1]?.czxid;

@@ -8,16 +8,19 @@ const writes: ReadonlySet<number> = new Set(
   Object.entries(requestTypes).flatMap(([type, { kind }]) => (kind === "write" ? [Number(type)] : [])),
 );
 
-/** Connections that may be lost while a read is under way before it is given up. */
+/** Number of connection losses after which an in-flight read is no longer retried. */
 const lossesMax = 8;
-/** A request that was lost so often is sent when no other one is under way, so that it costs no other. */
+/**
+ * After this many connection losses, a request is sent only when no other request is in flight, so that it
+ * cannot cause others to fail.
+ */
 const lossesTogether = 2;
-/** The longest request that servers take unless they are told otherwise (jute.maxbuffer), in bytes. */
+/** Default maximum request size that servers accept (jute.maxbuffer), in bytes. */
 export const requestBytesUsual = 0xfffff;
 
-/** The types of requests that a client may send. */
+/** The request types that a client may send. */
 export type AskedType = keyof typeof requestBodies & keyof typeof replyBodies;
-/** What a request of a type carries, and what a successful answer to it does. */
+/** The request body and the successful reply body for a request type. */
 export type RecordOf<Type extends AskedType> = Infer<(typeof requestBodies)[Type]>;
 export type ReplyOf<Type extends AskedType> = Infer<(typeof replyBodies)[Type]>;
 
@@ -27,27 +30,27 @@ export interface Answer<Reply> {
   readonly zxid: bigint;
 }
 
-/** A request on its way, whatever it asks for. */
+/** A pending request of any type. */
 export type AnyCall = Omit<Call, "answer">;
 
 /**
- * One request from its making until its promise settles. It may wait for a connection, and it may outlast
- * one.
+ * A single request, from its creation until its promise settles. It may wait for a connection and may span
+ * several connections.
  */
 export class Call<Type extends AskedType = AskedType> {
   readonly type: Type;
-  /** The path as the caller wrote it, for errors. */
+  /** The path as passed by the caller, for error messages. */
   readonly path: string;
   readonly answer: Promise<Answer<ReplyOf<Type>>>;
   readonly #record: RecordOf<Type>;
   readonly #body: Codec<unknown>;
-  /** The number that the answer will carry. */
+  /** The xid that the response will carry. */
   xid = 0;
-  /** False as long as no byte of it has left, so that even a write may go to another server. */
+  /** False until the request is sent. An unsent request, even a write, can safely go to another server. */
   wasSent = false;
-  /** When it was sent, on the clock of the world. */
+  /** When the request was sent, according to `ClientWorld.nowMs`. */
   sentMs = 0;
-  /** Its length on the wire. */
+  /** Size of the request on the wire. */
   bytes = 0;
   #kept: Uint8Array | null = null;
   #losses = 0;
@@ -66,22 +69,22 @@ export class Call<Type extends AskedType = AskedType> {
     });
   }
 
-  /** True if the request may be sent again after its answer was lost. */
+  /** True if the request can be resent after its response was lost. */
   get isRepeatable(): boolean {
     return !writes.has(this.type) && this.#losses < lossesMax && this.bytes <= requestBytesUsual;
   }
 
-  /** True if the request itself may be why connections were lost. */
+  /** True if the request itself may have caused the connection losses. */
   get isSuspect(): boolean {
     return this.#losses >= lossesTogether;
   }
 
-  /** True if a successful answer shows that the server is in touch with the majority. */
+  /** True if a successful response proves that the server is connected to a quorum. */
   get needsMajority(): boolean {
     return writes.has(this.type) || this.type === OpCode.sync;
   }
 
-  /** True if nobody waits for the answer any more. */
+  /** True if the promise has settled, so no caller is waiting for the response. */
   get isSettled(): boolean {
     return this.#isSettled;
   }
@@ -91,7 +94,7 @@ export class Call<Type extends AskedType = AskedType> {
     else writer.writeBytes(this.#kept);
   }
 
-  /** Keeps the request as it is, for it has to wait, and its caller may use the array of the data again. */
+  /** Encodes a write that must be queued, because the caller may reuse the data array before it is sent. */
   keep(): void {
     if (this.#isSettled || !writes.has(this.type)) return;
     try {
@@ -101,7 +104,7 @@ export class Call<Type extends AskedType = AskedType> {
     }
   }
 
-  /** Takes the body of a successful answer. */
+  /** Resolves the call with the body of a successful response. */
   succeed(reader: JuteReader, zxid: bigint): void {
     if (this.#isSettled) return;
     this.#isSettled = true;
@@ -113,7 +116,9 @@ export class Call<Type extends AskedType = AskedType> {
     }
   }
 
-  /** Notes that the connection was lost before the answer, if the request had left. */
+  /**
+   * Records that the connection was lost before the response arrived. Counts only if the request was sent.
+   */
   lose(): void {
     if (this.wasSent) this.#losses++;
   }

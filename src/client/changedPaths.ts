@@ -3,10 +3,10 @@ import { RetryingWatch, withRetries } from "./retryingClient.ts";
 import type { Watch } from "./watchReader.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 
-/** Most paths that are kept for a reader. More count as missed. */
+/** Maximum number of changed paths buffered for a consumer. Beyond that, changes are reported as missed. */
 const pathsMax = 100_000;
 
-/** Collects the events of watches while their reader is busy, so that many events cost it one look. */
+/** Coalesces watch events while the consumer is busy, so that it can handle many events in one pass. */
 export class ChangedPaths {
   readonly #watches: readonly Watch[];
   /** Null if anything may have changed. */
@@ -21,7 +21,7 @@ export class ChangedPaths {
 
   /**
    * Waits for a change. Resolves with the paths that have changed since the last call, or with null if some
-   * were missed. Rejects when the session has ended.
+   * changes were missed. Rejects if the session has ended.
    */
   async next(signal: AbortSignal | undefined): Promise<ReadonlySet<string> | null> {
     const cancel = onAbort(signal, () => this.#wake());
@@ -40,7 +40,7 @@ export class ChangedPaths {
     if (this.#end !== null) throw this.#end.error;
   }
 
-  /** Removes the watches. `next` rejects with `error` from now on. */
+  /** Removes the watches. Subsequent calls to `next` reject with `error`. */
   stop(error?: unknown): void {
     this.#end ??= { error };
     for (const watch of this.#watches) void watch.return();
@@ -57,7 +57,10 @@ export class ChangedPaths {
   }
 }
 
-/** Looks now, and after each change of some znodes or their lists of children, until it finds something. */
+/**
+ * Calls `look` immediately and after each change to the given znodes or their child lists, until it returns
+ * something other than null or false.
+ */
 export async function until<T>(
   zk: ZooKeeper,
   paths: readonly string[],
@@ -76,7 +79,7 @@ export async function until<T>(
   }
 }
 
-/** Resolves when a znode does not exist. */
+/** Resolves once the znode does not exist. */
 export async function untilGone(zk: ZooKeeper, path: string, signal: AbortSignal | undefined): Promise<void> {
   await until(zk, [path], signal, async () => (await withRetries(zk).exists(path, { signal })) === null);
 }

@@ -2,12 +2,12 @@ import { validatePath } from "../core/paths/paths.ts";
 import { shown } from "../core/optionKinds.ts";
 import { BadArgumentsError } from "./zooKeeperErrors.ts";
 
-/** Longest path in UTF-16 units. Servers close the connection at a longer request. */
+/** Maximum path length in UTF-16 code units. Servers close the connection if a request is too long. */
 const pathLengthMax = 256 * 1024;
 
 /**
- * Checks a path and adds the chroot, which is "" for none. The path of a sequential create, which `isOpen`
- * tells, may end in a slash. Throws a `BadArgumentsError`.
+ * Validates a path and prepends the chroot ("" if there is none). Set `isOpen` for a sequential create, whose
+ * path may end in a slash. Throws a `BadArgumentsError` if the path is invalid.
  */
 export function fullPath(path: string, chroot: string, isOpen = false): string {
   const isShort = typeof path === "string" && path.length <= pathLengthMax;
@@ -19,7 +19,7 @@ export function fullPath(path: string, chroot: string, isOpen = false): string {
   return path === "/" && chroot !== "" && !isOpen ? chroot : chroot + path;
 }
 
-/** Removes the chroot from a path of the servers. */
+/** Strips the chroot from a server-side path. */
 export function shownPath(full: string, chroot: string): string {
   return full.startsWith(`${chroot}/`) ? full.slice(chroot.length) : full === chroot ? "/" : full;
 }

@@ -1,4 +1,4 @@
-// The types and the classes of errors, which each entry exports.
+// The types and error classes that every entry point exports.
 export type { AclEntry, AclForm } from "./aclForm.ts";
 export type { SessionEnd, SessionState } from "./clientSession.ts";
 export type { CreateModeName, Data } from "./createForm.ts";

@@ -29,25 +29,25 @@ import {
   type ZooKeeperError,
 } from "./zooKeeperErrors.ts";
 
-/** A server has at least so long for its first answer, in ms. */
+/** Minimum time to wait for a server's handshake response, in ms. */
 export const welcomeMsMin = 1000;
-/** A connection that has lasted so long was good, in ms. */
+/** A connection that lasts longer than this is considered healthy, in ms. */
 export const goodMs = 1000;
 
-/** Most reasons that are kept for the message. */
+/** Maximum number of failure reasons retained for the error message. */
 const reasonsMax = 7;
 
-/** What a session is doing. The last three are final. */
+/** The state of a session. The last three states are terminal. */
 export type SessionState = "connecting" | "connected" | "read-only" | "closed" | "expired" | "auth-failed";
 
-/** Why a session has ended. */
+/** The reason why a session ended. */
 export interface SessionEnd {
   readonly reason: "closed" | "expired" | "auth-failed";
-  /** What calls reject with from now on. */
+  /** The error with which all subsequent calls reject. */
   readonly error: ZooKeeperError;
 }
 
-/** What is done on each connection before the requests of the caller. */
+/** Setup steps that run on each new connection before the application's requests are sent. */
 export interface Entrance {
   logIn(ask: Ask, server: ServerAddress): Promise<void>;
   /** `sinceZxid` is the last zxid that the session has seen. */
@@ -55,7 +55,7 @@ export interface Entrance {
   onEvent(event: WatcherEvent, zxid: bigint): void;
 }
 
-/** Sends a request on the connection that is being opened. Rejects if it is lost. */
+/** Sends a request on the connection that is being set up. Rejects if the connection is lost. */
 export type Ask = <Type extends AskedType>(
   type: Type,
   record: RecordOf<Type>,
@@ -64,34 +64,37 @@ export type Ask = <Type extends AskedType>(
 
 export interface SessionOptions {
   readonly servers: readonly ServerAddress[];
-  /** Looks up the current servers. It is called in the background whenever a connection ends or fails. */
+  /** Looks up the current server list. Called in the background whenever a connection closes or fails. */
   readonly findServers?: (() => Promise<readonly ServerAddress[]>) | undefined;
   readonly sessionTimeoutMs: number;
-  /** Whether a server will do that is cut off from the others. */
+  /** Whether to accept a read-only server that is partitioned from the quorum. */
   readonly readOnly: boolean;
-  /** Whether the session ends when each server was tried once and none has let it in. */
+  /** Whether to give up once every server has been tried and none has accepted the session. */
   readonly oneRound: boolean;
 }
 
 /**
- * One session over as many connections as it takes. Requests wait for a connection. When one is lost, reads
- * are sent again, and writes without an answer reject with a `ConnectionLossError`.
+ * A session, which can span any number of connections. Requests are queued while disconnected. When a
+ * connection is lost, in-flight reads are resent and in-flight writes reject with a `ConnectionLossError`.
  */
 export class ClientSession {
   /** Resolves when the session has ended. */
   readonly ended: Promise<SessionEnd>;
-  /** Resolves when the first server has let the session in. */
+  /** Resolves when a server first accepts the session. */
   readonly opened: Promise<void>;
-  /** Resolves with the last error if retrying is useless: each server has failed for a reason that lasts. */
+  /**
+   * Resolves with the last error if retrying is pointless because every server has failed with a permanent
+   * error.
+   */
   readonly hopeless: Promise<Error>;
-  /** Until when the session lives for certain. */
+  /** Tracks how long the session is guaranteed to be alive. */
   readonly proof: SessionProof;
   readonly world: ClientWorld;
   /** Counts the application's calls that may have left an ephemeral znode or a watch in this session. */
   acquisitions = 0;
-  /** The number of the application's listeners that learn of a lost connection. */
+  /** Number of application listeners that are notified when the connection is lost. */
   stateListeners = 0;
-  /** Set by `keepSession`, to receive the reports that otherwise go to `console.warn`. */
+  /** Set by `keepSession` to receive the reports that would otherwise go to `console.warn`. */
   onRetry: ((error: unknown) => void) | undefined;
   readonly #options: SessionOptions;
   readonly #servers: ServerList;
@@ -112,17 +115,17 @@ export class ClientSession {
   #lastXid = 0;
   /** When the last established connection ended. */
   #disconnectedMs = Infinity;
-  /** Why the last connections were lost or refused. */
+  /** Reasons why the most recent connections were lost or rejected. */
   #reasons: Error[] = [];
-  /** Connections in a row that have failed for reasons that last. */
+  /** Number of consecutive connections that failed with a permanent error. */
   #uselessTries = 0;
-  /** The request that ends the session. */
+  /** The closeSession request, once `close` has been called. */
   #closing: AnyCall | null = null;
-  /** Servers that may still be tried to end the session. */
+  /** Remaining connection attempts for closing the session. */
   #closingTries = 0;
   #expiry: SessionExpiredError | null = null;
   #isReadOnly = false;
-  /** False as long as no server knows the session but one that was cut off from the others. */
+  /** False until a quorum member knows the session. A read-only server does not count. */
   #isKnown = false;
   #wake: () => void = () => {};
   #drop: () => void = () => {};
@@ -143,7 +146,7 @@ export class ClientSession {
     void this.#run();
   }
 
-  /** 0 until the first server has answered. */
+  /** The session ID, or 0 until the first server responds. */
   get id(): bigint {
     return this.#id;
   }
@@ -164,31 +167,31 @@ export class ClientSession {
     return this.#closing !== null;
   }
 
-  /** The timeout that the servers have granted, in ms. */
+  /** The negotiated session timeout, in ms. */
   get timeoutMs(): number {
     return this.#timeoutMs;
   }
 
-  /** Why the last connections were lost or refused. */
+  /** Reasons why the most recent connections were lost or rejected. */
   get lastReasons(): string {
     const texts = new Set(this.#reasons.map(({ message }) => message));
     return Array.from(texts).join("; ") || "none has answered yet";
   }
 
-  /** Calls `listener` at each change of the state, until the function that it returns is called. */
+  /** Calls `listener` on every state change. Returns a function that removes the listener. */
   onState(listener: (state: SessionState) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Sends a request as `send` does. `path` is for errors, as the caller wrote it. */
+  /** Creates a request and passes it to `send`. `path` is the caller's original path, used in errors. */
   ask<Type extends AskedType>(type: Type, path: string, record: RecordOf<Type>): Call<Type> {
     const call = new Call(type, path, record);
     this.send(call);
     return call;
   }
 
-  /** Sends a request now, or on the next connection. */
+  /** Sends a request immediately, or queues it for the next connection. */
   send(call: AnyCall): void {
     // Callers retry after a connection loss, so a closed session must not keep reporting one.
     if (this.#closing !== null && this.#end?.error instanceof ConnectionLossError)
@@ -200,12 +203,12 @@ export class ClientSession {
     this.#waiting.push(call);
   }
 
-  /** For `SessionProof`. */
+  /** Called by `SessionProof` to verify that the session is alive. */
   async askForProof(): Promise<void> {
     await this.ask(OpCode.sync, "/", { path: "/" }).answer.catch(() => {});
   }
 
-  /** For `SessionProof`. */
+  /** Called by `SessionProof` to fail over to another server. */
   changeServer(): void {
     if (this.#servers.length > 1)
       this.#connection?.drop(
@@ -213,7 +216,10 @@ export class ClientSession {
       );
   }
 
-  /** Ends the session after the requests so far. If no server can be reached, it gives up after one round. */
+  /**
+   * Closes the session after all previously submitted requests. If no server is reachable, gives up after
+   * trying each server once.
+   */
   async close(): Promise<void> {
     if (this.#end === null && this.#closing === null) {
       const done = (): void => this.#finish("closed", new SessionExpiredError("", "the session was closed"));
@@ -228,13 +234,13 @@ export class ClientSession {
     await this.ended;
   }
 
-  /** Closes the session, but reports an expiry, so that its watches fail instead of ending. */
+  /** Closes the session but reports it as expired, so that its watches fail instead of ending normally. */
   expire(error: SessionExpiredError): Promise<void> {
     this.#expiry = error;
     return this.close();
   }
 
-  /** Ends the session without a word to the servers, which keep it until its timeout. */
+  /** Ends the session locally without notifying the servers, which keep it until it times out. */
   abandon(error: ZooKeeperError): void {
     this.#finish("closed", error);
   }
@@ -256,13 +262,13 @@ export class ClientSession {
     const { findServers } = this.#options;
     if (findServers === undefined || this.#isRefreshing || this.#end !== null) return;
     this.#isRefreshing = true;
-    // If the lookup fails, the known servers stay in use.
+    // If the lookup fails, keep using the current servers.
     const servers = await findServers().catch(() => null);
     if (servers !== null) this.#servers.update(servers);
     this.#isRefreshing = false;
   }
 
-  /** Waits between two rounds. A session that is being closed does not wait. */
+  /** Waits between rounds of connection attempts. Skips the wait if the session is closing. */
   async #pause(ms: number): Promise<void> {
     if (this.#closing !== null) return;
     await new Promise<void>((resolve) => {
@@ -279,10 +285,10 @@ export class ClientSession {
     return this.world.nowMs() - this.#disconnectedMs > this.#timeoutMs;
   }
 
-  /** Uses one connection from its beginning to its end. */
+  /** Opens one connection and uses it until it closes. */
   async #connectOnce(): Promise<void> {
-    // A server with older data drops the connection without saying why. Suspect that once the session timeout
-    // has passed, or after the first failure if there is no other server to try.
+    // A server with older data drops the connection without giving a reason. Suspect this once the session
+    // timeout has elapsed, or after the first failure if there is no other server to try.
     const suspectsDataLoss = this.#isLongOutage || (this.#servers.length === 1 && this.#servers.isRoundOver);
     const server = this.#servers.take();
     // An address may be a load balancer that still routes to a dead server. While the session can be saved,
@@ -305,7 +311,7 @@ export class ClientSession {
     this.#drop = () => connection.drop(new Error("the session has ended"));
     try {
       await this.#enter(connection, server, suspectsDataLoss);
-      // The session may have ended meanwhile.
+      // The session may have ended during the handshake.
       if (this.#end === null) this.#connected(connection);
     } catch (error) {
       connection.drop(asError(error));
@@ -314,7 +320,7 @@ export class ClientSession {
     this.#note(await connection.ended);
     this.#lastXid = connection.lastXid;
     this.#connection = null;
-    // A server that drops each connection at once must not be asked without a pause.
+    // Keep backing off if a server drops every connection immediately.
     if (this.#state !== "connecting" && this.world.nowMs() - sinceMs > goodMs) this.#servers.wasGood();
     if (this.#end !== null) return;
     this.#keepUnanswered(connection.takeUnanswered());
@@ -342,13 +348,14 @@ export class ClientSession {
     const sinceZxid = this.#lastZxid;
     const welcome = await connection.open(
       {
-        // With 0, a server that is behind responds too, and the client compares the zxids itself.
+        // Send 0 so that a lagging server also responds. The client then compares the zxids itself.
         lastZxidSeen: suspectsDataLoss ? 0n : sinceZxid,
         timeOut: this.#options.sessionTimeoutMs,
         sessionId: this.#isKnown ? this.#id : 0n,
         passwd: this.#password,
       },
-      // A server that is cut off takes no session of the others. It may even call a young one expired.
+      // A read-only server cannot resume a session created by the quorum, and may even report a recent one as
+      // expired.
       this.#options.readOnly && !this.#isKnown,
     );
     if (welcome.timeOut <= 0) return this.#finish("expired", new SessionExpiredError());
@@ -364,7 +371,7 @@ export class ClientSession {
       await this.#entrance.logIn(ask, server);
       if (suspectsDataLoss && (await hasLostData(ask, sinceZxid))) {
         this.proof.revoke();
-        // Otherwise the session's restored ephemeral znodes would stay until its timeout.
+        // Otherwise, the session's restored ephemeral znodes would remain until it times out.
         await ask(OpCode.closeSession, {}).catch(() => {});
         const why = "the session has expired because the servers came back with older data; connect again";
         return this.#finish("expired", new SessionExpiredError("", why));
@@ -388,7 +395,7 @@ export class ClientSession {
       if (!call.isSettled) connection.send(call);
   }
 
-  /** Moves to a server that takes writes when there is one. */
+  /** Switches to a read-write server as soon as one is available. */
   async #leaveReadOnly(connection: ServerConnection): Promise<void> {
     const request = {
       lastZxidSeen: this.#lastZxid,
@@ -409,7 +416,10 @@ export class ClientSession {
     this.#isKnown ||= !welcome.isReadOnly;
   }
 
-  /** Puts the reads first in the queue again. Nobody knows whether the writes were done. */
+  /**
+   * Requeues unanswered reads at the front of the queue. Writes that were sent fail, because their outcome is
+   * unknown.
+   */
   #keepUnanswered(calls: readonly AnyCall[]): void {
     const waiting = new Fifo<AnyCall>();
     for (const call of calls) {
@@ -419,7 +429,7 @@ export class ClientSession {
         call.wasSent = false;
         waiting.push(call);
       }
-      // A server that is cut off has certainly not done it.
+      // A read-only server cannot have applied the write.
       else call.fail(this.#isReadOnly ? new NotReadOnlyError(call.path) : lossOf(call));
     }
     for (const call of this.#waiting) waiting.push(call);
@@ -443,11 +453,11 @@ export class ClientSession {
 /**
  * Returns true if the ensemble assigns a zxid that the client has already seen. A low zxid in the reply to a
  * read or a sync proves nothing: followers lack the zxid that starts an epoch, a read-only server may have
- * shown an uncommitted transaction, and a deposed ZooKeeper leader still responds to a sync.
+ * exposed an uncommitted transaction, and a deposed ZooKeeper leader still responds to a sync.
  */
 async function hasLostData(ask: Ask, seenZxid: bigint): Promise<boolean> {
   if (seenZxid === 0n) return false;
-  // Read first, because a server that is current may be unable to commit.
+  // Try a read first, because an up-to-date server may be unable to commit.
   const read = await ask(OpCode.exists, { path: "/", watch: false }).catch(unless(NoAuthError, { zxid: 0n }));
   if (read.zxid >= seenZxid) return false;
   // A quorum commits this transaction even if the check fails, and it changes nothing.

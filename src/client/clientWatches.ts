@@ -7,9 +7,11 @@ import type { ClientWorld } from "./clientWorld.ts";
 import { WatchReader, type WatchEvent } from "./watchReader.ts";
 import { ThrottledOpError } from "./zooKeeperErrors.ts";
 
-/** The paths in one request may have as many characters. Servers limit the size of a request. */
+/** Maximum total length of the paths in one request, in characters. Servers limit the request size. */
 const batchLengthMax = 128 * 1024;
-/** The same for servers that take little, and have closed connections at longer ones. */
+/**
+ * Lower bound for the batch length, which is reduced when a server with a low limit closes the connection.
+ */
 const batchLengthMin = 8 * 1024;
 const restoreRetryMs = 250;
 
@@ -22,24 +24,24 @@ const typeNames: Readonly<Record<number, Exclude<WatchEvent["type"], "missed">>>
 
 const parentOf = (path: string): string => path.slice(0, Math.max(1, path.lastIndexOf("/")));
 
-/** A watch on the servers and its readers. */
+/** A server-side watch and its readers. */
 interface Watched {
-  /** The path as the servers know it. */
+  /** The server-side path, including the chroot. */
   readonly path: string;
   readonly isRecursive: boolean;
   readonly readers: Set<WatchReader>;
-  /** True when a server has answered that it has the watch. */
+  /** True once a server has acknowledged the watch. */
   isSet: boolean;
-  /** Number of `#restore` calls that await their reply. */
+  /** Number of `#restore` calls that are waiting for a reply. */
   restores: number;
 }
 
 /**
- * The watches of a session. They are persistent ones, so a server keeps them until the connection ends.
+ * The watches of a session. All are persistent watches, so a server keeps them until the connection closes.
  *
- * ZooKeeper before 3.9 keeps only the watch that was added last to a path, and cannot remove a persistent
- * watch by its type. The requests here work on every version: the recursive watch is always added last, and
- * removal uses the type ANY.
+ * ZooKeeper before 3.9 keeps only the most recently added watch on a path, and cannot remove a persistent
+ * watch by its type. The requests sent here work on every version: the recursive watch is always added last,
+ * and removal uses the type ANY.
  */
 export class ClientWatches {
   readonly #ask: ClientSession["ask"];
@@ -48,11 +50,14 @@ export class ClientWatches {
   readonly #shown: (path: string) => string;
   readonly #plain = new Map<string, Watched>();
   readonly #recursive = new Map<string, Watched>();
-  /** The paths whose watches are about to be restored again. */
+  /** Paths whose watches were throttled and are scheduled to be restored again. */
   readonly #throttledPaths = new Set<string>();
-  /** The last zxid before the events that nobody has seen; null while there is a connection. */
+  /** The last zxid before any events that were missed while disconnected. Null while connected. */
   #gapZxid: bigint | null = null;
-  /** The zxid of the last event. Events do not count as seen, because a transaction can cause several. */
+  /**
+   * The zxid of the last event. An event does not mark its zxid as seen, because one transaction can trigger
+   * several events.
+   */
   #eventZxid = 0n;
   #batchLength = batchLengthMax;
 
@@ -62,7 +67,7 @@ export class ClientWatches {
     this.#shown = shown;
   }
 
-  /** Watches a path, and sends the request for it unless another reader has done so. */
+  /** Adds a reader for a path, and registers the watch with the server unless another reader already has. */
   add(path: string, isRecursive: boolean): WatchReader {
     const table = isRecursive ? this.#recursive : this.#plain;
     const known = table.get(path);
@@ -76,7 +81,10 @@ export class ClientWatches {
     return reader;
   }
 
-  /** Sends addWatch. If it fails, so do the readers, unless an established watch was only throttled. */
+  /**
+   * Sends addWatch. On failure, fails the watch's readers, unless the watch was already established and the
+   * request was merely throttled.
+   */
   #register(watched: Watched): Promise<Answer<unknown>> {
     const { path, isRecursive } = watched;
     const mode = isRecursive ? AddWatchMode.PERSISTENT_RECURSIVE : AddWatchMode.PERSISTENT;
@@ -103,7 +111,7 @@ export class ClientWatches {
   }
 
   /**
-   * Adds a watch again right after a request that may have displaced it. Its readers get `missed` if a
+   * Re-adds a watch directly after a request that may have displaced it. Its readers receive `missed` if a
    * transaction was applied between the two requests.
    */
   #restore(watched: Watched | undefined, displaced: Promise<Answer<unknown>>): void {
@@ -118,7 +126,7 @@ export class ClientWatches {
     );
   }
 
-  /** Hands an event to its readers. */
+  /** Dispatches an event to the matching readers. */
   onEvent({ type, path }: WatcherEvent, zxid: bigint): void {
     const name = typeNames[type];
     if (name === undefined || path === null) return;
@@ -140,9 +148,9 @@ export class ClientWatches {
   }
 
   /**
-   * Sets all watches again on a connection. If the servers have gone on since `sinceZxid`, the readers are
-   * told that they may have missed something. After a long outage they always are, because servers that were
-   * restored from a backup can have different data at the same zxid.
+   * Re-registers all watches on a new connection. If the servers have advanced past `sinceZxid`, the readers
+   * are notified that they may have missed events. They are always notified after a long outage, because
+   * servers that were restored from a backup can have different data at the same zxid.
    */
   async renew(ask: Ask, sinceZxid: bigint, isLongOutage: boolean): Promise<void> {
     const gapZxid = (this.#gapZxid ??= sinceZxid);
@@ -171,7 +179,7 @@ export class ClientWatches {
     this.#gapZxid = null;
   }
 
-  /** Ends all iterations, with an error unless it is null. */
+  /** Ends all watch iterators. They fail with `error` unless it is null. */
   end(error: unknown): void {
     for (const { readers } of [...this.#plain.values(), ...this.#recursive.values()])
       for (const reader of readers) {
@@ -191,7 +199,7 @@ export class ClientWatches {
     // The plain watch stays on the server until the recursive one is removed.
     if (this.#recursive.has(path)) return;
     const { answer } = this.#ask(OpCode.removeWatches, this.#shown(path), { path, type: WatcherType.ANY });
-    // A connection that was lost meanwhile has taken the watch with it.
+    // If the connection was lost in the meantime, the server has already dropped the watch.
     answer.catch(() => {});
     this.#restore(this.#plain.get(path), answer);
   }

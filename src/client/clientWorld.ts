@@ -1,79 +1,88 @@
 import type { HashFunctions } from "../core/auth/hashFunctions.ts";
 
-/** A server of the connect string. */
+/** A server address from the connect string. */
 export interface ServerAddress {
   readonly host: string;
   readonly port: number;
-  /** Of a WebSocket. Without it, the server speaks TCP. */
+  /** The WebSocket URL. If absent, the client connects over TCP. */
   readonly url?: string;
 }
 
-/** What a link tells its owner. */
+/** Callbacks through which a link notifies its owner. */
 export interface LinkEvents {
-  /** Takes the next bytes from the server. They are never overwritten. */
+  /** Receives the next bytes from the server. The bytes are never overwritten. */
   onBytes(bytes: Uint8Array): void;
-  /** Takes a whole frame without its length, from a link that carries messages. */
+  /** Receives a complete frame, without its length prefix, from a message-based link. */
   onFrame(frame: Uint8Array): void;
-  /** Called once, when no more bytes will come, for whatever reason. */
+  /** Called once when the link closes for any reason. No more bytes follow. */
   onClosed(reason: Error): void;
 }
 
-/** A stream of bytes to one server and back. */
+/** A bidirectional byte stream to one server. */
 export interface Link {
-  /** Sends bytes in the order of the calls. Those sent before the link is open follow when it is. */
+  /** Sends bytes in call order. Bytes sent before the link is open are buffered until it opens. */
   send(bytes: Uint8Array): void;
-  /** Gives the link up at once. `onClosed` is not called any more. */
+  /** Closes the link immediately, without calling `onClosed`. */
   drop(): void;
 }
 
-/** What the client needs of the world around it: Node, or a browser. */
+/** The platform services that the client needs, implemented for Node and for browsers. */
 export interface ClientWorld {
-  /** Opens a link. It never calls `events` before it returns. */
+  /** Opens a link. Never calls `events` synchronously. */
   open(address: ServerAddress, events: LinkEvents): Link;
-  /** Calls `run` after `ms` milliseconds. Returns a function that prevents it. */
+  /** Calls `run` after `ms` milliseconds. Returns a function that cancels the timer. */
   after(ms: number, run: () => void): () => void;
-  /** True if time is virtual, so that all work must be scheduled with `after`. */
+  /** True if time is simulated, in which case all work must be scheduled with `after`. */
   readonly isSimulated?: boolean;
-  /** Milliseconds of a clock that never jumps. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   nowMs(): number;
-  /** Returns `count` bytes that nobody can guess. */
+  /** Returns `count` cryptographically secure random bytes. */
   randomBytes(count: number): Uint8Array;
   readonly digests: HashFunctions;
-  /** Returns the servers in the DNS SRV records of a name, at least one. A web page cannot look them up. */
+  /** Resolves a name's DNS SRV records to a nonempty list of servers. Not available in browsers. */
   readonly resolveSrv?: (name: string, timeoutMs: number) => Promise<ServerAddress[]>;
   /**
-   * Logs in by Kerberos, which a web page cannot. Rejects with an `AuthFailedError`, or with another error if
-   * a later try may succeed.
+   * Authenticates with Kerberos. Not available in browsers. Rejects with an `AuthFailedError`, or with
+   * another error if a retry may succeed.
    */
   readonly logInByKerberos?: (form: KerberosForm, exchange: SaslExchange) => Promise<void>;
 }
 
-/** Who logs in by Kerberos, and at whom. Without a key tab, the tickets of `kinit` are used. */
+/**
+ * The client and server identities for Kerberos authentication. Without a keytab, the tickets obtained by
+ * `kinit` are used.
+ */
 export interface KerberosForm {
-  /** Such as `app@EXAMPLE.COM`. A key tab needs it. */
+  /** The client principal, such as `app@EXAMPLE.COM`. Required with a keytab. */
   readonly principal?: string;
-  /** Path of the principal's keys. They get new tickets whenever the old ones end. */
+  /** Path of the principal's keytab, which is used to obtain new tickets whenever the old ones expire. */
   readonly keyTab?: string;
-  /** Path of the tickets, in place of `KRB5CCNAME`. */
+  /** Path of the ticket cache. Overrides `KRB5CCNAME`. */
   readonly ticketCache?: string;
-  /** First part of the servers' principals, `zookeeper` by default. krb5.conf decides on host and realm. */
+  /**
+   * Service name in the servers' principals. Defaults to `zookeeper`. krb5.conf determines the host and
+   * realm.
+   */
   readonly service?: string;
-  /** The servers' principal, in place of `service`. `_HOST` stands for the host in the connect string. */
+  /**
+   * The servers' full principal, as an alternative to `service`. `_HOST` is replaced with the host from the
+   * connect string.
+   */
   readonly serverPrincipal?: string;
 }
 
-/** The connection on which a login takes place. */
+/** Details of the connection that is being authenticated. */
 export interface LoginPlace {
-  /** The server's host, as the connect string has it. */
+  /** The server's host as given in the connect string. */
   readonly host: string;
-  /** Hears that the login fails because no KDC answers. */
+  /** Called when authentication fails because no KDC responds. */
   readonly onKdcAway?: (reason: string) => void;
-  /** How long a KDC may take, in ms. */
+  /** Timeout for a KDC response, in ms. */
   readonly patienceMs: number;
 }
 
-/** The server's side of a login by SASL. */
+/** The channel to the server for a SASL exchange. */
 export interface SaslExchange extends LoginPlace {
-  /** Sends a token, and resolves with the server's, if it has one. */
+  /** Sends a token and resolves with the server's token, if any. */
   send(token: Uint8Array): Promise<Uint8Array | null>;
 }

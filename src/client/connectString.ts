@@ -6,15 +6,15 @@ const portDefault = 2181;
 /** The parts of a connect string. */
 export interface ConnectString {
   readonly servers: readonly ServerAddress[];
-  /** The name whose DNS SRV records list the servers. `servers` is then empty. */
+  /** The name whose DNS SRV records list the servers. If set, `servers` is empty. */
   readonly srvName?: string;
-  /** The znode that the client sees as its root, or "" for the real one. */
+  /** The znode that the client sees as its root, or "" if there is no chroot. */
   readonly chroot: string;
 }
 
 const srvPattern = /^dns-srv:\/\/([^/]*)(.*)$/s;
 
-/** Like {@link parseConnectString}, and also reads `dns-srv://name/chroot` of ZooKeeper 3.10. */
+/** Like {@link parseConnectString}, but also accepts the `dns-srv://name/chroot` syntax of ZooKeeper 3.10. */
 export function parseConnectStringOrSrv(text: string): ConnectString {
   const [, srvName, path] = srvPattern.exec(text) ?? [];
   if (srvName === undefined) return parseServerList(text);
@@ -25,8 +25,8 @@ export function parseConnectStringOrSrv(text: string): ConnectString {
 }
 
 /**
- * Reads `host:port,host:port/chroot` or `ws://host:port/zk,ws://host:port/zk/chroot`. Throws a TypeError that
- * says what to write instead.
+ * Parses `host:port,host:port/chroot` or `ws://host:port/zk,ws://host:port/zk/chroot`. On invalid input,
+ * throws a TypeError that describes the expected format.
  */
 export function parseConnectString(text: string): ConnectString {
   if (srvPattern.test(text))
@@ -41,7 +41,7 @@ function parseServerList(text: string): ConnectString {
   const slash = text.indexOf("/");
   const chroot = chrootOf(slash === -1 ? "" : text.slice(slash), example);
   const words = (slash === -1 ? text : text.slice(0, slash)).split(",").map((word) => word.trim());
-  // Loops of a shell leave a comma at the end. Java's client passes over it, too.
+  // Shell loops often leave a trailing comma. The Java client also ignores it.
   const named = words.filter((word) => word !== "");
   const servers = (named.length === 0 ? [""] : named).map((word) => {
     const found = /^(?:\[([^\]]+)\]|([^:[\]\s]+))(?::(\d{1,5}))?$/.exec(word);
@@ -53,10 +53,10 @@ function parseServerList(text: string): ConnectString {
   return { servers, chroot };
 }
 
-/** A URL up to the first part of its path that is `zk`. */
+/** Matches a URL up to and including the first `zk` path segment. */
 const urlForm = /^\s*(wss?:\/\/[^/,\s?#@]+(?:\/[^/,\s?#]+)*?\/zk)\s*(?=$|[/,])/i;
 
-/** Returns a list without the commas before its first server, also those that are too many. */
+/** Trims a server list and removes any leading commas. */
 function withoutCommas(list: string): string {
   return list.trim().replace(/^[,\s]+/, "");
 }

@@ -12,23 +12,25 @@ import { flag, signal, type OptionKinds } from "../core/optionKinds.ts";
 import { ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError } from "./zooKeeperErrors.ts";
 
-/** Options of a session. All of them are optional. */
+/** Session options. All are optional. */
 export interface SessionForm extends LoginForm {
   /**
-   * The servers end the session when they have not heard of it for so long. They may grant another timeout.
+   * The servers expire the session if they receive nothing from the client for this long. They may negotiate
+   * a different timeout.
    */
   readonly sessionTimeoutMs?: number;
   /**
-   * Also takes a server that is cut off from the others and answers reads only, until it finds another one.
+   * Allows connecting to a read-only server that is partitioned from the quorum, until a read-write server is
+   * available.
    */
   readonly readOnly?: boolean;
-  /** Gives up connecting when each server was tried once, not after the session timeout. */
+  /** Gives up connecting after trying each server once, instead of after the session timeout. */
   readonly oneRound?: boolean;
-  /** Gives up connecting, with the signal's reason. It does not end a session that is connected. */
+  /** Aborts the connection attempt with the signal's reason. Has no effect once the session is connected. */
   readonly signal?: AbortSignal;
 }
 
-/** What the options of a session take, for `checkOptions`. */
+/** Validation rules for the session options, used by `checkOptions`. */
 export const sessionKinds: OptionKinds<SessionForm> = {
   sessionTimeoutMs: {
     takes: (ms) => typeof ms === "number" && Number.isInteger(ms) && ms >= 1 && ms < 2 ** 31,
@@ -43,8 +45,8 @@ export const sessionKinds: OptionKinds<SessionForm> = {
 const sessionTimeoutMsDefault = 10_000;
 
 /**
- * Opens a session. `checkOptions` has seen the options. Rejects with a `ConnectionLossError` if no server
- * lets it in within the session timeout.
+ * Opens a session. The options must already have been validated by `checkOptions`. Rejects with a
+ * `ConnectionLossError` if no server accepts the session within the session timeout.
  */
 export async function connectWith(
   world: ClientWorld,
@@ -69,13 +71,13 @@ export async function connectWith(
     world,
   );
   let isFirst = true;
-  // A session that is at work waits for the KDC. A new one says at once what is wrong.
+  // An established session waits for the KDC to return. A new session fails fast and reports the cause.
   const onKdcAway = (why: string): void => {
     if (isFirst) session.abandon(noServer(connectString, why));
   };
   const session: ClientSession = new ClientSession(world, options, {
     async logIn(ask, { host }) {
-      // What is left of the timeout is for telling why.
+      // Use only half of the timeout, so that there is time left to report the cause of a failure.
       const place = { host, patienceMs: sessionTimeoutMs / 2, onKdcAway };
       await logIn(world, ask, { ...form, auth: identities }, place);
       isFirst = false;
@@ -103,7 +105,7 @@ function noServer(connectString: string, why: string): ConnectionLossError {
   return new ConnectionLossError("", `no server of ${connectString} lets the client in: ${why}`);
 }
 
-/** Resolves when a server has let the session in. Ends it if that takes too long. */
+/** Resolves when a server accepts the session. Abandons the session if that takes too long. */
 async function opened(
   world: ClientWorld,
   session: ClientSession,

@@ -15,15 +15,18 @@ import {
 } from "../core/optionKinds.ts";
 import { AuthFailedError } from "./zooKeeperErrors.ts";
 
-/** Who the session is. Each connection of it logs in again. */
+/** The session's credentials. The client authenticates again on each connection. */
 export interface LoginForm {
-  /** Identities by the scheme `digest`, whose `auth` is `user:password`, or by another one of the servers. */
+  /**
+   * Credentials for the `digest` scheme, where `auth` is `user:password`, or for another scheme that the
+   * servers support.
+   */
   readonly auth?: readonly { readonly scheme: string; readonly auth: Data }[];
-  /** A user of the servers' JAAS file, who logs in by SASL DIGEST-MD5. */
+  /** Credentials for SASL DIGEST-MD5. The user must be defined in the servers' JAAS file. */
   readonly sasl?: { readonly username: string; readonly password: string };
   /**
-   * Logs in by Kerberos (SASL GSSAPI); `true` takes the tickets of `kinit`. It needs Node, and the library of
-   * MIT Kerberos.
+   * Authenticates with Kerberos (SASL GSSAPI). `true` uses the tickets obtained by `kinit`. Requires Node and
+   * the MIT Kerberos library.
    */
   readonly kerberos?: boolean | KerberosForm;
 }
@@ -31,7 +34,7 @@ export interface LoginForm {
 const isSecret = true;
 const secret: OptionKind = { ...text, isSecret };
 
-/** What the options of a login take. `checkLogin` looks into them. */
+/** Validation rules for the authentication options. `checkLogin` validates their contents. */
 export const loginKinds: OptionKinds<LoginForm> = {
   auth: {
     takes: Array.isArray,
@@ -42,7 +45,7 @@ export const loginKinds: OptionKinds<LoginForm> = {
   kerberos: anything,
 };
 
-/** Throws a TypeError that says what to write if a login leaves open who the client is. */
+/** Throws a TypeError that describes the expected value if credentials are incomplete or invalid. */
 export function checkLogin({ auth, sasl }: LoginForm): void {
   for (const entry of auth ?? [])
     checkOptions("a login", entry, { scheme: text, auth: { ...data, isSecret } }, ["scheme", "auth"]);
@@ -50,15 +53,15 @@ export function checkLogin({ auth, sasl }: LoginForm): void {
     checkOptions("sasl", sasl, { username: text, password: secret }, ["username", "password"]);
 }
 
-/** Logs in on a connection. Rejects with an `AuthFailedError` if the server refuses. */
+/** Authenticates a connection. Rejects with an `AuthFailedError` if the server rejects the credentials. */
 export async function logIn(world: ClientWorld, ask: Ask, form: LoginForm, place: LoginPlace): Promise<void> {
   const { auth = [], sasl, kerberos = false } = form;
-  // First, because a server may let nobody do anything before.
+  // SASL goes first, because a server may reject all other requests until it completes.
   if (sasl !== undefined) await saslLogin(world, ask, sasl);
   if (kerberos !== false) {
     const send = async (token: Uint8Array): Promise<Uint8Array | null> =>
       (await ask(OpCode.sasl, { token })).body.token;
-    // `connectWith` has rejected the option if the platform lacks Kerberos.
+    // `connectWith` has already rejected this option if the platform does not support Kerberos.
     await world.logInByKerberos?.(kerberos === true ? {} : kerberos, { ...place, send });
   }
   for (const { scheme, auth: secret } of auth) {

@@ -11,15 +11,17 @@ import type { ZooKeeper } from "./zooKeeper.ts";
 import { BadVersionError, NoNodeError } from "./zooKeeperErrors.ts";
 
 /**
- * A whole number of 64 bits that sessions share. It begins at 0. A change is done exactly once, also when
- * answers are lost. Only the end of the session or `signal` leaves open whether it is done.
+ * A 64-bit integer shared between sessions, initially 0. Each update is applied exactly once, even if
+ * responses are lost. The outcome is unknown only if the session ends or `signal` is aborted.
  */
 export interface Counter {
-  /** Resolves with the value, which shows each change that was complete before the call. */
+  /** Resolves with the value, which reflects every update that completed before the call. */
   get(options?: RequestOptions): Promise<bigint>;
-  /** Adds a number, by default 1, and resolves with the sum. Rejects with a RangeError beyond 64 bits. */
+  /**
+   * Adds `amount` (default 1) and resolves with the new value. Rejects with a RangeError on 64-bit overflow.
+   */
   add(amount?: bigint | number, options?: RequestOptions): Promise<bigint>;
-  /** Sets the value if it is the expected one. Resolves with false if it is another. */
+  /** Sets the value if it equals `expected`. Otherwise, resolves with false. */
   compareAndSet(
     expected: bigint | number,
     value: bigint | number,
@@ -27,10 +29,13 @@ export interface Counter {
   ): Promise<boolean>;
 }
 
-/** After others were quicker that often, a change waits in a queue for its turn. */
+/** After losing this many races to other clients, an update waits in a lock queue. */
 const racesMax = 3;
 
-/** Returns the counter at a path, as Curator's DistributedAtomicLong has it. It sends nothing yet. */
+/**
+ * Returns a counter at `path` that is compatible with Curator's DistributedAtomicLong. This call sends no
+ * requests.
+ */
 export function counter(zk: ZooKeeper, path: string, counterOptions: AclOptions = {}): Counter {
   checkRecipe("counter", zk, path, counterOptions, { acl: recipeAcl });
   const { acl } = counterOptions;
@@ -73,7 +78,9 @@ async function read(
   return { value, version: stat.version };
 }
 
-/** Writes what `next` makes of the value, unless that is null. Resolves with the value before. */
+/**
+ * Replaces the value with the result of `next`, unless that result is null. Resolves with the previous value.
+ */
 function change(
   zk: ZooKeeper,
   path: string,
@@ -92,7 +99,7 @@ function change(
         if (BigInt.asIntN(64, wanted) !== wanted)
           throw new RangeError(`the counter ${path} cannot hold ${wanted}: it has 64 bits`);
         if (found === null) {
-          // Another client may create it meanwhile with a value, so it is read again.
+          // Another client may concurrently create the znode with a value, so read it again afterward.
           await createFolder(zk, path, "persistent", { acl, signal });
           continue;
         }

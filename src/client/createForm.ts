@@ -5,23 +5,26 @@ import { encodeUtf8 } from "../core/auth/charsets.ts";
 import { aclOf, type AclForm } from "./aclForm.ts";
 import { anything, sameLetters, shown, type OptionKinds } from "../core/optionKinds.ts";
 
-/** What a znode holds. A text is encoded as UTF-8. */
+/** The data of a znode. Strings are encoded as UTF-8. */
 export type Data = string | Uint8Array;
 
-/** The kinds of znodes, by ZooKeeper's names. */
+/** The create modes, named as in ZooKeeper. */
 export type CreateModeName =
   "persistent" | "persistent-sequential" | "ephemeral" | "ephemeral-sequential" | "container";
 
 export interface CreateForm {
-  /** By default `persistent`. */
+  /** Defaults to `persistent`. */
   readonly mode?: CreateModeName;
-  /** By default `open`. */
+  /** Defaults to `open`. */
   readonly acl?: AclForm | undefined;
-  /** A persistent znode without children is deleted when it has not changed for so long. */
+  /**
+   * Time to live of a persistent znode. The znode is deleted if it has no children and has not changed for
+   * this long.
+   */
   readonly ttlMs?: number;
 }
 
-/** The options of a create, in a multi or not. `createOp` looks at their values. */
+/** The options of a create, whether standalone or in a multi. `createOp` validates their values. */
 export const createKinds: OptionKinds<CreateForm> = { mode: anything, acl: anything, ttlMs: anything };
 
 const flagsByMode: Readonly<Record<CreateModeName, CreateMode>> = {
@@ -32,7 +35,7 @@ const flagsByMode: Readonly<Record<CreateModeName, CreateMode>> = {
   container: CreateMode.CONTAINER,
 };
 
-/** A create as the wire has it. Which opcode it needs depends on the mode. */
+/** A create request in wire format. The opcode depends on the mode. */
 export type CreateOp =
   | { readonly type: typeof OpCode.createTTL; readonly record: CreateTTLRequest }
   | {
@@ -40,30 +43,30 @@ export type CreateOp =
       readonly record: CreateRequest;
     };
 
-/** Returns the bytes of data. Throws a TypeError that says what to write instead. */
+/** Converts data to bytes. On invalid input, throws a TypeError that describes the expected type. */
 export function bytesOf(data: Data): Uint8Array {
   if (typeof data === "string") return encodeUtf8(data);
   if (!ArrayBuffer.isView(data))
     throw new TypeError(`the data is ${shown(data)}; write text or a Uint8Array`);
-  // Other views count numbers that have several bytes.
+  // For other views, `length` is not a byte count, because their elements span several bytes.
   return "BYTES_PER_ELEMENT" in data && data.BYTES_PER_ELEMENT === 1
     ? data
     : new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
 }
 
-/** Tells whether the server will add a number to the path. */
+/** Returns true if the server appends a sequence number to the path in this mode. */
 export function isSequential(mode: CreateModeName | undefined): boolean {
   return mode === "persistent-sequential" || mode === "ephemeral-sequential";
 }
 
-/** Returns the name that another spelling of a mode means, or all names. */
+/** Suggests the correct spelling of a mode name, or lists all names if none matches. */
 function modeFor(mode: unknown): string {
   const names = Object.keys(flagsByMode);
   const spelling = typeof mode === "string" ? sameLetters(mode, names) : undefined;
   return spelling === undefined ? `one of ${names.join(", ")}` : JSON.stringify(spelling);
 }
 
-/** Returns the request that creates a znode. Throws a TypeError that says what to write instead. */
+/** Builds a create request. On invalid input, throws a TypeError that describes the expected value. */
 export function createOp(path: string, data: Data, form: CreateForm): CreateOp {
   const { mode = "persistent", acl = "open", ttlMs } = form;
   if (!Object.hasOwn(flagsByMode, mode))

@@ -1,18 +1,18 @@
 import { unless } from "./unless.ts";
 import { NoNodeError, NotEmptyError } from "./zooKeeperErrors.ts";
 
-/** Requests that are under way at the same time. */
+/** Maximum number of concurrent requests. */
 const requestsMax = 256;
 
-/** What is needed of a client. */
+/** The client methods that `deleteTree` needs. */
 export interface TreeDeleter {
   children(path: string): Promise<string[]>;
   delete(path: string): Promise<void>;
 }
 
 /**
- * Deletes a znode with everything below it. `remove` deletes the znode alone. Rejects with a `NoNodeError` if
- * it does not exist.
+ * Deletes a znode and all its descendants. `remove` deletes only the znode itself. Rejects with a
+ * `NoNodeError` if the znode does not exist.
  */
 export async function deleteTree(
   client: TreeDeleter,
@@ -24,14 +24,15 @@ export async function deleteTree(
     try {
       return void (await remove());
     } catch (error) {
-      // Somebody has created another child.
+      // Retry if another client has created a new child.
       if (!(error instanceof NotEmptyError)) throw error;
     }
   }
 }
 
 /**
- * Deletes everything below a znode, the deepest first. What others create or delete meanwhile does no harm.
+ * Deletes all descendants of a znode, deepest first. Tolerates concurrent creates and deletes by other
+ * clients.
  */
 async function deleteBelow(client: TreeDeleter, path: string): Promise<void> {
   const prefix = path === "/" ? "" : path;

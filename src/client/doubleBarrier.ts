@@ -12,17 +12,20 @@ import type { ZooKeeper } from "./zooKeeper.ts";
 import { NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
 
 export interface DoubleBarrierOptions extends RequestOptions, AclOptions {
-  /** How many take part. All who use the path must give the same number. */
+  /** Number of participants. All clients that use the path must specify the same number. */
   readonly members: number;
 }
 
 /** A round that all members have entered. */
 export interface EnteredBarrier {
-  /** Fires when the others may leave without this member, as that of a lock does. */
+  /** Aborted when the other members may leave without this one. Behaves like the `lost` signal of a lock. */
   readonly lost: AbortSignal;
-  /** Resolves when all members have called it or lost their sessions. After `signal`, this one has left. */
+  /**
+   * Resolves when all members have called `leave` or lost their sessions. If `signal` is aborted, this member
+   * still leaves.
+   */
   leave(options?: RequestOptions): Promise<void>;
-  /** For `await using round = await doubleBarrier(…)`. */
+  /** Supports `await using round = await doubleBarrier(…)`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -33,14 +36,15 @@ const barrierKinds: OptionKinds<DoubleBarrierOptions> = {
 };
 
 /**
- * The child that signals that all have entered, as in Curator's DistributedDoubleBarrier. A znode is a member
- * of the current round if it was created before the last change of this child.
+ * The child znode that signals that all members have entered, as in Curator's DistributedDoubleBarrier. A
+ * znode belongs to the current round if it was created before this child was last modified.
  */
 const ready = "ready";
 
 /**
- * Resolves when enough members have called it, so that they begin together. They end together by `leave`.
- * The path serves for round after round. Rejects with a `SessionExpiredError` if the session ends first.
+ * Resolves when enough members have entered, so that they start together. They call `leave` to finish
+ * together. The path can be reused for successive rounds. Rejects with a `SessionExpiredError` if the session
+ * ends first.
  */
 export async function doubleBarrier(
   zk: ZooKeeper,
@@ -77,7 +81,7 @@ interface BarrierState {
   readonly hasReady: boolean;
   /** The paths of the members of the current round, sorted. */
   readonly inside: readonly string[];
-  /** The paths of the znodes that wait to enter. */
+  /** The paths of the znodes that are waiting to enter. */
   readonly waiting: readonly string[];
 }
 
@@ -97,7 +101,7 @@ async function readState(
     const paths = names.filter((name) => name !== ready).map((name) => childOf(folder, name));
     const readStats = () => Promise.all(paths.map((path) => zk.exists(path, { signal })));
     const [stats, laterZxid] = await retryThrottled(zk, () => Promise.all([readStats(), readZxid()]), signal);
-    // Otherwise a member has joined that the list may lack.
+    // Retry if a member joined in the meantime, because the list may not include it.
     if (laterZxid !== readyZxid) continue;
     const [inside, waiting]: string[][] = [[], []];
     stats.forEach((stat, i) => stat && (stat.czxid < readyZxid ? inside : waiting).push(paths[i]));
@@ -105,7 +109,7 @@ async function readState(
   }
 }
 
-/** Joins the current round, or starts one if enough members wait. Resolves with false otherwise. */
+/** Joins the current round, or starts one if enough members are waiting. Otherwise, resolves with false. */
 async function tryEnter(
   zk: ZooKeeper,
   folder: string,
@@ -116,7 +120,7 @@ async function tryEnter(
   const retries = new Retries(zk);
   for (;;) {
     const { hasReady, inside, waiting } = await readState(zk, folder, signal);
-    // If its znode is missing, the caller creates it again.
+    // If this member's znode is missing, the caller recreates it.
     if (!waiting.includes(own)) return true;
     if (inside.length === 0 && waiting.length < members) return false;
     // The check keeps a member from joining a round that has just ended.
@@ -132,8 +136,8 @@ async function tryEnter(
 }
 
 /**
- * The member with the lowest name stays until the others have left, and they watch only that member. A member
- * can rejoin at any time, so the membership is read again after each wait.
+ * The member with the lowest name stays until all other members have left, and they watch only that member. A
+ * member can rejoin at any time, so the membership is reread after each wait.
  */
 async function leaveTogether(
   zk: ZooKeeper,

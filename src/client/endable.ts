@@ -1,9 +1,9 @@
-/** A generator whose `return` and `throw` do not wait until a `next` that is under way has an answer. */
+/** An async generator whose `return` and `throw` do not wait for a pending `next` to produce a value. */
 export class Endable<T> implements AsyncGenerator<T, void, undefined> {
   readonly #generator: AsyncGenerator<T, void, undefined>;
   readonly #controller = new AbortController();
 
-  /** @param begin Makes the generator, which has to return soon when the signal is aborted. */
+  /** @param begin Creates the generator, which must return promptly when the signal is aborted. */
   constructor(begin: (ending: AbortSignal) => AsyncGenerator<T, void, undefined>) {
     this.#generator = begin(this.#controller.signal);
   }

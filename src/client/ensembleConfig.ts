@@ -3,26 +3,26 @@ import type { ReconfigRequest } from "../../protocol/records/client.ts";
 import { decodeUtf8 } from "../core/auth/charsets.ts";
 import { checkOptions, type OptionKind, type OptionKinds } from "../core/optionKinds.ts";
 
-/** Where the servers keep their configuration, whatever the chroot is. */
+/** Path of the ensemble configuration znode. The chroot does not apply to it. */
 export const configPath = "/zookeeper/config";
 
 /** The members of an ensemble. */
 export interface EnsembleConfig {
   /** One line for each member, as in zoo.cfg: `server.1=10.0.0.1:2888:3888:participant;0.0.0.0:2181`. */
   readonly servers: readonly string[];
-  /** Rises with each change. */
+  /** Increases with each change. */
   readonly version: bigint;
 }
 
-/** What is to change: members that join or leave, or else all members. */
+/** A membership change: either the joining and leaving servers, or the complete new membership. */
 export interface ReconfigureForm {
-  /** Lines as in `EnsembleConfig.servers`. */
+  /** Servers to add, in the format of `EnsembleConfig.servers`. */
   readonly join?: readonly string[];
-  /** Ids of servers. */
+  /** IDs of the servers to remove. */
   readonly leave?: readonly number[];
-  /** Lines of all members from now on. */
+  /** The complete new membership, one line per server. */
   readonly members?: readonly string[];
-  /** Fails with a `BadVersionError` if the configuration has another version. */
+  /** Expected configuration version. The change fails with a `BadVersionError` on a mismatch. */
   readonly version?: bigint;
 }
 
@@ -44,12 +44,12 @@ const kinds: OptionKinds<ReconfigureForm> = {
   },
 };
 
-/** Returns the request for a change. Throws a TypeError that says what to write instead. */
+/** Builds the reconfig request. On invalid input, throws a TypeError that describes the expected value. */
 export function reconfigRequest(change: ReconfigureForm): ReconfigRequest {
   checkOptions("reconfigure", change, kinds, []);
   const { join, leave, members, version = -1n } = change;
   const isPartial = join !== undefined || leave !== undefined;
-  // The servers would pass over the members.
+  // If both were given, the servers would ignore `members`.
   if (isPartial === (members !== undefined))
     throw new TypeError(
       `reconfigure takes either join and leave, or members${isPartial ? ", not both" : ""}`,
@@ -62,7 +62,7 @@ export function reconfigRequest(change: ReconfigureForm): ReconfigRequest {
   };
 }
 
-/** Reads the data of the configuration's znode. It is empty on a server that is no member of an ensemble. */
+/** Parses the data of the configuration znode, which is empty on a standalone server. */
 export function readConfig(data: Uint8Array | null): EnsembleConfig {
   const lines = decodeUtf8(data ?? new Uint8Array(0)).split("\n");
   const version = lines.find((line) => line.startsWith("version="));

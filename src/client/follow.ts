@@ -10,7 +10,7 @@ import { unless } from "./unless.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { NoNodeError } from "./zooKeeperErrors.ts";
 
-/** A znode as it was read. */
+/** The result of reading a znode. */
 export interface Found {
   readonly path: string;
   readonly data: Uint8Array;
@@ -18,19 +18,19 @@ export interface Found {
 }
 
 export interface FollowOptions {
-  /** Ends the iteration. */
+  /** Ends the iteration when aborted. */
   readonly signal?: AbortSignal;
 }
 
 const followKinds: OptionKinds<FollowOptions> = { signal };
 
-/** Looks up what is followed. */
+/** Reads the current state of the znode being followed. */
 type Look = (options: RequestOptions) => Promise<Found | null>;
 
 /**
- * Yields the data of a znode now and after each change, or null while it does not exist. A reader that is
- * slow gets the latest state, not each one between. Rejects with a `SessionExpiredError` when the session
- * expires.
+ * Yields the data of a znode initially and after each change, or null while the znode does not exist. A slow
+ * consumer receives the latest state and skips intermediate ones. Rejects with a `SessionExpiredError` when
+ * the session expires.
  */
 export function follow(
   zk: ZooKeeper,
@@ -45,8 +45,8 @@ export function follow(
 }
 
 /**
- * Yields who leads among those who call `elect` with this path: the leader's znode with its data, or null
- * while there is none. In all else it is like `follow`.
+ * Yields the current leader among the clients that call `elect` with this path: the leader's znode and its
+ * data, or null while there is no leader. Otherwise behaves like `follow`.
  */
 export function followLeader(
   zk: ZooKeeper,
@@ -58,7 +58,7 @@ export function followLeader(
       const [first] = placesIn(await namesIn(zk, path, each.signal));
       if (first === undefined) return null;
       const found = await read(zk, childOf(path, first), each);
-      // Otherwise the leader has just gone.
+      // If the znode is missing, the leader has just left, so retry.
       if (found !== null) return found;
     }
   };
@@ -69,7 +69,9 @@ export function followLeader(
   });
 }
 
-/** Identifies the last change of a znode. Servers that were restored from a backup reuse zxids. */
+/**
+ * Identifies the last change to a znode. Includes mtime because servers restored from a backup reuse zxids.
+ */
 export function revisionOf(stat: Stat | undefined): string | undefined {
   return stat && `${stat.mzxid} ${stat.mtime}`;
 }
@@ -80,8 +82,8 @@ async function read(zk: ZooKeeper, path: string, options: RequestOptions): Promi
 }
 
 /**
- * Looks again after each event of a path, and yields what differs from the last look. It ends when one of the
- * signals is aborted.
+ * Calls `look` again after each watch event on `path`, and yields the result if it has changed. Ends when any
+ * of the signals is aborted.
  */
 async function* changesOf(
   zk: ZooKeeper,

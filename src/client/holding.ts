@@ -9,40 +9,47 @@ import type { Watch } from "./watchReader.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { SessionExpiredError } from "./zooKeeperErrors.ts";
 
-/** A lock that this session holds. A lease, a term as leader and a place in a group are held alike. */
+/** A lock held by this session. Leases, leadership and group membership use the same interface. */
 export interface HeldLock {
-  /** The znode that stands for it. */
+  /** The path of the lock node. */
   readonly path: string;
   /**
-   * Rises with each holder. Whatever the lock protects can refuse those who come with a smaller token than it
-   * has seen: no signal reaches a paused process in time.
+   * Fencing token, which increases with each new holder. The protected resource can reject requests whose
+   * token is lower than one it has already seen. This is needed because no signal can reach a paused process
+   * in time.
    */
   readonly token: bigint;
   /**
-   * Fires when another client may hold the lock: the session has ended or is being closed, the znode is gone,
-   * or no quorum has responded for the session timeout. It does not fire at a short reconnect or after a
-   * release. A lost lock is released automatically, so it never becomes valid again.
+   * Aborted when another client may hold the lock: the session has ended or is closing, the znode was
+   * deleted, or no quorum has responded within the session timeout. It is not aborted by a brief reconnect or
+   * after a release. A lost lock is released automatically, so it never becomes valid again.
    */
   readonly lost: AbortSignal;
   /**
-   * Resolves when the lock is free. Without a connection it waits no longer than the session timeout. The
-   * lock is then free when the session expires, or at the next connection.
+   * Releases the lock and resolves when it is free. While disconnected, waits no longer than the session
+   * timeout. In that case, the lock is freed when the session expires or the client reconnects.
    */
   release(): Promise<void>;
-  /** For `await using held = await lock(…)`. */
+  /** Supports `await using held = await lock(…)`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** An ephemeral znode that stands for something. */
+/** An ephemeral znode that represents a claim, such as a lock or a group membership. */
 export interface Place {
-  /** Resolves with its path when it is this session's turn. It is called again if the znode is gone then. */
+  /**
+   * Resolves with the znode's path once this session has acquired it. Called again if the znode is then found
+   * to be missing.
+   */
   reach(signal: AbortSignal | undefined): Promise<string>;
-  /** Resolves with true if a restore has brought back znodes that come before the one that is held. */
+  /** Resolves with true if a restore has brought back znodes that precede the held one. */
   isOvertaken?(): Promise<boolean>;
   leave(): Promise<void>;
 }
 
-/** Waits for a place and holds it, or leaves it and rejects. `what` names it in the reason of `lost`. */
+/**
+ * Acquires and holds `place`. On failure, releases it and rejects. `what` names it in the abort reason of
+ * `lost`.
+ */
 export async function holdPlace(
   zk: ZooKeeper,
   what: string,
@@ -59,13 +66,16 @@ export async function holdPlace(
       if (confirmed !== null) return hold(zk, { what, path, ...confirmed, isOvertaken, leave });
     }
   } catch (error) {
-    // The caller need not wait for that. It may take a reconnect.
+    // Do not make the caller wait for the cleanup, which may require a reconnect.
     leave().catch(() => {});
     throw error;
   }
 }
 
-/** Resolves when the server watches the znode, or with null if the session does not own the znode. */
+/**
+ * Resolves once the server has registered a watch on the znode, or with null if the session does not own the
+ * znode.
+ */
 async function watchOwnedZnode(
   zk: ZooKeeper,
   path: string,
@@ -77,7 +87,8 @@ async function watchOwnedZnode(
       await watch.return();
       throw error;
     });
-    // The server has responded to addWatch before the read. Without the watch, a deletion would go unnoticed.
+    // The server responds to addWatch before the read, so any watch error is known here. Without the watch, a
+    // deletion would go unnoticed.
     const { error } = watch;
     if (token !== null && error === undefined) return { token, watch };
     await watch.return();
@@ -86,7 +97,10 @@ async function watchOwnedZnode(
   }
 }
 
-/** Proves that the session is alive. Resolves with the znode's czxid if the session owns it, or null. */
+/**
+ * Verifies that the session is alive. Resolves with the znode's czxid if the session owns it, or with null
+ * otherwise.
+ */
 async function confirmOwnership(
   zk: ZooKeeper,
   path: string,
@@ -102,13 +116,16 @@ async function confirmOwnership(
     // the check below and the caller's first statement.
     await nextIteration(session.world);
     signal?.throwIfAborted();
-    // The read may have waited out an outage.
+    // The read may have been delayed by an outage, so check the session again.
     if (session.proof.isUsable && !session.hasEnded)
       return stat?.ephemeralOwner === session.id ? stat.czxid : null;
   }
 }
 
-/** Avoids timers, which tests replace and background tabs throttle. jsdom has no MessageChannel. */
+/**
+ * Yields to the event loop without timers, which tests mock and background tabs throttle. Falls back to a
+ * timer under jsdom, which has no MessageChannel.
+ */
 function nextIteration(world: ClientWorld): Promise<void> {
   return new Promise((resolve) => {
     if (world.isSimulated === true || typeof MessageChannel === "undefined")
@@ -164,7 +181,7 @@ function hold(zk: ZooKeeper, { what, path, token, watch, isOvertaken, leave }: H
   const follow = async (): Promise<void> => {
     for await (const { type } of watch)
       if (type === "deleted") lose("its znode was deleted");
-      // A read that is throttled must not delay the next event.
+      // A throttled read must not delay the next event.
       else if (type === "missed") verify().catch(handleWatchError);
   };
   const handleWatchError = (error: unknown): void => {
@@ -179,7 +196,7 @@ function hold(zk: ZooKeeper, { what, path, token, watch, isOvertaken, leave }: H
       if (session.proof.isRevoked) lose("the session is ending");
       else lose("the majority of the servers has not answered for the session timeout", true);
     }),
-    // An event may be queued already. Let the caller add its listener first.
+    // An event may already be queued. Let the caller add its listener first.
     session.world.after(0, () => void follow().catch(handleWatchError)),
   );
   return {

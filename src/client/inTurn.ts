@@ -1,9 +1,9 @@
 import { onAbort } from "./onAbort.ts";
 
-/** The last call that waits or runs, by its owner and its key. */
+/** The most recent queued or running call, by owner and key. */
 const lastCalls = new WeakMap<object, Map<string, Promise<unknown>>>();
 
-/** Settles as a promise does, or rejects with the reason of a signal that is aborted before. */
+/** Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. */
 export async function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   signal?.throwIfAborted();
   let cancel = (): void => {};
@@ -11,7 +11,9 @@ export async function abortable<T>(promise: Promise<T>, signal: AbortSignal | un
   return Promise.race([promise, aborted]).finally(cancel);
 }
 
-/** Runs the calls with one owner and key one after the other, so that they do not compete at the servers. */
+/**
+ * Serializes calls with the same owner and key, so that they do not contend with each other on the servers.
+ */
 export async function inTurn<T>(
   owner: object,
   key: string,

@@ -9,7 +9,7 @@ import { checkRecipe, recipeAcl } from "./recipeCall.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 
 export interface GroupOptions extends LockOptions {
-  /** The name of the member's znode. By default it is one that no other member has. */
+  /** The name of the member's znode. Defaults to a unique name. */
   readonly id?: string;
 }
 
@@ -24,9 +24,10 @@ const groupKinds: OptionKinds<GroupOptions> = {
 };
 
 /**
- * Makes this session a member of a group, such as the instances of a service, until `release` or `lost`.
- * `cacheChildren` shows the members with their data, and `zk.set(member.path, …)` changes it. While another
- * member has the id, such as this process before a restart, the call waits. Rejects as `lock` does.
+ * Makes this session a member of a group, such as the instances of a service, until `release` is called or
+ * `lost` is aborted. Use `cacheChildren` to list the members and their data, and `zk.set(member.path, …)` to
+ * update the data. The call waits while another member has the same ID, such as a previous instance of this
+ * process. Rejects in the same cases as `lock`.
  */
 export async function joinGroup(zk: ZooKeeper, path: string, options: GroupOptions = {}): Promise<HeldLock> {
   checkRecipe("joinGroup", zk, path, options, groupKinds);

@@ -15,39 +15,45 @@ import { ConnectionLossError, NotReadOnlyError, SessionExpiredError } from "./zo
 
 export interface KeepOptions {
   /**
-   * Runs in each session, for example to join groups and open caches. `ended` fires when that session ends or
-   * is about to be replaced. After a `ConnectionLossError` or a lost lock, `setup` runs in a new session.
+   * Runs once per session, for example to join groups and open caches. `ended` is aborted when that session
+   * ends or is about to be replaced. After a `ConnectionLossError` or a lost lock, `setup` runs again in a
+   * new session.
    */
   readonly setup?: Task<unknown>;
   /**
-   * Receives the cause of each retry, and an error once per session timeout during an outage or while a
-   * recipe's request keeps failing. Without it, the errors go to `console.warn`.
+   * Called with the cause of each retry. Also called once per session timeout during an outage or while a
+   * recipe's request keeps failing. By default, errors are logged with `console.warn`.
    */
   readonly onError?: (error: unknown) => unknown;
 }
 
 type Task<T> = (zk: ZooKeeper, ended: AbortSignal) => T | Promise<T>;
 
-/** One session after the other. */
+/** A session that is automatically replaced when it expires. */
 export interface KeptSession {
-  /** Resolves with the present session when its `setup` has returned. Between two sessions it waits. */
+  /** Resolves with the current session once its `setup` has completed. Waits if no session is ready. */
   session(options?: RequestOptions): Promise<ZooKeeper>;
   /**
    * Runs `task` in the current session and resolves with its result. If the task fails because its session,
-   * connection or lock was lost, it runs again, so it must be safe to repeat. Rejects with any other error of
-   * the task, and with a `SessionExpiredError` after `close`. `signal` stops the retries.
+   * connection or lock was lost, it is retried, so it must be safe to repeat. Rejects with any other error
+   * thrown by the task, and with a `SessionExpiredError` after `close`. `signal` stops the retries.
    *
-   * If the failed attempt may have left a lock, an ephemeral znode or a watch, the session is replaced first.
+   * If the failed attempt may have left behind a lock, an ephemeral znode or a watch, the session is replaced
+   * before the retry.
    */
   run<T>(task: Task<T>, options?: RequestOptions): Promise<T>;
   /**
-   * Resolves after `close`. Rejects if retrying cannot help: an option, host name or certificate is wrong at
-   * the first connection, authentication fails, or `setup` throws an error of its own.
+   * Resolves after `close`. Rejects on errors that retrying cannot fix: an invalid option, host name or
+   * certificate on the first connection, an authentication failure, or an application error thrown by
+   * `setup`.
    */
   readonly closed: Promise<void>;
-  /** Ends the present session, and opens no other. Closing that session itself does the same. */
+  /**
+   * Closes the current session and does not open a new one. Closing that session directly has the same
+   * effect.
+   */
   close(): Promise<void>;
-  /** For `await using kept = keepSession(…)`. */
+  /** Supports `await using kept = keepSession(…)`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -56,15 +62,15 @@ type Open = (signal: AbortSignal) => Promise<ZooKeeper>;
 interface ReadySession {
   readonly zk: ZooKeeper;
   readonly ended: AbortSignal;
-  /** Ends this session so that a new one follows. */
+  /** Ends this session so that a new one is opened. */
   readonly replace: (why: string) => void;
 }
 
 const keepKinds: OptionKinds<KeepOptions> = { setup: callback, onError: callback };
 
 /**
- * Opens a session, and a new one after it has expired or an outage has cost it a lock. `open` is a function
- * such as `(signal) => connect("a:2181", { signal })`.
+ * Opens a session, and replaces it whenever it expires or loses a lock because of an outage. `open` is a
+ * function such as `(signal) => connect("a:2181", { signal })`.
  */
 export function keepSession(open: Open, options: KeepOptions = {}): KeptSession {
   if (typeof open !== "function")
@@ -86,7 +92,8 @@ export function keepSession(open: Open, options: KeepOptions = {}): KeptSession 
     },
     (error: unknown) => {
       end = { error };
-      // A caller that waits gets the error. Otherwise it must not pass unseen.
+      // A waiting caller receives the error. If there is none, leave the rejection unhandled so that it is
+      // noticed.
       if (waiters.size > 0) closed.catch(() => {});
       wake();
       throw error;
@@ -126,7 +133,7 @@ function isUsable({ zk, ended }: ReadySession): boolean {
   return !ended.aborted && !hasEnded && !isClosing;
 }
 
-/** Also checks the cause, because Node's APIs wrap the reason of a signal in an AbortError. */
+/** Also checks `cause`, because Node's APIs wrap a signal's abort reason in an AbortError. */
 function isCausedBy(error: unknown, ...classes: (new () => Error)[]): boolean {
   return classes.some((each) => error instanceof each || asError(error).cause instanceof each);
 }
@@ -155,9 +162,10 @@ async function runTask<T>(
       return await task(ready.zk, ready.ended);
     } catch (error) {
       if (!isRecoverable(error)) throw error;
-      // The end of a session is reported once, not for each task.
+      // The end of a session is reported once rather than once per task.
       if (!isUsable(ready)) continue;
-      // Tasks share the session, so only its end is certain to release everything that this attempt holds.
+      // Tasks share the session, so ending it is the only reliable way to release everything this attempt
+      // holds.
       if (mayHoldSomething()) ready.replace(`a task failed: ${asError(error).message}`);
       else tell(onError, error);
       await backoff.wait(signal, ready.ended);
@@ -174,7 +182,7 @@ async function keep(
   const backoff = new Backoff();
   let lastTimeout: unknown;
   const convertTimeout = (error: unknown): never => {
-    // The same error twice comes from a signal that all attempts share, so no later attempt can succeed.
+    // Seeing the same error twice means that all attempts share one signal, so no later attempt can succeed.
     if (asError(error).name !== "TimeoutError" || error === lastTimeout) throw error;
     lastTimeout = error;
     throw new ConnectionLossError("", "the connection attempt timed out");
@@ -193,7 +201,7 @@ async function keep(
     }
 }
 
-/** Resolves when the session is closed, and rejects with any other reason for its end. */
+/** Resolves when the session is closed, and rejects if it ends for any other reason. */
 async function use(
   zk: ZooKeeper,
   { setup, onError }: KeepOptions,
@@ -213,7 +221,7 @@ async function use(
     };
   });
   replaced.catch(() => {});
-  // Even if the session survives, only a new `setup` restores the locks, memberships and caches that it lost.
+  // Even if the session survives, only rerunning `setup` restores the lost locks, memberships and caches.
   outageListeners.set(zk, ({ message }) => replace(message));
   const ready = { zk, ended: ended.signal, replace };
   const run = async (): Promise<void> => {
@@ -222,7 +230,7 @@ async function use(
       if (isUsable(ready)) onReady(ready);
     } catch (error) {
       if (isUsable(ready)) throw error;
-      // The end of the session is the cause of most errors now, and is told below.
+      // At this point, most errors are caused by the end of the session, which is reported below.
       if (!isCausedBy(error, SessionExpiredError, LockLostError)) tell(onError, error);
     }
     await zk.closed;
@@ -235,7 +243,7 @@ async function use(
   } catch (error) {
     ended.abort(isRecoverable(error) ? error : new SessionExpiredError("", "the session was closed"));
     if (!isRecoverable(error)) throw error;
-    // With a connection, the close below takes the ephemeral znodes away before the next setup.
+    // Wait for a connection, so that the close below deletes the ephemeral znodes before the next setup.
     await zk.sync({ signal: closing }).catch(() => {});
     if (session.isClosing || closing.aborted) return;
     if (session.hasEnded) throw (await zk.closed).error;

@@ -1,21 +1,24 @@
 import { codeOfText, errorCode } from "../core/thrown.ts";
 
-/** Codes of Node's errors about names that do not exist, and about certificates. */
+/** Node error codes for unknown host names and for certificate problems. */
 const lasting =
   /^ENOTFOUND$|^HTTP_4|CERT|ISSUER|LEAF_SIGNATURE|^INVALID_(?:CA|PURPOSE)$|^HOSTNAME_MISMATCH$|^ERR_SSL_/;
 
-/** Why a server cannot be reached, however often it is tried: a misspelt host, an untrusted certificate. */
+/**
+ * A permanent connection error that retrying cannot fix, such as a misspelled host or an untrusted
+ * certificate.
+ */
 export class LastingFault extends Error {}
 
-/** Returns the error of a link, as a `LastingFault` if it is one. */
+/** Wraps a link error in a `LastingFault` if it is permanent. Otherwise, returns it unchanged. */
 export function faultOf(error: Error): Error {
   const code = errorCode(error) || codeOfText(error);
   return lasting.test(code) ? new LastingFault(error.message, { cause: error }) : error;
 }
 
-/** How servers of other protocols begin, and what they speak. */
+/** The first bytes that servers of other protocols send, with a description of each protocol. */
 const beginnings: readonly (readonly [RegExp, string])[] = [
-  // An alert, which tells a client that it does not speak TLS.
+  // A TLS alert, sent in response to a plaintext client.
   [/^\x15\x03[\0-\x04]/, "TLS, so it needs the option tls"], // oxlint-disable-line no-control-regex
   [/^HTTP\//, "HTTP, so its port is not the one for ZooKeeper's clients"],
   [/^SSH-/, "SSH, so its port is not the one for ZooKeeper's clients"],
@@ -23,8 +26,8 @@ const beginnings: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * Returns what is wrong with a server that does not speak the client protocol, if its first bytes show it.
- * They would be the length of a short answer, which begins with zeros.
+ * Returns an error message if the first bytes from a server show that it does not speak the client protocol.
+ * A valid response starts with a small length prefix, so its leading bytes are zero.
  */
 export function foreignProtocol(bytes: Uint8Array): string | undefined {
   if (bytes[0] === 0) return undefined;

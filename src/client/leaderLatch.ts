@@ -11,12 +11,14 @@ import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { SessionExpiredError } from "./zooKeeperErrors.ts";
 
 /**
- * Stands for election again and again, and yields each term as leader. `term.lost` fires at the end of the
- * term, whatever ends it. The next term is sought after that, when the body of the loop has returned.
- * `term.release()` steps down and stands again. Leaving the loop, `signal` or a close ends it all.
+ * Repeatedly campaigns for leadership and yields each term as leader. `term.lost` is aborted when the term
+ * ends for any reason. The next campaign starts once the term has ended and the loop body has returned.
+ * `term.release()` steps down and campaigns again. To stop, exit the loop, abort `signal` or close the
+ * session.
  *
- * With what `keepSession` returns, it goes on after an expiry. With one session, it rejects then.
- * `followLeader` tells who leads, also among those of Curator's LeaderLatch.
+ * Given the result of `keepSession`, the latch continues after a session expires. Given a single session, it
+ * rejects on expiry. Use `followLeader` to observe the leader, including participants that use Curator's
+ * LeaderLatch.
  */
 export function leaderLatch(
   sessions: KeptSession | ZooKeeper,
@@ -62,7 +64,7 @@ async function* termsOf(
   }
 }
 
-/** Resolves when a session leads, or with null if the caller has closed it. */
+/** Resolves when a session becomes the leader, or with null if the caller has closed the session. */
 async function win(
   sessions: KeptSession | ZooKeeper,
   path: string,
@@ -99,7 +101,7 @@ function termOf(held: HeldLock, over: Either): HeldLock {
     path: held.path,
     token: held.token,
     get lost() {
-      // Looking at it makes a signal fire that is due.
+      // Reading `held.lost` aborts that signal if its deadline has passed.
       return held.lost.aborted ? held.lost : over.signal;
     },
     release,
@@ -110,11 +112,11 @@ function termOf(held: HeldLock, over: Either): HeldLock {
 interface Either {
   readonly signal: AbortSignal;
   abort(reason: unknown): void;
-  /** Stops listening. */
+  /** Removes the abort listeners. */
   readonly cancel: () => void;
 }
 
-/** Returns a signal that fires with the first of several. */
+/** Returns a signal that is aborted as soon as any of `signals` is aborted. */
 function eitherOf(signals: readonly (AbortSignal | undefined)[]): Either {
   const controller = new AbortController();
   const cancels = signals.map((each) => {

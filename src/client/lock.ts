@@ -6,15 +6,15 @@ import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 
 export interface LockOptions extends AclOptions {
-  /** Gives up waiting, with the signal's reason. */
+  /** Aborts the wait with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** What the znode of the place holds, such as the name of a host. */
+  /** Data to store in the lock node, such as a host name. */
   readonly data?: Data;
 }
 
 /**
- * Waits for a lock and takes it. Those who wait get it in the order of their calls. `path` is created if it
- * is missing, and belongs to the lock. Rejects with a `SessionExpiredError` if the session ends first.
+ * Acquires a lock, waiting if necessary. Waiters acquire it in call order. `path` is created if it does not
+ * exist and must be used only for this lock. Rejects with a `SessionExpiredError` if the session ends first.
  */
 export function lock(zk: ZooKeeper, path: string, options: LockOptions = {}): Promise<HeldLock> {
   return take("lock", zk, path, options);
@@ -22,7 +22,7 @@ export function lock(zk: ZooKeeper, path: string, options: LockOptions = {}): Pr
 
 export const lockKinds: OptionKinds<LockOptions> = { signal, data, acl: recipeAcl };
 
-/** Takes a lock for the call that `owner` names. */
+/** Acquires a lock. `owner` is the name of the calling function, for error messages. */
 export async function take(
   owner: string,
   zk: ZooKeeper,
@@ -36,8 +36,9 @@ export async function take(
 }
 
 /**
- * Stands for election and resolves when this session leads. It leads until `lost` fires or `release` is
- * called. `data` tells the others who leads, see `followLeader`. Rejects as `lock` does.
+ * Campaigns for leadership and resolves when this session becomes the leader. It remains the leader until
+ * `lost` is aborted or `release` is called. `data` identifies the leader to other clients (see
+ * `followLeader`). Rejects in the same cases as `lock`.
  */
 export function elect(zk: ZooKeeper, path: string, options: LockOptions = {}): Promise<HeldLock> {
   return take("elect", zk, path, options);

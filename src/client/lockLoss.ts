@@ -1,7 +1,7 @@
 import type { ZooKeeper } from "./zooKeeper.ts";
 
-/** The reason of a `lost` signal, and the error of an operation that needed the lock. */
+/** The abort reason of a `lost` signal, and the error thrown by an operation that required the lock. */
 export class LockLostError extends Error {}
 
-/** The listener that `keepSession` registers to learn that a live session has lost a lock or a cache. */
+/** The listener that `keepSession` registers to be notified when a live session loses a lock or a cache. */
 export const outageListeners = new WeakMap<ZooKeeper, (error: Error) => void>();

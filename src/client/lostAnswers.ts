@@ -8,13 +8,16 @@ import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { NoAuthError, NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
 
-/** How often a write with a caller's data is sent. The data may be why the connections are lost. */
+/**
+ * Maximum number of attempts for a write that carries the caller's data, which may itself be causing the
+ * connection losses.
+ */
 const triesMax = 16;
 
-/** Marks made in this process. With the session's id, they make each one unique. */
+/** Number of markers generated in this process. Combined with the session ID, it makes each marker unique. */
 let marksMade = 0;
 
-/** Returns a part of a name that no other znode has. */
+/** Returns a unique marker for use in a znode name. */
 export function newMark(zk: ZooKeeper): string {
   return `${toHexString(zk.session.id)}-${++marksMade}`;
 }
@@ -27,12 +30,15 @@ export function parentOf(path: string): string {
   return path.slice(0, Math.max(1, path.lastIndexOf("/")));
 }
 
-/** Tells how often a write with this data may be sent: once if servers usually take nothing so long. */
+/**
+ * Returns the maximum number of attempts for a write with this data: one if the data exceeds the default
+ * request size limit.
+ */
 export function triesFor(data: readonly Data[]): number {
   return data.reduce((sum, each) => sum + bytesOf(each).length, 0) > requestBytesUsual ? 1 : triesMax;
 }
 
-/** Sends a short request until it has an answer. It must do no harm if the servers do it twice. */
+/** Retries a small request until it receives a response. The request must be idempotent. */
 export async function again<T>(zk: ZooKeeper, send: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   const retries = new Retries(zk);
   for (;;) {
@@ -44,12 +50,15 @@ export async function again<T>(zk: ZooKeeper, send: () => Promise<T>, signal?: A
   }
 }
 
-/** Deletes a znode, if it is there. Nobody else may create one of that name meanwhile. */
+/** Deletes a znode if it exists. No other client may concurrently create a znode at the same path. */
 export function remove(zk: ZooKeeper, path: string): Promise<void> {
   return again(zk, () => zk.delete(path)).catch(unless(NoNodeError, undefined));
 }
 
-/** Creates a folder with its parents, unless it is there. The servers delete a container once empty. */
+/**
+ * Creates a parent znode and its ancestors if they do not exist. The servers delete a container once it is
+ * empty.
+ */
 export async function createFolder(
   zk: ZooKeeper,
   path: string,
@@ -59,7 +68,7 @@ export async function createFolder(
   try {
     await again(zk, () => zk.create(path, "", { mode, acl, parents, signal }), signal);
   } catch (error) {
-    // NoNode: a container above it was just deleted, and the caller retries.
+    // NoNode means that an ancestor container was just deleted. The caller retries.
     if (error instanceof NodeExistsError || error instanceof NoNodeError) return;
     // The server checks the parent's ACL before it checks whether the znode exists.
     if (!(error instanceof NoAuthError) || (await withRetries(zk).exists(path, { signal })) === null)
@@ -67,7 +76,7 @@ export async function createFolder(
   }
 }
 
-/** Resolves with the names of the children, or with none if the folder is missing. */
+/** Resolves with the names of the children, or with an empty list if the parent does not exist. */
 export function namesIn(zk: ZooKeeper, folder: string, signal: AbortSignal | undefined): Promise<string[]> {
   return withRetries(zk).children(folder, { signal }).catch(unless<string[]>(NoNodeError, []));
 }

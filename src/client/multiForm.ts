@@ -5,7 +5,10 @@ import { bytesOf, createKinds, createOp, isSequential, type CreateForm, type Dat
 import { anything, checkOps, version } from "../core/optionKinds.ts";
 import { errorOfCode, type ZooKeeperError } from "./zooKeeperErrors.ts";
 
-/** One operation of a multi. Its first key names it, and has the path. Without a version, any will do. */
+/**
+ * One operation in a multi. The first key names the operation, and its value is the path. If `version` is
+ * omitted, any version matches.
+ */
 export type MultiOp =
   | { readonly check: string; readonly version?: number }
   | ({ readonly create: string; readonly data?: Data } & CreateForm)
@@ -13,8 +16,8 @@ export type MultiOp =
   | { readonly delete: string; readonly version?: number };
 
 /**
- * What an operation has done: a `create` has both, a `set` has the stat, the others have nothing. Older
- * servers, such as ZooKeeper 3.6, return no stat for a `create`.
+ * The result of an operation. A `create` returns the path and stat, a `set` returns the stat, and other
+ * operations return neither. Older servers, such as ZooKeeper 3.6, return no stat for a `create`.
  */
 export interface MultiResult {
   readonly path?: string;
@@ -28,17 +31,20 @@ const opKinds = {
   delete: { delete: anything, version },
 };
 
-/** Returns the path of an operation as the caller wrote it. */
+/** Returns an operation's path as passed by the caller. */
 function pathOfOp(op: MultiOp): string {
   if ("check" in op) return op.check;
   if ("create" in op) return op.create;
   return "set" in op ? op.set : op.delete;
 }
 
-/** Checks a path and adds the chroot. */
+/** Validates a path and prepends the chroot. */
 type Full = (path: string, isSequential?: boolean) => string;
 
-/** Returns operations for the wire. Throws a TypeError that says what to write instead. */
+/**
+ * Converts operations to their wire format. On invalid input, throws a TypeError that describes the expected
+ * value.
+ */
 export function multiOps(ops: readonly MultiOp[], full: Full): MultiRequestOp[] {
   checkOps("multi", ops, opKinds);
   return ops.map((op) => multiOp(op, full));
@@ -54,15 +60,15 @@ function multiOp(op: MultiOp, full: Full): MultiRequestOp {
   return { type: OpCode.delete, record: { path: full(path), version: expected } };
 }
 
-/** Throws the error of the operation that has failed, if there is one. `pathAt` tells the path for it. */
+/** Throws the error of the failed operation, if any. `pathAt` returns the path to include in the error. */
 export function throwRefusal(results: readonly WireResult[], pathAt: (index: number) => string): void {
-  // The operations before the one that failed have the code 0.
+  // The operations before the failed one have code 0.
   results.forEach(({ type, record }, i) => {
     if (type === OpCode.error && record.err !== 0) throw errorOfCode(record.err, pathAt(i));
   });
 }
 
-/** Returns the results. Throws the error of the operation that has failed, with its path. */
+/** Returns the results of a multi. If an operation failed, throws its error, which includes its path. */
 export function multiResults(
   ops: readonly MultiOp[],
   results: readonly WireResult[],
@@ -75,10 +81,10 @@ export function multiResults(
   }));
 }
 
-/** One of several reads. Its key names it, and has the path. */
+/** One read in a multiRead. The key names the operation, and its value is the path. */
 export type ReadOp = { readonly get: string } | { readonly children: string };
 
-/** What a read has found. The other reads succeed even if this one has an `error`. */
+/** The result of one read. An `error` in one read does not affect the other reads. */
 export type ReadResult =
   | { readonly data: Uint8Array; readonly stat: Stat; readonly error?: undefined }
   | { readonly children: readonly string[]; readonly error?: undefined }
@@ -89,8 +95,9 @@ const readKinds = { get: { get: anything }, children: { children: anything } };
 const pathOf = (op: ReadOp): string => ("get" in op ? op.get : op.children);
 
 /**
- * Returns reads for the wire. Throws a TypeError that says what to write instead.
- * @param full Checks a path and adds the chroot.
+ * Converts reads to their wire format. On invalid input, throws a TypeError that describes the expected
+ * value.
+ * @param full Validates a path and prepends the chroot.
  */
 export function readOps(ops: readonly ReadOp[], full: (path: string) => string): MultiRequestOp[] {
   checkOps("multiRead", ops, readKinds);
@@ -108,7 +115,7 @@ export function readResults(ops: readonly ReadOp[], results: readonly WireResult
   });
 }
 
-/** Returns the names of children, sorted. */
+/** Returns the child names in sorted order. */
 export function namesOf(children: readonly (string | null)[] | null): string[] {
   return (children ?? []).map((name) => name ?? "").sort();
 }

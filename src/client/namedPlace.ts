@@ -19,22 +19,23 @@ import {
 
 /** The named znodes of one session. */
 interface Ownership {
-  /** The czxids of the znodes that are in use. Several callers in a session may want the same name. */
+  /** The czxids of the znodes in use. Several callers in the same session may compete for one name. */
   readonly czxids: Set<bigint>;
-  /** The highest czxid that a recipe has owned, for each result of `patternOf`. */
+  /** The highest czxid that a recipe has owned, keyed by the result of `patternOf`. */
   readonly maxCzxids: Map<string, bigint>;
 }
 
 const owned = new WeakMap<ZooKeeper, Ownership>();
 
-/** Removes the counter from a queue item's lock or a generated name, to bound the number of patterns. */
+/** Strips the counter from a queue item's lock name or a generated name, to bound the number of patterns. */
 function patternOf(zk: ZooKeeper, path: string): string {
   return path.replace(new RegExp(`(/(?:queue|${toHexString(zk.session.id)})-)\\d+$`), "$1");
 }
 
 /**
- * An ephemeral znode with a given name, which others may want, too. After a lost answer its owner tells
- * whether the create was done. A delete is never just repeated: the name may belong to another one by then.
+ * An ephemeral znode with a fixed name that other clients may compete for. After a lost response, the znode's
+ * owner shows whether the create succeeded. A delete is never blindly retried, because the name may belong to
+ * another owner by then.
  */
 export class NamedPlace {
   readonly path: string;
@@ -42,7 +43,7 @@ export class NamedPlace {
   readonly #acl: AclForm | undefined;
   readonly #owned: Ownership;
   #czxid: bigint | null = null;
-  /** True if a write may have been done that no read has shown. */
+  /** True if a write may have been applied but no read has confirmed it yet. */
   #isUncertain = false;
 
   constructor(zk: ZooKeeper, path: string, acl: AclForm | undefined) {
@@ -74,8 +75,8 @@ export class NamedPlace {
   }
 
   /**
-   * Creates the znode, and a missing folder as a container. Resolves with false if another one has the name,
-   * or if the znode `needed` is missing.
+   * Creates the znode, and its parent as a container if necessary. Resolves with false if the name is already
+   * taken or the znode `needed` does not exist.
    */
   async enter(data: Data, signal: AbortSignal | undefined, needed?: string): Promise<boolean> {
     const acl = this.#acl;
@@ -98,25 +99,25 @@ export class NamedPlace {
     }
   }
 
-  /** Gives the place up. Resolves when it is certain that its znode is gone. */
+  /** Releases the znode. Resolves once it is known to be deleted. */
   async leave(): Promise<void> {
     try {
       await this.leaveWith([]);
     } catch (error) {
-      // The znode has gone with the session, or somebody has deleted it.
+      // Ignore the error if the znode was deleted with the session or by another client.
       if (!(error instanceof SessionExpiredError) && !(error instanceof NoNodeError)) throw error;
     }
   }
 
   /**
-   * Deletes the znode and does `ops`, all or nothing. Resolves with false if the znode was gone before.
-   * `wereApplied` decides that if a reply was lost and the znode is gone.
+   * Atomically deletes the znode and applies `ops`. Resolves with false if the znode had already been
+   * deleted. If a reply was lost and the znode is missing, `wereApplied` determines the result.
    */
   async leaveWith(ops: readonly MultiOp[], wereApplied?: () => Promise<boolean>): Promise<boolean> {
     const retries = new Retries(this.#zk);
     let wasSent = false;
     while (this.#mayExist) {
-      // After this write, which changes nothing, reads show all writes of the session before it.
+      // This no-op write is a barrier: subsequent reads reflect all earlier writes of the session.
       if (this.#isUncertain)
         await remove(this.#zk, childOf(this.path, "none")).catch(unless(NoAuthError, null));
       if (!(await again(this.#zk, () => this.#isOwn(undefined)))) return wasSent && (wereApplied?.() ?? true);
@@ -138,7 +139,10 @@ export class NamedPlace {
     return this.#isUncertain || this.#czxid !== null;
   }
 
-  /** Looks whose the znode is. This place takes one of its session that belongs to no other place. */
+  /**
+   * Checks who owns the znode. Adopts it if it belongs to this session and no other `NamedPlace` has claimed
+   * it.
+   */
   async #isOwn(signal: AbortSignal | undefined): Promise<boolean> {
     const stat = await withRetries(this.#zk).exists(this.path, { signal });
     this.#own(null);

@@ -1,4 +1,4 @@
-/** What one listener has to call. */
+/** A shared abort listener and the callbacks that it runs. */
 interface Listener {
   readonly runs: Set<() => void>;
   readonly tell: () => void;
@@ -8,13 +8,13 @@ const nothing = (): void => {};
 const listeners = new WeakMap<AbortSignal, Listener>();
 
 /**
- * Calls `run` when a signal is aborted, unless the function that it returns is called before. Many requests
- * may have the same signal, and Node warns of more than ten listeners. So one listener calls for all of them.
+ * Calls `run` when the signal is aborted, and returns a function that unregisters it. Many requests may share
+ * a signal, and Node warns about more than ten listeners, so a single listener dispatches to all callbacks.
  */
 export function onAbort(signal: AbortSignal | null | undefined, run: () => void): () => void {
   if (signal === null || signal === undefined) return nothing;
   const { runs, tell } = listeners.get(signal) ?? listenTo(signal);
-  // The same function may be there twice.
+  // Wrap `run` so that the same function can be registered twice.
   const own = (): void => run();
   runs.add(own);
   return () => {

@@ -7,14 +7,14 @@ export function warnOfRetry(error: unknown): void {
   console.warn(`zabra/client: ${asError(error).message}; retrying`);
 }
 
-/** Reports a failure that has lasted for a session timeout and is still being retried. */
+/** Reports a failure that has persisted for a session timeout and is still being retried. */
 export function reportRetry(session: ClientSession, error: unknown): void {
   if (session.onRetry !== undefined) session.onRetry(error);
-  // A state listener learns of a lost connection, but of no other error.
+  // State listeners are notified of a lost connection, but not of other errors.
   else if (session.stateListeners === 0 || !(error instanceof ConnectionLossError)) warnOfRetry(error);
 }
 
-/** Reports once per session timeout while there is no stable connection, until the session ends. */
+/** Reports an error once per session timeout while there is no stable connection, until the session ends. */
 export function reportOutages(session: ClientSession): void {
   let cancelReport: (() => void) | null = null;
   let cancelRecovery = (): void => {};

@@ -20,41 +20,55 @@ import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
 export interface QueueOptions extends AclOptions {
-  /** The folder for the locks on items, as Curator's `lockPath`. By default it is the path with `-locks`. */
+  /**
+   * The parent znode for item locks, equivalent to Curator's `lockPath`. Defaults to the queue's path
+   * followed by `-locks`.
+   */
   readonly lockPath?: string;
 }
 
-/** Items that outlast sessions, each for one taker at a time. Calls reject when the session ends first. */
+/**
+ * A queue of items that outlive sessions. Each item is held by one consumer at a time. Pending calls reject
+ * if the session ends.
+ */
 export interface Queue {
-  /** Adds an item exactly once. Only the end of the session or `signal` leaves open whether it is there. */
+  /** Adds an item exactly once. The outcome is unknown only if the session ends or `signal` is aborted. */
   put(data: Data, options?: RequestOptions): Promise<void>;
   /**
-   * Waits for an item and locks it, the oldest first. An item that comes back is taken after those that were
-   * in the queue at the taker's last look.
+   * Waits for an item and locks it, oldest first. An item that is returned to the queue is taken after the
+   * items that the consumer saw when it last listed the queue.
    */
   take(options?: RequestOptions): Promise<TakenItem>;
 }
 
-/** An item and its lock. Without `done` it goes back to the queue, at `release` or with the session. */
+/**
+ * An item and its lock. Unless `done` is called, the item returns to the queue on `release` or when the
+ * session ends.
+ */
 export interface TakenItem extends HeldLock {
   readonly data: Uint8Array;
-  /** All messages of the item, of which `data` is the first. Only Curator's `putMulti` writes several. */
+  /**
+   * All messages in the item, of which `data` is the first. Only Curator's `putMulti` writes more than one.
+   */
   readonly messages: readonly Uint8Array[];
   /**
-   * Removes the item for good. Rejects if the lock was gone before: another taker may get the item then.
-   * `signal` ends the wait, but not the removal.
+   * Permanently removes the item. Rejects if the lock was already lost, in which case another consumer may
+   * receive the item. `signal` aborts the wait but not the removal.
    */
   done(options?: RequestOptions): Promise<void>;
 }
 
 const queueKinds: OptionKinds<QueueOptions> = { lockPath: text, acl: recipeAcl };
 
-/** The beginning of the names in Curator's DistributedQueue. */
+/** The item name prefix used by Curator's DistributedQueue. */
 const prefix = "queue-";
-/** Most items that a taker asks for at once, when others have been quicker. */
+/** Maximum number of items that a consumer probes concurrently after losing a race to other consumers. */
 const probesMax = 256;
 
-/** Returns the queue at a path. It sends nothing yet. Keep it: it remembers the names that it has listed. */
+/**
+ * Returns the queue at `path`. This call sends no requests. Reuse the result, because it caches the item
+ * names that it has listed.
+ */
 export function queue(zk: ZooKeeper, path: string, options: QueueOptions = {}): Queue {
   checkRecipe("queue", zk, path, options, queueKinds);
   const locks = fullPath(options.lockPath ?? `${path}-locks`, "");
@@ -62,7 +76,7 @@ export function queue(zk: ZooKeeper, path: string, options: QueueOptions = {}): 
   const { acl } = options;
   const taker = new Taker(zk, path, locks, acl);
   let hasFolders = false;
-  // They are no containers, since Curator creates them only at its start.
+  // These znodes are not containers, because Curator creates them only at startup.
   const createFolders = async (signal: AbortSignal | undefined): Promise<void> => {
     await Promise.all([path, locks].map((each) => createFolder(zk, each, "persistent", { acl, signal })));
     hasFolders = true;
@@ -75,7 +89,7 @@ export function queue(zk: ZooKeeper, path: string, options: QueueOptions = {}): 
       const ops = [
         { create: childOf(path, prefix), data: item, mode: "persistent-sequential", acl },
       ] as const;
-      // One after the other, so that a repeated put keeps its place.
+      // Serialize the puts so that a retried put keeps its position.
       await inTurn(taker, "put", signal, async () => {
         const put = (): Promise<unknown> => writeOnce(zk, ops, { receipts: locks, acl, signal });
         if (hasFolders && (await put().catch(unless(NoNodeError, false))) !== false) return;
@@ -95,13 +109,13 @@ export function queue(zk: ZooKeeper, path: string, options: QueueOptions = {}): 
   };
 }
 
-/** Takes one item at a time. It lists the queue only when it has tried all names of the last list. */
+/** Takes one item at a time. Lists the queue again only after trying every name from the previous listing. */
 class Taker {
   readonly #zk: ZooKeeper;
   readonly #folder: string;
   readonly #locks: string;
   readonly #acl: AclForm | undefined;
-  /** The oldest is the last. */
+  /** Cached item names, oldest last. */
   #names: string[] = [];
 
   constructor(zk: ZooKeeper, folder: string, locks: string, acl: AclForm | undefined) {
@@ -115,7 +129,7 @@ class Taker {
     return (await this.#takeFree(signal)) ?? this.#wait(signal);
   }
 
-  /** Takers without work stand in a queue of their own. So an item wakes only the first of them. */
+  /** Idle consumers wait in a separate lock queue, so that a new item wakes only the first of them. */
   async #wait(signal: AbortSignal | undefined): Promise<TakenItem> {
     const turn = new QueuePlace(this.#zk, childOf(this.#locks, "takers"), { acl: this.#acl });
     try {
@@ -126,7 +140,7 @@ class Taker {
     }
   }
 
-  /** Resolves with null if a new list has no item that is free. */
+  /** Resolves with null if a fresh listing contains no unlocked item. */
   async #takeFree(signal: AbortSignal | undefined): Promise<TakenItem | null> {
     for (let hasListed = false; ;) {
       const name = this.#names.pop();
@@ -151,7 +165,10 @@ class Taker {
     return new Set(await namesIn(this.#zk, this.#locks, signal));
   }
 
-  /** Forgets the oldest names up to one that is free. Reads cost the servers less than refused writes. */
+  /**
+   * Drops the oldest cached names until it finds an available item. Reads are cheaper for the servers than
+   * rejected writes.
+   */
   async #skipTaken(signal: AbortSignal | undefined): Promise<void> {
     for (let count = 4; this.#names.length > 0; count = Math.min(2 * count, probesMax)) {
       const names = this.#names.slice(-count);
@@ -165,7 +182,7 @@ class Taker {
     }
   }
 
-  /** Resolves with null if another taker has the item, or has had it. */
+  /** Resolves with null if another consumer holds the item or has already removed it. */
   async #lock(name: string, signal: AbortSignal | undefined): Promise<TakenItem | null> {
     const zk = this.#zk;
     const path = childOf(this.#folder, name);
@@ -179,7 +196,7 @@ class Taker {
     let isDone = false;
     let left: Promise<boolean> | null = null;
     const finish = async (): Promise<boolean> => {
-      // An item that somebody has deleted is done, too.
+      // An item that another client has deleted also counts as done.
       const goneWithItem = (error: unknown): boolean => {
         if (!(error instanceof NoNodeError)) throw error;
         return error.path === path;
@@ -191,7 +208,7 @@ class Taker {
         await place.leave();
       }
     };
-    // Only `done` tells of an end of the session.
+    // Only `done` reports that the session has ended.
     const leave = async (): Promise<void> =>
       void (await (left ??= finish()).catch(unless(SessionExpiredError, false)));
     const held = await holdPlace(zk, "lock", { reach, leave }, signal).catch(unless(NoNodeError, null));

@@ -1,13 +1,13 @@
 /*
- * An item as Curator's DistributedQueue writes it: a version of 4 bytes, then for each message the byte 1,
- * its length in 4 bytes and its bytes, and at the end the byte 2.
+ * The item format of Curator's DistributedQueue: a 4-byte version, the messages, and a terminating byte 2.
+ * Each message consists of the byte 1, a 4-byte length and the payload.
  */
 
 const version = 0x00010001;
 const message = 1;
 const end = 2;
 
-/** Returns the data of an item with one message. */
+/** Encodes an item that contains one message. */
 export function packItem(bytes: Uint8Array): Uint8Array {
   const item = new Uint8Array(bytes.length + 10);
   const view = new DataView(item.buffer);
@@ -19,7 +19,10 @@ export function packItem(bytes: Uint8Array): Uint8Array {
   return item;
 }
 
-/** Returns the messages of an item. Data of another form, as from a shell, is one message. */
+/**
+ * Decodes the messages of an item. Data in any other format, such as data written from a shell, is treated as
+ * a single message.
+ */
 export function unpackItem(item: Uint8Array): Uint8Array[] {
   const view = new DataView(item.buffer, item.byteOffset, item.length);
   if (item.length < 5 || view.getUint32(0) !== version) return [item];

@@ -8,19 +8,23 @@ import { withRetries } from "./retryingClient.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
-/** The znodes in a queue, also those of other libraries, end with the number that the servers add. */
+/**
+ * Lock node names, including those of other libraries, end with the sequence number that the server appends.
+ */
 const numbered = /\d{10}$/;
 
 function numberOf(name: string): number {
   return Number(numbered.exec(name)?.[0]);
 }
 
-/** Returns the places among the children of a queue, the front first. */
+/** Returns the lock nodes among a queue's children, in sequence order. */
 export function placesIn(children: readonly string[]): string[] {
   return children.filter((name) => numbered.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
 }
 
-/** The marks of each session's lock nodes that are waiting or held, with the paths seen after reconnects. */
+/**
+ * For each session, the markers of its waiting or held lock nodes, mapped to the paths seen after reconnects.
+ */
 const activeMarks = new WeakMap<ZooKeeper, Map<string, Set<string>>>();
 
 async function deleteReleased(zk: ZooKeeper, ephemerals: Promise<readonly string[]>): Promise<void> {
@@ -28,56 +32,59 @@ async function deleteReleased(zk: ZooKeeper, ephemerals: Promise<readonly string
   for (const path of await ephemerals) {
     const mark = ownName.exec(path)?.[1];
     if (mark === undefined) continue;
-    // This may be a restored duplicate, but also the node that is held, so only `leave` may delete it.
+    // This may be a restored duplicate or the node that is currently held, so only `leave` may delete it.
     const seen = activeMarks.get(zk)?.get(mark);
     if (seen === undefined) await remove(zk, path);
     else seen.add(path);
   }
 }
 
-/** How a place differs from that of a lock without data. */
+/** Options for a lock node. The defaults describe a plain lock without data. */
 export interface PlaceForm extends AclOptions {
-  /** What the znode holds. */
+  /** Data to store in the znode. */
   readonly data?: Data | undefined;
-  /** What stands before the number. Apache Curator tells its recipes apart by it. */
+  /** The name part that precedes the sequence number. Apache Curator uses it to distinguish its recipes. */
   readonly word?: string;
-  /** Tells whether this place waits for one before it. By default it waits for all. */
+  /**
+   * Returns true if this lock node must wait for the given predecessor. By default, it waits for all
+   * predecessors.
+   */
   readonly waitsFor?: (name: string) => boolean;
-  /** A folder above that of the queue, which belongs to the recipe, too. */
+  /** An ancestor of the queue's parent znode that also belongs to the recipe. */
   readonly above?: string;
 }
 
 /**
- * A place in a queue of sessions: an ephemeral znode with a number. A lost answer leaves open whether the
- * znode was created. So its name has a mark, by which it is found again.
+ * A lock node in a queue of sessions: an ephemeral sequential znode. After a lost response, it is unknown
+ * whether the znode was created, so its name includes a unique marker that is used to find it again.
  */
 export class QueuePlace {
   readonly #zk: ZooKeeper;
   readonly #folder: string;
   readonly #mark: string;
   readonly #form: PlaceForm;
-  /** Znodes with the mark that are known. */
+  /** The name of the znode with this marker, if known. */
   #name: string | null = null;
-  /** True if there may be others. */
+  /** True if other znodes with this marker may exist. */
   #isUncertain = false;
-  /** The paths with this mark that the session owned after a reconnect. */
+  /** The paths with this marker that the session owned after a reconnect. */
   readonly #seenPaths = new Set<string>();
 
   constructor(zk: ZooKeeper, folder: string, form: PlaceForm = {}) {
     this.#zk = zk;
     this.#form = form;
     this.#folder = folder;
-    // Locks of Apache Curator have names of this form, so both may wait in one queue.
+    // Apache Curator names its lock nodes in this format, so both libraries can share a queue.
     this.#mark = `_c_${newMark(zk)}-${form.word ?? "lock-"}`;
   }
 
-  /** Resolves with the path of the place when none is before it that it waits for. */
+  /** Resolves with the lock node's path once it has no predecessor left to wait for. */
   async reach(signal: AbortSignal | undefined): Promise<string> {
     for (;;) {
       const { path, before } = await this.look(signal);
       const nearest = before.findLast(this.#form.waitsFor ?? (() => true));
       if (nearest === undefined) return path;
-      // List again after any event, because a restore can bring back a duplicate that blocks the others.
+      // List again after any event, because a restore can bring back a duplicate that blocks other waiters.
       const [zk, watched] = [this.#zk, this.#pathOf(nearest)];
       let checks = 0;
       const hasChanged = async (): Promise<boolean> =>
@@ -86,14 +93,17 @@ export class QueuePlace {
     }
   }
 
-  /** Takes the place, also again if its znode is gone. Resolves with its path and the names before it. */
+  /**
+   * Creates the lock node, or recreates it if it is missing. Resolves with its path and the names of its
+   * predecessors.
+   */
   async look(signal: AbortSignal | undefined): Promise<{ path: string; before: string[] }> {
     for (;;) {
       signal?.throwIfAborted();
       if (this.#name === null) await this.#enter(signal);
       const names = placesIn(await namesIn(this.#zk, this.#folder, signal));
       const [own = null, ...others] = names.filter((name) => name.startsWith(this.#mark));
-      // The last create has succeeded, so those before it show, too.
+      // The last create succeeded, so the znodes from all earlier attempts are also visible.
       for (const other of others) await remove(this.#zk, this.#pathOf(other));
       this.#isUncertain = false;
       this.#name = own;
@@ -101,21 +111,21 @@ export class QueuePlace {
     }
   }
 
-  /** Resolves with true if at least `count` znodes that this place waits for come before it. */
+  /** Resolves with true if this lock node has at least `count` predecessors that it must wait for. */
   async isOvertaken(count = 1): Promise<boolean> {
     const names = placesIn(await namesIn(this.#zk, this.#folder, undefined));
     const before = names.slice(0, Math.max(0, names.indexOf(this.#name ?? "")));
     return before.filter(this.#form.waitsFor ?? (() => true)).length >= count;
   }
 
-  /** Gives the place up. Resolves when it is certain that no znode of it is left. */
+  /** Leaves the queue. Resolves once all znodes with this marker are known to be deleted. */
   async leave(): Promise<void> {
     const zk = this.#zk;
     activeMarks.get(zk)?.delete(this.#mark);
     try {
       if (this.#isUncertain) {
-        // The servers do the writes of a session in order. After this one, which changes nothing, reads show
-        // all before.
+        // The servers apply a session's writes in order, so reads after this no-op write reflect all earlier
+        // writes.
         await remove(zk, this.#pathOf(`${this.#mark}none`));
         const names = await again(zk, () => namesIn(zk, this.#folder, undefined));
         for (const name of names) if (name.startsWith(this.#mark)) await remove(zk, this.#pathOf(name));
@@ -125,7 +135,7 @@ export class QueuePlace {
       for (const path of this.#seenPaths) await remove(zk, path);
       this.#seenPaths.clear();
     } catch (error) {
-      // The znodes have gone with the session.
+      // If the session has expired, its znodes were deleted with it.
       if (!(error instanceof SessionExpiredError)) throw error;
     }
     this.#name = null;
@@ -160,7 +170,8 @@ export class QueuePlace {
         if (error instanceof ConnectionLossError && --tries > 0) continue;
         if (!(error instanceof NoNodeError)) throw error;
         if (above !== undefined) await createFolder(this.#zk, above, "container", { acl, signal });
-        // If the server has just deleted the container above, `parents` would make it a persistent znode.
+        // If the server has just deleted the ancestor container, `parents` would recreate it as a persistent
+        // znode.
         await createFolder(this.#zk, this.#folder, "container", {
           acl,
           parents: above === undefined,

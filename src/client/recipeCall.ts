@@ -4,16 +4,16 @@ import { fullPath } from "./chroot.ts";
 import { checkOptions, type OptionKind, type OptionKinds } from "../core/optionKinds.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 
-/** The option of every recipe that creates znodes. */
+/** Options shared by all recipes that create znodes. */
 export interface AclOptions {
   /**
-   * The ACL of every znode that the recipe creates, including missing parents. The default is `open`. A
-   * parent that already exists keeps its ACL, which decides who can create and delete its children.
+   * The ACL of every znode that the recipe creates, including missing parents. The default is `open`. An
+   * existing parent keeps its ACL, which determines who can create and delete its children.
    */
   readonly acl?: AclForm | undefined;
 }
 
-/** Throws what a caller has to know if the client, the path or the options of a recipe cannot be. */
+/** Validates the client, path and options of a recipe, and throws a descriptive error if any is invalid. */
 export function checkRecipe<Options>(
   owner: string,
   zk: ZooKeeper,
@@ -27,7 +27,7 @@ export function checkRecipe<Options>(
   fullPath(path, "");
 }
 
-/** Rejects an ACL with which a recipe could create a lock node but never read or delete it. */
+/** Rejects an ACL that would let a recipe create a lock node but not read or delete it. */
 export const recipeAcl: OptionKind = {
   takes(value) {
     const required = Perms.CREATE | Perms.DELETE | Perms.READ | Perms.WRITE;

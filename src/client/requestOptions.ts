@@ -2,34 +2,39 @@ import type { SessionState } from "./clientSession.ts";
 import { createKinds, type CreateForm } from "./createForm.ts";
 import { aclVersion, flag, signal, version, type OptionKinds } from "../core/optionKinds.ts";
 
-/** Options of every request. */
+/** Options common to all requests. */
 export interface RequestOptions {
-  /** Rejects with the signal's reason. A write that was sent by then is done or not. */
+  /**
+   * Rejects the request with the signal's reason. A write that was already sent may or may not be applied.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Options of a write that may depend on what was read. */
+/** Options for a conditional write. */
 export interface VersionOptions extends RequestOptions {
-  /** The write fails with a `BadVersionError` if the znode has another version. By default any will do. */
+  /**
+   * Expected version of the znode. The write fails with a `BadVersionError` on a mismatch. By default, any
+   * version matches.
+   */
   readonly version?: number;
 }
 
 export interface CreateOptions extends CreateForm, RequestOptions {
-  /** Creates the parents that are missing, with the same ACL; with `read` they are open. */
+  /** Creates missing parents with the same ACL. If the ACL is `read`, the parents get the open ACL. */
   readonly parents?: boolean;
 }
 
 export interface DeleteOptions extends VersionOptions {
-  /** Deletes everything below it first, one by one. */
+  /** Deletes all descendants first, one by one. */
   readonly recursive?: boolean;
 }
 
 export interface WatchOptions {
-  /** Watches everything below the znode, too. */
+  /** Also watches all descendants of the znode. */
   readonly recursive?: boolean;
 }
 
-/** What the options take, for `checkOptions`. */
+/** Validation rules for the options, used by `checkOptions`. */
 export const requestKinds: OptionKinds<RequestOptions> = { signal };
 export const versionKinds: OptionKinds<VersionOptions> = { version, signal };
 export const aclVersionKinds: OptionKinds<VersionOptions> = { version: aclVersion, signal };
@@ -37,13 +42,13 @@ export const createOptionKinds: OptionKinds<CreateOptions> = { ...createKinds, p
 export const deleteKinds: OptionKinds<DeleteOptions> = { version, recursive: flag, signal };
 export const watchKinds: OptionKinds<WatchOptions> = { recursive: flag };
 
-/** A session as its client knows it. */
+/** The client's view of a session. */
 export interface ClientSessionInfo {
-  /** As in `stat.ephemeralOwner`. */
+  /** The session ID, as it appears in `stat.ephemeralOwner`. */
   readonly id: bigint;
-  /** Who has it and the id can take the session over. */
+  /** Anyone who has the password and the session ID can take over the session. */
   readonly password: Uint8Array;
   readonly state: SessionState;
-  /** The timeout that the servers have granted. */
+  /** The negotiated session timeout. */
   readonly timeoutMs: number;
 }

@@ -3,7 +3,7 @@ import { reportRetry } from "./outageReports.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, SessionMovedError, ThrottledOpError } from "./zooKeeperErrors.ts";
 
-/** The errors after which the same request may succeed. */
+/** The errors after which retrying the same request may succeed. */
 export const retryableErrors = [ConnectionLossError, SessionMovedError, ThrottledOpError];
 
 /** Paces the retries of one request, and reports its error once per session timeout. */

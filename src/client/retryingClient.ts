@@ -27,7 +27,7 @@ export async function retryThrottled<T>(
 
 type Requests = Pick<ZooKeeper, "get" | "exists" | "children" | "childrenAndStat" | "create" | "multi">;
 
-/** Returns the requests that recipes use, each with `retryThrottled`. */
+/** Returns the request methods that recipes use, each wrapped in `retryThrottled`. */
 export function withRetries(zk: ZooKeeper): Requests {
   const retry = <T>(send: () => Promise<T>, options?: RequestOptions): Promise<T> =>
     retryThrottled(zk, send, options?.signal);
@@ -42,8 +42,8 @@ export function withRetries(zk: ZooKeeper): Requests {
 }
 
 /**
- * Adds a watch for a recipe. Its reader gets `missed` after every reconnect, because servers that were
- * restored from a backup can have different data at the zxid that the client saw last.
+ * Adds a watch for a recipe. Its reader receives `missed` after every reconnect, because servers that were
+ * restored from a backup can have different data at the client's last seen zxid.
  */
 export function addRecipeWatch(zk: ZooKeeper, path: string, options?: WatchOptions): WatchReader {
   const reader = sendUncounted(zk, () => zk.watch(path, options)) as WatchReader;
@@ -51,7 +51,7 @@ export function addRecipeWatch(zk: ZooKeeper, path: string, options?: WatchOptio
   return reader;
 }
 
-/** A watch that is added again if the server throttles it. Its reader then gets `missed`. */
+/** A watch that is re-added if the server throttles it. Its reader then receives `missed`. */
 export class RetryingWatch implements Watch {
   readonly #path: string;
   readonly #add: () => Watch;

@@ -8,7 +8,9 @@ import { checkRecipe, count, recipeAcl } from "./recipeCall.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 
 export interface SemaphoreOptions extends LockOptions {
-  /** How many may hold a lease at a time. All who use the path must give the same number. */
+  /**
+   * Maximum number of concurrent lease holders. All clients that use the path must specify the same number.
+   */
   readonly leases: number;
 }
 
@@ -20,12 +22,14 @@ const semaphoreKinds: OptionKinds<SemaphoreOptions> = {
 };
 
 /**
- * Waits for one of several leases and takes it, in the order of the calls. A lease is held as a lock is, and
- * a later one has a higher token. Rejects with a `SessionExpiredError` if the session ends first.
+ * Acquires one of several leases, waiting if necessary. Leases are granted in call order and behave like
+ * locks, and a later lease has a higher fencing token. Rejects with a `SessionExpiredError` if the session
+ * ends first.
  */
 export async function semaphore(zk: ZooKeeper, path: string, options: SemaphoreOptions): Promise<HeldLock> {
   checkRecipe("semaphore", zk, path, options, semaphoreKinds, ["leases"]);
-  // The folders of Curator's InterProcessSemaphoreV2. Only the first in `locks` watches the leases.
+  // This is the znode layout of Curator's InterProcessSemaphoreV2. Only the first waiter in `locks` watches
+  // the leases.
   const folder = childOf(path, "leases");
   const { acl } = options;
   const lease = new QueuePlace(zk, folder, { data: options.data, word: "lease-", acl });

@@ -13,34 +13,41 @@ import type { ClientWorld, Link, ServerAddress } from "./clientWorld.ts";
 import { foreignProtocol, LastingFault } from "./lastingFault.ts";
 import { ConnectionLossError, errorOfCode } from "./zooKeeperErrors.ts";
 
-/** Longest answer that is read, in bytes: a list of some million children. */
+/** Maximum response size in bytes. This is enough for a list of several million children. */
 const replyBytesMax = 256 * 1024 * 1024;
-/** Requests of one turn are written together. A larger buffer is not kept. */
+/**
+ * Requests issued in the same tick are batched in a write buffer. The buffer is discarded if it grows beyond
+ * this size.
+ */
 const bufferBytesKept = 64 * 1024;
 
 /** Length of a `ReplyHeader`, in bytes. */
 const headerBytes = 16;
 
-/** The server's answer to the first message. `timeOut` is 0 if the session has ended. */
+/** The server's handshake response. `timeOut` is 0 if the session has ended. */
 export interface Welcome extends ConnectResponse {
-  /** True if the server is cut off from the others and answers reads only. */
+  /** True if the server is partitioned from the quorum and serves only reads. */
   readonly isReadOnly: boolean;
 }
 
-/** What a connection tells its session. */
+/** Callbacks through which a connection notifies its session. */
 export interface ConnectionEvents {
   onEvent(event: WatcherEvent, zxid: bigint): void;
-  /** An answer has arrived. `provenMs` is not null if it needed the majority: then the session lived. */
+  /**
+   * Called for each response. If the response required a quorum, `provenMs` is a time at which the session
+   * was known to be alive. Otherwise, it is null.
+   */
   onAnswer(zxid: bigint, provenMs: number | null): void;
 }
 
-/** One connection to one server: handshake, requests and answers in order, pings, and the end. */
+/** A connection to one server. Handles the handshake, ordered requests and responses, pings, and shutdown. */
 export class ServerConnection {
-  /** Resolves with the reason when the connection has ended. It never rejects. */
+  /** Resolves with the reason when the connection closes. Never rejects. */
   readonly ended: Promise<Error>;
   /**
-   * The number of the last request. The next connection of the session goes on from it: a follower finds the
-   * request for a transaction by session and number, and would take a late write for a new request.
+   * The xid of the last request. The session's next connection continues from this value, because a follower
+   * matches a transaction to its request by session and xid, and could otherwise mistake a delayed write for
+   * a new request.
    */
   lastXid = 0;
   readonly #world: ClientWorld;
@@ -48,13 +55,13 @@ export class ServerConnection {
   readonly #link: Link;
   readonly #splitter: FrameSplitter;
   readonly #sent = new Fifo<AnyCall>();
-  /** Requests that wait until those before them have their answers. */
+  /** Requests that are held back until the earlier requests have been answered. */
   readonly #kept = new Fifo<AnyCall>();
-  /** True if no other request may be sent before the one that is under way has its answer. */
+  /** True if no other request may be sent until the in-flight request is answered. */
   #isReserved = false;
-  /** The longest request that this server is known to take, in bytes. */
+  /** The largest request size that this server is known to accept, in bytes. */
   #bytesTaken = requestBytesUsual;
-  /** The requests of this turn. */
+  /** The requests batched in the current tick and not yet flushed. */
   #unwritten: AnyCall[] = [];
   #out = new JuteWriter(1024);
   #onWelcome: ((welcome: Welcome) => void) | null = null;
@@ -67,7 +74,7 @@ export class ServerConnection {
   #pingMs: number | null = null;
   #cancelCheck: () => void = () => {};
 
-  /** @param welcomeMs How long the server may take for its first answer. */
+  /** @param welcomeMs Timeout for the server's handshake response. */
   constructor(world: ClientWorld, server: ServerAddress, welcomeMs: number, events: ConnectionEvents) {
     this.#world = world;
     this.#events = events;
@@ -82,7 +89,7 @@ export class ServerConnection {
     });
     this.#link = world.open(server, {
       onBytes: (bytes) => {
-        // Also a part of a long answer is a sign of life.
+        // Even part of a large response shows that the server is alive.
         this.#heardMs = world.nowMs();
         const foreign = this.#onWelcome === null ? undefined : foreignProtocol(bytes);
         if (foreign === undefined) this.#splitter.push(bytes);
@@ -98,7 +105,7 @@ export class ServerConnection {
     this.#cancelCheck = afterReading(world, welcomeMs, () => this.drop(silence));
   }
 
-  /** Asks for a session, or for the same one again. Rejects if the connection ends first. */
+  /** Requests a new session or resumes an existing one. Rejects if the connection closes first. */
   async open(request: Omit<ConnectRequest, "protocolVersion">, readOnly: boolean): Promise<Welcome> {
     const welcome = new Promise<Welcome>((resolve) => (this.#onWelcome = resolve));
     const mark = this.#out.beginFrame();
@@ -115,8 +122,9 @@ export class ServerConnection {
   }
 
   /**
-   * Sends a request after those before it. One at which the server may close the connection is sent alone, so
-   * that it costs no other. If the connection ends first, `takeUnanswered` returns the request.
+   * Sends a request, preserving order. A request that might cause the server to close the connection is sent
+   * on its own, so that it cannot cause other requests to fail. If the connection closes before the response
+   * arrives, `takeUnanswered` returns the request.
    */
   send(call: AnyCall, xid?: number): void {
     if (this.#kept.length === 0 && this.#sendNow(call, xid)) return;
@@ -124,15 +132,15 @@ export class ServerConnection {
     this.#kept.push(call);
   }
 
-  /** Waits for an answer with the xid 0, whose request comes to the server by another way. */
+  /** Waits for a response with xid 0, whose request reaches the server through another channel. */
   expect(call: AnyCall): void {
     this.#sent.push(call);
   }
 
-  /** Returns false if the request has to wait. */
+  /** Returns false if the request must be held back. */
   #sendNow(call: AnyCall, xid = this.#nextXid()): boolean {
     const isIdle = this.#sent.length === 0;
-    // Its length is known if it was written before.
+    // The request's size is known only if it has been encoded before.
     const isRisky = call.isSuspect || call.bytes > this.#bytesTaken;
     if (this.#isReserved || (isRisky && !isIdle)) return false;
     const start = this.#out.length;
@@ -164,14 +172,14 @@ export class ServerConnection {
     }
   }
 
-  /** Ends the connection without a word to the server. */
+  /** Closes the connection without notifying the server. */
   drop(reason: Error): void {
     if (this.#hasEnded) return;
     this.#link.drop();
     this.#close(reason);
   }
 
-  /** Returns the requests without an answer, oldest first. Call it after the end. */
+  /** Returns the unanswered requests, oldest first. Call this after the connection has closed. */
   takeUnanswered(): AnyCall[] {
     const calls = [...this.#sent, ...this.#kept];
     this.#sent.clear();
@@ -193,7 +201,7 @@ export class ServerConnection {
     this.#writeSoon();
   }
 
-  /** Writes the requests of one turn together. */
+  /** Flushes all requests issued in the current tick in a single write. */
   #writeSoon(): void {
     if (this.#isWriting) return;
     this.#isWriting = true;
@@ -222,10 +230,10 @@ export class ServerConnection {
   #welcomed(reader: JuteReader, onWelcome: (welcome: Welcome) => void): void {
     this.#onWelcome = null;
     reader.keeper = copyOf;
-    // A server that is cut off refuses a session that the others would have to know.
+    // A read-only server rejects a session that would have to be known to the quorum.
     if (reader.remaining === headerBytes) throw new Error(refusalOf(ReplyHeader.read(reader)));
     const response = ConnectResponse.read(reader);
-    // Servers before 3.4 do not send the last byte.
+    // Servers before 3.4 do not send the read-only byte.
     const isReadOnly = reader.remaining > 0 && reader.readBoolean();
     this.#timeoutMs = response.timeOut;
     this.#cancelCheck();
@@ -245,7 +253,7 @@ export class ServerConnection {
     if (call?.xid !== xid)
       throw new Error(`the server has answered request ${xid} instead of ${call?.xid ?? "none"}`);
     this.#sent.shift();
-    // Authentication precedes the restoring of watches, so its zxid does not count either.
+    // Authentication happens before the watches are restored, so its zxid does not count as seen either.
     const seenZxid = call.type === OpCode.auth || call.type === OpCode.sasl ? 0n : zxid;
     this.#events.onAnswer(seenZxid, err === 0 && call.needsMajority ? call.sentMs : null);
     reader.keeper = copyOf;
@@ -258,10 +266,10 @@ export class ServerConnection {
     if (this.#kept.length > 0) this.#sendKept();
   }
 
-  /** Ends the connection at a length that no answer can have. */
+  /** Closes the connection after an invalid response length. */
   #refuse(length: number): void {
     const call = this.#onWelcome === null ? this.#sent.first() : null;
-    // It would be as long the next time.
+    // Fail the request, because a retry would produce an equally large response.
     if (length > replyBytesMax)
       call?.fail(
         new ConnectionLossError(
@@ -273,15 +281,15 @@ export class ServerConnection {
   }
 
   /**
-   * Sends a ping when the server has heard nothing for a third of the timeout; gives up after two thirds of
-   * silence.
+   * Sends a ping after a third of the timeout without sending anything. Drops the connection after two thirds
+   * of the timeout without receiving anything.
    */
   #check(): void {
     const nowMs = this.#world.nowMs();
     const thirdMs = this.#timeoutMs / 3;
     if (nowMs - this.#heardMs >= 2 * thirdMs)
       return this.drop(new Error(`the server was silent for ${Math.round(nowMs - this.#heardMs)} ms`));
-    // Also when answers are missing, so that a server that lives can say so.
+    // Also ping when nothing has been received, so that a healthy server has a chance to respond.
     const pingDueMs = Math.min(this.#sentMs, this.#heardMs) + thirdMs;
     if (this.#pingMs === null && nowMs >= pingDueMs) {
       this.#pingMs = nowMs;
@@ -305,7 +313,7 @@ function refusalOf({ err }: ReplyHeader): string {
   return "the server is cut off from the others, and opens new sessions only with localSessionsEnabled=true";
 }
 
-/** A copy keeps alive only itself, and a view the whole chunk from the socket. */
+/** Copies the range, because a view would retain the entire chunk read from the socket. */
 function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const copy = new Uint8Array(end - start);
   copy.set(bytes.subarray(start, end));

@@ -1,24 +1,27 @@
 import type { ServerAddress } from "./clientWorld.ts";
 
-/** Pause before the second round over all servers. It doubles with each further round. */
+/** Delay before the second round of connection attempts. It doubles with each subsequent round. */
 const pauseMs = 50;
 const pauseMsMax = 1000;
 
-/** The servers in random order, so that many clients spread over them. After the last one comes the first. */
+/** Cycles through the servers in a random order, so that clients are spread evenly across them. */
 export class ServerList {
   #servers: ServerAddress[] = [];
   readonly #random: () => number;
   #next = 0;
-  /** Servers tried since the last connection that was good. */
+  /** Number of servers tried since the last healthy connection. */
   #tried = 0;
 
-  /** @param random Returns a number from 0 up to, but not including, 1. */
+  /** @param random Returns a number in the range [0, 1). */
   constructor(servers: readonly ServerAddress[], random: () => number) {
     this.#random = random;
     this.update(servers);
   }
 
-  /** Replaces the servers. The same set keeps its order, so that each server is tried in turn. */
+  /**
+   * Replaces the servers. If the set is unchanged, the order is preserved so that every server is still tried
+   * in turn.
+   */
   update(servers: readonly ServerAddress[]): void {
     if (keyOf(servers) === keyOf(this.#servers)) return;
     this.#servers = [...servers];
@@ -33,12 +36,14 @@ export class ServerList {
     return this.#servers.length;
   }
 
-  /** True when each server was tried since the last good connection, and the next round begins. */
+  /**
+   * True if every server has been tried since the last healthy connection and a new round is about to start.
+   */
   get isRoundOver(): boolean {
     return this.#tried > 0 && this.#tried % this.#servers.length === 0;
   }
 
-  /** How long to wait before the next server, in ms: only between two rounds. */
+  /** Delay before trying the next server, in ms. Nonzero only between rounds. */
   get pauseMs(): number {
     if (!this.isRoundOver) return 0;
     const round = this.#tried / this.#servers.length;
@@ -50,7 +55,7 @@ export class ServerList {
     return this.#servers[this.#next];
   }
 
-  /** Passes over the next server. */
+  /** Skips the next server. */
   skip(): void {
     this.#next = (this.#next + 1) % this.#servers.length;
   }
@@ -62,7 +67,7 @@ export class ServerList {
     return server;
   }
 
-  /** Notes that a connection was good, so the next server may be tried at once. */
+  /** Records a healthy connection, so that the next server can be tried immediately. */
   wasGood(): void {
     this.#tried = 0;
   }

@@ -2,24 +2,27 @@ import type { ClientSession, SessionState } from "./clientSession.ts";
 import { onAbort } from "./onAbort.ts";
 import { shown } from "../core/optionKinds.ts";
 
-/** What `zk.on` tells of: one state, or each change. */
+/** The events of `zk.on`: a specific state, or any state change. */
 export type SessionEvent = SessionState | "state";
 
 const events = ["state", "connecting", "connected", "read-only", "closed", "expired", "auth-failed"];
 
-/** Our names for the events of node-zookeeper-client. */
+/** Maps the event names of node-zookeeper-client to the equivalent names in this library. */
 const meant = new Map([
   ["disconnected", "connecting"],
   ["connectedReadOnly", "read-only"],
   ["authenticationFailed", "auth-failed"],
 ]);
 
-/** Calls a listener of the caller soon. What it throws is an unhandled rejection, and harms nothing here. */
+/**
+ * Calls an application listener asynchronously. If it throws, the error becomes an unhandled rejection and
+ * does not affect the client.
+ */
 export function tell<T>(listener: ((value: T) => unknown) | undefined, value: T): void {
   if (listener !== undefined) void Promise.resolve(value).then(listener);
 }
 
-/** Does what `zk.on` says. Throws a TypeError that says what to write instead. */
+/** Implements `zk.on`. On invalid input, throws a TypeError that describes the expected value. */
 export function listen(
   session: ClientSession,
   event: SessionEvent,

@@ -1,20 +1,20 @@
 import { afterReading } from "./afterReading.ts";
 import type { ClientWorld } from "./clientWorld.ts";
 
-/** What a `SessionProof` needs of its session. */
+/** The session operations that `SessionProof` needs. */
 export interface ProvenSession {
-  /** The timeout that the servers have granted, in ms. */
+  /** The negotiated session timeout, in ms. */
   readonly timeoutMs: number;
-  /** Asks the servers for a proof. Resolves when there is an answer, or when there will be none. */
+  /** Sends a request to verify that the session is alive. Resolves when the request succeeds or fails. */
   askForProof(): Promise<void>;
-  /** Goes to another server, if there is one. */
+  /** Switches to another server, if there is one. */
   changeServer(): void;
 }
 
 /**
- * Knows until when a session lives for certain. Only an answer that needs the majority of the servers is a
- * proof: a follower that is cut off from the others goes on answering pings and reads. While something is
- * held, the session asks for a proof each third of its timeout.
+ * Tracks how long a session is guaranteed to be alive. Only a response that requires a quorum proves
+ * liveness, because a partitioned follower keeps responding to pings and reads. While a lock is held, the
+ * session renews the proof every third of its timeout.
  */
 export class SessionProof {
   readonly #world: Pick<ClientWorld, "after" | "nowMs">;
@@ -23,7 +23,7 @@ export class SessionProof {
   #provenMs = 0;
   #isRevoked = false;
   #isAsking = false;
-  /** True if the session has changed its server for want of a proof. */
+  /** True if the session has switched servers because it received no proof of liveness. */
   #hasMoved = false;
   #cancel = (): void => {};
 
@@ -32,12 +32,12 @@ export class SessionProof {
     this.#session = session;
   }
 
-  /** True if no proof is needed before something is held. */
+  /** True if the proof is recent enough to acquire a lock without renewing it. */
   get isFresh(): boolean {
     return this.#ageMs < this.#session.timeoutMs / 3;
   }
 
-  /** True if the proof lasts long enough for a caller to receive a lock and listen for its loss. */
+  /** True if the proof remains valid long enough for a caller to receive a lock and listen for its loss. */
   get isUsable(): boolean {
     return this.#ageMs < 0.9 * this.#session.timeoutMs;
   }
@@ -46,13 +46,13 @@ export class SessionProof {
     return this.#isRevoked;
   }
 
-  /** Invalidates the proof for good, because the client is about to end the session. */
+  /** Permanently invalidates the proof, because the client is about to end the session. */
   revoke(): void {
     this.#isRevoked = true;
     this.#check();
   }
 
-  /** Notes that the majority has taken part in the answer to a request that was sent at `sentMs`. */
+  /** Records that a quorum took part in responding to a request sent at `sentMs`. */
   note(sentMs: number): void {
     if (sentMs <= this.#provenMs) return;
     this.#provenMs = sentMs;
@@ -60,8 +60,8 @@ export class SessionProof {
   }
 
   /**
-   * Calls `run` when the session timeout has passed since the sending of the last request that was a proof.
-   * From then on, the servers may have ended the session. Returns a function that prevents the call.
+   * Calls `run` once the session timeout has elapsed since the last quorum-confirmed request was sent. After
+   * that point, the servers may have expired the session. Returns a function that cancels the call.
    */
   whenTooOld(run: () => void): () => void {
     const own = (): void => run();
@@ -73,7 +73,9 @@ export class SessionProof {
     };
   }
 
-  /** Makes the calls that are due, for somebody who looks before the timer of a busy process comes. */
+  /**
+   * Runs any overdue callbacks. Used when a caller checks the state before the timer fires in a busy process.
+   */
   endIfTooOld(): void {
     if (this.#ageMs < this.#session.timeoutMs) return;
     const holders = [...this.#holders];
@@ -93,13 +95,13 @@ export class SessionProof {
     const thirds = Math.floor((3 * ageMs) / timeoutMs);
     if (thirds >= 3) return this.endIfTooOld();
     if (thirds >= 1 && !this.#isAsking) void this.#ask();
-    // The server answers no sync. It may be cut off from the others.
+    // The server has not responded to the sync, so it may be partitioned from the quorum.
     else if (thirds === 2 && !this.#hasMoved) {
       this.#hasMoved = true;
       this.#session.changeServer();
     }
     let leftMs = ((thirds + 1) * timeoutMs) / 3 - ageMs;
-    // The server may throttle the request, so ask again long before the next third.
+    // The server may throttle the request, so retry well before the next third of the timeout.
     if (thirds >= 1) leftMs = Math.min(leftMs, timeoutMs / 20);
     this.#cancel = afterReading(this.#world, Math.max(1, Math.ceil(leftMs)), () => this.#check());
   }

@@ -1,4 +1,4 @@
-/** Returns a handler that takes an error of a class for `value`, and throws any other one again. */
+/** Returns an error handler that converts errors of the given class to `value` and rethrows all others. */
 export function unless<T>(Expected: new () => Error, value: T): (error: unknown) => T {
   return (error) => {
     if (error instanceof Expected) return value;

@@ -1,15 +1,15 @@
-/** Something that has happened to a znode, or a gap: after `missed`, read again what the watch is about. */
+/** A change to a znode, or a gap in the events. After `missed`, reread the watched znodes. */
 export interface WatchEvent {
   /**
-   * `children` tells that a child was created or deleted. A recursive watch has `created` and `deleted`
+   * `children` means that a child was created or deleted. A recursive watch reports `created` and `deleted`
    * instead.
    */
   readonly type: "created" | "deleted" | "changed" | "children" | "missed";
-  /** The znode, or the path of the watch for `missed`. */
+  /** The path of the znode, or the watched path for `missed`. */
   readonly path: string;
   /**
-   * The transaction that caused it. For `missed`, the last one that may have gone unseen. Events from
-   * ZooKeeper before 3.9 have -1.
+   * The zxid of the transaction that caused the event. For `missed`, the last transaction that may have been
+   * missed. It is -1 for events from ZooKeeper before 3.9.
    */
   readonly zxid: bigint;
 }
@@ -20,7 +20,7 @@ export interface Watch extends AsyncIterableIterator<WatchEvent> {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Most events that wait for a reader. */
+/** Maximum number of events buffered for a reader. */
 const eventsMax = 10_000;
 
 interface Waiter {
@@ -28,9 +28,9 @@ interface Waiter {
   readonly reject: (reason: unknown) => void;
 }
 
-/** Holds the events until they are read. */
+/** Buffers a watch's events until they are read. */
 export class WatchReader implements Watch {
-  /** True if the reader gets `missed` after every reconnect. */
+  /** True if the reader receives `missed` after every reconnect. */
   missesOnReconnect = false;
   readonly #path: string;
   readonly #onReturn: () => void;
@@ -40,13 +40,13 @@ export class WatchReader implements Watch {
   #waiters: Waiter[] = [];
   #end: { readonly error: unknown } | "done" | null = null;
 
-  /** @param onReturn Called once, when the caller needs no more events. */
+  /** @param onReturn Called once, when the caller stops iterating. */
   constructor(path: string, onReturn: () => void) {
     this.#path = path;
     this.#onReturn = onReturn;
   }
 
-  /** The error with which the watch has failed, unless a reader has already received it. */
+  /** The error that the watch failed with, unless a reader has already received it. */
   get error(): unknown {
     return this.#end === "done" ? undefined : this.#end?.error;
   }
@@ -63,17 +63,17 @@ export class WatchReader implements Watch {
     }
   }
 
-  /** Tells the reader that events up to `zxid` may be missing. */
+  /** Notifies the reader that events up to `zxid` may have been missed. */
   miss(zxid: bigint): void {
     this.push({ type: "missed", path: this.#path, zxid });
   }
 
-  /** After the events that are held, `next` rejects with `error`, once. */
+  /** Makes `next` reject once with `error` after the buffered events have been read. */
   fail(error: unknown): void {
     this.#finish({ error });
   }
 
-  /** After the events that are held, the iteration ends. */
+  /** Ends the iteration after the buffered events have been read. */
   end(): void {
     this.#finish("done");
   }

@@ -7,23 +7,23 @@ interface CloseForm {
   readonly reason: string;
 }
 
-/** What browsers and the package `ws` have in common. */
+/** The WebSocket API common to browsers and the `ws` package. */
 export interface WebSocketLike {
   binaryType: string;
   addEventListener(type: "open", listener: () => void): void;
   addEventListener(type: "message", listener: (event: { readonly data: ArrayBuffer | string }) => void): void;
-  /** With `ws` the event has an `error`. Browsers do not say what is wrong. */
+  /** With `ws`, the event has an `error` property. Browsers do not report the cause. */
   addEventListener(type: "error", listener: (event: object) => void): void;
   addEventListener(type: "close", listener: (event: CloseForm) => void): void;
   send(message: Uint8Array<ArrayBuffer>): void;
   close(): void;
-  /** Closes without a word to the other side, which may be gone. Browsers cannot. */
+  /** Closes the socket without a closing handshake, since the peer may be down. Not available in browsers. */
   terminate?(): void;
 }
 
 /**
- * Opens a link over a WebSocket, where each message is one frame without its length.
- * @param open Returns a WebSocket that is being opened, or throws.
+ * Opens a link over a WebSocket. Each message carries one frame without its length prefix.
+ * @param open Returns a connecting WebSocket, or throws.
  */
 export function openWebSocketLink(url: string, events: LinkEvents, open: () => WebSocketLike): Link {
   let isOpen = false;
@@ -79,7 +79,10 @@ export function openWebSocketLink(url: string, events: LinkEvents, open: () => W
   };
 }
 
-/** Returns the frames without their lengths. They are copies, as a browser takes no shared memory. */
+/**
+ * Returns the frames without their length prefixes. They are copied because browsers do not accept shared
+ * memory.
+ */
 function framesIn(bytes: Uint8Array): Uint8Array<ArrayBuffer>[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const frames: Uint8Array<ArrayBuffer>[] = [];

@@ -3,16 +3,16 @@ import type { ClientWorld } from "./clientWorld.ts";
 import { ServerConnection, type Welcome } from "./serverConnection.ts";
 import type { ServerList } from "./serverList.ts";
 
-/** Pause before the first try, in ms. It doubles with each further one. */
+/** Delay before the first attempt, in ms. It doubles with each subsequent attempt. */
 const pauseMs = 100;
 const pauseMsMax = 10_000;
-/** A server has so long to answer, in ms. */
+/** Timeout for a server's response, in ms. */
 const answerMsMax = 2000;
 
 /**
- * Opens a session at a server that takes writes, and makes that server the next one of the list. A session of
- * a server that is cut off is known to that server alone, so it cannot go on elsewhere. Resolves with null if
- * `ended` resolves first.
+ * Opens a session on a read-write server and makes that server the next one in the list. A new session is
+ * needed because a session on a read-only server is known only to that server and cannot be resumed
+ * elsewhere. Resolves with null if `ended` resolves first.
  */
 export async function findWritable(
   world: ClientWorld,

@@ -11,19 +11,22 @@ import { ConnectionLossError, NoNodeError } from "./zooKeeperErrors.ts";
 
 /** `acl` applies to the receipt and its parents. A `create` operation has its own `acl`. */
 export interface WriteOnceOptions extends RequestOptions, AclOptions {
-  /** The folder for the receipt, by default `/zabra-receipts`. A missing one becomes a container. */
+  /**
+   * The parent znode of the receipt. Defaults to `/zabra-receipts`. If missing, it is created as a container.
+   */
   readonly receipts?: string;
 }
 
 const onceKinds: OptionKinds<WriteOnceOptions> = { receipts: text, signal: signalKind, acl: recipeAcl };
 
 /**
- * Does what `zk.multi` does, exactly once, also when connections are lost. The same transaction creates an
- * ephemeral receipt. After a lost answer, the receipt tells whether the write may be repeated.
+ * Like `zk.multi`, but applies the operations exactly once, even if connections are lost. The same
+ * transaction creates an ephemeral receipt znode. After a lost response, the receipt shows whether the write
+ * is safe to retry.
  *
- * Resolves with the results, or with null if the write is done and its answer was lost. A
- * `ConnectionLossError` says that the servers do not take the write, so it is not done. Only the end of the
- * session or `signal` leaves open whether it is.
+ * Resolves with the results, or with null if the write was applied but its response was lost. A
+ * `ConnectionLossError` means that the servers do not accept the write, so it was not applied. The outcome is
+ * unknown only if the session ends or `signal` is aborted.
  */
 export async function writeOnce(
   zk: ZooKeeper,
@@ -34,9 +37,9 @@ export async function writeOnce(
   multiOps(ops, (path) => path);
   const { receipts = "/zabra-receipts", acl, signal } = options;
   const receipt = childOf(receipts, `${newMark(zk)}-receipt`);
-  // A repeated write has the data of the call, even if the caller uses its arrays again.
+  // Copy the data so that a retry sends the original bytes, even if the caller reuses its arrays.
   const all: MultiOp[] = [...ops.map(copyOf), { create: receipt, mode: "ephemeral", acl }];
-  // Unlike the receipt, the caller's own ephemeral znodes outlast this call.
+  // Unlike the receipt, the caller's own ephemeral znodes outlive this call.
   if (ops.some((op) => "create" in op && op.mode?.startsWith("ephemeral") === true))
     sessionOf(zk).acquisitions++;
   let mayExist = false;
@@ -47,7 +50,7 @@ export async function writeOnce(
         return (await withRetries(zk).multi(all, { signal })).slice(0, -1);
       } catch (error) {
         if (error instanceof ConnectionLossError) {
-          // This is a write, too, so the servers do it after the one in question.
+          // Probe the receipt with a write, so that the servers order it after the write in doubt.
           const found = await again(zk, () => zk.set(receipt, "", { signal }), signal).catch(
             unless(NoNodeError, null),
           );

@@ -12,44 +12,56 @@ import { unless } from "./unless.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, NoAuthError, NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
-/** What has become of a znode. For `deleted`, data and stat are the last ones that the cache had. */
+/** A change to a cached znode. For `deleted`, the data and stat are the last cached values. */
 export interface CacheChange extends Found {
   readonly type: "created" | "changed" | "deleted";
 }
 
 export interface CacheOptions {
-  /** Gives up the first reading, with the signal's reason. */
+  /** Aborts the initial load with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** Hears of each change of the cache, first of the znodes that are there. Quick changes may come as one. */
+  /**
+   * Called for each change to the cache, starting with the znodes that already exist. Rapid changes may be
+   * coalesced.
+   */
   readonly onChange?: (change: CacheChange) => unknown;
 }
 
-/** Znodes in memory that follow those of the servers, also over reconnects. */
+/** An in-memory copy of znodes that stays in sync with the servers, including across reconnects. */
 export interface ZnodeCache {
   /**
-   * The znodes by their paths, without those that the session may not read. Each stat is that of the last
-   * change of the data.
+   * The znodes by path, excluding any that the session is not allowed to read. Each stat is from the last
+   * change to the data.
    */
   readonly znodes: ReadonlyMap<string, Found>;
-  /** Fires when the cache cannot follow any more, as at the end of the session. It keeps its last state. */
+  /**
+   * Aborted when the cache can no longer be updated, for example when the session ends. The cache retains its
+   * last state.
+   */
   readonly lost: AbortSignal;
-  /** Stops following. */
+  /** Stops updating the cache. */
   close(): Promise<void>;
-  /** For `await using cache = await cacheTree(…)`. */
+  /** Supports `await using cache = await cacheTree(…)`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 const cacheKinds: OptionKinds<CacheOptions> = { signal: signalKind, onChange: callback };
 
-/** Reads that are under way at the same time. */
+/** Maximum number of concurrent reads. */
 const readsMax = 256;
 
-/** Reads a znode, which need not exist, and all below it. Resolves with a cache that follows them. */
+/**
+ * Loads a znode and all its descendants, and resolves with a cache that keeps them up to date. The znode does
+ * not need to exist.
+ */
 export function cacheTree(zk: ZooKeeper, path: string, options: CacheOptions = {}): Promise<ZnodeCache> {
   return openCache("cacheTree", zk, path, options);
 }
 
-/** Reads the children of a znode, which need not exist. Resolves with a cache that follows them. */
+/**
+ * Loads the children of a znode, and resolves with a cache that keeps them up to date. The znode does not
+ * need to exist.
+ */
 export function cacheChildren(zk: ZooKeeper, path: string, options: CacheOptions = {}): Promise<ZnodeCache> {
   return openCache("cacheChildren", zk, path, options);
 }
@@ -75,7 +87,8 @@ async function openCache(
     for (let isWhole = true; ;) {
       const paths: ReadonlySet<string> | null = isWhole ? await changed.next(signal) : null;
       const reading: Promise<void> = paths === null ? copy.readAll(signal) : copy.read(paths, signal);
-      // A read that has met too many lost connections leaves a gap. The end of the session shows at `next`.
+      // A read that fails after too many connection losses leaves a gap. If the session has ended, `next`
+      // reports it.
       isWhole =
         (await reading.then(() => true, unless(ConnectionLossError, false))) || sessionOf(zk).hasEnded;
     }
@@ -94,7 +107,7 @@ async function openCache(
   return { znodes: copy.znodes, lost: losing.signal, close, [Symbol.asyncDispose]: close };
 }
 
-/** The znodes of a cache, and how they are read. */
+/** Holds the cached znodes and loads them from the servers. */
 class Copy {
   readonly znodes = new Map<string, Found>();
   readonly #zk: ZooKeeper;
@@ -109,7 +122,7 @@ class Copy {
     this.#onChange = onChange;
   }
 
-  /** Reads those of some paths that belong to the cache. */
+  /** Reads the given paths, skipping any that are outside the cache's scope. */
   async read(paths: Iterable<string>, signal: AbortSignal | undefined): Promise<void> {
     const isChild = (path: string): boolean => path !== this.#root && parentOf(path) === this.#root;
     for (const batch of batchesOf([...paths].filter((path) => this.#isDeep || isChild(path)))) {
@@ -122,7 +135,9 @@ class Copy {
     }
   }
 
-  /** Compares all znodes with those of the servers, level by level. It fetches only data that has changed. */
+  /**
+   * Compares all znodes with the servers' state, level by level, and fetches only the data that has changed.
+   */
   async readAll(signal: AbortSignal | undefined): Promise<void> {
     const unseen = new Set(this.znodes.keys());
     for (let level = [this.#root]; level.length > 0;) {
@@ -145,7 +160,7 @@ class Copy {
     for (const path of [...unseen].reverse()) this.#note(path, null);
   }
 
-  /** Resolves with the stat of a znode, and with its children if they belong to the cache. */
+  /** Resolves with a znode's stat, and with its children if they are within the cache's scope. */
   async #list(
     path: string,
     signal: AbortSignal | undefined,
@@ -155,7 +170,9 @@ class Copy {
     return stat && { children: [], stat };
   }
 
-  /** Returns a handler for the errors that leave a znode out. A root that cannot be read is a fault. */
+  /**
+   * Returns a handler for the errors that exclude a znode from the cache. An unreadable root is a failure.
+   */
   #missing(path: string): (error: unknown) => null {
     return (error) => {
       if (error instanceof NoNodeError || (error instanceof NoAuthError && path !== this.#root)) return null;

@@ -47,23 +47,27 @@ import { unless } from "./unless.ts";
 import type { Watch } from "./watchReader.ts";
 import { BadArgumentsError, NodeExistsError, NoNodeError, ZooKeeperError } from "./zooKeeperErrors.ts";
 
-/** Only V8 has it. */
+/** Only available in V8. */
 const captureStackTrace: ((error: Error) => void) | undefined = Reflect.get(Error, "captureStackTrace");
 
-/** The parts that `connect` puts together. */
+/** The components that `connect` assembles into a client. */
 export interface ZooKeeperParts {
   readonly session: ClientSession;
   readonly watches: ClientWatches;
   readonly chroot: string;
-  /** What each connection logs in with. */
+  /** The credentials that each connection authenticates with. */
   readonly identities: NonNullable<LoginForm["auth"]>[number][];
 }
 
-/** Returns the session behind a client, for recipes. Throws a TypeError for anything else. */
+/**
+ * Returns a client's underlying session, for use by recipes. Throws a TypeError if the argument is not a
+ * client.
+ */
 export let sessionOf: (zk: ZooKeeper) => ClientSession;
 
 /**
- * One session with a ZooKeeper ensemble. Errors of requests are a `ZooKeeperError` with `code` and `path`.
+ * A session with a ZooKeeper ensemble. Failed requests reject with a `ZooKeeperError` that has a `code` and a
+ * `path`.
  */
 export class ZooKeeper {
   readonly #session: ClientSession;
@@ -92,15 +96,15 @@ export class ZooKeeper {
     return { id, password: new Uint8Array(password), state, timeoutMs };
   }
 
-  /** Resolves when the session has ended, with the reason. It never rejects. */
+  /** Resolves with the reason when the session ends. Never rejects. */
   get closed(): Promise<SessionEnd> {
     return this.#session.ended;
   }
 
   /**
-   * Calls `listener` each time that the session comes into a state, or into any for `"state"`. The state is
-   * `"connecting"` while a connection is lost. The first connection is there before anybody can listen.
-   * Returns a function that removes the listener, as `signal` does.
+   * Calls `listener` whenever the session enters the given state, or on every change for `"state"`. The state
+   * is `"connecting"` while the client is disconnected. The first connection is established before any
+   * listener can be added. Returns a function that removes the listener. Aborting `signal` also removes it.
    */
   on(event: SessionEvent, listener: (state: SessionState) => void, options?: RequestOptions): () => void {
     checkOptions("on", options, requestKinds);
@@ -108,19 +112,21 @@ export class ZooKeeper {
   }
 
   /**
-   * Ends the session after the requests so far. Its ephemeral znodes go at once, or after the session timeout
-   * if no server can be reached.
+   * Closes the session after all previously submitted requests. Its ephemeral znodes are deleted immediately,
+   * or after the session timeout if no server is reachable.
    */
   close(): Promise<void> {
     return this.#session.close();
   }
 
-  /** For `await using zk = await connect(…)`. */
+  /** Supports `await using zk = await connect(…)`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  /** Creates a znode. Resolves with its path, which has a number at its end if the mode is sequential. */
+  /**
+   * Creates a znode and resolves with its path, which ends with a sequence number if the mode is sequential.
+   */
   async create(path: string, data: Data = "", options: CreateOptions = {}): Promise<string> {
     checkOptions("create", options, createOptionKinds);
     const full = this.#full(path, isSequential(options.mode));
@@ -133,7 +139,7 @@ export class ZooKeeper {
     return this.#create(path, full, data, options);
   }
 
-  /** Reads data and stat. */
+  /** Reads a znode's data and stat. */
   async get(path: string, options?: RequestOptions): Promise<{ data: Uint8Array; stat: Stat }> {
     checkOptions("get", options, requestKinds);
     const record = { path: this.#full(path), watch: false };
@@ -141,7 +147,7 @@ export class ZooKeeper {
     return { data: data ?? new Uint8Array(0), stat };
   }
 
-  /** Replaces the data. Resolves with the stat after it. */
+  /** Replaces a znode's data and resolves with the updated stat. */
   async set(path: string, data: Data, options: VersionOptions = {}): Promise<Stat> {
     checkOptions("set", options, versionKinds);
     const { version = -1, signal } = options;
@@ -184,7 +190,7 @@ export class ZooKeeper {
     const remove = (): Promise<unknown> => this.#ask(OpCode.delete, path, record, { signal });
     if (!recursive) return void (await remove());
     if (full === "/") throw new BadArgumentsError(path, "/: the root cannot be deleted; delete its children");
-    // What is below must not go if the version is another one.
+    // Do not delete the descendants if the version does not match.
     if (version !== -1 && (await this.exists(path, { signal }))?.version !== Number(version))
       return void (await remove());
     const client = {
@@ -194,7 +200,10 @@ export class ZooKeeper {
     await deleteTree(client, path, remove);
   }
 
-  /** Carries out all operations, or none. Then it rejects with the error of the first one that has failed. */
+  /**
+   * Applies all operations atomically. If any fails, none is applied, and the call rejects with the error of
+   * the first failed operation.
+   */
   async multi(ops: readonly MultiOp[], options?: RequestOptions): Promise<MultiResult[]> {
     checkOptions("multi", options, requestKinds);
     const record = multiOps(ops, (path, isOpen) => this.#full(path, isOpen));
@@ -203,7 +212,7 @@ export class ZooKeeper {
     return multiResults(ops, results, (path) => shownPath(path, this.#chroot));
   }
 
-  /** Reads several znodes at the same moment. A read that fails has its error in its result. */
+  /** Reads several znodes at a single point in time. A failed read reports its error in its own result. */
   async multiRead(ops: readonly ReadOp[], options?: RequestOptions): Promise<ReadResult[]> {
     checkOptions("multiRead", options, requestKinds);
     const record = readOps(ops, (path) => this.#full(path));
@@ -216,7 +225,9 @@ export class ZooKeeper {
     return { acl: aclEntries(acl), stat };
   }
 
-  /** Replaces the ACL. `version` is compared with `stat.aversion`. Resolves with the stat after it. */
+  /**
+   * Replaces a znode's ACL and resolves with the updated stat. `version` is compared with `stat.aversion`.
+   */
   async setAcl(path: string, acl: AclForm, options: VersionOptions = {}): Promise<Stat> {
     checkOptions("setAcl", options, aclVersionKinds);
     const { version = -1, signal } = options;
@@ -230,14 +241,14 @@ export class ZooKeeper {
     const full = this.#full(path);
     const { ephemerals } = await this.#ask(OpCode.getEphemerals, path, { prefixPath: full }, options);
     const prefix = full === "/" ? "/" : `${full}/`;
-    // The server compares the beginnings of the texts, so /ax comes with /a.
+    // The server matches by string prefix, so a query for /a also returns /ax.
     return (ephemerals ?? [])
       .flatMap((found) => (found === full || found?.startsWith(prefix) === true ? [found] : []))
       .map((found) => shownPath(found, this.#chroot))
       .sort();
   }
 
-  /** Resolves with the number of all znodes below a path. */
+  /** Resolves with the total number of descendants of a znode. */
   async countBelow(path: string, options?: RequestOptions): Promise<number> {
     checkOptions("countBelow", options, requestKinds);
     const record = { path: this.#full(path) };
@@ -245,7 +256,8 @@ export class ZooKeeper {
   }
 
   /**
-   * Lets the server catch up with the leader, so that the next read shows what others have written so far.
+   * Waits for the server to catch up with the leader, so that the next read reflects earlier writes by other
+   * clients.
    */
   async sync(options?: RequestOptions): Promise<void> {
     checkOptions("sync", options, requestKinds);
@@ -253,7 +265,7 @@ export class ZooKeeper {
     await this.#ask(OpCode.sync, "/", record, options);
   }
 
-  /** Resolves with the identities that the servers know the session by. */
+  /** Resolves with the identities that the session is authenticated as. */
   async whoAmI(options?: RequestOptions): Promise<{ scheme: string; id: string }[]> {
     checkOptions("whoAmI", options, requestKinds);
     const { clientInfo } = await this.#ask(OpCode.whoAmI, "", {}, options);
@@ -261,8 +273,8 @@ export class ZooKeeper {
   }
 
   /**
-   * Logs in by a further scheme, as the option `auth` does, also on later connections. Rejects with an
-   * `AuthFailedError` if the server refuses.
+   * Adds credentials to the session, like the `auth` option. They also apply to later connections. Rejects
+   * with an `AuthFailedError` if the server rejects them.
    */
   async addAuth(scheme: string, auth: Data, options?: RequestOptions): Promise<void> {
     checkOptions("addAuth", options, requestKinds);
@@ -278,7 +290,7 @@ export class ZooKeeper {
     return readConfig((await this.#ask(OpCode.getData, configPath, record, options)).data);
   }
 
-  /** Changes the members of the ensemble. Resolves with those after it. */
+  /** Changes the ensemble's membership and resolves with the new configuration. */
   async reconfigure(change: ReconfigureForm, options?: RequestOptions): Promise<EnsembleConfig> {
     checkOptions("reconfigure", options, requestKinds);
     const record = reconfigRequest(change);
@@ -286,8 +298,8 @@ export class ZooKeeper {
   }
 
   /**
-   * Tells what happens to a znode, which need not exist. The request is sent at once: a `get` after this call
-   * misses nothing. The events go on after a reconnect.
+   * Watches a znode, which does not need to exist. The request is sent immediately, so no change is missed
+   * after a subsequent `get`. The watch survives reconnects.
    */
   watch(path: string, options: WatchOptions = {}): Watch {
     checkOptions("watch", options, watchKinds);
@@ -306,7 +318,7 @@ export class ZooKeeper {
     return shownPath(answer.path ?? full, this.#chroot);
   }
 
-  /** Creates what is missing above a path, the chroot too. */
+  /** Creates the missing ancestors of a path, including the chroot. */
   async #createParents(full: string, { acl = "open", signal }: CreateOptions): Promise<void> {
     const parent = full.slice(0, full.lastIndexOf("/"));
     if (parent === "") return;
@@ -333,7 +345,8 @@ export class ZooKeeper {
     try {
       return (await call.answer).body;
     } catch (error) {
-      // The error was made where the answer was read. Here the stack leads to the caller.
+      // The error was created where the response was read. Recapture the stack so that it points to the
+      // caller.
       if (error instanceof ZooKeeperError) captureStackTrace?.(error);
       throw error;
     } finally {

@@ -1,10 +1,10 @@
 import { ErrorCode, errorCodeName } from "../../protocol/errors.ts";
 
-/** An error that a server has answered, or that the client reports in its stead. */
+/** An error returned by a server, or reported by the client on its behalf. */
 export class ZooKeeperError extends Error {
   /** A value of `ErrorCode`, such as -101 for NONODE. */
   readonly code: number;
-  /** The path as the caller wrote it, or "" if the error is about no znode. */
+  /** The path as passed by the caller, or "" if the error does not concern a znode. */
   readonly path: string;
 
   constructor(code: number, path: string, message: string) {
@@ -16,12 +16,15 @@ export class ZooKeeperError extends Error {
 
 nameErrors(ZooKeeperError, "ZooKeeperError");
 
-/** Names the errors of a class. The class itself has another name in a program that was made short. */
+/** Sets the `name` of an error class explicitly, because minifiers rename classes. */
 function nameErrors(Named: { readonly prototype: Error }, name: string): void {
   Object.defineProperty(Named.prototype, "name", { value: name, configurable: true, writable: true });
 }
 
-/** Makes the class of one code. `meaning` ends the message unless the caller has a better one. */
+/**
+ * Creates the error class for one code. `meaning` is used in the message unless the caller supplies a
+ * message.
+ */
 function errorClass(name: string, code: ErrorCode, meaning: string) {
   class Named extends ZooKeeperError {
     constructor(path = "", message = path === "" ? meaning : `${path}: ${meaning}`) {
@@ -214,7 +217,7 @@ const errorClasses: readonly AnswerError[] = [
 
 const classByCode = new Map(errorClasses.map((Each) => [new Each().code, Each]));
 
-/** Returns the error for a code in an answer. */
+/** Returns the error for a response's error code. */
 export function errorOfCode(code: number, path: string): ZooKeeperError {
   const Found = classByCode.get(code);
   return Found === undefined

@@ -1,4 +1,6 @@
-/** Thrown for a bug in this program: a state that cannot occur. It ends the server and is never caught. */
+/**
+ * Thrown when an invariant is violated, which indicates a bug. It is never caught and terminates the server.
+ */
 export class AssertionError extends Error {
   constructor(message: string) {
     super(message);
@@ -7,8 +9,8 @@ export class AssertionError extends Error {
 }
 
 /**
- * Throws an AssertionError if the condition is false. It also checks in production, because a server in a
- * wrong state must not answer clients.
+ * Throws an AssertionError if the condition is false. Assertions stay enabled in production, because a server
+ * in an inconsistent state must not respond to clients.
  */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);

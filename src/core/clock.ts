@@ -1,11 +1,11 @@
-/** The time. The shell sets it before each input, and the core reads no other clock. */
+/** The current time. The server sets it before each input, and the core reads no other clock. */
 export interface Clock {
-  /** Milliseconds of a clock that never jumps, for sessions and latencies. */
+  /** Monotonic time in milliseconds, for sessions and latencies. */
   monotonicMs: number;
-  /** A clock that never jumps, with fractions of a millisecond. If absent, only whole ones are measured. */
+  /** Monotonic time with sub-millisecond precision. If absent, measurements use whole milliseconds. */
   readonly exactMs?: number;
-  /** Milliseconds since 1970, for the times of transactions. */
+  /** Milliseconds since 1970, for transaction timestamps. */
   wallMs: number;
-  /** Returns the milliseconds since the input began, for the log. Tests may have none. */
+  /** Returns the milliseconds elapsed since the current input started, for logging. Tests may omit it. */
   elapsedMs?(): number;
 }

@@ -1,28 +1,30 @@
 import { copyPart } from "../../protocol/bytes.ts";
 import { allocateUnwritten, type Bytes } from "../../protocol/jute/strings.ts";
 
-/** Copies any kind of byte array. Not by `slice`, because that of a Node Buffer returns a view. */
+/** Copies any kind of byte array. Avoids `slice`, which returns a view on a Node Buffer. */
 export function copyOf(bytes: Uint8Array): Uint8Array {
-  // This constructor allocates once and does not clear the memory first. That is measurable when a million
-  // znodes are loaded.
+  // This constructor allocates once and does not zero the memory first. The difference is measurable when
+  // loading a million znodes.
   return new Uint8Array(bytes);
 }
 
 const blockBytes = 1 << 16;
 
-/** A longer piece gets a block of its own. */
+/** Allocations larger than this get a dedicated block. */
 const sharedBytesMax = 4096;
 
 /**
- * Memory for small, short-lived pieces. Many pieces share a block, which is freed after the last of them. An
- * array with memory of its own would cost many times as much to allocate and to collect.
+ * A slab allocator for small, short-lived byte ranges. Many allocations share a block, which is freed once
+ * none of them is referenced. A separate buffer for each would be many times more expensive to allocate and
+ * to collect.
  */
 export class Slab {
   /**
-   * The block with the most recent piece. Many slabs are never used, so the first piece makes the first one.
+   * The block that holds the most recent allocation. The first block is allocated lazily, because many slabs
+   * are never used.
    */
   block: Bytes = allocateUnwritten(0);
-  /** The memory of that block. */
+  /** The underlying buffer of `block`. */
   memory: ArrayBufferLike = this.block.buffer;
   #shared = this.block;
   /** Always a multiple of four. */
@@ -55,15 +57,15 @@ export class Slab {
 }
 
 /**
- * A view keeps its whole chunk in memory. If the chunk is more than this many times as long, the bytes are
- * copied instead.
+ * A view retains its entire chunk. If the chunk is more than this many times larger than the view, the bytes
+ * are copied instead.
  */
 const companyMax = 64;
 
 /**
- * Keeps bytes that nobody will overwrite, such as those read from a socket. It mostly returns a view. One
- * copy for each kilobyte would make V8 collect its whole heap several times a second, because of the memory
- * outside the heap.
+ * Retains bytes that will never be overwritten, such as those read from a socket. Usually returns a view.
+ * Making one copy per kilobyte would put enough pressure on off-heap memory that V8 would run a full garbage
+ * collection several times a second.
  */
 export function holdPart(
   bytes: Uint8Array,
@@ -79,15 +81,12 @@ export function holdPart(
 
 const slab = new Slab();
 
-/**
- * Copies bytes that are needed for a short time only, such as transactions, or data that the tree will copy
- * again. See `Slab`.
- */
+/** Copies short-lived bytes, such as transactions or data that the tree will copy again. See `Slab`. */
 export function keep(bytes: Uint8Array): Uint8Array {
   return keepPart(bytes, 0, bytes.length);
 }
 
-/** Does the same for bytes[start, end). */
+/** Like `keep`, but for bytes[start, end). */
 export function keepPart(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const at = slab.put(bytes, start, end);
   return new Uint8Array(slab.memory, at, end - start);

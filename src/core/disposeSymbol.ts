@@ -1,13 +1,13 @@
-// Imported first. `await using` looks for this symbol, which some test runners leave out of the `Symbol` of a
-// test.
+// This module is imported first. `await using` needs this symbol, which some test runners omit from the
+// `Symbol` global in their test environment.
 
 const asyncDispose: unknown = Reflect.get(Symbol, "asyncDispose");
-// What compilers write for older versions of Node looks for the same one.
+// Code transpiled for older versions of Node falls back to the same registered symbol.
 if (asyncDispose === undefined)
   Object.defineProperty(Symbol, "asyncDispose", { value: Symbol.for("Symbol.asyncDispose") });
 
 declare global {
-  /** As `@types/node` has it, which programs for browsers lack. */
+  /** Matches the declaration in `@types/node`, which browser projects do not have. */
   interface SymbolConstructor {
     readonly asyncDispose: unique symbol;
   }

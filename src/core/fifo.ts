@@ -1,11 +1,11 @@
 const capacityMin = 8;
-/** An empty array that is longer than this is released. */
+/** When the queue becomes empty, a backing array longer than this is released. */
 const capacityKept = 16_384;
 
 /**
- * A first-in, first-out queue in a ring that doubles. It releases each item as soon as it is removed. In an
- * array that is only trimmed from time to time, removed items outlive the garbage collector's young
- * generation. That costs more than everything else in a queue.
+ * A FIFO queue backed by a ring buffer that doubles when full. It releases each item as soon as it is
+ * removed. With an array that is trimmed only occasionally, removed items would survive the garbage
+ * collector's young generation, which costs more than all other queue operations.
  */
 export class Fifo<T extends object> {
   /** The length is 0 or a power of two. */
@@ -17,7 +17,7 @@ export class Fifo<T extends object> {
     return this.#length;
   }
 
-  /** Returns the item at this index, counted from the oldest, or null after the last one. */
+  /** Returns the item at this index, counting from the oldest, or null if the index is past the end. */
   at(index: number): T | null {
     return index < this.#length ? this.#items[(this.#head + index) & (this.#items.length - 1)] : null;
   }

@@ -1,6 +1,7 @@
 /**
- * Keeps log lines that clients can cause from filling the log. Each subject gets one line in an interval, and
- * only a limited number of subjects get any. An attacker may come from thousands of addresses.
+ * Rate-limits log lines that clients can trigger, so that they cannot flood the log. Each subject gets one
+ * line per interval. The number of subjects is also limited, because an attacker may use thousands of
+ * addresses.
  */
 export class LineLimit {
   readonly #intervalMs: number;
@@ -14,7 +15,10 @@ export class LineLimit {
     this.#subjectsMax = subjectsMax;
   }
 
-  /** Returns the number of lines left out since the last one, or null if this one must be left out, too. */
+  /**
+   * Returns the number of lines suppressed since the last logged line, or null if this line must also be
+   * suppressed.
+   */
   take(subject: string, nowMs: number): number | null {
     if (nowMs >= this.#endMs) {
       this.#told.clear();

@@ -1,18 +1,18 @@
 import { requestTypes, type RequestType } from "../../protocol/opcodes.ts";
 
-/** Lowest opcode of the table. createSession and closeSession have negative ones. */
+/** Lowest opcode in the table. The opcodes of createSession and closeSession are negative. */
 const opCodeMin = -16;
 const opCodesMax = 144;
 
 /**
- * A value for each opcode, made from its row in `requestTypes`. Every request needs one, and a search in a
- * Map takes longer than an array access.
+ * Maps each opcode to a value derived from its row in `requestTypes`. It uses an array because every request
+ * needs a lookup, and a Map would be slower.
  */
 export class OpCodeTable<T> {
   readonly #values: readonly T[];
   readonly #otherwise: T;
 
-  /** @param otherwise The value of an opcode without a row. */
+  /** @param otherwise The value for opcodes that have no row. */
   constructor(valueOf: (type: RequestType) => T, otherwise: T) {
     const rows = Object.entries(requestTypes).map(
       ([opCode, type]) => [Number(opCode), valueOf(type)] as const,

@@ -1,34 +1,34 @@
-/** What one option takes. */
+/** The validation rule for one option. */
 export interface OptionKind {
   takes(value: unknown): boolean;
-  /** What to write, for the refusal of another value. */
+  /** Describes the expected value, for the error message when a value is rejected. */
   readonly write: string;
-  /** True if the refusal must not repeat the value. */
+  /** True if the error message must not include the value. */
   readonly isSecret?: boolean;
 }
 
-/** The options of a call by name. A call refuses all others. */
+/** The validation rules for a call's options, by name. Any other option is rejected. */
 export type OptionKinds<Options> = { readonly [Name in keyof Required<Options>]: OptionKind };
 
 type Kinds = Readonly<Record<string, OptionKind>>;
 type Form = Readonly<Record<string, unknown>>;
 
-/** Lists, maps and bytes have no options. */
+/** Arrays, maps and byte arrays are not options objects. */
 const isForm = (value: unknown): value is Form =>
   typeof value === "object" && value !== null && !(Symbol.iterator in value);
 
 /**
- * Throws a TypeError that says what to write if `form` has an option that is not in `kinds`, or one with a
- * value that it does not take. Options that are undefined count as left out.
+ * Throws a TypeError that describes the fix if `form` has an option that is not in `kinds` or has an invalid
+ * value. Undefined options are treated as omitted.
  *
- * @param owner Names the call for the message.
- * @param needed Options that may not be left out.
+ * @param owner The name of the call, for the error message.
+ * @param needed The required options.
  */
 export function checkOptions(owner: string, form: unknown, kinds: Kinds, needed?: readonly string[]): void {
   if (form === undefined && needed === undefined) return;
   if (!isForm(form))
     throw new TypeError(
-      // The text may be a secret.
+      // Do not echo a string, because it may be a secret.
       `${owner} takes an object with ${Object.keys(kinds).join(", ")}, and not ${typeof form === "string" ? "text" : shown(form)}`,
     );
   for (const name in form) {
@@ -43,10 +43,10 @@ export function checkOptions(owner: string, form: unknown, kinds: Kinds, needed?
 type KindsByAct = Readonly<Record<string, Kinds>>;
 
 /**
- * Throws a TypeError that says what to write if one of several operations has no key of `kinds`, several of
- * them, or other options than that key has there.
+ * Validates a list of operations. Each must have exactly one key of `kinds`, and only the options that are
+ * allowed for that key. Otherwise, throws a TypeError that describes the fix.
  *
- * @param owner The call that the operations are for.
+ * @param owner The name of the call, for the error message.
  */
 export function checkOps(owner: string, ops: unknown, kinds: KindsByAct): void {
   if (!Array.isArray(ops)) throw new TypeError(`${owner} takes a list of operations, and not ${shown(ops)}`);
@@ -73,9 +73,9 @@ function refuse(owner: string, form: Form, name: string, kinds: Kinds): void {
     const value = isSecret && typeof form[name] === "string" ? "text" : shown(form[name]);
     throw new TypeError(`${name} is ${value}; write ${write}`);
   }
-  // Whoever hands over a whole stat means its version.
+  // A caller that passes an entire stat intends to use its version.
   if (kinds["version"] === version && isStat(form)) return;
-  // What get and getAcl answer has the data or the ACL for a new znode.
+  // Allow the result of get or getAcl, which provides the data or the ACL for a new znode.
   if (Object.hasOwn(kinds, "mode") && name === "stat" && isStat(form["stat"])) return;
   const meant = meantBy(form, name, kinds);
   const known = meant === undefined ? `, only ${Object.keys(kinds).join(", ")}` : `; write ${meant}`;
@@ -85,7 +85,7 @@ function refuse(owner: string, form: Form, name: string, kinds: Kinds): void {
 const isStat = (value: unknown): boolean =>
   isForm(value) && typeof value["czxid"] === "bigint" && "version" in value;
 
-/** Returns what to write for a name that other libraries have, or that is misspelt. */
+/** Suggests a replacement for an option name that is misspelled or comes from another library. */
 function meantBy(form: Form, name: string, kinds: Kinds): string | undefined {
   const has = (option: string): boolean => Object.hasOwn(kinds, option);
   if (has("mode") && /^(?:ephemeral|sequen|persistent|container)/i.test(name)) return modeMeantBy(form);
@@ -105,12 +105,15 @@ function modeMeantBy(form: Form): string {
 
 const lettersOf = (word: string): string => word.toLowerCase().replace(/[^a-z]/g, "");
 
-/** Returns the name with the letters of `word`, as `ephemeral-sequential` for EPHEMERAL_SEQUENTIAL. */
+/**
+ * Returns the name that matches `word`, ignoring case and punctuation, such as `ephemeral-sequential` for
+ * EPHEMERAL_SEQUENTIAL.
+ */
 export function sameLetters(word: string, names: readonly string[]): string | undefined {
   return names.find((name) => lettersOf(name) === lettersOf(word));
 }
 
-/** Returns the name that has all letters of `word` in their order, or whose letters `word` has. */
+/** Returns a name whose letters contain those of `word` as a subsequence, or vice versa. */
 function nearest(word: string, names: readonly string[]): string | undefined {
   const wanted = lettersOf(word);
   if (wanted.length < 3) return undefined;
@@ -127,10 +130,10 @@ function nearest(word: string, names: readonly string[]): string | undefined {
   );
 }
 
-/** Longest text that a message repeats. */
+/** Maximum length of a string that is quoted in a message. */
 const shownLengthMax = 100;
 
-/** Returns a value as a message has it. */
+/** Formats a value for an error message. */
 export function shown(value: unknown): string {
   if (typeof value === "string")
     return value.length > shownLengthMax ? `a text of ${value.length} characters` : JSON.stringify(value);
@@ -140,13 +143,13 @@ export function shown(value: unknown): string {
   return typeof value === "function" ? "a function" : String(value);
 }
 
-/** Takes true and false. */
+/** Accepts true and false. */
 export const flag: OptionKind = {
   takes: (value) => typeof value === "boolean" || value === null,
   write: "true or false",
 };
 
-/** For what is checked where it is used. */
+/** Accepts any value. For options that are validated where they are used. */
 export const anything: OptionKind = { takes: () => true, write: "" };
 
 export const text: OptionKind = { takes: (value) => typeof value === "string", write: "text" };
@@ -162,7 +165,7 @@ export const data: OptionKind = {
   write: "text or a Uint8Array",
 };
 
-/** Versions have 32 bits, and go on below zero after 2^31 changes. */
+/** Versions are 32-bit integers that wrap to negative values after 2^31 changes. */
 const isVersion = (value: unknown): boolean =>
   typeof value === "number"
     ? (value | 0) === value

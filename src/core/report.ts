@@ -1,4 +1,4 @@
-/** A line for the log. The core never writes to the log by itself. */
+/** A log message. The core never writes to the server log directly. */
 export interface Report {
   readonly level: "trace" | "debug" | "info" | "warn" | "error";
   readonly message: string;

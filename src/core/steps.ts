@@ -1,5 +1,6 @@
 /**
- * The elements of a long walk, with pauses. `undefined` is a pause: about 0.1 ms of work is done since the
- * one before, and the caller may interrupt the walk for a while. Arrays and maps are walks without pauses.
+ * The elements of a long iteration, interspersed with yield points. `undefined` marks a yield point: about
+ * 0.1 ms of work has been done since the previous one, and the caller may pause the iteration. Arrays and
+ * maps are valid `Steps` with no yield points.
  */
 export type Steps<T> = Iterable<T | undefined>;

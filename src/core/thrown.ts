@@ -1,17 +1,17 @@
 /*
- * Functions that read a thrown value. In some test runners, the errors of Node's own modules come from
- * another realm, so `instanceof Error` is false for them. The linter forbids it for all built-in classes
- * (.oxlintrc.json).
+ * Helpers for inspecting thrown values. In some test runners, errors from Node's built-in modules come from a
+ * different realm, so `instanceof Error` is false for them. The linter forbids `instanceof` for all built-in
+ * classes (.oxlintrc.json).
  */
 
-/** Tells whether a thrown value has a message, as all errors do. */
+/** Returns whether a thrown value looks like an error, meaning that it has a string `message`. */
 export function isError(thrown: unknown): thrown is Error {
   return (
     typeof thrown === "object" && thrown !== null && "message" in thrown && typeof thrown.message === "string"
   );
 }
 
-/** Returns the message of an error, or any other value as text. */
+/** Returns an error's message, or any other value converted to a string. */
 export function errorText(thrown: unknown): string {
   return isError(thrown) ? thrown.message : String(thrown);
 }
@@ -21,31 +21,33 @@ export function errorCode(thrown: unknown): string {
   return typeof thrown === "object" && thrown !== null && "code" in thrown ? String(thrown.code) : "";
 }
 
-/** Whether an error, or any cause below it, has this code. */
+/** Returns whether the error or any error in its cause chain has the given code. */
 export function isCausedBy(thrown: unknown, code: string): boolean {
   return errorCode(thrown) === code || (isError(thrown) && isCausedBy(thrown.cause, code));
 }
 
-/** Whether an error, or its cause, is a full volume or an exhausted quota. */
+/** Returns whether the error or any of its causes indicates a full volume or an exceeded disk quota. */
 export function isVolumeFull(thrown: unknown): boolean {
   return isCausedBy(thrown, "ENOSPC") || isCausedBy(thrown, "EDQUOT");
 }
 
 /*
- * Only the next two functions look into a message, which the tidy test checks. It is one of Node or of a
- * package, which gives no data for what is asked. All errors of Zabra have data.
+ * Only the next two functions may parse error messages, a rule enforced by the tidy test. They handle errors
+ * from Node or from dependencies that do not expose the information in structured form. All Zabra errors
+ * carry structured data.
  */
 
-/** Returns the first sentence of an error of `parseArgs`. The others are for those who write programs. */
+/** Returns the first sentence of a `parseArgs` error. The rest of the message is intended for developers. */
 export function firstSentence(error: unknown): string {
   return errorText(error).split(/\.\s/)[0];
 }
 
 /**
- * Returns a code for an error of a package that gives it none, and "" for others:
+ * Derives a code for dependency errors that lack a specific one. Returns "" for any other error.
  *
- * - HTTP_<status>: `ws` got an answer without a WebSocket, for example from a server that has none.
- * - ERR_SSL_<REASON>: OpenSSL has failed while a write was waiting. Node's code is then always EPROTO.
+ * - HTTP_<status>: `ws` received a response that is not a WebSocket upgrade, for example from a server
+ *   without WebSocket support.
+ * - ERR_SSL_<REASON>: OpenSSL failed while a write was pending. Node always reports this as EPROTO.
  */
 export function codeOfText(error: Error): string {
   const reason = /:SSL routines:\w*:([a-z\d /]+)/.exec(error.message)?.[1];
@@ -54,12 +56,12 @@ export function codeOfText(error: Error): string {
   return status === undefined ? "" : `HTTP_${status}`;
 }
 
-/** Returns an error unchanged. Any other value becomes the message of a new error. */
+/** Returns an error unchanged, and wraps any other value in a new Error. */
 export function asError(thrown: unknown): Error {
   return isError(thrown) ? thrown : new Error(String(thrown));
 }
 
-/** Returns the errors in an AggregateError, and none for any other value. */
+/** Returns the errors in an AggregateError, or an empty array for any other value. */
 export function errorParts(thrown: unknown): readonly unknown[] {
   return isError(thrown) && "errors" in thrown && Array.isArray(thrown.errors) ? thrown.errors : [];
 }

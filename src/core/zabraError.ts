@@ -1,29 +1,32 @@
 import { errorCode, isError } from "./thrown.ts";
 
 /**
- * Codes of what goes wrong, with the exit code of a process that ends by it. `ExitCode`
- * (src/shell/exitCodes.ts) has their names. Programs that restart servers can tell by 21 that a restart will
- * not help. DIFFERS: Apache exits with 1, as for any failed start.
+ * Maps each error code to the exit code of a process that terminates with that error. The exit codes are
+ * named in `ExitCode` (src/shell/exitCodes.ts). Exit code 21 signals to process supervisors that a restart
+ * will not help. DIFFERS: ZooKeeper exits with code 1, as for any other startup failure.
  */
 const exitCodes = {
-  /** Somebody has asked for something, or written it into a file, that cannot be had. */
+  /** A request or a setting in a file is invalid or cannot be satisfied. */
   REFUSED: 2,
-  /** Wrong members of an ensemble, or a wrong myid. */
+  /** Invalid ensemble membership or myid. */
   MEMBERS: 2,
   UNREADABLE_FILE: 2,
   ERR_TLS_SETTING: 2,
   ERR_TLS_FILE: 2,
   ERR_TLS_STORE: 2,
   ERR_TLS_PASSWORD: 2,
-  /** Codes of one connection: the certificate of the other side, the handshake, too many of them at once. */
+  /**
+   * Per-connection errors: an invalid peer certificate, a failed handshake, or too many concurrent
+   * handshakes.
+   */
   ERR_TLS_PEER: 1,
   ERR_TLS_HANDSHAKE: 1,
   ERR_TLS_HANDSHAKE_LIMIT: 1,
-  /** It was closed before its first byte, so it may not even be TLS. */
+  /** The connection closed before sending any data, so the peer may not have been using TLS at all. */
   ERR_TLS_GONE: 1,
-  /** Something was tried, and has failed. */
+  /** Generic failure of an operation. */
   FAILED: 1,
-  /** The AdminServer, or the control of a test server, does not take a request. */
+  /** The AdminServer or a test server's control API rejected a request. */
   BAD_REQUEST: 2,
   NO_LOGIN: 2,
   FORBIDDEN: 2,
@@ -31,31 +34,34 @@ const exitCodes = {
   WRONG_METHOD: 2,
   CONFLICT: 2,
   TOO_LONG: 2,
-  /** Why a running server takes no snapshot, or restores none. */
+  /** Reasons why a running server cannot take or restore a snapshot. */
   BAD_SNAPSHOT: 1,
   NOT_NOW: 1,
   NO_MEMORY: 1,
   ELECTION_PORT: 14,
-  /** The data folders at a start: no folder, not writable, in use, missing, or with strange files. */
+  /**
+   * Data directory errors at startup: not a directory, not writable, in use, missing, or containing misplaced
+   * files.
+   */
   DATA_FOLDER: 3,
   IN_USE: 3,
   MISSING_FOLDER: 3,
   MIXED_FOLDERS: 3,
   DISK_FAULT: 3,
   NO_DATABASE: 1,
-  /** The data itself. GAP: transactions are missing between two others. */
+  /** Data integrity errors. GAP means that transactions are missing from the middle of the log. */
   DAMAGED_LOG: 21,
   DAMAGED_SNAPSHOT: 21,
   NO_SNAPSHOT: 21,
   GAP: 21,
   EPOCHS: 21,
-  /** The disk of a running server. */
+  /** Disk errors on a running server. */
   WRITE_FAILED: 10,
   LOST_FOLDER: 20,
   FAILED_DISK: 20,
 } as const;
 
-/** Status of an answer over HTTP. It is 500 for all others. */
+/** HTTP status for each error code. All other codes map to 500. */
 const statuses: Readonly<Partial<Record<string, number>>> = {
   REFUSED: 400,
   BAD_REQUEST: 400,
@@ -70,32 +76,33 @@ const statuses: Readonly<Partial<Record<string, number>>> = {
 
 export type ProblemCode = keyof typeof exitCodes;
 
-/** The two parts of a text: what is wrong, and what to do. */
+/** The two parts of a message: what is wrong and how to fix it. */
 export type Words = readonly [reason: string, advice?: string | undefined];
 
-/** What is known of a problem beside its text. */
+/** Structured details of an error. */
 interface About {
-  /** REFUSED by default. */
+  /** Defaults to REFUSED. */
   readonly code?: ProblemCode;
   readonly file?: string;
-  /** Counted from 1. */
+  /** 1-based line number. */
   readonly line?: number;
-  /** Key of a configuration. */
+  /** Name of the configuration setting. */
   readonly key?: string;
-  /** In bytes from the beginning of the file. */
+  /** Byte offset from the start of the file. */
   readonly offset?: number;
   readonly zxid?: bigint;
-  /** The error below it. */
+  /** The underlying error. */
   readonly cause?: unknown;
 }
 
 /**
- * What a notice is about, as far as programs ask for it: a certificate that ends soon, one that is out of
- * date, and the same of a member, which the others then refuse.
+ * Machine-readable notice codes: a certificate that expires soon, a certificate that is outside its validity
+ * period, and a quorum certificate that is outside its validity period, which causes the other members to
+ * reject this server.
  */
 export type NoticeCode = "ENDING_CERTIFICATE" | "OUTDATED_CERTIFICATE" | "REFUSED_MEMBER";
 
-/** A message for an operator that ends nothing. Its text has the same two parts as that of a `ZabraError`. */
+/** A nonfatal message for the operator. As in `ZabraError`, its text consists of a reason and advice. */
 export class Notice {
   readonly level: "info" | "warn" | "error";
   readonly reason: string;
@@ -117,8 +124,8 @@ export class Notice {
 }
 
 /**
- * Something that went wrong, for a person and for programs. Programs go by its code and by what it knows of
- * the place, never by its text. As in all errors, `cause` is the one below it.
+ * An error with both a human-readable message and structured details. Code must rely on the error code and
+ * the location fields, never on the message text. As with any Error, `cause` is the underlying error.
  */
 export class ZabraError extends Error {
   readonly code: ProblemCode;
@@ -127,7 +134,7 @@ export class ZabraError extends Error {
   readonly key?: string;
   readonly offset?: number;
   readonly zxid?: bigint;
-  /** Notices from before the error. They often name its cause. */
+  /** Notices emitted before the error. They often explain its cause. */
   notices?: readonly Notice[];
   readonly #reason: string;
   readonly #advice: string;
@@ -135,7 +142,8 @@ export class ZabraError extends Error {
   /**
    * @param reason What is wrong, and where.
    *
-   * @param advice What to do; empty if nobody knows. In upper case at its start, it is a sentence of its own.
+   * @param advice How to fix the problem, or empty if unknown. Capitalized advice is appended as a separate
+   *   sentence.
    */
   constructor(reason: string, advice = "", { code = "REFUSED", cause, ...place }: About = {}) {
     super(joined(reason, advice), cause === undefined ? undefined : { cause });
@@ -146,7 +154,10 @@ export class ZabraError extends Error {
     Object.assign(this, place);
   }
 
-  /** Also true for a copy of this class: the build keeps the HTTP modules apart, which have one. */
+  /**
+   * Also matches instances of a duplicate of this class. The HTTP modules are bundled separately and contain
+   * their own copy.
+   */
   static override [Symbol.hasInstance](thrown: unknown): thrown is ZabraError {
     return isError(thrown) && thrown.name === "ZabraError";
   }
@@ -160,12 +171,12 @@ export class ZabraError extends Error {
     return this.#advice;
   }
 
-  /** Returns the same error with words before its reason, such as the name of a file. */
+  /** Returns a copy of this error with a prefix, such as a file name, added to its reason. */
   after(words: string): ZabraError {
     return new ZabraError(`${words}${this.reason}`, this.advice, this.about);
   }
 
-  /** All that is known beside the text: the own fields, which are code, place and notices, and the cause. */
+  /** The structured details: the error's own fields (code, location, and notices) and its cause. */
   get about(): About {
     return Object.assign({ cause: this.cause }, this);
   }
@@ -175,12 +186,15 @@ export class ZabraError extends Error {
   }
 }
 
-/** Makes a text of its two parts. An abbreviation, such as TLS, begins no sentence of its own. */
+/**
+ * Joins the reason and the advice. Advice that starts with an acronym, such as TLS, does not start a new
+ * sentence.
+ */
 function joined(reason: string, advice: string): string {
   return advice === "" ? reason : `${reason}${/^[A-Z](?![A-Z])/.test(advice) ? "." : ";"} ${advice}`;
 }
 
-/** Returns the status of an answer over HTTP. */
+/** Returns the HTTP status code for an error. */
 export function httpStatusOf(error: unknown): number {
   return statuses[errorCode(error)] ?? 500;
 }

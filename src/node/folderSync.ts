@@ -4,22 +4,25 @@ import { errorCode } from "../core/thrown.ts";
 
 const openFd = promisify(open);
 const closeFd = promisify(close);
-// Uses the callback form, because a patched `fs`, such as Yarn's, may lack `sync` in its file handles.
+// Uses the callback API because a patched `fs`, such as Yarn's, may not implement `sync` on file handles.
 const syncFd = promisify(fsync);
 
 /**
- * Errors of fsync for folders on file systems that cannot sync them. fsync(2) documents EINVAL; some network
- * and shared folders return the others.
+ * Error codes that fsync returns on file systems that cannot sync directories. fsync(2) documents EINVAL;
+ * some network and shared file systems return the other codes.
  */
 const cannotSync: ReadonlySet<string> = new Set(["EINVAL", "EBADF", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"]);
 
-/** Folders with a warning already. One warning for each process is enough. */
+/** Directories that have already triggered a warning. Each is reported only once per process. */
 const toldOf = new Set<string>();
 
-/** Takes a warning for people. */
+/** Callback that receives a human-readable warning. */
 export type Warn = (message: string) => void;
 
-/** Syncs a folder, so that new, renamed and deleted entries are durable. Some file systems cannot do it. */
+/**
+ * Syncs a directory so that created, renamed and deleted entries are durable. Not all file systems support
+ * this.
+ */
 export async function syncFolder(directory: string, warn?: Warn): Promise<void> {
   const fd = await openFd(directory, "r");
   try {
@@ -29,7 +32,7 @@ export async function syncFolder(directory: string, warn?: Warn): Promise<void> 
   }
 }
 
-/** Syncs a folder like {@link syncFolder}, but synchronously. */
+/** Synchronous version of {@link syncFolder}. */
 export function syncFolderNow(directory: string, warn?: Warn): void {
   const fd = openSync(directory, "r");
   try {
@@ -42,9 +45,9 @@ export function syncFolderNow(directory: string, warn?: Warn): void {
 }
 
 /**
- * Ignores an error if the file system cannot sync folders, with one warning. Throws all other errors, such as
- * EIO. Windows never syncs folders, because it does not flush anything opened for reading. There is no
- * warning, because no other file system there is better.
+ * Ignores an error that means the file system cannot sync directories, and warns once. Rethrows all other
+ * errors, such as EIO. Windows never syncs directories because it cannot flush a read-only handle. No warning
+ * is issued on Windows because switching file systems would not help.
  */
 export function forgiveFolderSync(
   directory: string,

@@ -1,7 +1,7 @@
 import { TextDecoder } from "node:util";
 import { usAscii, type JvmCharset } from "../core/java/jvmCharset.ts";
 
-/** The lowest and the highest value of each byte of a sequence. */
+/** The minimum and maximum value of each byte in a sequence. */
 type Sequence = readonly (readonly [number, number])[];
 
 const lead = [0x81, 0xfe] as const;
@@ -19,8 +19,8 @@ function decodeWith(label: string, bytes: Uint8Array): string {
 }
 
 /**
- * Visits each character of a charset, with its bytes as a big-endian number. The first non-ASCII password
- * makes a server build all tables, so this allocates little.
+ * Visits each character of a charset, passing its bytes as a big-endian number. Allocations are minimized
+ * because the first non-ASCII password causes the server to build all tables.
  */
 function forEachCode(
   label: string,
@@ -28,7 +28,7 @@ function forEachCode(
   visit: (code: number, unit: number) => void,
 ): void {
   for (const sequence of sequences) {
-    // One call decodes all candidates. No multi-byte sequence contains a line feed.
+    // Decode all candidates in one call, separated by line feeds, which never occur in a multi-byte sequence.
     const stride = sequence.length + 1;
     const bytes = Buffer.alloc(
       sequence.reduce((size, [low, high]) => size * (high - low + 1), stride),
@@ -55,7 +55,10 @@ function forEachCode(
   }
 }
 
-/** Node only decodes legacy charsets, so the encoder inverts the decoder on first use. */
+/**
+ * Node can decode legacy charsets but not encode them, so the encoder is built by inverting the decoder on
+ * first use.
+ */
 function fromDecoder(name: string, label = name, sequences = [oneByte]): JvmCharset {
   let codes: Uint32Array | undefined;
   const invert = (): Uint32Array => {
@@ -74,8 +77,10 @@ function fromDecoder(name: string, label = name, sequences = [oneByte]): JvmChar
  * Returns a multi-byte charset that handles malformed input as Java does. This matters because clients send
  * passwords in UTF-8.
  *
- * @param overrides Runs of characters, by their first code, in which Java's table differs from Node's.
- * @param extensions Ranges of codes that Java lacks. If given, Java lacks the private use area too.
+ * @param overrides Runs of characters for which Java's table differs from Node's, keyed by the first code of
+ *   each run.
+ * @param extensions Code ranges that Java does not support. If specified, the private use area is also
+ *   excluded.
  */
 function multiByte(
   name: string,
@@ -88,7 +93,7 @@ function multiByte(
   const buildTables = (): NonNullable<typeof tables> => {
     const [units, codes, isLead] = [new Uint16Array(0x10000), new Uint32Array(0x10000), new Uint8Array(256)];
     const add = (code: number, unit: number): void => {
-      // EUC-JP's three-byte codes use the otherwise empty lower half.
+      // EUC-JP's three-byte codes are stored in the otherwise unused lower half of the table.
       const index = code > 0xffff ? code & 0x7fff : code;
       units[index] ||= unit;
       codes[units[index]] ||= code;
@@ -113,7 +118,8 @@ function multiByte(
       if (unit === 0xfffd && i < bytes.length) {
         const second = bytes[i++];
         unit = units[first * 256 + second] || 0xfffd;
-        // Java's EUC_JP always consumes a whole sequence. Its DoubleByte keeps a byte that can start one.
+        // Java's EUC_JP always consumes a whole sequence. Java's DoubleByte does not consume a second byte
+        // that could start a new sequence.
         if (label !== "euc-jp") {
           if (unit === 0xfffd && (!isLead[first] || isLead[second] || second < 0x80 || units[second])) i--;
         } else if (first === 0x8f) {
@@ -185,7 +191,7 @@ export function legacyCharsets(): readonly JvmCharset[] {
       ...fromDecoder("GB18030", "gb18030", [twoBytes, [[0x81, 0x84], digit, lead, digit]]),
       decode: decodeGb18030,
     },
-    // The last range has duplicates, to which Java does not encode.
+    // The last range contains duplicate characters, whose codes Java's encoder never produces.
     multiByte("windows-31j", "shift_jis", [
       oneByte,
       withLead(0x81, 0xec),
@@ -234,7 +240,7 @@ export function legacyCharsets(): readonly JvmCharset[] {
   return charsets;
 }
 
-/** Charsets for which Node lacks a table, each with the closest one. Keys are normalized names. */
+/** Maps charsets that Node has no table for to the closest supported charset. Keys are normalized names. */
 const substitutes = new Map([
   ["949", "euckr"],
   ["big5hkscs", "big5"],
@@ -251,12 +257,16 @@ function normalize(name: string): string {
     .replace(/^euccn$/, "gb2312");
 }
 
-/** Whether `findCharset` returns a table that lacks whole ranges of this charset's characters. */
+/**
+ * Returns true if the table that `findCharset` returns is missing entire ranges of this charset's characters.
+ */
 export function isApproximated(name: string): boolean {
   return /^(949|big5.*|eucjplinux)$/.test(normalize(name));
 }
 
-/** Returns the charset with this Java name or usual alias; undefined for UTF-8 and for unknown charsets. */
+/**
+ * Returns the charset with the given Java name or common alias, or undefined for UTF-8 and unknown charsets.
+ */
 export function findCharset(name: string): JvmCharset | undefined {
   const key = substitutes.get(normalize(name)) ?? normalize(name);
   if (key === "utf8") return undefined;

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { HashFunctions } from "../core/auth/hashFunctions.ts";
 
-/** Node's hash functions, called by their Java names. */
+/** Node's hash functions, selected by Java algorithm name. */
 export const nodeHashFunctions: HashFunctions = {
   digest(algorithm, bytes) {
     const name = /^SHA-?1$/i.test(algorithm)

@@ -20,33 +20,36 @@ export function replaceSecureContext(tlsServer: object, context: object): boolea
   );
 }
 
-/** Keeps a stream from combining buffered writes into one. */
+/** Prevents a stream from coalescing buffered writes. */
 export function disableWritev(stream: object): void {
   Reflect.defineProperty(stream, "_writev", { value: null });
 }
 
-/** Returns the file descriptor of a socket. Null on Windows and for a closed socket. */
+/** Returns a socket's file descriptor, or null on Windows or if the socket is closed. */
 export function getFileDescriptor(socket: object): number | null {
   const fd = readField(readField(socket, "_handle"), "fd");
   return typeof fd === "number" && fd >= 0 ? fd : null;
 }
 
-/** Returns a function that switches a stream's descriptor to blocking mode or back. Null if it has none. */
+/**
+ * Returns a function that enables or disables blocking mode on a stream's file descriptor, or null if the
+ * stream does not support this.
+ */
 export function getBlockingSetter(stream: object): ((isBlocking: boolean) => void) | null {
   const handle = readField(stream, "_handle");
   const method = readField(handle, "setBlocking");
   return typeof method === "function" ? (isBlocking) => void method.call(handle, isBlocking) : null;
 }
 
-/** Whether this process has loaded the test runner of node:test. */
+/** Returns true if this process has loaded the node:test runner. */
 export function isNodeTestLoaded(): boolean {
   const loaded = readField(process, "moduleLoadList");
   return Array.isArray(loaded) && loaded.includes("NativeModule internal/test_runner/harness");
 }
 
-/** Unrefs a resource that the `init` hook of async_hooks reports, if it is the handle of a TCP server. */
+/** Unrefs a resource reported by the async_hooks `init` hook if it is a TCP server handle. */
 export function unrefServerHandle(type: string, resource: { unref?(): void }): void {
-  // Node has not finished the handle yet.
+  // Deferred because Node has not finished constructing the handle yet.
   if (type === "TCPSERVERWRAP") void Promise.resolve().then(() => resource.unref?.());
 }
 
@@ -57,10 +60,10 @@ export const gcFlags = [
   "incremental-marking-hard-trigger",
 ] as const;
 
-/** The newest Node that is known to have these flags. V8 prints an error for an unknown flag. */
+/** The latest Node major version known to support these flags. V8 prints an error for an unknown flag. */
 const nodeMajorMax = 26;
 
-/** Sets a flag in the running V8. Does nothing on a newer Node, which then keeps its defaults. */
+/** Sets a V8 flag at runtime. Does nothing on newer Node versions, which keep their defaults. */
 export function setGcFlag(name: (typeof gcFlags)[number], value: number): void {
   if (Number.parseInt(process.versions.node) <= nodeMajorMax) setFlagsFromString(`--${name}=${value}`);
 }

@@ -3,9 +3,9 @@ import timers from "node:timers";
 import timersPromises from "node:timers/promises";
 
 /*
- * Timers and clocks of Node that run in real time. Test runners replace the global functions, and those of
- * Node's modules, with fakes that stand still. The functions here are taken when this module loads, so they
- * are not affected. The linter forbids the global ones in this folder (.oxlintrc.json).
+ * Real-time timers and clocks. Test runners replace both the global timer functions and those in Node's
+ * modules with frozen fakes. These references are captured at module load, so they are unaffected. The linter
+ * forbids the global functions in this directory (.oxlintrc.json).
  */
 export const setTimeout = original(timers.setTimeout, "setTimeout");
 export const clearTimeout = original(timers.clearTimeout, "clearTimeout");
@@ -15,8 +15,8 @@ export const setImmediate = original(timers.setImmediate, "setImmediate");
 export const clearImmediate = original(timers.clearImmediate, "clearImmediate");
 
 /**
- * Returns what a fake has replaced before this module was loaded, or else the function itself. It knows the
- * fakes of @sinonjs/fake-timers, which are those of Sinon, Jest and vitest.
+ * Returns the real function if a fake was installed before this module loaded, and otherwise returns `found`.
+ * Recognizes fakes from @sinonjs/fake-timers, which Sinon, Jest and vitest use.
  */
 function original<Found extends object>(found: Found, name: string): Found {
   const clock: unknown = Reflect.get(found, "clock");
@@ -25,23 +25,23 @@ function original<Found extends object>(found: Found, name: string): Found {
   return replaced ?? found;
 }
 
-/** Resolves after a number of milliseconds. */
+/** Resolves after the given number of milliseconds. */
 export const delay = timersPromises.setTimeout;
 
-// Fake timers replace `now` on the object, so the original is taken from its prototype. Bun has it on the
-// object alone.
+// Fake timers override `now` on the instance, so read the original from the prototype. Bun defines `now` only
+// on the instance.
 const { now = performance.now }: Partial<typeof performance> = Object.getPrototypeOf(performance);
 const { now: dateNow } = original(Date, "Date");
 
-/** Returns the milliseconds since the process started, with fractions, like `performance.now`. */
+/** Returns monotonic time in fractional milliseconds since process start, like `performance.now`. */
 export function steadyMs(): number {
   return now.call(performance);
 }
 
-/** Time from the start of the machine to that of the process. The JVM's elapsed time includes it. */
+/** Time from system boot to process start. The JVM's elapsed time includes this offset. */
 export const bootOffsetMs = Number(original(process.hrtime, "hrtime").bigint() / 1_000_000n) - steadyMs();
 
-/** Returns the milliseconds since 1970. */
+/** Returns the wall-clock time in milliseconds since the Unix epoch (1970). */
 export function wallMs(): number {
   return dateNow();
 }

@@ -1,16 +1,17 @@
 import tls, { type SecureContextOptions } from "node:tls";
 
 /**
- * Returns options with the same cipher suites and protocols and a fixed security level of OpenSSL. Node's
- * default level is 1 up to Node 22, and 2 since Node 24.
+ * Returns options with the same cipher suites and protocols but an explicit OpenSSL security level. Node's
+ * default level is 1 through Node 22 and 2 as of Node 24.
  *
- * @param level 1 accepts RSA keys from 1024 bits, as the JVM does. 0 also accepts signatures with SHA-1.
+ * @param level Level 1 accepts RSA keys of 1024 bits or more, as the JVM does. Level 0 also accepts SHA-1
+ *   signatures.
  */
 export function withSecurityLevel(context: SecureContextOptions, level: number): SecureContextOptions {
   const { ciphers = tls.DEFAULT_CIPHERS } = context;
   const isOnly13 = ciphers.split(":").every((suite) => suite.startsWith("TLS_"));
-  // Besides TLS 1.3 suites, the list needs a TLS 1.2 one for the level to work. `minVersion` keeps TLS 1.2
-  // off.
+  // The security level takes effect only if the list includes a TLS 1.2 suite in addition to the TLS 1.3
+  // suites. `minVersion` keeps TLS 1.2 disabled.
   return isOnly13
     ? { ...context, ciphers: `${ciphers}:DEFAULT:@SECLEVEL=${level}`, minVersion: "TLSv1.3" }
     : { ...context, ciphers: `${ciphers}:@SECLEVEL=${level}` };

@@ -1,11 +1,14 @@
 import { writeSync } from "node:fs";
 
-/** Writes like Node's `writeSync`; tests replace it. Returns the number of bytes, maybe not all. */
+/**
+ * A function like Node's `writeSync` that tests can replace. Returns the number of bytes written, which may
+ * be less than requested.
+ */
 export type WriteSome = (fd: number, bytes: Uint8Array, offset: number, length: number, at: number) => number;
 
 /**
- * Writes all `bytes` at a position of a file, or throws. An almost full disk may write only part of them. The
- * rest is tried again, and then gives the error.
+ * Writes all of `bytes` at the given file position, or throws. A nearly full disk may cause a short write.
+ * The remainder is then retried, which surfaces the error.
  */
 export function writeWhole(
   fd: number,

@@ -2,14 +2,14 @@ import { userInfo } from "node:os";
 
 /** The user that runs this process. */
 export interface OwnUser {
-  /** As Java's `user.name`. */
+  /** Equivalent to Java's `user.name`. */
   readonly name: string;
-  /** Home folder as Java's `user.home`. */
+  /** Home directory, equivalent to Java's `user.home`. */
   readonly home: string;
 }
 
 /**
- * Returns the user of this process. In a container, its id may have no entry in the password file.
+ * Returns the user running this process. In a container, the UID may have no entry in the password file.
  *
  * @param read Throws if there is no entry.
  */
@@ -22,7 +22,7 @@ export function ownUser(read: () => { username: string; homedir: string } = user
   }
 }
 
-/** Returns the folder that a shell writes for `~`. */
+/** Returns the directory that a shell substitutes for `~`. */
 export function homeFolder(env: Readonly<Record<string, string | undefined>>): string {
   return env["HOME"] ?? ownUser().home;
 }

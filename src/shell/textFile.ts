@@ -3,8 +3,9 @@ import { errorCode, errorText } from "../core/thrown.ts";
 import { ZabraError, type ProblemCode } from "../core/zabraError.ts";
 
 /**
- * Reads a whole text file and decodes it with {@link decodeText}. Throws a `ZabraError` UNREADABLE_FILE. Its
- * text continues a sentence that begins with the file's name, and has nothing of the content.
+ * Reads an entire text file and decodes it with {@link decodeText}. Throws a `ZabraError` with code
+ * UNREADABLE_FILE. The error message is meant to follow the file name, and never includes the file's
+ * contents.
  */
 export function readTextFile(file: string, readFile: (file: string) => Uint8Array = readFileSync): string {
   let bytes: Uint8Array;
@@ -17,9 +18,9 @@ export function readTextFile(file: string, readFile: (file: string) => Uint8Arra
 }
 
 /**
- * Makes the error of a failed call of the file system.
+ * Creates the error for a failed file system call.
  *
- * @param what What failed, as in "zoo.cfg cannot be read".
+ * @param what Describes the failure, for example "zoo.cfg cannot be read".
  */
 export function fileError(what: string, error: unknown, code: ProblemCode = "UNREADABLE_FILE"): ZabraError {
   const system = errorCode(error);
@@ -47,10 +48,10 @@ const REASONS: Readonly<Record<string, string | undefined>> = {
 };
 
 /**
- * Decodes a text file saved by any editor, shell or spreadsheet. It may be UTF-8, UTF-16 with or without a
- * byte order mark, or the 8-bit characters of Windows and of Java's properties. Line ends become \n. Byte
- * order marks and zero-width characters are removed, as are NUL and ^Z at the end of the file or of a line.
- * Throws {@link ZabraError} for other bytes.
+ * Decodes a text file saved by any editor, shell or spreadsheet. Supports UTF-8, UTF-16 with or without a
+ * byte order mark, and the 8-bit encodings used by Windows and by Java properties files. Normalizes line
+ * endings to \n. Removes byte order marks and zero-width characters, as well as NUL and ^Z padding at the end
+ * of the file or of a line. Throws {@link ZabraError} for any other content.
  */
 export function decodeText(bytes: Uint8Array): string {
   const text = charactersOf(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength))
@@ -92,12 +93,12 @@ function singleBytes(bytes: Buffer): string {
   }
 }
 
-/** Matches a line that sets a key, in letters of one byte each. */
+/** Matches a `key=` line in a single-byte encoding. */
 const SINGLE_BYTES = /(?:^|[\n\0])[A-Za-z][\w.]{3,}[ \t]*=/;
 
 /**
- * Converts a file with two encodings to one of single bytes. PowerShell appends UTF-16 to a file of single
- * bytes, and other shells append single bytes to a UTF-16 file.
+ * Converts a file with mixed encodings to a single-byte encoding. PowerShell appends UTF-16 to single-byte
+ * files, and other shells append single-byte text to UTF-16 files.
  */
 function withoutUtf16(bytes: Buffer): Buffer {
   const text = bytes.toString("latin1").replace(/^(?:\xff\xfe|\xfe\xff)/, "");
@@ -106,8 +107,8 @@ function withoutUtf16(bytes: Buffer): Buffer {
 }
 
 /**
- * Returns the byte order of UTF-16, or null for other text. Without a byte order mark, UTF-16 is recognised
- * by Western letters: every second byte is NUL, and no other byte is.
+ * Returns the byte order of UTF-16 text, or null for any other encoding. Without a byte order mark, UTF-16 is
+ * detected from Latin characters: NUL bytes occur only at even offsets or only at odd offsets.
  */
 function utf16Order(bytes: Buffer): "little" | "big" | null {
   if (startsWith(bytes, [0xff, 0xfe])) return "little";
@@ -127,12 +128,12 @@ function startsWith(bytes: Uint8Array, beginning: readonly number[]): boolean {
 /** Windows-1252 characters for the bytes 0x80 to 0x9f. Latin-1 has only control characters there. */
 const WINDOWS_1252 = "€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ";
 
-/** Pattern class of characters that look like a blank or like nothing, such as zero-width blanks. */
+/** Regular expression character class for whitespace and invisible characters, such as zero-width spaces. */
 export const blankClass =
   "[\\s\\0\\u00ad\\u180e\\u200b-\\u200f\\u202a-\\u202e\\u2060-\\u2069\\u2800\\u3164\\ufeff]";
 const EDGES = new RegExp(`^${blankClass}+|(?<!${blankClass})${blankClass}+$`, "g");
 
-/** Removes from both ends whatever looks like a blank. `trim` removes only some of these characters. */
+/** Trims whitespace and invisible characters from both ends. `trim` removes only some of these characters. */
 export function trimBlanks(text: string): string {
   return text.replace(EDGES, "");
 }

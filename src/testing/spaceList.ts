@@ -12,20 +12,23 @@ import type { SuperClient } from "./znodes/superClient.ts";
 import { TestTree } from "./znodes/testTree.ts";
 import { TreeCounters } from "./znodes/treeCounters.ts";
 
-/** Most spaces at a time. Each has a port for each server. */
+/** Maximum number of concurrent spaces. Each space opens one port per server. */
 const spacesMax = 1000;
 
-/** What the spaces of a server share. */
+/** State shared by all spaces of a test server. */
 export interface SharedParts {
   readonly engine: TestEngine;
   readonly client: SuperClient;
-  /** The servers' jute.maxbuffer. */
+  /** The servers' jute.maxbuffer setting. */
   readonly requestBytesMax: number;
-  /** URL of the control. */
+  /** URL of the control API. */
   readonly control: string;
 }
 
-/** All that one space keeps. Nothing else refers to it once it is removed, so it all goes at once. */
+/**
+ * All state of one space. Nothing references it after the space is removed, so it is garbage collected as a
+ * unit.
+ */
 class LiveSpace implements EngineSpace, ActParts {
   readonly root: string;
   readonly engine: TestEngine;
@@ -36,7 +39,7 @@ class LiveSpace implements EngineSpace, ActParts {
   readonly counters = new TreeCounters();
   readonly ports = new SpacePorts(this);
   sessionCount = 0;
-  /** What tests hold. Null until the space is ready, and once its removal has begun. */
+  /** The handle returned to tests. Null before the space is ready and after its removal has started. */
   handle: TestSpace | null = null;
 
   constructor(root: string, { engine, client, requestBytesMax }: SharedParts) {
@@ -52,7 +55,7 @@ class LiveSpace implements EngineSpace, ActParts {
   }
 }
 
-/** The spaces of a test server, from their making to their removal. */
+/** Manages the spaces of a test server, from creation to removal. */
 export class SpaceList {
   readonly #shared: SharedParts;
   readonly #byRoot = new Map<string, LiveSpace>();
@@ -67,7 +70,10 @@ export class SpaceList {
     return [...this.#byRoot.values()].flatMap(({ handle }) => handle ?? []);
   }
 
-  /** Takes the first root that is free. The server keeps metrics for each child that `/` ever had. */
+  /**
+   * Creates a space under the first free root. Roots are reused because the server retains metrics for every
+   * child that `/` has ever had.
+   */
   async add(): Promise<TestSpace> {
     for (let number = 1; ; number++) {
       if (this.#byRoot.size >= spacesMax)
@@ -80,7 +86,7 @@ export class SpaceList {
       this.#byRoot.set(root, space);
       try {
         const places = await space.ports.open(space.engine.members);
-        // A znode of a test may have the name.
+        // A test may already have created a znode with this name.
         if (await space.tree.createRoot()) return (space.handle = this.#handleOf(space, places));
       } finally {
         if (space.handle === null) this.#forget(space);
@@ -113,20 +119,20 @@ export class SpaceList {
       await space.engine.vacate(space);
       await space.tree.deleteRoot();
     } catch (error) {
-      // The end of the server has taken all of it away meanwhile.
+      // Ignore the error if the server has stopped in the meantime, because that removes everything anyway.
       if (!this.#isClosed) throw error;
     } finally {
       this.#forget(space);
     }
   }
 
-  /** Gives its root free for another space. */
+  /** Frees the space's root for reuse. */
   #forget(space: LiveSpace): void {
     space.ports.close();
     this.#byRoot.delete(space.root);
   }
 
-  /** Tells the space that has the znode, once that space is ready. */
+  /** Notifies the space that contains the changed znode, if that space is ready. */
   changed(tree: Tree, change: TreeChange): void {
     const { path } = change;
     const end = path.indexOf("/", 1);
@@ -136,7 +142,7 @@ export class SpaceList {
     space.hear(change);
   }
 
-  /** Closes all ports and lifts all faults, before the servers stop. */
+  /** Closes all ports and clears all faults. Called before the servers stop. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const spaces = [...this.#byRoot.values()];

@@ -8,15 +8,15 @@ import type { EngineMember } from "./engine/engineMember.ts";
 import type { EngineSpace } from "./engine/faultList.ts";
 
 /**
- * Most ports of removed spaces that no new space gets. A client that nobody has closed calls its port again
- * and again, and would count as a client of the new space.
+ * Maximum number of ports from removed spaces that are excluded from reuse. A client that was never closed
+ * keeps reconnecting to its old port, and would be treated as a client of the new space.
  */
 const retiredMax = 1000;
 const retired = new Set<number>();
 
 /**
- * The ports of a space, one for each server. A client tells no server its root, and a ping has no path, so
- * the port is what shows whose client it is.
+ * The ports of a space, one per server. Clients do not send their chroot to the server, and pings have no
+ * path, so the port is what identifies a client's space.
  */
 export class SpacePorts {
   readonly #space: EngineSpace;
@@ -26,7 +26,10 @@ export class SpacePorts {
     this.#space = space;
   }
 
-  /** Resolves with host:port of each server. After a rejection, `close` gives the other ports back. */
+  /**
+   * Opens the ports and resolves with the host:port of each server. If this rejects, call `close` to release
+   * the ports that were opened.
+   */
   async open(members: readonly EngineMember[]): Promise<string> {
     const places: string[] = [];
     for (const member of members) {
@@ -44,10 +47,10 @@ export class SpacePorts {
     try {
       for (;;) {
         const listener = createServer({ noDelay: true }, (socket) => this.#admit(member, socket));
-        // The server's own port decides whether the process stays alive.
+        // Only the server's own port should determine whether the process stays alive.
         listener.listen({ port: 0, host: listenHost(member.host) ?? undefined }).unref();
         await once(listener, "listening");
-        // A connection that the system cannot accept is lost alone.
+        // Ignore accept errors, which affect only a single connection.
         listener.on("error", () => undefined);
         const port = portOf(listener);
         (retired.has(port) ? unwanted : this.#listeners).push(listener);
@@ -65,7 +68,7 @@ export class SpacePorts {
     member.admit({ socket, secure: false, origin }, this.#space);
   }
 
-  /** Accepts no more clients. The connections stay. */
+  /** Stops accepting clients. Existing connections stay open. */
   close(): void {
     for (const listener of this.#listeners.splice(0)) {
       retired.add(portOf(listener));

@@ -20,11 +20,11 @@ import type { TestSpace } from "./testSpace.ts";
 import type { TestEvent } from "./timeline.ts";
 import type { TreeEntry, TreeForm } from "./znodes/treeForm.ts";
 
-/** Options of `startTestServer`. All of them are optional. */
+/** Options for `startTestServer`. All are optional. */
 export interface TestServerOptions extends EngineOptions {
-  /** Port of the control over HTTP. By default any free one. */
+  /** Port of the HTTP control API. Defaults to any free port. */
   readonly controlPort?: number;
-  /** What calls of the control have to carry, as `Authorization: Bearer <token>`. */
+  /** Token that control API requests must send as `Authorization: Bearer <token>`. */
   readonly token?: string;
 }
 
@@ -44,20 +44,20 @@ const optionKinds: OptionKinds<TestServerOptions> = {
   token: { ...text, isSecret: true },
 };
 
-/** The longest request that a server takes if nothing else is configured. */
+/** Default maximum request size of a server. */
 const juteMaxBuffer = 0xfffff;
 
 /**
- * Starts a ZooKeeper in this process for a test to break: one server, or several that elect a leader. Its
- * data is in memory. Resolves when a write would succeed. Rejects with an Error that says what to write
- * instead.
+ * Starts an in-process ZooKeeper test server with fault injection: either a standalone server or an ensemble
+ * that elects a leader. All data is kept in memory. Resolves when the server accepts writes. Rejects with an
+ * Error that explains how to fix the problem.
  */
 export async function startTestServer(options: TestServerOptions = {}): Promise<TestServer> {
   const { controlPort = 0, token, ...others } = startOptions("startTestServer", options, optionKinds);
   const ours: EngineOptions = {
     ...others,
     servers: Number(others.servers ?? 1),
-    // A port may be the text of a variable.
+    // The port may be a string from an environment variable.
     ...(others.port === undefined ? {} : { port: Number(others.port) }),
   };
   const { host: address = "127.0.0.1" } = ours;
@@ -68,7 +68,7 @@ export async function startTestServer(options: TestServerOptions = {}): Promise<
     http ??= import("./control/controlServer.ts").then(({ controlServer }) => controlServer(server, token));
     (await http).emit("connection", socket);
   });
-  // The console is that of the first server that serves clients.
+  // The console is served by the first server that is serving clients.
   const consolePort = new LatePort("127.0.0.1", 0, (socket) => serveConsole(engine.members, socket));
   const requestBytesMax = Number(ours.config?.["jute.maxbuffer"] ?? juteMaxBuffer);
   const hasConsole = ours.console === true;
@@ -89,11 +89,11 @@ export async function startTestServer(options: TestServerOptions = {}): Promise<
 }
 
 /**
- * Reaches a test server that runs in another process, such as that of a test runner's global setup. Rejects
- * if none answers there. The handle keeps nothing open.
+ * Connects to a test server in another process, such as a server started by a test runner's global setup.
+ * Rejects if no test server responds at that URL. The returned handle keeps no connections open.
  *
- * @param control The `control` of that server, such as http://127.0.0.1:40002. A variable of the environment
- * may stand here as it is: without a value the call is refused.
+ * @param control The server's `control` URL, such as http://127.0.0.1:40002. You can pass an environment
+ *   variable directly: the call rejects if it is unset.
  */
 export async function testServerAt(
   control: string | undefined,

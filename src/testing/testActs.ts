@@ -8,7 +8,7 @@ import type { TestEvent, Timeline } from "./timeline.ts";
 import type { TestTree } from "./znodes/testTree.ts";
 import type { TreeEntry, TreeForm } from "./znodes/treeForm.ts";
 
-/** A fault of requests, connections or disks. */
+/** Defines a fault to inject into requests, connections or disks. */
 export interface FaultOrder {
   readonly do: string;
   readonly on?: {
@@ -23,15 +23,15 @@ export interface FaultOrder {
   readonly share?: number;
 }
 
-/** A fault that was added. */
+/** A handle to an injected fault. */
 export interface TestFault {
   readonly id: string;
-  /** The requests that it has struck so far. */
+  /** The requests that the fault has affected so far. */
   readonly hits: readonly FaultHit[];
   lift(): Promise<void>;
 }
 
-/** @internal What the acts work on. */
+/** @internal The state that the test operations act on. */
 export interface ActParts {
   readonly engine: TestEngine;
   /** Null for the whole server. */
@@ -41,53 +41,59 @@ export interface ActParts {
   readonly timeline: Timeline;
 }
 
-/** What a test can do to a whole server and to a space alike. In a space, paths begin at its root. */
+/**
+ * Test operations that are available on both a whole server and a space. In a space, paths are relative to
+ * the space's root.
+ */
 export abstract class TestActs {
   readonly #parts: () => ActParts;
 
   /**
    * @internal
-   * @param parts Throws once there is nothing to act on.
+   * @param parts Returns the state to act on. Throws if the target has been removed.
    */
   constructor(parts: () => ActParts) {
     this.#parts = parts;
   }
 
-  /** Makes room for the next test. */
+  /** Resets the state for the next test. */
   abstract reset(): Promise<void>;
 
   // ---- sessions and faults -----------------------------------------------------------------------------
 
-  /** Describes all sessions. With an id, the list has that session alone, or nothing once it has ended. */
+  /**
+   * Lists all sessions. If an ID is given, the list contains only that session, or is empty if the session
+   * has ended.
+   */
   async sessions(id: SessionId = "all"): Promise<readonly SessionInfo[]> {
     const { engine, space } = this.#parts();
     const seen = (path: string): string => pathSeenFrom(space?.root ?? "/", path);
     return engine.sessions(id, space).map((each) => ({ ...each, ephemerals: each.ephemerals.map(seen) }));
   }
 
-  /** Ends a session now, as after its timeout. `all` ends each. */
+  /** Expires a session immediately, as if it had timed out. Pass `all` to expire every session. */
   async expire(id: SessionId): Promise<void> {
     const { engine, space } = this.#parts();
     return engine.expire(id, space);
   }
 
-  /** Cuts the connection of a session, which lives on. `all` cuts each. */
+  /** Closes a session's connection without ending the session. Pass `all` to disconnect every session. */
   async disconnect(id: SessionId): Promise<void> {
     const { engine, space } = this.#parts();
     return engine.disconnect(id, space);
   }
 
-  /** Adds a fault. Rejects with an Error that says what to write instead. */
+  /** Injects a fault. If the fault is invalid, rejects with an Error that explains how to fix it. */
   async fault(order: FaultOrder): Promise<TestFault> {
     return this.#parts().faults.add(order);
   }
 
-  /** The faults that were not lifted, used-up ones too. */
+  /** Lists the faults that have not been cleared, including exhausted ones. */
   async faults(): Promise<readonly ActiveFault[]> {
     return this.#parts().faults.list();
   }
 
-  /** Lifts one fault, or all. */
+  /** Clears the fault with the given ID, or all faults if no ID is given. */
   async liftFault(id?: string): Promise<void> {
     const { faults } = this.#parts();
     return id === undefined ? faults.liftAll() : faults.lift(String(id));
@@ -95,24 +101,30 @@ export abstract class TestActs {
 
   // ---- znodes ------------------------------------------------------------------------------------------
 
-  /** Reads data and owners of all znodes below a path, but for /zookeeper. `checkpoint` keeps the rest. */
+  /**
+   * Reads the data and the ephemeral owner of every znode under a path, excluding /zookeeper. Use
+   * `checkpoint` to capture the remaining state.
+   */
   async tree(path = "/"): Promise<Record<string, TreeEntry>> {
     return this.#parts().tree.read(path);
   }
 
-  /** Creates znodes with an open ACL, or sets them, and creates the parents that are missing. */
+  /**
+   * Creates znodes with an open ACL, or updates their data if they exist. Also creates any missing parents.
+   */
   async load(tree: TreeForm): Promise<void> {
     return this.#parts().tree.load(tree);
   }
 
-  /** Keeps the present znodes. Resolves with the id that `rollback` takes. */
+  /** Saves the current znodes. Resolves with a checkpoint ID to pass to `rollback`. */
   async checkpoint(): Promise<string> {
     return this.#parts().tree.checkpoint();
   }
 
   /**
-   * Brings names, data and ACLs back by ordinary transactions. Clients stay connected, and hear of what
-   * differed. Ephemeral znodes of ended sessions stay away.
+   * Restores the paths, data and ACLs of a checkpoint, using ordinary transactions. Clients stay connected,
+   * and their watches fire for the znodes that change. Ephemeral znodes of sessions that have ended are not
+   * restored.
    */
   async rollback(id: string): Promise<void> {
     return this.#parts().tree.rollback(String(id));
@@ -120,7 +132,7 @@ export abstract class TestActs {
 
   // ---- timeline ----------------------------------------------------------------------------------------
 
-  /** Returns what has happened, in its order, from the event after number `since`. */
+  /** Returns the events after event number `since`, in chronological order. */
   async events(since = 0): Promise<TestEvent[]> {
     const number = Number(since);
     if (!Number.isInteger(number) || number < 0)

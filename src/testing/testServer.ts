@@ -11,11 +11,12 @@ import { SuperClient } from "./znodes/superClient.ts";
 import { TestTree } from "./znodes/testTree.ts";
 import { TreeCounters } from "./znodes/treeCounters.ts";
 
-/** How servers are cut from each other. */
+/** Options for partitioning servers from each other. */
 export interface CutOptions {
   /**
-   * Packets vanish and connections stay, as in a real partition. The servers notice it only after `syncLimit`
-   * ticks, two seconds by default, and serve their clients until then. Without it, connections end at once.
+   * If true, packets are dropped but connections stay open, as in a real network partition. The servers
+   * detect the partition only after `syncLimit` ticks (two seconds by default), and keep serving their
+   * clients until then. Otherwise, connections are closed immediately.
    */
   readonly silent?: boolean;
 }
@@ -26,47 +27,47 @@ export interface TestServerMember {
   readonly connectString: string;
   readonly isServing: boolean;
   readonly isLeader: boolean;
-  /** Stops it. Its log and snapshots stay in memory. */
+  /** Stops the server. Its transaction log and snapshots are retained in memory. */
   stop(): Promise<void>;
   start(): Promise<void>;
-  /** Lets it stand still, as SIGSTOP does, until `resume`. */
+  /** Pauses the server as SIGSTOP would, until `resume` is called. */
   pause(): Promise<void>;
   resume(): Promise<void>;
-  /** Cuts it from the others, not from its clients, until `rejoin`. */
+  /** Partitions the server from the other servers, but not from its clients, until `rejoin` is called. */
   isolate(options?: CutOptions): Promise<void>;
-  /** Cuts the one line to the server with the id `other`, until one of the two does `rejoin`. */
+  /** Partitions this server from the server with ID `other`, until `rejoin` is called on either of them. */
   cut(other: number, options?: CutOptions): Promise<void>;
-  /** Ends its isolation, and mends each of its lines that is cut. */
+  /** Ends the server's isolation and heals all of its partitioned links. */
   rejoin(): Promise<void>;
-  /** @internal For the buttons of `zabra dev`. */
+  /** @internal Used by the console buttons in `zabra dev`. */
   readonly state: EngineMember["state"];
-  /** @internal For the buttons of `zabra dev`. */
+  /** @internal Used by the console buttons in `zabra dev`. */
   isCutFrom(other: number): boolean;
 }
 
-/** An open port. */
+/** A listening HTTP port. */
 interface Control {
   readonly url: string;
   close(): Promise<void>;
 }
 
-/** A running test server. The control over HTTP has the same acts under the same names. */
+/** A running test server. The HTTP control API exposes the same operations under the same names. */
 export class TestServer extends TestActs {
-  /** For clients: host:port of each server. */
+  /** The connect string for clients, with the host:port of each server. */
   readonly connectString: string;
   readonly #engine: TestEngine;
   readonly #control: Control;
   readonly #console: Control | null;
   readonly #shared: Omit<SharedParts, "control">;
   readonly #tree: TestTree;
-  /** Null before the first space. */
+  /** Null until the first space is created. */
   #spaces: SpaceList | null = null;
   #stopped: Promise<void> | null = null;
 
   /**
    * @internal
-   * @param console Null if the servers have none.
-   * @param requestBytesMax The servers' jute.maxbuffer.
+   * @param console The console's port, or null if the console is disabled.
+   * @param requestBytesMax The servers' jute.maxbuffer setting.
    */
   constructor(engine: TestEngine, control: Control, console: Control | null, requestBytesMax: number) {
     const client = new SuperClient(engine.members);
@@ -80,7 +81,7 @@ export class TestServer extends TestActs {
     this.connectString = engine.connectString;
     this.#shared = { engine, client, requestBytesMax };
     this.#tree = testTree;
-    // The first leader was elected before anybody could listen.
+    // The first leader was elected before any listener was registered, so add its event manually.
     for (const { id, isLeader } of engine.members)
       if (isLeader && engine.members.length > 1)
         timeline.add({ what: "leader", server: id, atMs: engine.atMs });
@@ -95,17 +96,17 @@ export class TestServer extends TestActs {
       );
   }
 
-  /** URL of the control over HTTP. */
+  /** URL of the HTTP control API. */
   get control(): string {
     return this.#control.url;
   }
 
-  /** URL of the console. Null without the option `console`. */
+  /** URL of the console, or null if the `console` option is not set. */
   get console(): string | null {
     return this.#console === null ? null : `${this.#console.url}/`;
   }
 
-  /** The seed of the random faults, or null. */
+  /** The seed for random fault injection, or null if it is disabled. */
   get seed(): string | number | null {
     return this.#engine.seed;
   }
@@ -114,7 +115,7 @@ export class TestServer extends TestActs {
     return this.#engine.members.map((member) => this.server(member.id));
   }
 
-  /** Returns one of the servers. The first one has the id 1. */
+  /** Returns the server with the given ID. IDs start at 1. */
   server(id: number): TestServerMember {
     return memberOf(this.#member(id), (other) => this.#member(other));
   }
@@ -131,14 +132,16 @@ export class TestServer extends TestActs {
     return member;
   }
 
-  /** Lets `ms` pass on the virtual clock. Resolves when all that was due has happened. */
+  /**
+   * Advances the virtual clock by `ms`. Resolves when all expirations due in that period have been processed.
+   */
   advance(ms: number): Promise<void> {
     return this.#engine.advance(ms);
   }
 
   /**
-   * Makes room for the next test: lifts all faults, brings all servers back, and deletes all znodes and
-   * quotas. Clients stay connected. The spaces stay, too, without their znodes and faults.
+   * Resets the state for the next test: clears all faults, brings all servers back online, and deletes all
+   * znodes and quotas. Clients stay connected. Spaces are preserved, but their znodes and faults are removed.
    */
   async reset(): Promise<void> {
     await this.#engine.faults.liftAll();
@@ -147,15 +150,18 @@ export class TestServer extends TestActs {
     await Promise.all(this.spaces.map((space) => space.reset()));
   }
 
-  /** Brings the znodes of a checkpoint back, those of the spaces too. Later spaces keep their roots. */
+  /**
+   * Restores the znodes of a checkpoint, including those in spaces. Spaces created after the checkpoint keep
+   * their root znodes.
+   */
   override async rollback(id: string): Promise<void> {
     await super.rollback(id);
     await Promise.all(this.spaces.map((space) => space.keepRoot()));
   }
 
   /**
-   * Makes a space: a root of its own for tests that run beside others on this server. Its acts concern its
-   * own clients and znodes alone. Rejects if there are 1000 spaces that nobody has removed.
+   * Creates a space: an isolated root znode for tests that run concurrently with other tests on this server.
+   * Its operations affect only its own clients and znodes. Rejects if 1000 spaces already exist.
    */
   async space(): Promise<TestSpace> {
     const { SpaceList } = await import("./spaceList.ts");
@@ -163,12 +169,12 @@ export class TestServer extends TestActs {
     return this.#spaces.add();
   }
 
-  /** The spaces that are not removed. */
+  /** The spaces that have not been removed. */
   get spaces(): readonly TestSpace[] {
     return this.#spaces?.all ?? [];
   }
 
-  /** Stops the servers and forgets their data. */
+  /** Stops the servers and discards their data. */
   stop(): Promise<void> {
     return (this.#stopped ??= this.#stop());
   }
@@ -179,13 +185,13 @@ export class TestServer extends TestActs {
     await Promise.all([this.#control.close(), this.#console?.close(), this.#engine.stop()]);
   }
 
-  /** For `await using server = await startTestServer()`. */
+  /** Supports `await using server = await startTestServer()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }
 }
 
-/** @internal Throws a TypeError for other options. */
+/** @internal Returns the partition type for the given options. Throws a TypeError if they are invalid. */
 export function partingOf(act: string, options: CutOptions | undefined): Parting {
   checkOptions(act, options, { silent: flag });
   return options?.silent === true ? "silent" : "closed";

@@ -1,29 +1,36 @@
 import { sharedBySpaces } from "./engine/faultForm.ts";
 import { TestActs, type ActParts } from "./testActs.ts";
 
-/** @internal What a space is made of. */
+/** @internal The components of a space. */
 export interface SpaceParts {
   readonly id: string;
   readonly root: string;
   readonly connectString: string;
   readonly control: string;
-  /** Throws once the space is removed. */
+  /** Throws if the space has been removed. */
   readonly acts: () => ActParts;
   readonly remove: () => Promise<void>;
 }
 
 /**
- * A part of a test server for tests that run beside others: a root znode, and the clients that use its
- * `connectString`. Each act concerns these alone, and has the paths that these clients see.
+ * An isolated part of a test server, for tests that run concurrently. A space consists of a root znode and
+ * the clients that use its `connectString`. Its operations affect only those clients and znodes, and use
+ * paths relative to the root, as the clients do.
  */
 export class TestSpace extends TestActs {
-  /** No later space has it. The root may be given again. */
+  /** Unique ID of the space. IDs are never reused, but roots may be. */
   readonly id: string;
-  /** For clients: ports of its own and its root, such as 127.0.0.1:40003/space-1. */
+  /**
+   * The connect string for clients, with the space's dedicated ports and its chroot, such as
+   * 127.0.0.1:40003/space-1.
+   */
   readonly connectString: string;
-  /** Its root on the whole server, such as /space-1. A client without chroots puts it before its paths. */
+  /**
+   * The absolute path of the space's root znode, such as /space-1. A client without chroot support must
+   * prefix its paths with it.
+   */
   readonly root: string;
-  /** URL below which the control over HTTP has its acts. */
+  /** Base URL of this space's operations in the HTTP control API. */
   readonly control: string;
   readonly #parts: SpaceParts;
 
@@ -37,34 +44,40 @@ export class TestSpace extends TestActs {
     this.control = parts.control;
   }
 
-  /** Makes room for the next test: lifts its faults and deletes its znodes. Its clients stay connected. */
+  /**
+   * Resets the space for the next test by clearing its faults and deleting its znodes. Its clients stay
+   * connected.
+   */
   async reset(): Promise<void> {
     const { faults, tree } = this.#parts.acts();
     await faults.liftAll();
     await tree.reset();
   }
 
-  /** @internal Creates its root again if it is gone. */
+  /** @internal Recreates the root znode if it was deleted. */
   async keepRoot(): Promise<void> {
     await this.#parts.acts().tree.createRoot();
   }
 
-  /** Always rejects: the clock is that of the whole server. */
+  /** Always rejects, because all spaces share the server's clock. */
   async advance(_ms: number): Promise<never> {
     throw sharedBySpaces("advance moves the clock");
   }
 
-  /** Always throws: a space cannot stop, pause or isolate a server for itself alone. */
+  /** Always throws, because stopping, pausing or isolating a server would affect all spaces. */
   server(_id: number): never {
     throw sharedBySpaces("this call is about the servers");
   }
 
-  /** Closes its ports, ends its sessions and deletes its root. May be called again, or after `stop`. */
+  /**
+   * Closes the space's ports, ends its sessions and deletes its root znode. Safe to call more than once, or
+   * after `stop`.
+   */
   remove(): Promise<void> {
     return this.#parts.remove();
   }
 
-  /** For `await using space = await server.space()`. */
+  /** Supports `await using space = await server.space()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.remove();
   }

@@ -4,7 +4,7 @@ import type { Tree } from "../core/tree/tree.ts";
 import { StatOffset } from "../core/znode/statLayout.ts";
 import type { WireEvent } from "./engine/engineTypes.ts";
 
-/** What happened to a znode. */
+/** A change to a znode. */
 export interface TreeChange {
   readonly what: "created" | "changed" | "deleted";
   readonly atMs: number;
@@ -13,33 +13,33 @@ export interface TreeChange {
   readonly session?: string;
 }
 
-/** Stands for the events that are no longer kept: all up to its own number. */
+/** A placeholder for evicted events. It represents all events up to and including its own number. */
 interface Forgotten {
   readonly what: "forgotten";
   readonly atMs: number;
 }
 
-/** An event of the timeline. The first one has the number 1. */
+/** An event in the timeline. Events are numbered from 1. */
 export type TestEvent = { readonly n: number } & (WireEvent | TreeChange | Forgotten);
 
-/** Most events that are kept. */
+/** Maximum number of retained events. */
 const eventsMax = 100_000;
 
-/** What happened on the wire and to the znodes, in its order. */
+/** A chronological record of connection events and znode changes. */
 export class Timeline {
   readonly #events: (WireEvent | TreeChange)[] = [];
-  /** Number of events that are no longer in `#events`. */
+  /** Number of events that have been evicted from `#events`. */
   #forgotten = 0;
   #forgottenMs = 0;
-  /** The newest transaction that a member has applied, and the tree of that member. */
+  /** The latest zxid that any member has applied, and the tree of the member that applied it first. */
   #lastZxid = 0n;
   #teller: Tree | null = null;
-  /** The sessions of ephemeral znodes, by path. */
+  /** The owner session of each ephemeral znode, by path. */
   readonly #owners = new Map<string, string>();
 
   add(event: WireEvent | TreeChange): void {
     this.#events.push(event);
-    // Forgets a tenth at once, because that copies all the others.
+    // Evict in batches of 10%, because each eviction copies all remaining events.
     if (this.#events.length > eventsMax * 1.1) {
       const old = this.#events.splice(0, this.#events.length - eventsMax);
       this.#forgotten += old.length;
@@ -48,10 +48,10 @@ export class Timeline {
   }
 
   /**
-   * Adds what is applied to the tree of a member. All members apply the same, in the same order, so only the
-   * first one of each transaction counts.
+   * Records the changes that are applied to a member's tree. All members apply the same transactions in the
+   * same order, so each transaction is recorded only for the first member that applies it.
    *
-   * @param changed Is told of the same changes.
+   * @param changed Called for each recorded change.
    */
   watch(tree: Tree, nowMs: () => number, changed: (change: TreeChange) => void): void {
     const { listener } = tree;
@@ -67,7 +67,7 @@ export class Timeline {
       this.add(change);
       changed(change);
     };
-    // The server's own listener comes last, since it writes the events of the watches.
+    // Call the server's listener last, because it emits the watch events, which must follow the change.
     tree.listener = {
       created(path, bytes, acl, parentAcl, zxid) {
         add("created", path, zxid);
@@ -92,8 +92,8 @@ export class Timeline {
   }
 
   /**
-   * Returns the events with numbers above `since`. If some of them are no longer kept, the first one is
-   * `forgotten`, with the number of the last event that is gone.
+   * Returns the events with numbers above `since`. If some of them have been evicted, the result starts with
+   * a `forgotten` event that has the number of the last evicted event.
    */
   since(since: number): TestEvent[] {
     const gone = this.#forgotten;

@@ -4,10 +4,10 @@ import { visibleText } from "../core/visibleText.ts";
 import { ExitCode } from "../shell/exitCodes.ts";
 import { ZabraError } from "../core/zabraError.ts";
 
-/** Runs a tool with the words after its name. Resolves with the exit code of the process. */
+/** Runs a CLI command with the arguments that follow its name. Resolves with the process exit code. */
 type RunTool = (words: readonly string[]) => Promise<number>;
 
-/** Each tool is loaded when it runs. */
+/** Each command is loaded lazily. */
 const tools: Readonly<Record<ToolName, () => Promise<RunTool>>> = {
   backup: async () => (await import("./backup/runBackup.ts")).runBackup,
   restore: async () => (await import("./backup/runRestore.ts")).runRestore,
@@ -18,14 +18,15 @@ const tools: Readonly<Record<ToolName, () => Promise<RunTool>>> = {
 };
 
 /**
- * Runs a tool. Resolves with the exit code of the process. A `ZabraError` becomes a line on standard error.
+ * Runs a CLI command and resolves with the process exit code. A `ZabraError` is printed as one line on
+ * stderr.
  */
 export async function runTool(name: ToolName, words: readonly string[]): Promise<number> {
   const run = await tools[name]();
   try {
     return await run(words);
   } catch (error) {
-    // A call of the system may fail anywhere, as on a full disk.
+    // A system call can fail at any point, for example when the disk is full.
     const isOfSystem = isError(error) && "syscall" in error;
     if (!(error instanceof ZabraError) && !isOfSystem) throw error;
     process.stderr.write(`zabra ${name}: ${visibleText(errorText(error))}\n`);

@@ -3,8 +3,8 @@ import { toolCall } from "../shell/cli/toolNames.ts";
 import { runTool } from "./runTool.ts";
 
 /*
- * Entry point of `dist/bin/tools.js`. The launcher runs it in place of the program (src/main.ts) if a command
- * line calls a tool. A tool starts sooner without the code of the server.
+ * Entry point of `dist/bin/tools.js`. The launcher runs it instead of the main program (src/main.ts) when the
+ * command line invokes a CLI command, which starts faster without the server code.
  */
 
 const call = toolCall(process.argv.slice(2));

@@ -10,7 +10,7 @@ import { join } from "../support/portablePaths.ts";
 
 const credentials = "bob:päсs";
 const idOf = (text: string): string => `bob:${createHash("sha1").update(text).digest("base64")}`;
-/** The ids that ZooKeeper stores for these credentials. */
+/** The IDs that ZooKeeper stores for these credentials under each charset. */
 const legacyIds: Record<string, string> = {
   "US-ASCII": idOf(`bob:p${"\ufffd".repeat(4)}s`),
   "US-ASCII, before ZooKeeper 3.7": idOf("bob:p????s"),
@@ -81,7 +81,7 @@ describe("digest credentials that ZooKeeper decoded in another charset", () => {
   for (const [title, id] of Object.entries(legacyIds)) {
     const [charset] = title.split(",");
 
-    it(`match an ACL from ${title} if file.encoding names the charset`, async () => {
+    it(`match an ACL from ${title} if file.encoding is set to that charset`, async () => {
       await start({}, charset);
       await protect("/old", id);
       const storedId = legacyIds[charset];
@@ -89,14 +89,14 @@ describe("digest credentials that ZooKeeper decoded in another charset", () => {
       await expectDenied("bob:wröng", "/old");
     });
 
-    it(`do not match an ACL from ${title} by default, and the log names the option`, async () => {
+    it(`do not match an ACL from ${title} by default, and the log suggests file.encoding`, async () => {
       await start({});
       await protect("/old", id);
       await expectDenied(credentials, "/old");
       expect(lines.join()).to.include(`-Dfile.encoding=${charset}`);
     });
 
-    it(`match a superDigest from ${title} only if file.encoding names the charset`, async () => {
+    it(`match a superDigest from ${title} only if file.encoding is set to that charset`, async () => {
       const config = { "DigestAuthenticationProvider.superDigest": id };
       await start(config, "KOI8-R");
       await protect("/locked", "other:hash");
@@ -113,7 +113,7 @@ describe("digest credentials that ZooKeeper decoded in another charset", () => {
     ["bob:Why??not", "bob:Whyénot"],
     ["bob:眉", "bob:ü"],
   ])
-    it(`never let ${wrong} stand for ${right} by default`, async () => {
+    it(`never treat ${wrong} as equivalent to ${right} by default`, async () => {
       await start({ "DigestAuthenticationProvider.superDigest": idOf(right) });
       await protect("/own", idOf(right));
       await expectDenied(wrong, "/own");

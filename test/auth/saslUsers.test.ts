@@ -14,7 +14,7 @@ const md5 = (...parts: (string | Buffer)[]): Buffer => {
   return hash.digest();
 };
 
-/** An answer to the server's challenge as RFC 2831 computes it. */
+/** Computes the response to the server's challenge according to RFC 2831. */
 function answer(challenge: string, user: string, password: string): string {
   const nonce = /nonce="([^"]+)"/.exec(challenge)?.[1] ?? "";
   const realm = /realm="([^"]+)"/.exec(challenge)?.[1] ?? "";
@@ -34,7 +34,7 @@ async function logIn(client: RawClient, user: string, password: string): Promise
   return (await client.ask(2, opSasl, text(answer(challenge, user, password)))).err;
 }
 
-describe("SASL users given by keys", () => {
+describe("SASL users defined in settings", () => {
   let server: StartedServer;
   const lines: string[] = [];
 
@@ -43,7 +43,7 @@ describe("SASL users given by keys", () => {
   });
   after(() => server.stop());
 
-  it("log in by DIGEST-MD5 and own what they lock", async () => {
+  it("authenticate with DIGEST-MD5 and have exclusive access to znodes with their ACL", async () => {
     const bob = await RawClient.open(server.port);
     await bob.connect();
     expect(await logIn(bob, "bob", "bobsecret")).to.equal(0);
@@ -57,7 +57,7 @@ describe("SASL users given by keys", () => {
     other.close();
   });
 
-  it("are refused with a wrong password, which the log tells once in ten seconds", async () => {
+  it("are rejected with a wrong password, which is logged at most once every ten seconds", async () => {
     for (let i = 0; i < 3; i++) {
       const client = await RawClient.open(server.port);
       await client.connect();
@@ -67,7 +67,7 @@ describe("SASL users given by keys", () => {
     expect(lines.filter((line) => line.startsWith("SASL"))).to.deep.equal(['SASL: wrong password of "bob"']);
   });
 
-  it("are super when superUser or any superUser.<x> names them", async () => {
+  it("are superusers if listed in superUser or any superUser.<x>", async () => {
     const own = await startServer({
       config: {
         "sasl.user.root": "rootsecret",
@@ -93,8 +93,8 @@ describe("SASL users given by keys", () => {
   });
 });
 
-describe("SASL users of a JAAS file", () => {
-  it("may have passwords that stand in Java properties", async () => {
+describe("SASL users defined in a JAAS file", () => {
+  it("can have passwords that reference Java properties", async () => {
     const folder = mkdtempSync(join(tmpdir(), "zabra-jaas-"));
     const file = join(folder, "jaas.conf");
     const module = "org.apache.zookeeper.server.auth.DigestLoginModule";

@@ -9,7 +9,7 @@ import { slice } from "../support/slice.ts";
 const megabyte = 1024 * 1024;
 const handshake = frame(int(0), long(0n), int(10_000), long(0n), int(16), Buffer.alloc(16), Buffer.of(0));
 
-/** Text that the server answers with until it closes. */
+/** Sends the chunks and returns everything that the server sends until it closes the connection. */
 async function answerTo(port: number, ...parts: readonly Buffer[]): Promise<string> {
   const socket = connect(port, "127.0.0.1");
   const chunks: Buffer[] = [];
@@ -34,7 +34,7 @@ async function aliveConnections(port: number): Promise<number> {
   return Number(/zk_num_alive_connections\s(\d+)/.exec(answer)?.[1]);
 }
 
-describe("connections that nobody should make", () => {
+describe("a server with misbehaving connections", () => {
   let witnessed: Witnessed;
   beforeEach(async () => {
     witnessed = await Witnessed.start();
@@ -44,7 +44,7 @@ describe("connections that nobody should make", () => {
     await witnessed.stop();
   });
 
-  /** Only the witness is left, and the one that asks. */
+  /** Waits until only the witness and the `mntr` connection remain. */
   async function othersAreGone(): Promise<void> {
     await until(async () => (await aliveConnections(witnessed.port)) === 2, "the other connections are gone");
   }
@@ -53,7 +53,7 @@ describe("connections that nobody should make", () => {
     await until(() => memoryInUse() < before + 8 * megabyte, "memory is back");
   }
 
-  it("up to 10,000 connections opened and dropped leave nothing", async () => {
+  it("leaks nothing when up to 10,000 connections are opened and dropped", async () => {
     const kinds = [
       Buffer.alloc(0),
       Buffer.of(0, 0),
@@ -67,11 +67,11 @@ describe("connections that nobody should make", () => {
       const sockets = await openSockets(witnessed.port, 200);
       sockets.forEach((socket, index) => {
         socket.write(kinds[index % kinds.length]);
-        // Some go in good order, some by a reset.
+        // Reset half of the connections and close the rest normally.
         if (index % 2 === 0) socket.resetAndDestroy();
         else socket.destroy();
       });
-      // One that comes behind them is answered: none of them waits to be accepted any more.
+      // Once a later connection is served, none of these is still in the accept queue.
       await aliveConnections(witnessed.port);
     };
     await round();
@@ -82,7 +82,7 @@ describe("connections that nobody should make", () => {
     await memoryIsBack(before);
   }).timeout(60_000);
 
-  it("a client that sends a byte at a time is served", async () => {
+  it("serves a client that sends one byte at a time", async () => {
     const client = await RawClient.open(witnessed.port);
     client.socket.setNoDelay(true);
     const bytes = Buffer.concat([handshake, frame(int(1), int(3), readBody("/"))]);
@@ -92,7 +92,7 @@ describe("connections that nobody should make", () => {
     client.close();
   });
 
-  it("a client that ends its side has its connection closed", async () => {
+  it("closes the connection when the client half-closes it", async () => {
     for (const bytes of [Buffer.alloc(0), Buffer.of(0, 0, 0), handshake.subarray(0, 30)]) {
       const client = await RawClient.open(witnessed.port);
       client.socket.end(bytes);
@@ -101,7 +101,7 @@ describe("connections that nobody should make", () => {
     await othersAreGone();
   });
 
-  it("a claimed megabyte costs no memory until it comes", async () => {
+  it("does not allocate memory for a declared megabyte until the data arrives", async () => {
     const sockets: Socket[] = [];
     for (let count = 0; count < 5; count++) sockets.push(...(await openSockets(witnessed.port, 200)));
     const before = memoryInUse();
@@ -114,7 +114,7 @@ describe("connections that nobody should make", () => {
 
   for (const behindWrite of [false, true]) {
     const which = behindWrite ? ", also behind a write" : "";
-    it(`a client that never reads is not read either, and holds a bounded amount of memory${which}`, async () => {
+    it(`applies backpressure and bounds memory for a client that never reads${which}`, async () => {
       const client = await session(witnessed.server);
       await client.ask(1, 1, createBody("/megabyte", Buffer.alloc(1_000_000)));
       const before = memoryInUse();
@@ -124,7 +124,7 @@ describe("connections that nobody should make", () => {
       client.socket.write(Buffer.concat(frames));
       for (let times = 0; times < 50; times++) await witnessed.noticesNothing();
       expect(memoryInUse() - before).to.be.below(120 * megabyte);
-      // It is behind, not lost: all of it comes when it is asked for.
+      // The replies are delayed rather than lost, and they arrive once the client resumes reading.
       client.socket.resume();
       if (behindWrite) expect((await client.next())?.err).to.equal(-101);
       for (let xid = 0; xid < 150; xid++) {
@@ -137,7 +137,7 @@ describe("connections that nobody should make", () => {
     });
   }
 
-  it("a multiRead that asks for gigabytes is refused, and the session lives on", async () => {
+  it("rejects a multiRead that would return gigabytes and keeps the session open", async () => {
     const client = await session(witnessed.server);
     await client.ask(1, 1, createBody("/megabyte", Buffer.alloc(1_000_000)));
     const one = Buffer.concat([int(4), Buffer.of(0), int(-1), readBody("/megabyte")]);
@@ -149,7 +149,7 @@ describe("connections that nobody should make", () => {
     await othersAreGone();
   });
 
-  it("a client that does not read its events is closed when too many wait for it", async () => {
+  it("disconnects a client that does not read its watch events once too many are queued", async () => {
     const watcher = await session(witnessed.server);
     const path = `/${"p".repeat(8000)}`;
     const writer = await session(witnessed.server);
@@ -172,7 +172,7 @@ describe("connections that nobody should make", () => {
     await memoryIsBack(before);
   }).timeout(60_000);
 
-  it("a four-letter word is one whatever its segments, and a frame behind the handshake", async () => {
+  it("recognizes a four-letter command however it is split, but only before the handshake", async () => {
     const { port } = witnessed;
     expect(await answerTo(port, Buffer.from("ruok"))).to.equal("imok");
     expect(await answerTo(port, Buffer.from("r"), Buffer.from("u"), Buffer.from("ok"))).to.equal("imok");
@@ -190,7 +190,7 @@ describe("connections that nobody should make", () => {
     await othersAreGone();
   });
 
-  it("500 words at once are answered", async () => {
+  it("answers 500 concurrent four-letter commands", async () => {
     const answers = await Promise.all(
       Array.from({ length: 500 }, (_, index) =>
         answerTo(witnessed.port, Buffer.from(index % 2 === 0 ? "srvr" : "cons")),
@@ -201,8 +201,8 @@ describe("connections that nobody should make", () => {
   });
 });
 
-describe("connections beyond the limits", () => {
-  it("one address gets no more than maxClientCnxns, whatever the storm, and others go on", async () => {
+describe("a server with connection limits", () => {
+  it("enforces maxClientCnxns during a connection storm without affecting existing clients", async () => {
     const witnessed = await Witnessed.start({ config: { maxClientCnxns: 10 } });
     try {
       const clients = await Promise.all(Array.from({ length: 300 }, () => RawClient.open(witnessed.port)));
@@ -223,7 +223,7 @@ describe("connections beyond the limits", () => {
     }
   });
 
-  it("a connection that never speaks is closed after its time", async () => {
+  it("closes a connection that does not complete the handshake in time", async () => {
     const witnessed = await Witnessed.start({ config: { "nio.sessionlessCnxnTimeout": 300 } });
     try {
       for (const bytes of [Buffer.alloc(0), handshake.subarray(0, 10)]) {

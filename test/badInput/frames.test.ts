@@ -3,13 +3,13 @@ import { createBody, frame, int, long, type RawClient, text } from "../support/r
 import { expectClosed, expectServed, readBody, session, setDataBody, until, Witnessed } from "./witness.ts";
 import { RawClient as Raw } from "../support/rawClient.ts";
 
-/** jute.maxbuffer: the longest frame. */
+/** The maximum frame size (jute.maxbuffer). */
 const frameBytesMax = 0xfffff;
 const headerBytes = 8;
-/** Without deleteContainer, which costs a client its connection whatever the body. */
+/** Excludes deleteContainer, for which the server closes the connection regardless of the body. */
 const opCodes = [1, 2, 3, 4, 5, 6, 7, 8, 9, 12, 14, 15, 16, 17, 18, 19, 21, 22, 101, 103, 104, 105, 106];
 
-describe("frames that nobody should send", () => {
+describe("a server that receives malformed or extreme frames", () => {
   let witnessed: Witnessed;
   before(async () => {
     witnessed = await Witnessed.start();
@@ -17,13 +17,13 @@ describe("frames that nobody should send", () => {
   afterEach(() => witnessed.noticesNothing());
   after(() => witnessed.stop());
 
-  /** A setData to `path` whose frame has exactly so many bytes. */
+  /** Builds a setData request for `path` whose frame is exactly `frameBytes` long. */
   function setDataOf(path: string, frameBytes: number): Buffer {
     const fixed = headerBytes + setDataBody(path, Buffer.alloc(0)).length;
     return setDataBody(path, Buffer.alloc(frameBytes - fixed, 0x61));
   }
 
-  it("a frame of jute.maxbuffer bytes is taken, one byte more costs the connection", async () => {
+  it("accepts a frame of jute.maxbuffer bytes and closes the connection for one byte more", async () => {
     const client = await session(witnessed.server);
     await client.ask(1, 1, createBody("/large", Buffer.alloc(0)));
     const reply = await client.ask(2, 5, setDataOf("/large", frameBytesMax));
@@ -37,7 +37,7 @@ describe("frames that nobody should send", () => {
   });
 
   for (const length of [-1, -2, -0x80000000, 0x7fffffff, frameBytesMax + 1, 0x50555420]) {
-    it(`a frame length of ${length} costs the connection, before and behind the handshake`, async () => {
+    it(`closes the connection on a frame length of ${length}, before and after the handshake`, async () => {
       const fresh = await Raw.open(witnessed.port);
       fresh.socket.write(int(length));
       await expectClosed(fresh);
@@ -47,7 +47,7 @@ describe("frames that nobody should send", () => {
     });
   }
 
-  it("a frame that is too short for a header costs the connection", async () => {
+  it("closes the connection on a frame that is too short for a header", async () => {
     for (let length = 0; length < headerBytes; length++) {
       const client = await session(witnessed.server);
       client.socket.write(frame(Buffer.alloc(length, 1)));
@@ -55,7 +55,7 @@ describe("frames that nobody should send", () => {
     }
   });
 
-  it("counts and lengths that the frame cannot hold are answered, and the session lives on", async () => {
+  it("replies to counts and lengths that exceed the frame and keeps the session open", async () => {
     const client = await session(witnessed.server);
     const numbers = [0x7fffffff, -0x80000000, -2, 0x20000000, 0x00100000].map(int);
     const bodies = numbers.flatMap((number) => [
@@ -77,7 +77,7 @@ describe("frames that nobody should send", () => {
     client.close();
   });
 
-  it("a handshake cut at any byte, or with a password of 2^31 bytes, costs the connection", async () => {
+  it("closes the connection on a truncated handshake or a bad password length such as 2^31", async () => {
     const whole = Buffer.concat([int(0), long(0n), int(10_000), long(0n), int(16), Buffer.alloc(16)]);
     for (let length = 0; length < whole.length; length++) {
       const client = await Raw.open(witnessed.port);
@@ -91,7 +91,7 @@ describe("frames that nobody should send", () => {
     }
   });
 
-  it("text of other protocols costs the connection", async () => {
+  it("closes the connection on data from other protocols", async () => {
     const hello = Buffer.from("16030100050100000100", "hex");
     for (const bytes of [
       Buffer.from("GET / HTTP/1.1\r\nHost: zk\r\n\r\n"),
@@ -104,7 +104,7 @@ describe("frames that nobody should send", () => {
     }
   });
 
-  it("deep and long paths are made, read and deleted, or refused", async () => {
+  it("handles very deep and very long paths", async () => {
     const client = await session(witnessed.server);
     const depth = 2000;
     let path = "";
@@ -124,7 +124,7 @@ describe("frames that nobody should send", () => {
     expect((await client.ask(3, 1, createBody(long, Buffer.alloc(0)))).err).to.equal(0);
     expect((await client.ask(4, 8, readBody("/"))).err).to.equal(0);
     expect((await client.ask(5, 2, text(long), int(-1))).err).to.equal(0);
-    // The parent is looked for before the path is judged.
+    // The server looks up the parent before it validates the path.
     const slashes = "/".repeat(100_000);
     expect((await client.ask(6, 1, createBody(slashes, Buffer.alloc(0)))).err).to.equal(-101);
     const dots = "/..".repeat(100_000);
@@ -132,7 +132,7 @@ describe("frames that nobody should send", () => {
     client.close();
   });
 
-  it("thousands of requests in one write are answered in their order", async () => {
+  it("replies in order to thousands of requests pipelined in one write", async () => {
     const client = await session(witnessed.server);
     await client.ask(0, 1, createBody("/pipelined", Buffer.of(1)));
     const count = 5000;
@@ -155,7 +155,7 @@ describe("frames that nobody should send", () => {
     client.close();
   });
 
-  it("random bytes behind the handshake end one connection each", async () => {
+  it("closes only the connections that send random bytes after the handshake", async () => {
     let state = 12_345;
     const clients: RawClient[] = [];
     for (let count = 0; count < 50; count++) {

@@ -7,11 +7,11 @@ const containerMegabytes = 320;
 const quotaExceeded = -125;
 const createType = 1;
 const deleteType = 2;
-/** Of the znodes in each round, in bytes. */
+/** The znode size for each round, in bytes. */
 const sizes = [10_000, 1000, 20_000];
 const bytesAtOnce = 200_000;
 
-describe("znodes that fill the memory of a container", function () {
+describe("znodes that fill a container's memory", function () {
   this.timeout(180_000);
   let group: MemoryGroup | null = null;
   let program: LimitedProgram | null = null;
@@ -23,7 +23,7 @@ describe("znodes that fill the memory of a container", function () {
     group?.remove();
   });
 
-  /** Sends the requests together and returns the error codes. */
+  /** Pipelines the requests and returns their error codes. */
   async function askAll(asked: RawClient, type: number, bodies: readonly Buffer[]): Promise<number[]> {
     asked.socket.write(Buffer.concat(bodies.map((body, i) => frame(int(i + 1), int(type), body))));
     const errors: number[] = [];
@@ -35,7 +35,10 @@ describe("znodes that fill the memory of a container", function () {
     return errors;
   }
 
-  /** Creates znodes until one is refused, but at least for `bytesMin` bytes. Returns the paths. */
+  /**
+   * Creates znodes until one is rejected and at least `bytesMin` bytes have been written. Returns the created
+   * paths.
+   */
   async function fill(asked: RawClient, dataBytes: number, bytesMin: number): Promise<string[]> {
     const paths: string[] = [];
     const atOnce = Math.ceil(bytesAtOnce / dataBytes);
@@ -48,7 +51,7 @@ describe("znodes that fill the memory of a container", function () {
     }
   }
 
-  it("are refused in time, and accepted again whenever others are deleted", async function () {
+  it("are rejected before memory runs out, and accepted again after others are deleted", async function () {
     group = MemoryGroup.make("zabra-test", containerMegabytes);
     if (group === null) {
       process.stdout.write("skipped: this process cannot make a control group with a limit of memory\n");
@@ -61,7 +64,7 @@ describe("znodes that fill the memory of a container", function () {
     for (const dataBytes of sizes) {
       const paths = await fill(client, dataBytes, bytesMin);
       bytesMin ||= (paths.length * dataBytes) / 2;
-      // Gaps everywhere are harder to use than one part that is free.
+      // Fragmented free memory is harder to reuse than one contiguous region.
       const deleted = paths.filter((_, i) => i % 10 !== 0);
       for (let i = 0; i < deleted.length; i += 500) {
         const bodies = deleted.slice(i, i + 500).map((path) => Buffer.concat([text(path), int(-1)]));

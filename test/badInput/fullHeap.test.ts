@@ -4,7 +4,7 @@ import { createBody, frame, int, RawClient, text } from "../support/rawClient.ts
 import { hasFeature } from "../support/platform.ts";
 
 const heapMegabytes = 192;
-/** A long path takes as much of the heap as a hundred short ones. */
+/** One long path uses as much heap as a hundred short ones. */
 const longName = "x".repeat(10_000);
 const quotaExceeded = -125;
 const noNode = -101;
@@ -39,7 +39,7 @@ describe("watches that fill the heap", function () {
     Buffer.of(watch ? 1 : 0),
   ];
 
-  /** Sets watches until one is refused; answers how many were set. */
+  /** Sets watches until one is rejected. Returns the number of watches that were set. */
   async function fill(client: RawClient): Promise<number> {
     for (let count = 0; ; count += atOnce) {
       const requests = Array.from({ length: atOnce }, (_, i) => {
@@ -56,7 +56,7 @@ describe("watches that fill the heap", function () {
     }
   }
 
-  it("are refused while all else goes on, and are taken again when their clients have left", async () => {
+  it("are rejected without affecting other requests, and accepted again after their clients leave", async () => {
     const port = await program.ready;
     const other = await session(port);
     await other.ask(1, createType, createBody("/a"));

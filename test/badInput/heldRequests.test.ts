@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { CoreHarness } from "../support/coreHarness.ts";
 
-describe("reads behind a write that is not on disk", () => {
-  it("are taken up to a number that bounds what is answered in one go, pings too", () => {
+describe("reads queued behind a write that is not yet on disk", () => {
+  it("are limited in number, including pings, to bound the size of a reply burst", () => {
     for (const type of [OpCode.exists, OpCode.ping] as const) {
       const harness = new CoreHarness();
       const client = harness.session();
@@ -23,7 +23,7 @@ describe("reads behind a write that is not on disk", () => {
     }
   });
 
-  it("do not undo the limit of requests in the server", () => {
+  it("do not bypass globalOutstandingLimit", () => {
     const harness = new CoreHarness({ globalOutstandingLimit: 2 });
     const client = harness.session();
     for (let sent = 0; sent < 10; sent++)

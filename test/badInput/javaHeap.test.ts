@@ -8,7 +8,7 @@ const quotaExceeded = -125;
 const createType = 1;
 const deleteType = 2;
 
-describe("znodes that fill the memory which -Xmx allows", function () {
+describe("znodes that fill the memory allowed by -Xmx", function () {
   this.timeout(60_000);
   let program: LimitedProgram;
   let client: RawClient;
@@ -29,7 +29,7 @@ describe("znodes that fill the memory which -Xmx allows", function () {
   const remove = async (path: string): Promise<number> =>
     (await client.ask(1, deleteType, text(path), int(-1))).err;
 
-  it("are refused before the limit, and accepted again when others are deleted", async () => {
+  it("are rejected before the limit is reached, and accepted again after others are deleted", async () => {
     let count = 0;
     while ((await create(`/${count}`)) === 0) count++;
     expect(await create(`/${count}`)).to.equal(quotaExceeded);
@@ -38,7 +38,7 @@ describe("znodes that fill the memory which -Xmx allows", function () {
     while ((await create("/again")) !== 0) continue;
   });
 
-  it("are accepted as long as only garbage exceeds the limit", async () => {
+  it("are accepted if the limit is exceeded only by collectible garbage", async () => {
     for (let i = 0; i < 250; i++) expect([await create("/a"), await remove("/a")]).to.deep.equal([0, 0]);
   });
 });

@@ -9,10 +9,10 @@ import { join } from "../support/portablePaths.ts";
 
 const createType = 1;
 const login = "super:secret";
-/** A crash may leave zeros behind. As a snapshot, they are millions of entries without a name. */
+/** A crash can leave a file full of zeros, which parses as a snapshot with millions of unnamed entries. */
 const zeroBytes = 400 * 2 ** 20;
 
-describe("a restore that does not fit into memory", function () {
+describe("a restore that does not fit in memory", function () {
   this.timeout(120_000);
   let folder = "";
   let program: LimitedProgram | null = null;
@@ -25,7 +25,7 @@ describe("a restore that does not fit into memory", function () {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("is refused, and the server accepts sessions and creates at once", async () => {
+  it("is rejected, and the server accepts sessions and creates immediately afterward", async () => {
     const digest = createHash("sha1").update(login).digest("base64");
     const lines = [
       `dataDir=${join(folder, "data")}`,

@@ -7,16 +7,16 @@ import { session, until, Witnessed } from "./witness.ts";
 const setWatchesType = 101;
 const pathsPerRequest = 900;
 const requests = 30;
-/** More than the system buffers for a connection. */
+/** Enough watches for the response to exceed the socket buffers. */
 const watchCount = pathsPerRequest * requests;
 
-/** The connections that a server counts, the asking one included. */
+/** Returns the server's connection count, including the connection used for the query. */
 async function connectionCount(port: number): Promise<number> {
   return Number(/^Connections: (\d+)$/m.exec(await answerTo(port, "srvr"))?.[1]);
 }
 
 async function answerTo(port: number, word: string): Promise<string> {
-  // The client has nothing more to say, and ends its side.
+  // Half-close the connection after sending the command.
   const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
   const chunks: Buffer[] = [];
   socket.on("data", (chunk: Buffer) => chunks.push(chunk));
@@ -25,7 +25,7 @@ async function answerTo(port: number, word: string): Promise<string> {
   return Buffer.concat(chunks).toString("latin1");
 }
 
-describe("a long answer to a four-letter word", () => {
+describe("a large response to a four-letter command", () => {
   let witnessed: Witnessed;
 
   beforeEach(async () => {
@@ -48,14 +48,14 @@ describe("a long answer to a four-letter word", () => {
   });
 
   for (const word of ["wchc", "wchp"])
-    it(`${word} comes whole to a client that has ended its side`, async () => {
+    it(`is delivered in full for ${word} to a client that has half-closed the connection`, async () => {
       const answer = await answerTo(witnessed.port, word);
       expect(new Set(answer.match(/x\/\d+\/\d+$/gm)).size).to.equal(watchCount);
       expect(answer.endsWith("\n\n")).to.equal(true);
       expect(await connectionCount(witnessed.port)).to.equal(3);
     });
 
-  it("is given up for a client that reads none of it", async () => {
+  it("is aborted if the client never reads it", async () => {
     const idle = connect(witnessed.port, "127.0.0.1").pause();
     idle.on("error", () => undefined);
     idle.write("wchc");
@@ -64,7 +64,7 @@ describe("a long answer to a four-letter word", () => {
     idle.destroy();
   });
 
-  it("is given up for a client that leaves in the middle", async () => {
+  it("is aborted if the client disconnects partway through", async () => {
     const leaving = connect(witnessed.port, "127.0.0.1");
     leaving.write("wchp");
     await once(leaving, "data");

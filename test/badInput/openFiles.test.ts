@@ -13,7 +13,7 @@ const filesMax = 160;
 const createType = 1;
 const setDataType = 5;
 
-describe("more clients than there may be open files", function () {
+describe("clients that exceed the open file limit", function () {
   this.timeout(60_000);
   before(function () {
     skipUnless(this, "posix");
@@ -24,7 +24,7 @@ describe("more clients than there may be open files", function () {
 
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "zabra-files-"));
-    // The log goes on in a new file after some hundred writes at most.
+    // The log rotates after a few hundred writes at most.
     const lines = [`dataDir=${join(folder, "data")}`, "clientPort=0", "snapCount=50", "maxClientCnxns=0"];
     writeFileSync(join(folder, "zoo.cfg"), `${lines.join("\n")}\n`);
     program = new LimitedProgram([join(folder, "zoo.cfg")], { files: filesMax });
@@ -43,7 +43,7 @@ describe("more clients than there may be open files", function () {
     return client.connect();
   }
 
-  it("are refused, while log and snapshots get theirs, and come in when others have left", async () => {
+  it("are rejected without starving logs and snapshots, and accepted after others disconnect", async () => {
     const port = await program.ready;
     const writer = await RawClient.open(port);
     clients.push(writer);
@@ -72,7 +72,7 @@ describe("more clients than there may be open files", function () {
   });
 });
 
-describe("strangers on the ports between servers, and no open files", function () {
+describe("unidentified connections that flood the quorum and election ports", function () {
   this.timeout(120_000);
   before(function () {
     skipUnless(this, "posix");
@@ -95,7 +95,7 @@ describe("strangers on the ports between servers, and no open files", function (
     return program;
   }
 
-  /** More connections than there may be files; each is open, or refused, when it settles. */
+  /** Opens more connections than the file limit allows. Resolves once each one is established or rejected. */
   async function flood(port: number): Promise<void> {
     for (let i = 0; i < filesMax * 2; i++) {
       const socket = connect(port, "127.0.0.1").on("error", () => undefined);
@@ -104,9 +104,9 @@ describe("strangers on the ports between servers, and no open files", function (
     }
   }
 
-  it("do not keep a member from coming back", async () => {
+  it("do not prevent a member from rejoining", async () => {
     folder = mkdtempSync(join(tmpdir(), "zabra-strangers-"));
-    // A silent stranger may stay for longer than the test.
+    // The limits below are long enough that idle connections do not time out during the test.
     const ports = await freePorts(sids.length * 2);
     const servers = sids.map((sid) => `server.${sid}=127.0.0.1:${ports[sid * 2 - 2]}:${ports[sid * 2 - 1]}`);
     for (const sid of sids) {

@@ -7,8 +7,8 @@ import { LimitedProgram } from "../support/program.ts";
 const count = 800;
 const systemLimit = "/proc/sys/net/core/somaxconn";
 
-describe("a storm of clients", () => {
-  it("finds room in the queue of the port while the server accepts nobody", async function () {
+describe("a connection storm", () => {
+  it("fits in the listen backlog while the server is not accepting connections", async function () {
     if (!existsSync(systemLimit) || Number(readFileSync(systemLimit, "utf8")) < count) {
       process.stdout.write(`skipped: the system does not let ${count} connections wait (${systemLimit})\n`);
       return this.skip();
@@ -21,7 +21,7 @@ describe("a storm of clients", () => {
     program.pause();
     const sockets = Array.from({ length: count }, () => connect(port, "127.0.0.1"));
     try {
-      // A connection that the queue drops is never made.
+      // A connection dropped from the backlog never completes, so use a timeout.
       const signal = AbortSignal.timeout(15_000);
       setMaxListeners(0, signal);
       const made = await Promise.all(sockets.map((socket) => once(socket, "connect", { signal })));

@@ -10,17 +10,17 @@ const pingType = 11;
 /** The witness sends no heartbeats, so its session must outlast any test on a busy machine. */
 const witnessTimeoutMs = 600_000;
 
-/** The body of a setData request for any version. */
+/** Builds the body of a setData request that matches any version. */
 export function setDataBody(path: string, data: Buffer): Buffer {
   return Buffer.concat([text(path), int(data.length), data, int(-1)]);
 }
 
-/** The body of getData, exists and getChildren, without a watch. */
+/** Builds the body of a getData, exists or getChildren request without a watch. */
 export function readBody(path: string): Buffer {
   return Buffer.concat([text(path), Buffer.of(0)]);
 }
 
-/** A server and a client of it that has to notice nothing of what others do. */
+/** A server with a well-behaved client, the witness, that must not be affected by other clients. */
 export class Witnessed {
   readonly server: StartedServer;
   readonly #witness: RawClient;
@@ -32,7 +32,7 @@ export class Witnessed {
     this.#witness = witness;
   }
 
-  /** A server in memory without a limit of connections, unless `options` say otherwise. */
+  /** Starts an in-memory server with no connection limit, unless `options` overrides this. */
   static async start(options: StartOptions = {}): Promise<Witnessed> {
     const config = {
       maxClientCnxns: 0,
@@ -58,7 +58,7 @@ export class Witnessed {
     return reply.body;
   }
 
-  /** The witness's session is whole: it writes, reads what it wrote, pings. */
+  /** Asserts that the witness's session still works by writing, reading the value back, and pinging. */
   async noticesNothing(): Promise<void> {
     this.#version++;
     const data = Buffer.from(`version ${this.#version}`);
@@ -76,26 +76,26 @@ export class Witnessed {
   }
 }
 
-/** A client with a session; `timeoutMs` is bounded by the server. */
+/** Connects a client with a new session. The server may clamp `timeoutMs`. */
 export async function session(server: StartedServer, timeoutMs = 30_000): Promise<RawClient> {
   const client = await RawClient.open(server.port);
   expect(await client.connect(timeoutMs), "connected").to.equal(true);
   return client;
 }
 
-/** The server closes the connection, and says nothing before. */
+/** Asserts that the server closes the connection without sending anything. */
 export async function expectClosed(client: RawClient): Promise<void> {
   expect(await client.nextFrame(), "a frame instead of the end").to.equal(null);
 }
 
-/** The session still answers. */
+/** Asserts that the server still replies on this session. */
 export async function expectServed(client: RawClient, xid = 77): Promise<void> {
   const reply = await client.ask(xid, existsType, readBody("/"));
   expect(reply.xid).to.equal(xid);
   expect(reply.err).to.equal(0);
 }
 
-/** Waits until `condition` holds, at most a minute. */
+/** Waits up to one minute for `condition` to become true. */
 export async function until(condition: () => boolean | Promise<boolean>, what: string): Promise<void> {
   const endMs = Date.now() + 60_000;
   while (!(await condition())) {

@@ -5,8 +5,8 @@ import { ServerConnection } from "../../src/client/serverConnection.ts";
 import { SessionProof } from "../../src/client/sessionProof.ts";
 import { nodeHashFunctions } from "../../src/node/nodeHashFunctions.ts";
 
-/** A process that may be busy, so that timers come late and answers wait to be read. */
-describe("a busy process", () => {
+/** Simulates a busy process, in which timers fire late while replies are waiting to be read. */
+describe("a client in a busy process", () => {
   let nowMs: number;
   let due: (() => void) | null;
   let link: LinkEvents | null;
@@ -32,14 +32,14 @@ describe("a busy process", () => {
     };
   });
 
-  /** Runs the next timer at a moment, however late that is. */
+  /** Fires the next timer at the given time, however late that is. */
   const timerAt = (ms: number): void => {
     const run = due;
     [nowMs, due] = [ms, null];
     run?.();
   };
 
-  it("reads the answers that wait before it gives a server up for silent", async () => {
+  it("reads pending replies before declaring a server unresponsive", async () => {
     const events = { onEvent: () => undefined, onAnswer: () => undefined };
     const connection = new ServerConnection(world, { host: "a", port: 1 }, 3000, events);
     const passwd = new Uint8Array(16);
@@ -55,7 +55,7 @@ describe("a busy process", () => {
     expect(log).to.deep.equal(["dropped"]);
   });
 
-  it("reads the answers that wait before it loses what it holds, or leaves the server", () => {
+  it("reads pending replies before giving up its locks or switching servers", () => {
     const proof = new SessionProof(world, {
       timeoutMs: 3000,
       async askForProof() {

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { parseConnectString } from "../../src/client/connectString.ts";
 
-describe("the connect string of the client library", () => {
-  it("has servers, ports and a chroot", () => {
+describe("the client library's connect string", () => {
+  it("is parsed into hosts, ports and a chroot", () => {
     expect(parseConnectString("a:1, b,[::1]:3/app/one")).to.deep.equal({
       servers: [
         { host: "a", port: 1 },
@@ -14,7 +14,7 @@ describe("the connect string of the client library", () => {
     expect(parseConnectString("a/").chroot).to.equal("");
   });
 
-  it("may have commas too many, as loops of a shell leave them", () => {
+  it("can contain extra commas, such as those produced by shell loops", () => {
     for (const text of ["a:1,b:2,", ",a:1,b:2", "a:1,,b:2", "a:1, ,b:2 , "])
       expect(parseConnectString(text).servers, text).to.deep.equal([
         { host: "a", port: 1 },
@@ -31,12 +31,12 @@ describe("the connect string of the client library", () => {
       ).to.deep.equal(["a", "b"]);
   });
 
-  it("is refused with what to write instead", () => {
+  it("is rejected with a usage hint if it is malformed", () => {
     for (const text of ["", ",", " ,/a", "a:0", "a:65536", "zk://a:2181", "a b", "::1", "a/b/", "a/b//c"])
       expect(() => parseConnectString(text), text).to.throw(TypeError, /write host:port, as in "10/);
   });
 
-  it("has URLs that end in /zk, and a chroot after the last one", () => {
+  it("can contain URLs that end in /zk, with a chroot after the last one", () => {
     const { servers, chroot } = parseConnectString(
       "ws://a:8080/zk, wss://b.c/proxy/zk,ws://[::1]:1/zk/app,1/zk",
     );
@@ -49,7 +49,7 @@ describe("the connect string of the client library", () => {
     expect(parseConnectString("ws://a/zk/").chroot).to.equal("");
   });
 
-  it("is refused with the URL to write instead", () => {
+  it("is rejected with an example URL if it contains an invalid URL", () => {
     const wrong = [
       "ws://a",
       "ws://a/zkx",

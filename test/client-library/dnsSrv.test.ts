@@ -7,7 +7,7 @@ import { connect } from "../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../src/index.ts";
 import { runShellHere } from "../support/shellRuns.ts";
 
-/** Answers a DNS query with one SRV record for a port of localhost, or with NXDOMAIN for null. */
+/** Builds a DNS response with one SRV record for a port on localhost, or NXDOMAIN if `port` is null. */
 function srvResponse(query: Buffer, port: number | null): Buffer {
   const question = query.subarray(12, query.indexOf(0, 12) + 5);
   const counts = port === null ? "81830001000000000000" : "81800001000100000000";
@@ -47,7 +47,7 @@ describe("a dns-srv:// connect string", () => {
     expect((await run("/app", "get", "/")).out).to.match(/^found$/m);
   });
 
-  it("follows changed records after a connection is lost", async () => {
+  it("picks up changed records after a connection loss", async () => {
     const proxy = createServer((socket) => {
       const upstream = connectTcp(server.port, "127.0.0.1");
       for (const [from, to] of [
@@ -75,7 +75,7 @@ describe("a dns-srv:// connect string", () => {
     }
   });
 
-  it("names the lookup that failed", async () => {
+  it("reports which lookup failed", async () => {
     srvPort = null;
     const error = await connect("dns-srv://_zk._tcp.test").catch(String);
     expect(error).to.match(/dns-srv:\/\/_zk._tcp.test .*the DNS SRV lookup failed .*ENOTFOUND/);

@@ -18,7 +18,7 @@ async function next(states: AsyncGenerator<Found | null, void>): Promise<string 
   return value ? new TextDecoder().decode(value.data) : null;
 }
 
-describe("what the client library follows", () => {
+describe("following a znode with the client library", () => {
   let server: TestServer;
   let zk: ZooKeeper;
   let other: ZooKeeper;
@@ -41,7 +41,7 @@ describe("what the client library follows", () => {
 
   after(() => server.stop());
 
-  it("is the configuration in a znode, with its latest state after lost events", async () => {
+  it("yields each state, including the latest one after missed events", async () => {
     const states = follow(zk, "/config");
     expect(await next(states)).to.equal(null);
     await other.create("/config", "1");
@@ -57,7 +57,7 @@ describe("what the client library follows", () => {
     await states.return();
   });
 
-  it("ends by a signal, and rejects when the session has expired", async () => {
+  it("stops when aborted and rejects when the session expires", async () => {
     const controller = new AbortController();
     const states = follow(zk, "/config", { signal: controller.signal });
     expect(await next(states)).to.equal(null);
@@ -71,8 +71,8 @@ describe("what the client library follows", () => {
     expect(await lost).to.be.instanceOf(SessionExpiredError);
   });
 
-  it("ends at once while somebody waits for the next state", async () => {
-    // By import(), as the package loads the client.
+  it("stops immediately even while a caller is waiting for the next state", async () => {
+    // Also test through import(), which is how the package loads the client.
     for (const client of [{ connect, follow }, await import("../../src/client/node/lateClient.ts")]) {
       await using own = await client.connect(server.connectString);
       const states = client.follow(own, "/config");
@@ -88,7 +88,7 @@ describe("what the client library follows", () => {
     expect(await waiting).to.equal("end");
   });
 
-  it("is who leads, over an expired session and a lost answer", async () => {
+  it("tracks the current leader across a lost reply and a session expiration", async () => {
     const leaders = followLeader(other, "/leader");
     expect(await next(leaders)).to.equal(null);
     await server.fault({ do: "lose-reply", on: { op: "create", path: "/leader/**" }, times: 1 });

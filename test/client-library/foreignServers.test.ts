@@ -5,10 +5,10 @@ import { connect, ConnectionLossError } from "../../src/client/node/nodeClient.t
 import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
 
-describe("a server that does not let the client library in", () => {
+describe("the client library's connection error", () => {
   let server: Server;
 
-  /** Starts a server that says the same to everybody, and returns its address. */
+  /** Starts a server that sends the same bytes to every client, and returns its address. */
   async function speak(words: Uint8Array | string): Promise<string> {
     server = createServer((socket) => {
       socket.on("error", () => {});
@@ -27,21 +27,21 @@ describe("a server that does not let the client library in", () => {
     "something else": ["220 mail.example ESMTP\r\n", /it begins with "220 mail\.example ESMTP"$/],
   };
   for (const [name, [words, message]] of Object.entries(foreign))
-    it(`is named at once if it speaks ${name}`, async () => {
+    it(`immediately reports a server that speaks ${name}`, async () => {
       const error = await rejection(connect(await speak(words), { sessionTimeoutMs: 600_000 }));
       server.close();
       expect(error).to.be.instanceOf(ConnectionLossError);
       expect(error.message).to.match(message);
     });
 
-  it("is named if it speaks no TLS", async () => {
+  it("reports a server that does not speak TLS", async () => {
     const place = await speak("HTTP/1.1 400 Bad Request\r\n\r\n");
     const error = await rejection(connect(place, { tls: true, sessionTimeoutMs: 600_000 }));
     server.close();
     expect(error.message).to.match(/: the server does not speak TLS on this port$/);
   });
 
-  it("says which key it needs if it is cut off from the others", async () => {
+  it("names the setting that a partitioned server needs to accept new sessions", async () => {
     await using two = await startTestServer({ servers: 2, config: { "readonlymode.enabled": true } });
     const [member] = two.servers;
     await member.isolate();

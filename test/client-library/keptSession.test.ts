@@ -14,7 +14,7 @@ import {
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
 
-describe("the life of sessions of the client library", () => {
+describe("the client library's session lifecycle", () => {
   let server: TestServer;
   const open = (): Promise<ZooKeeper> => connect(server.connectString);
 
@@ -26,7 +26,7 @@ describe("the life of sessions of the client library", () => {
 
   after(() => server.stop());
 
-  it("tells each change of the state to those who listen", async () => {
+  it("notifies listeners of every state change", async () => {
     const zk = await open();
     const heard: string[] = [];
     zk.on("state", (state) => heard.push(state));
@@ -43,7 +43,7 @@ describe("the life of sessions of the client library", () => {
     expect(() => zk.on("state", null as never)).to.throw("the listener is null; write a function");
   });
 
-  it("runs the setup again after an expiry, also while no server lets the client in", async () => {
+  it("reruns setup after an expiration, even if a connection attempt fails", async () => {
     const errors: unknown[] = [];
     const ends: AbortSignal[] = [];
     let opens = 0;
@@ -64,7 +64,7 @@ describe("the life of sessions of the client library", () => {
     expect(await rejection(kept.session())).to.be.instanceOf(SessionExpiredError);
   });
 
-  it("runs the setup in a new session if one of its writes has lost its answer", async () => {
+  it("reruns setup in a new session if the reply to one of its writes is lost", async () => {
     const fault = await server.fault({ do: "lose-reply", on: { op: "create" } });
     await using kept = keepSession(open, {
       setup: (zk) => zk.create("/me", "", { mode: "ephemeral" }),
@@ -75,7 +75,7 @@ describe("the life of sessions of the client library", () => {
     expect(fault.hits).to.have.length(1);
   });
 
-  it("begins a setup again that works for as long as its session lasts", async () => {
+  it("restarts a setup function that runs for the lifetime of its session", async () => {
     let rounds = 0;
     const kept = keepSession(open, {
       onError: () => {},
@@ -88,7 +88,7 @@ describe("the life of sessions of the client library", () => {
     expect(rounds).to.equal(2);
   });
 
-  it("ends with an error that no other session mends", async () => {
+  it("fails on an error that a new session cannot fix", async () => {
     const own = new Error("a fault of the setup");
     const sessions: ZooKeeper[] = [];
     const failing = keepSession(open, { setup: (zk) => sessions.push(zk) && Promise.reject(own) });
@@ -100,7 +100,7 @@ describe("the life of sessions of the client library", () => {
     expect(() => keepSession(open, { setUp: open } as never)).to.throw("has no option setUp; write setup");
   });
 
-  it("retries the first connection, and warns if there is no onError", async () => {
+  it("retries the first connection and logs a warning if onError is not set", async () => {
     const { warn } = console;
     const warnings: unknown[] = [];
     console.warn = (text) => warnings.push(text); // oxlint-disable-line no-console
@@ -116,7 +116,7 @@ describe("the life of sessions of the client library", () => {
     expect(warnings).to.deep.equal(Array(2).fill("zabra/client: refused; retrying"));
   });
 
-  it("runs a task again after it has lost its session or its lock, but not after its own error", async () => {
+  it("reruns a task that lost its session or lock, but not one that threw its own error", async () => {
     await using kept = keepSession(open, { onError: () => {} });
     let attempts = 0;
     const result = await kept.run(async (zk) => {
@@ -141,7 +141,7 @@ describe("the life of sessions of the client library", () => {
     "a job": (zk: ZooKeeper) => queue(zk, "/jobs").take(),
     "an ephemeral znode": (zk: ZooKeeper) => zk.create("/me", "", { mode: "ephemeral" }),
   }))
-    it(`releases ${what} of a failed attempt before it runs the task again`, async () => {
+    it(`releases ${what} held by a failed attempt before rerunning the task`, async () => {
       const errors: unknown[] = [];
       await using kept = keepSession(open, { onError: (error) => errors.push(error) });
       await kept.run((zk) => queue(zk, "/jobs").put("job"));
@@ -176,7 +176,7 @@ describe("the life of sessions of the client library", () => {
     expect(await zk.children("/jobs")).to.have.length(1);
   });
 
-  it("elects again after an expiry, and ends with the signal", async () => {
+  it("rejoins the leader election after an expiration and stops when aborted", async () => {
     await using kept = keepSession(open, { onError: () => {} });
     const ending = new AbortController();
     const tokens: bigint[] = [];
@@ -190,7 +190,7 @@ describe("the life of sessions of the client library", () => {
     expect(await (await kept.session()).ephemerals()).to.deep.equal([]);
   });
 
-  it("rejects the latch of one session at its expiry, and ends it at a close", async () => {
+  it("rejects a single-session leader latch on expiration and ends it on close", async () => {
     const [expiring, closing] = [await open(), await open()];
     const terms = leaderLatch(expiring, "/leader");
     await terms.next();

@@ -9,7 +9,7 @@ import { ConnectionLossError } from "../../src/client/zooKeeperErrors.ts";
 import { nodeHashFunctions } from "../../src/node/nodeHashFunctions.ts";
 import { rejection } from "./rejection.ts";
 
-/** The answer that opens a session: 10 s, id 7. */
+/** Builds a connect response with a 10 s timeout and session ID 7. */
 function welcome(): Uint8Array {
   const writer = new JuteWriter();
   const mark = writer.beginFrame();
@@ -22,7 +22,10 @@ function welcome(): Uint8Array {
   return writer.copy();
 }
 
-/** An error in answer to a request: its code stands for "the second link has it". */
+/**
+ * Builds a reply with an error code. Tests use the code to detect that a request reached the second
+ * connection.
+ */
 function refusal(xid: number, code: number): Uint8Array {
   const writer = new JuteWriter();
   const mark = writer.beginFrame();
@@ -33,8 +36,8 @@ function refusal(xid: number, code: number): Uint8Array {
   return writer.copy();
 }
 
-describe("the client library on links of a test", () => {
-  /** Opcodes of the requests on each link. */
+describe("the client library with mock connections", () => {
+  /** The opcodes of the requests sent on each connection. */
   let asked: number[][];
   let xids: number[];
   let links: LinkEvents[];
@@ -65,7 +68,7 @@ describe("the client library on links of a test", () => {
               const [xid, type] = [view.getInt32(at + 4), view.getInt32(at + 8)];
               types.push(type);
               xids.push(xid);
-              // The first link never answers.
+              // The first connection never replies.
               if (number > 1) setImmediate(() => events.onBytes(refusal(xid, -101)));
             }
           },
@@ -87,7 +90,7 @@ describe("the client library on links of a test", () => {
     for (const timer of timers) clearTimeout(timer);
   });
 
-  it("gives no request the number of a write on an earlier link, which a follower would confuse", async () => {
+  it("does not reuse a write's xid on a new connection, which would confuse a follower", async () => {
     const zk = await connectWith(world, "a:1", {});
     const lost = rejection(zk.create("/a"));
     await new Promise(setImmediate);
@@ -98,7 +101,7 @@ describe("the client library on links of a test", () => {
     await zk.close();
   });
 
-  it("sends a write to the next server if no byte of it has left", async () => {
+  it("sends a write to the next server if none of its bytes were sent", async () => {
     const zk = await connectWith(world, "a:1", {});
     const write = rejection(zk.create("/a"));
     links[0].onClosed(new Error("gone"));
@@ -126,7 +129,7 @@ describe("the client library on links of a test", () => {
     expect(seen).to.deep.equal([0n, 0n, 0n, 1n]);
   });
 
-  it("gives up at once if each server fails for a reason that lasts", async () => {
+  it("gives up immediately if every server fails with a permanent error", async () => {
     const opening = rejection(connectWith(world, "a:1,b:1", { sessionTimeoutMs: 600_000 }));
     const missing = (host: string) => faultOf(Object.assign(new Error(`no ${host}`), { code: "ENOTFOUND" }));
     links[0].onClosed(missing("a"));
@@ -142,7 +145,7 @@ describe("the client library on links of a test", () => {
     expect(links).to.have.length(4);
   });
 
-  it("sends a read again and a write never, if both have left without an answer", async () => {
+  it("retries an unanswered read but never an unanswered write", async () => {
     const zk = await connectWith(world, "a:1", {});
     const write = rejection(zk.create("/a"));
     const read = zk.exists("/a");
@@ -154,7 +157,7 @@ describe("the client library on links of a test", () => {
     await zk.close();
   });
 
-  it("gives up a read with an answer that is too long, and no other one", async () => {
+  it("fails only the read whose reply is too large", async () => {
     const zk = await connectWith(world, "a:1", {});
     const [long, other] = [rejection(zk.children("/long")), rejection(zk.getAcl("/"))];
     while (asked[0].length < 2) await new Promise((resolve) => setImmediate(resolve));

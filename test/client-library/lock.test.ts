@@ -7,7 +7,7 @@ import { sessionOf } from "../../src/client/zooKeeper.ts";
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
 
-describe("a lock of the client library", () => {
+describe("the client library's lock", () => {
   let server: TestServer;
   let first: ZooKeeper;
   let second: ZooKeeper;
@@ -34,18 +34,18 @@ describe("a lock of the client library", () => {
     const tree = await server.tree("/locks");
     return Object.keys(tree).filter((path) => path.startsWith("/locks/job/")).length;
   };
-  /** Resolves when so many places were taken. */
+  /** Resolves once at least `count` lock nodes exist. */
   const taken = async (count: number): Promise<void> => {
     while ((await places()) < count) await second.exists("/locks/job");
   };
 
-  it("is acquired although fake timers never fire", async () => {
+  it("is acquired even if fake timers never fire", async () => {
     const world = { ...sessionOf(first).world, after: () => () => {} };
     await using zk = await connectWith(world, server.connectString, {});
     await (await lock(zk, "/frozen")).release();
   });
 
-  it("is held by one at a time, in the order of the calls, with rising tokens", async () => {
+  it("is granted to one holder at a time, in request order, with increasing fencing tokens", async () => {
     const held = await lock(first, "/locks/job");
     const order: string[] = [];
     const tokens = [held.token];
@@ -71,7 +71,7 @@ describe("a lock of the client library", () => {
     expect(held.lost.aborted).to.equal(false);
   });
 
-  it("leaves no znode behind when answers are lost", async () => {
+  it("leaves no znode behind when replies are lost", async () => {
     for (const op of ["create", "delete", "children", "exists"]) {
       await server.fault({ do: "lose-reply", on: { op, path: "/locks/**" }, times: 2 });
       const held = await lock(first, "/locks/job");
@@ -96,7 +96,7 @@ describe("a lock of the client library", () => {
     }
   });
 
-  it("is not lost at a reconnect", async () => {
+  it("survives a reconnect", async () => {
     const held = await lock(first, "/locks/job");
     await server.disconnect(formatHex(first.session.id));
     await first.exists("/");
@@ -104,7 +104,7 @@ describe("a lock of the client library", () => {
     await held.release();
   });
 
-  it("does not repeat its cleanup request at each reconnect if the server lacks it", async () => {
+  it("does not repeat its cleanup request on every reconnect if the server does not support it", async () => {
     await using own = await startTestServer();
     await using zk = await connect(own.connectString);
     await lock(zk, "/job");
@@ -117,7 +117,7 @@ describe("a lock of the client library", () => {
     expect(fault.hits).to.have.length(1);
   });
 
-  it("is lost when the session has expired, and goes to the next one", async () => {
+  it("is lost when the session expires and passes to the next waiter", async () => {
     const held = await lock(first, "/locks/job");
     const next = lock(second, "/locks/job");
     await taken(2);
@@ -130,7 +130,7 @@ describe("a lock of the client library", () => {
     expect(await rejection(lock(first, "/locks/job"))).to.be.instanceOf(SessionExpiredError);
   });
 
-  it("is lost when its znode is gone", async () => {
+  it("is lost when its znode is deleted", async () => {
     const held = await lock(first, "/locks/job");
     const lost = once(held.lost, "abort");
     await second.delete("/locks/job", { recursive: true });
@@ -138,7 +138,7 @@ describe("a lock of the client library", () => {
     expect(String(held.lost.reason)).to.match(/its znode was deleted$/);
   });
 
-  it("is lost when no server has answered for the session timeout", async () => {
+  it("is lost when no server responds within the session timeout", async () => {
     await using quick = await connect(server.connectString, { sessionTimeoutMs: 500 });
     const held = await lock(quick, "/locks/job");
     const lost = once(held.lost, "abort");
@@ -150,11 +150,11 @@ describe("a lock of the client library", () => {
     await server.server(1).resume();
   });
 
-  it("is lost when its server goes on answering pings alone", async () => {
+  it("is lost when its server responds only to pings", async () => {
     await using quick = await connect(server.connectString, { sessionTimeoutMs: 600 });
     const held = await lock(quick, "/locks/job");
     const lost = once(held.lost, "abort");
-    // As a follower that is cut off: it cannot ask the leader.
+    // Simulate a partitioned follower, which cannot reach the leader.
     await server.fault({ do: "delay", ms: 60_000, on: { op: "sync" }, times: 0 });
     await lost;
     expect(String(held.lost.reason)).to.match(/the majority of the servers has not answered/);
@@ -162,7 +162,7 @@ describe("a lock of the client library", () => {
     await server.liftFault();
   });
 
-  it("stays with a holder who can leave such a server", async () => {
+  it("is retained if the holder can fail over from a server that responds only to pings", async () => {
     await using two = await startTestServer({ servers: 2 });
     const names = two.servers.map(({ connectString }) => connectString).join(",");
     await using zk = await connect(names, { sessionTimeoutMs: 3000 });
@@ -177,7 +177,7 @@ describe("a lock of the client library", () => {
     await held.release();
   });
 
-  it("is released without a server, within the session timeout", async () => {
+  it("is released within the session timeout even if no server responds", async () => {
     await using quick = await connect(server.connectString, { sessionTimeoutMs: 500 });
     const held = await lock(quick, "/locks/job");
     await server.server(1).pause();
@@ -186,7 +186,7 @@ describe("a lock of the client library", () => {
     await (await lock(second, "/locks/job")).release();
   });
 
-  it("is given up by a signal, which leaves the others in their order", async () => {
+  it("can be aborted while waiting without affecting the order of other waiters", async () => {
     const held = await lock(first, "/locks/job");
     const controller = new AbortController();
     const reason = new Error("enough");
@@ -201,7 +201,7 @@ describe("a lock of the client library", () => {
     expect(await places()).to.equal(0);
   });
 
-  it("stays with its holder when the leader stops, and then goes to the next one", async () => {
+  it("survives a leader failover and then passes to the next waiter", async () => {
     await using three = await startTestServer({ servers: 3 });
     await using one = await connect(three.connectString);
     await using other = await connect(three.connectString);
@@ -218,7 +218,7 @@ describe("a lock of the client library", () => {
     expect(Object.keys(await three.tree("/locks/job")).length).to.be.lessThan(2);
   });
 
-  it("has one holder at a time while requests and answers are lost", async () => {
+  it("has one holder at a time while requests and replies are lost", async () => {
     const clients = await Promise.all(
       Array.from({ length: 4 }, async () => connect(server.connectString, { sessionTimeoutMs: 2000 })),
     );
@@ -250,7 +250,7 @@ describe("a lock of the client library", () => {
     await Promise.all(clients.map(async (zk) => zk.close()));
   });
 
-  it("goes on with rising tokens while sessions expire and answers are lost", async () => {
+  it("keeps issuing increasing fencing tokens while sessions expire and replies are lost", async () => {
     await server.fault({ do: "lose-reply", on: { path: "/locks/**" }, share: 0.1 });
     const tokens: bigint[] = [];
     let expired = 0;
@@ -261,7 +261,7 @@ describe("a lock of the client library", () => {
           for (; left > 0; left--) {
             const held = await lock(zk, "/locks/job");
             tokens.push(held.token);
-            // Every third holder loses its session, while others wait.
+            // Expire the session of every third holder while other clients are waiting.
             if (tokens.length % 3 === 0) {
               const lost = once(held.lost, "abort");
               await server.expire(formatHex(zk.session.id));

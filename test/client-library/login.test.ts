@@ -14,7 +14,7 @@ import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
 import { fileURLToPath } from "node:url";
 
-describe("a login of the client library", () => {
+describe("client library authentication", () => {
   let server: StartedServer;
 
   before(async () => {
@@ -23,7 +23,7 @@ describe("a login of the client library", () => {
 
   after(() => server.stop());
 
-  it("by digest makes the session the creator, also after a reconnect", async () => {
+  it("with digest grants access through the creator ACL, even after a reconnect", async () => {
     await using breakable = await startTestServer();
     const auth = [{ scheme: "digest", auth: "bob:secret" }];
     await using bob = await connect(breakable.connectString, { auth });
@@ -36,7 +36,7 @@ describe("a login of the client library", () => {
     expect(await rejection(other.create("/mine", "", { acl: "creator" }))).to.be.instanceOf(InvalidAclError);
   });
 
-  it("may follow later, and lasts over a reconnect", async () => {
+  it("can be added after connecting and survives a reconnect", async () => {
     await using breakable = await startTestServer();
     await using bob = await connect(breakable.connectString);
     await bob.addAuth("digest", "bob:secret");
@@ -47,7 +47,7 @@ describe("a login of the client library", () => {
     expect((await bob.get("/bobs")).stat.version).to.equal(0);
   });
 
-  it("by an unknown scheme is refused at once", async () => {
+  it("with an unknown scheme is rejected immediately", async () => {
     const error = await rejection(
       connect(server.connectString, { auth: [{ scheme: "magic", auth: "bob:secret" }] }),
     );
@@ -55,7 +55,7 @@ describe("a login of the client library", () => {
     expect(error.message).to.equal('the server refuses the login by the scheme "magic"');
   });
 
-  it("by SASL DIGEST-MD5 makes the session a user of the servers", async () => {
+  it("with SASL DIGEST-MD5 gives the session the user's sasl identity", async () => {
     const sasl = { username: "bob", password: "bobsecret" };
     await using bob = await connect(server.connectString, { sasl });
     expect(await bob.whoAmI()).to.deep.include({ scheme: "sasl", id: "bob" });
@@ -69,11 +69,11 @@ describe("a login of the client library", () => {
   });
 });
 
-describe("TLS of the client library", () => {
+describe("TLS in the client library", () => {
   const folder = new URL("../fixtures/tls/", import.meta.url);
   const pem = (name: string): string => readFileSync(new URL(name, folder), "utf8");
 
-  it("shows the client's certificate and checks that of the server", async () => {
+  it("presents the client certificate and verifies the server certificate", async () => {
     const server = await startServer({
       config: {
         secureClientPort: 0,
@@ -87,7 +87,7 @@ describe("TLS of the client library", () => {
       const zk = await connect(place, { tls: own });
       expect((await zk.whoAmI()).map(({ scheme }) => scheme)).to.include("x509");
       await zk.close();
-      // Not after the session timeout, which mocha would not wait for.
+      // This must fail immediately, because mocha would time out long before the session timeout.
       const untrusted = connect(`${place},${place}`, { tls: true, sessionTimeoutMs: 600_000 });
       expect((await rejection(untrusted)).message).to.match(/certificate/);
       const broken = rejection(connect(place, { tls: { cert: "none" } }));
@@ -98,8 +98,8 @@ describe("TLS of the client library", () => {
   });
 });
 
-describe("a read-only session of the client library", () => {
-  it("reads from a server that is cut off, and finds another one that takes writes", async () => {
+describe("a read-only session in the client library", () => {
+  it("reads from a partitioned server and then switches to one that accepts writes", async () => {
     const config = { "readonlymode.enabled": true, localSessionsEnabled: true };
     await using three = await startTestServer({ servers: 3, config });
     const [lone, other] = three.servers.filter(({ isLeader }) => !isLeader);

@@ -7,7 +7,7 @@ import { sessionOf } from "../../src/client/zooKeeper.ts";
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
 
-describe("a request at which servers close the connection", () => {
+describe("a request that makes the server close the connection", () => {
   let server: TestServer;
   let zk: ZooKeeper;
 
@@ -23,7 +23,7 @@ describe("a request at which servers close the connection", () => {
     await server.stop();
   });
 
-  it("costs its caller alone if it is longer than servers take", async () => {
+  it("fails only its own caller if it exceeds the server's size limit", async () => {
     const before = zk.set("/a", "before");
     const long = rejection(
       zk.multiRead(Array.from({ length: 4000 }, () => ({ get: `/${"x".repeat(300)}` }))),
@@ -40,7 +40,7 @@ describe("a request at which servers close the connection", () => {
     expect((await after).version).to.equal(2);
   });
 
-  it("is given up after some tries if it is short, while others go on", async () => {
+  it("fails after several attempts if it is small, while other requests succeed", async () => {
     await server.load({ "/bad": "", "/a": "" });
     const fault = await server.fault({ do: "reset", on: { op: "get", path: "/bad" }, times: 0 });
     const bad = rejection(zk.get("/bad"));
@@ -52,7 +52,7 @@ describe("a request at which servers close the connection", () => {
     expect(fault.hits).to.have.length(8);
   });
 
-  it("leaves others their data as it was at the call, while they wait", async () => {
+  it("leaves queued requests with the data they had when they were submitted", async () => {
     const data = new Uint8Array([1]);
     await server.load({ "/b": "" });
     const long = rejection(zk.set("/a", new Uint8Array(2_000_000)));
@@ -63,7 +63,7 @@ describe("a request at which servers close the connection", () => {
     expect((await zk.get("/b")).data).to.deep.equal(new Uint8Array([1]));
   });
 
-  it("becomes shorter if it sets many watches again", async () => {
+  it("is split into smaller requests if it restores many watches", async () => {
     const watches = Array.from({ length: 600 }, (_, i) => zk.watch(`/a/${i}-${"ä".repeat(200)}`));
     const last = zk.watch("/a");
     await zk.exists("/a");
@@ -75,7 +75,7 @@ describe("a request at which servers close the connection", () => {
     await Promise.all(watches.map(async (watch) => watch.return()));
   });
 
-  it("harms no other if it cannot be written", async () => {
+  it("does not affect other requests if it cannot be serialized", async () => {
     const record = {
       path: "/a",
       get watch(): boolean {

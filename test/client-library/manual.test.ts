@@ -8,7 +8,7 @@ const manual = ["client.md", "client/recipes.md"]
   .join("\n");
 const examples = Array.from(manual.matchAll(/^```js\n(.*?)^```/gms), ([, code]) => code);
 
-/** Runs an example with the server at `place`. Resolves with the lines that it prints. */
+/** Runs an example against the server at `place`. Resolves with the lines that it prints. */
 async function run(example: string, place: string): Promise<string[]> {
   const code = example
     .replace(/^import (\{.*\}) from "zabra\/client";/m, "const $1 = client;")
@@ -23,9 +23,9 @@ async function run(example: string, place: string): Promise<string[]> {
   return lines;
 }
 
-describe("the manual of the client library", () => {
+describe("the client library's manual", () => {
   examples.forEach((example, i) => {
-    it(`has an example that prints what it says: ${i + 1}`, async () => {
+    it(`shows the actual output of example ${i + 1}`, async () => {
       await using server = await startTestServer();
       const said = Array.from(example.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm), ([, text]) => text);
       expect((await run(example, server.connectString)).join(", ")).to.equal(said.join(", "));

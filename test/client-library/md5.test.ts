@@ -3,8 +3,8 @@ import fc from "fast-check";
 import { createHash } from "node:crypto";
 import { md5 } from "../../src/client/browser/md5.ts";
 
-describe("the MD5 of the browser's client", () => {
-  it("is that of Node, around the ends of its blocks, too", () => {
+describe("the browser client's MD5 implementation", () => {
+  it("matches Node's, including at block boundaries", () => {
     const check = (bytes: Uint8Array): void => {
       expect(Buffer.from(md5(bytes)).toString("hex")).to.equal(createHash("md5").update(bytes).digest("hex"));
     };

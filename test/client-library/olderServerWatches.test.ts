@@ -43,7 +43,7 @@ class OlderServer {
       this.watches.onEvent({ type: EventType.NodeChildrenChanged, state: 3, path: "/a" }, -1n);
   }
 
-  /** Ends all watches, and returns the event types of each. */
+  /** Ends all watches and returns the event types that each one received. */
   async drain(...watches: Watch[]): Promise<string[][]> {
     await this.reply();
     this.watches.end(null);
@@ -66,7 +66,7 @@ describe("a plain and a recursive watch on one path, on a server before 3.9", ()
   });
 
   for (const isRecursiveFirst of [true, false])
-    it(`both get events if the ${isRecursiveFirst ? "recursive" : "plain"} one is first`, async () => {
+    it(`both receive events if the ${isRecursiveFirst ? "recursive" : "plain"} watch is added first`, async () => {
       const watches = [add(isRecursiveFirst), add(!isRecursiveFirst)];
       if (!isRecursiveFirst) watches.reverse();
       await server.reply();
@@ -74,7 +74,7 @@ describe("a plain and a recursive watch on one path, on a server before 3.9", ()
       expect(await server.drain(...watches)).to.deep.equal([["created"], ["children"]]);
     });
 
-  it("reports a write while the recursive watch is displaced as missed", async () => {
+  it("report a missed event for a write that occurs while the recursive watch is replaced", async () => {
     const recursive = add(true);
     add(false);
     await server.reply(2);
@@ -83,7 +83,7 @@ describe("a plain and a recursive watch on one path, on a server before 3.9", ()
   });
 
   for (const [replies, type] of ["children", "missed", "children"].entries())
-    it(`reports a write after ${replies} of the requests that remove the recursive watch`, async () => {
+    it(`report a write that follows ${replies} of the requests that remove the recursive watch`, async () => {
       const [plain, recursive] = [add(false), add(true)];
       await server.reply();
       await recursive.return();
@@ -92,7 +92,7 @@ describe("a plain and a recursive watch on one path, on a server before 3.9", ()
       expect(await server.drain(plain)).to.deep.equal([[type]]);
     });
 
-  it("leaves no watch on the server", async () => {
+  it("leave no watch on the server after both are removed", async () => {
     for (const watch of [add(false), add(true)]) await watch.return();
     await server.reply();
     expect(server.mode).to.equal(null);

@@ -13,10 +13,10 @@ import { rejection } from "./rejection.ts";
 
 const text = (data: Uint8Array): string => new TextDecoder().decode(data);
 
-/** What plain JavaScript may write where the types allow it not. */
+/** Bypasses the type checker to pass a value that plain JavaScript could pass. */
 const wrong = <T>(value: unknown): T => value as T;
 
-describe("options of the client library", () => {
+describe("client library options", () => {
   let server: TestServer;
   let zk: ZooKeeper;
 
@@ -129,7 +129,7 @@ describe("options of the client library", () => {
     ],
   };
   for (const [name, [run, message]] of Object.entries(refused))
-    it(`are refused with what to write: ${name}`, async () => {
+    it(`are rejected with a usage hint: ${name}`, async () => {
       const error = await rejection(Promise.resolve().then(run));
       expect(error).to.be.instanceOf(TypeError);
       expect(error.message).to.match(message);
@@ -155,13 +155,13 @@ describe("options of the client library", () => {
     "tls.cert without its key": [{ tls: { cert: "-----BEGIN X" } }, /cert without key; write both$/],
   };
   for (const [name, [options, message]] of Object.entries(places))
-    it(`are refused by connect with what to write: ${name}`, async () => {
+    it(`are rejected by connect with a usage hint: ${name}`, async () => {
       const error = await rejection(connect(server.connectString, wrong<ConnectOptions>(options)));
       expect(error).to.be.instanceOf(TypeError);
       expect(error.message).to.match(message).and.not.to.include("hunter2");
     });
 
-  it("may be undefined, and a stat may stand for its version", async () => {
+  it("can be undefined, and a stat can be passed to supply the version", async () => {
     await (
       await connect(server.connectString, { tls: false, ...wrong<object>({ sasl: undefined }) })
     ).close();
@@ -173,7 +173,7 @@ describe("options of the client library", () => {
     expect(text((await zk.get("/copy")).data)).to.equal("newest");
   });
 
-  it("let a recursive delete begin only at the version that they name", async () => {
+  it("start a recursive delete only if the given version matches", async () => {
     const error = await rejection(zk.delete("/d", { recursive: true, version: 7 }));
     expect(error.name).to.equal("BadVersionError");
     expect(await server.tree()).to.have.all.keys("/a", "/d", "/d/e");
@@ -181,7 +181,7 @@ describe("options of the client library", () => {
     expect(await server.tree()).to.have.all.keys("/a");
   });
 
-  it("and data of other views than bytes keep all of their bytes", async () => {
+  it("accept any typed array as data and preserve all of its bytes", async () => {
     await zk.set("/a", wrong(new Uint16Array([1, 0x203])));
     expect([...(await zk.get("/a")).data]).to.deep.equal([1, 0, 3, 2]);
   });

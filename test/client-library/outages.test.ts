@@ -23,7 +23,7 @@ import { VirtualEnsemble } from "./seeded/virtualEnsemble.ts";
 const { doubleBarrier, follow, joinGroup, keepSession, lock, queue, semaphore } = recipes;
 const outageMs = 3 * sessionTimeoutMs;
 
-describe("the client library in a long outage", () => {
+describe("the client library during a long outage", () => {
   let random: SeededRandom;
   let ensemble: VirtualEnsemble;
   let machine: ClientMachine;
@@ -55,7 +55,7 @@ describe("the client library in a long outage", () => {
     });
   }
 
-  /** Takes one of each kind of lock. */
+  /** Acquires one lock of each kind. */
   async function takeAll(zk: ZooKeeper): Promise<HeldLock[]> {
     return [
       await lock(zk, "/lock"),
@@ -143,7 +143,7 @@ describe("the client library in a long outage", () => {
       const zk = await machine.connect();
       await zk.create("/mine", "", { mode: "ephemeral" });
       const disks = disksOf();
-      // Two more elections put the client's zxid ahead of the epoch that the restored servers begin.
+      // Two more elections put the client's zxid ahead of the epoch that the restored servers will start.
       for (let i = 0; i < 2; i++) {
         ensemble.killAll(0);
         await sleep(1);
@@ -178,7 +178,7 @@ describe("the client library in a long outage", () => {
   });
 
   scenario("keeps its session on a follower that lacks the zxid that starts the epoch", async () => {
-    // One address, as behind a load balancer.
+    // Use a single address, as if behind a load balancer.
     let port = 1;
     const open = machine.open.bind(machine);
     machine.open = (server, events) => open({ ...server, port }, events);
@@ -565,7 +565,7 @@ describe("the client library in a long outage", () => {
     await sleep(100);
     const backup = ensemble.backUp();
     for (const each of held) await each.release();
-    // The restored servers begin a new epoch, so their zxid is ahead of the client's.
+    // The restored servers start a new epoch, so their zxid is ahead of the client's.
     ensemble.killAll(outageMs, backup);
     await sleep(outageMs);
     await takeAll(await connectOther());
@@ -622,7 +622,7 @@ describe("the client library in a long outage", () => {
     const otherMachine = new ClientMachine(ensemble, random);
     const [zk, other] = [await connectLongLived(), await connectLongLived(otherMachine)];
     await sleep(100);
-    // The other session must not see a zxid of the first restore.
+    // The other session must not see any zxid from the first restore.
     otherMachine.cutOff(100 * outageMs);
     const backups = [ensemble.backUp(), ensemble.backUp()];
     // Both restores start the same epoch, and the same number of transactions follows.
@@ -700,7 +700,7 @@ describe("the client library in a long outage", () => {
   });
 
   scenario("a member can rejoin a double barrier after another one has begun to leave", async () => {
-    // Sessions of one server have rising IDs, so the member that rejoins has the lowest name.
+    // Session IDs from one server are increasing, so the rejoining member's znode name sorts first.
     const clients: ZooKeeper[] = [];
     while (clients.length < 4) clients.push(await connectWith(machine, "a:1", { sessionTimeoutMs }));
     const [returner, slow, early, victim] = clients;

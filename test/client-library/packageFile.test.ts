@@ -14,7 +14,7 @@ describe("the built client library", () => {
     if (!existsSync(`${folder}client.js`)) throw new Error("dist/package is missing: run npm run build");
   });
 
-  it("loads no server, and has the same classes of errors as the package", async () => {
+  it("loads no server code and shares its error classes with the main package", async () => {
     const look = `
       const client = require("./client.js");
       const files = Object.keys(require.cache).map((path) => require("node:path").basename(path));
@@ -29,7 +29,7 @@ describe("the built client library", () => {
     expect(others).to.deep.equal([]);
   });
 
-  it("loads where `performance` itself has `now`, as on Bun", async () => {
+  it("loads when `now` is an own property of `performance`, as on Bun", async () => {
     const look = `
       const { performance } = require("node:perf_hooks");
       const prototype = Object.getPrototypeOf(performance);
@@ -41,7 +41,7 @@ describe("the built client library", () => {
     expect(stdout.trim()).to.equal("function function");
   });
 
-  /** A word that only the code of that recipe has. */
+  /** For each recipe, a string that appears only in that recipe's code. */
   const words = [
     "__READ__",
     "lease-",
@@ -53,7 +53,7 @@ describe("the built client library", () => {
     "cacheTree",
   ];
 
-  it("costs a web page under 25 KB compressed, and no recipe that it does not import", async () => {
+  it("bundles to under 25 KB compressed and excludes recipes that are not imported", async () => {
     const bundled = async (names: string): Promise<string> => {
       const stdin = { contents: `export { ${names} } from "zabra/client";`, resolveDir: folder + "../.." };
       const { outputFiles } = await build({ stdin, bundle: true, write: false, minify: true, format: "esm" });
@@ -66,7 +66,7 @@ describe("the built client library", () => {
     expect(words.filter((word) => one.includes(word))).to.deep.equal(["lease-"]);
   });
 
-  it("has all recipes in /client.js, and none in the console's page", () => {
+  it("includes all recipes in /client.js and none in the console's bundle", () => {
     const found = (name: string): string[] => {
       const code = readFileSync(`${folder}../console/${name}`, "utf8");
       return [...words, "./client.js"].filter((word) => code.includes(word));
@@ -75,7 +75,7 @@ describe("the built client library", () => {
     expect(found("console.js")).to.deep.equal([]);
   });
 
-  it("is zabra/client, and a bundler for browsers gets the one without Node", async () => {
+  it("resolves as zabra/client, and to the browser build when bundled for browsers", async () => {
     const look = `
       import { connect, NoNodeError } from "zabra/client";
       import * as all from "zabra";
@@ -92,7 +92,7 @@ describe("the built client library", () => {
       const { outputFiles } = await build({ stdin, bundle: true, write: false });
       const refusal = new Promise((tell) => {
         const { Reflect, Symbol, TextEncoder, TextDecoder } = globalThis;
-        // As in a test with a DOM, which has both worlds.
+        // Simulate a DOM test environment, which has both browser and Node globals.
         const process = {};
         runInNewContext(outputFiles[0].text, { Reflect, Symbol, TextEncoder, TextDecoder, process, tell });
       });

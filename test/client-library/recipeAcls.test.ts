@@ -6,7 +6,7 @@ import { rejection } from "./rejection.ts";
 
 type Recipe = (zk: client.ZooKeeper, path: string, options: client.AclOptions) => Promise<unknown>;
 
-/** Each entry leaves its znodes in place. */
+/** Each entry runs a recipe without cleaning up its znodes. */
 const recipes: Record<string, Recipe> = {
   lock: client.lock,
   elect: client.elect,
@@ -44,7 +44,7 @@ function recordAcls(zk: client.ZooKeeper): unknown[] {
   return acls;
 }
 
-describe("the ACL option of recipes", () => {
+describe("recipe ACL option", () => {
   let server: TestServer;
   let owner: client.ZooKeeper;
   let stranger: client.ZooKeeper;
@@ -83,14 +83,14 @@ describe("the ACL option of recipes", () => {
     });
   }
 
-  it("rejects a stranger's put and take", async () => {
+  it("rejects queue put and take from an unauthorized client", async () => {
     await client.queue(owner, "/private/jobs", { acl: "creator" }).put("job");
     const jobs = client.queue(stranger, "/private/jobs");
     expect(await rejection(jobs.put("other"))).to.be.instanceOf(client.NoAuthError);
     expect(await rejection(jobs.take())).to.be.instanceOf(client.NoAuthError);
   });
 
-  it("hands a lock from one listed identity to another", async () => {
+  it("hands off a lock between two identities listed in the ACL", async () => {
     const entries = [owner, stranger].map(async (zk, i) => {
       await zk.create(`/identity-${i}`, "", { acl: "creator" });
       return (await zk.getAcl(`/identity-${i}`)).acl;
@@ -109,7 +109,7 @@ describe("the ACL option of recipes", () => {
     expect((await owner.getAcl(held.path)).acl[0].scheme).to.equal("digest");
   });
 
-  it("uses existing paths below a parent that denies creates", async () => {
+  it("uses existing paths under a parent that denies create permission", async () => {
     for (const name of ["jobs", "jobs-locks", "leases"])
       await owner.create(`/provisioned/${name}`, "", { parents: true });
     await owner.setAcl("/provisioned", "read");
@@ -118,7 +118,7 @@ describe("the ACL option of recipes", () => {
     expect(await rejection(client.lock(owner, "/provisioned/missing"))).to.be.instanceOf(client.NoAuthError);
   });
 
-  it("rejects an ACL with which a lock could not be released", async () => {
+  it("rejects an ACL that would prevent releasing the lock", async () => {
     for (const acl of ["read", [], [{ scheme: "world", id: "anyone", perms: "crw" }]] as const)
       expect(String(await rejection(client.lock(owner, "/unusable", { acl })))).to.match(
         /^TypeError: acl is .*at least "cdrw"$/,
@@ -129,7 +129,7 @@ describe("the ACL option of recipes", () => {
   it("protects an unused lock whose parent has a persistent child", async () => {
     await owner.create("/billing/keep", "", { acl: "creator", parents: true });
     await (await client.lock(owner, "/billing/lock", { acl: "creator" })).release();
-    // The server does this to an empty container.
+    // Simulate the server deleting the empty container.
     await owner.delete("/billing/lock").catch(unless(client.NoNodeError, undefined));
     expect(await rejection(stranger.delete("/billing"))).to.be.instanceOf(client.NotEmptyError);
     expect(await rejection(stranger.delete("/billing/keep"))).to.be.instanceOf(client.NoAuthError);

@@ -7,7 +7,7 @@ import { rejection } from "./rejection.ts";
 const { barrier, cacheChildren, cacheTree, counter, doubleBarrier, joinGroup, queue, semaphore } = client;
 const textOf = (data: Uint8Array | undefined): string => new TextDecoder().decode(data);
 
-/** Counts the lists that a client asks for, and the names in them. */
+/** Counts a client's `children` calls and the total number of names they return. */
 function countLists(zk: client.ZooKeeper): { lists: number; names: number } {
   const count = { lists: 0, names: 0 };
   const children = zk.children.bind(zk);
@@ -20,13 +20,13 @@ function countLists(zk: client.ZooKeeper): { lists: number; names: number } {
   return count;
 }
 
-describe("the recipes of the client library", () => {
+describe("client library recipes", () => {
   let server: TestServer;
   let zk: client.ZooKeeper;
   let sessions: client.ZooKeeper[];
 
   async function session(): Promise<client.ZooKeeper> {
-    // With a chroot, so that each recipe shows that it minds one.
+    // Use a chroot to verify that every recipe honors it.
     const opened = await client.connect(`${server.connectString}/app`);
     sessions.push(opened);
     return opened;
@@ -39,7 +39,7 @@ describe("the recipes of the client library", () => {
   const hasChildren = (path: string, count: number): Promise<void> =>
     until(async () => (await zk.exists(path))?.numChildren === count);
 
-  /** Resolves when each session has done what it has heard of. */
+  /** Waits until every session has processed its pending notifications. */
   async function settle(): Promise<void> {
     for (let i = 0; i < 10; i++) await Promise.all(sessions.map((each) => each.sync()));
   }
@@ -62,7 +62,7 @@ describe("the recipes of the client library", () => {
 
   after(() => server.stop());
 
-  it("refuse what cannot be, and say what to write", async () => {
+  it("reject invalid arguments with a message that suggests a fix", async () => {
     const wrong = { timeout: 5 } as never;
     const calls: (() => unknown)[] = [
       () => client.readLock(zk, "/a", wrong),
@@ -99,7 +99,7 @@ describe("the recipes of the client library", () => {
     expect(await zk.children("/")).to.deep.equal([]);
   });
 
-  it("give up data that servers do not take, and name the limit", async () => {
+  it("fail on oversized data with an error that mentions jute.maxbuffer", async () => {
     const data = new Uint8Array(2_000_000);
     const calls = [
       () => queue(zk, "/jobs").put(data),
@@ -109,7 +109,7 @@ describe("the recipes of the client library", () => {
     for (const call of calls) expect((await rejection(call())).message).to.include("jute.maxbuffer");
   });
 
-  it("let readers share a lock, and a reader wait behind a writer that waits", async () => {
+  it("let readers share a lock and queue a new reader behind a waiting writer", async () => {
     const readers = [await client.readLock(zk, "/rw"), await client.readLock(await session(), "/rw")];
     const order: string[] = [];
     const use = async (name: string, taking: Promise<client.HeldLock>): Promise<void> => {
@@ -128,7 +128,7 @@ describe("the recipes of the client library", () => {
     expect(order).to.deep.equal(["writer", "reader"]);
   });
 
-  it("wake two at most of those who wait for a lease, whichever lease is returned", async () => {
+  it("wake at most two semaphore waiters when any lease is released", async () => {
     const leases = [await semaphore(zk, "/s", { leases: 2 }), await semaphore(zk, "/s", { leases: 2 })];
     const others = await Promise.all(Array.from({ length: 6 }, session));
     const counts = others.map(countLists);
@@ -142,7 +142,7 @@ describe("the recipes of the client library", () => {
     expect(counts.filter(({ lists }) => lists > 0)).to.have.length(2);
   });
 
-  it("let those pass whose barrier is lifted and raised again at once", async () => {
+  it("release waiters when a barrier is removed and immediately recreated", async () => {
     await barrier(zk, "/gates/a").raise();
     await barrier(zk, "/gates/a").raise();
     const waiting = barrier(await session(), "/gates/a").wait();
@@ -152,7 +152,7 @@ describe("the recipes of the client library", () => {
     expect(await zk.children("/gates")).to.deep.equal(["a"]);
   });
 
-  it("let nobody into a double barrier by the sign of a round whose members have crashed", async () => {
+  it("ignore a stale double barrier ready znode left by crashed members", async () => {
     await zk.create("/round/ready", "", { parents: true });
     let hasEntered = false;
     const first = doubleBarrier(zk, "/round", { members: 2 }).finally(() => (hasEntered = true));
@@ -163,7 +163,7 @@ describe("the recipes of the client library", () => {
     expect(await zk.children("/round")).to.deep.equal([]);
   });
 
-  it("write once, and tell of a lost answer by null", async () => {
+  it("apply a writeOnce exactly once and return null if the reply is lost", async () => {
     await zk.create("/a");
     await client.writeOnce(zk, []);
     for (const [fault, isLost] of [
@@ -179,7 +179,7 @@ describe("the recipes of the client library", () => {
     expect(await zk.children("/zabra-receipts")).to.deep.equal([]);
   });
 
-  it("count each add of many sessions, and refuse a znode that is no counter", async () => {
+  it("count every concurrent increment and reject a znode that is not a counter", async () => {
     const all = await Promise.all(Array.from({ length: 8 }, session));
     const sums = await Promise.all(all.flatMap((each) => [1, 2, 3].map(() => counter(each, "/c/n").add())));
     expect(new Set(sums).size).to.equal(24);
@@ -189,7 +189,7 @@ describe("the recipes of the client library", () => {
     expect((await rejection(counter(zk, "/text").add())).message).to.match(/^\/text holds 2 bytes/);
   });
 
-  it("list each name of a long queue once for each taker, and hand out the items in order", async () => {
+  it("deliver a long queue in order, listing each item once per consumer", async () => {
     const count = 300;
     const jobs = queue(zk, "/jobs");
     await Promise.all(Array.from({ length: count }, (_, i) => jobs.put(`${i}`)));
@@ -208,11 +208,11 @@ describe("the recipes of the client library", () => {
       return numbers;
     };
     expect(new Set((await Promise.all(takers.map(work))).flat()).size).to.equal(count);
-    // The rest are lists of the locks.
+    // Names in excess of `count` come from listing the locks.
     for (const { names } of counts) expect(names).to.be.below(4 * count);
   });
 
-  it("wake two at most of the takers that wait, and hand an item on that is not done", async () => {
+  it("wake at most two waiting consumers and redeliver an unfinished item", async () => {
     const takers = await Promise.all(Array.from({ length: 6 }, session));
     const counts = takers.map(countLists);
     const ending = new AbortController();
@@ -239,7 +239,7 @@ describe("the recipes of the client library", () => {
     expect(await zk.children("/jobs")).to.have.length(1);
   });
 
-  it("delete no member that has taken the id of one whose znode was deleted", async () => {
+  it("do not delete a new group member that reuses the ID of a deleted member", async () => {
     const first = await joinGroup(zk, "/group", { id: "a" });
     const second = joinGroup(zk, "/group", { id: "a", data: "second" });
     const lost = once(first.lost, "abort");
@@ -249,7 +249,7 @@ describe("the recipes of the client library", () => {
     expect(textOf((await zk.get("/group/a")).data)).to.equal("second");
   });
 
-  it("cache what the session may read, until it ends", async () => {
+  it("cache only readable znodes and stop updating when the session ends", async () => {
     const owner = await session();
     await owner.addAuth("digest", "bob:secret");
     await owner.create("/t/open/below", "1", { parents: true });

@@ -1,4 +1,4 @@
-// SEEDS=100 runs as many seeds for each recipe, and FIRST_SEED=7 begins with that one.
+// Set SEEDS=100 to run 100 seeds per recipe, and FIRST_SEED=7 to start at seed 7.
 import { expect } from "chai";
 import { ConnectionLossError, type ZooKeeper } from "../../src/client/clientNames.ts";
 import * as recipes from "../../src/client/recipes.ts";
@@ -11,9 +11,9 @@ const seeds = Number(process.env["SEEDS"] ?? 1);
 const firstSeed = Number(process.env["FIRST_SEED"] ?? 1);
 const stories = { ...holderStories, ...barrierStories, ...dataStories };
 
-describe("under lost replies, expiries, pauses, partitions, closes, long outages and data loss", () => {
+describe("recipes under lost replies, expirations, pauses, partitions, closes, long outages and data loss", () => {
   for (const [index, [name, story]] of Object.entries(stories).entries())
-    it(`the recipe is safe, recovers in bounded time and leaves no znode behind: ${name}`, async () => {
+    it(`stay safe, recover in bounded time and leak no znodes: ${name}`, async () => {
       const met = { successes: 0, expiries: 0, lostAnswers: 0 };
       for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
         const outage = outages[(seed + index) % outages.length];
@@ -38,7 +38,7 @@ describe("under lost replies, expiries, pauses, partitions, closes, long outages
     ["writeOnce", { writeOnce: repeatBlindly }, /a write is done twice/],
   ];
   for (const [name, change, finding] of broken)
-    it(`the checks find a recipe that is broken: ${name}`, async () => {
+    it(`fail the checks when deliberately broken: ${name}`, async () => {
       const found = await new SeededRun(1, "no outage").play(stories[name], { ...recipes, ...change });
       expect(found.join("\n")).to.match(finding);
     });

@@ -3,13 +3,14 @@ import { BadVersionError, connect, ReconfigDisabledError } from "../../src/clien
 import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
 
-describe("the members of an ensemble in the client library", () => {
-  it("are read and changed, also below a chroot", async () => {
+describe("client library reconfiguration", () => {
+  it("reads and changes the ensemble membership, even with a chroot", async () => {
     await using three = await startTestServer({
       servers: 3,
       config: { reconfigEnabled: true, skipACL: "yes" },
     });
-    // Who is connected to a member that leaves, or to a follower whose leader leaves, loses the answer.
+    // Connect to the leader and remove a follower. A client loses the reply if its own server is removed, or
+    // if it is connected to a follower and the leader is removed.
     const [leader] = three.servers.filter(({ isLeader }) => isLeader);
     const [{ id }] = three.servers.filter(({ isLeader }) => !isLeader);
     await using zk = await connect(`${leader.connectString}/app`);
@@ -27,7 +28,7 @@ describe("the members of an ensemble in the client library", () => {
     expect(joined.servers).to.deep.equal(before.servers);
   });
 
-  it("are not changed where that is off", async () => {
+  it("is rejected when reconfig is disabled", async () => {
     await using server = await startTestServer();
     await using zk = await connect(server.connectString);
     expect(await rejection(zk.reconfigure({ leave: [1] }))).to.be.instanceOf(ReconfigDisabledError);

@@ -1,4 +1,4 @@
-/** Resolves with the error that a promise rejects with. Rejects if it resolves. */
+/** Returns the rejection reason of `promise`. Throws if the promise resolves. */
 export async function rejection(promise: Promise<unknown>): Promise<Error> {
   const value = await promise.then(
     (resolved) => ({ resolved }),

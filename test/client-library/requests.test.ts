@@ -15,7 +15,7 @@ import { rejection } from "./rejection.ts";
 
 const text = (data: Uint8Array): string => new TextDecoder().decode(data);
 
-describe("requests of the client library", () => {
+describe("client library requests", () => {
   let server: TestServer;
   let zk: ZooKeeper;
 
@@ -48,13 +48,13 @@ describe("requests of the client library", () => {
     expect(await zk.exists("/a")).to.equal(null);
   });
 
-  it("name the children in their order", async () => {
+  it("list children in sorted order", async () => {
     for (const name of ["c", "a", "b"]) await zk.create(`/${name}`);
     expect(await zk.children("/")).to.deep.equal(["a", "b", "c", "zookeeper"]);
     expect(await zk.children("/a")).to.deep.equal([]);
   });
 
-  it("create znodes of each mode", async () => {
+  it("create znodes in every create mode", async () => {
     expect(await zk.create("/s-", "", { mode: "persistent-sequential" })).to.match(/^\/s-\d{10}$/);
     await zk.create("/d");
     expect(await zk.create("/d/", "", { mode: "persistent-sequential" })).to.match(/^\/d\/\d{10}$/);
@@ -67,7 +67,7 @@ describe("requests of the client library", () => {
     expect((await modes).message).to.match(/^mode is "sequential"; write one of persistent,/);
   });
 
-  it("create the parents that are missing", async () => {
+  it("create missing parents", async () => {
     await zk.create("/a/b/c", "x", { parents: true });
     expect(text((await zk.get("/a/b/c")).data)).to.equal("x");
     await zk.create("/a/b/d", "y", { parents: true, acl: "read" });
@@ -86,7 +86,7 @@ describe("requests of the client library", () => {
     expect(stat.aversion).to.equal(1);
   });
 
-  it("delete a znode with all below it", async () => {
+  it("delete a znode recursively", async () => {
     await server.load({ "/a": "", "/a/b": "", "/a/b/c": "", "/a/d": "", "/ax": "" });
     expect(await rejection(zk.delete("/a"))).to.be.instanceOf(NotEmptyError);
     await zk.delete("/a", { recursive: true });
@@ -96,7 +96,7 @@ describe("requests of the client library", () => {
     expect(await server.tree()).to.have.all.keys("/ax");
   });
 
-  it("carry out all operations of a multi, or none", async () => {
+  it("apply a multi atomically", async () => {
     await zk.create("/a", "old");
     await zk.create("/c");
     const results = await zk.multi([
@@ -118,7 +118,7 @@ describe("requests of the client library", () => {
     expect(await server.tree()).to.deep.equal({ "/a": "y", "/b": "x" });
   });
 
-  it("read several znodes at the same moment", async () => {
+  it("read several znodes atomically", async () => {
     await server.load({ "/a": "x", "/a/d": "", "/a/c": "" });
     const [data, children, missing] = await zk.multiRead([{ get: "/a" }, { children: "/a" }, { get: "/b" }]);
     expect("data" in data && text(data.data)).to.equal("x");
@@ -128,7 +128,7 @@ describe("requests of the client library", () => {
     expect([names, stat.numChildren]).to.deep.equal([["c", "d"], 2]);
   });
 
-  it("fail with an error that has ZooKeeper's name, code and the path", async () => {
+  it("fail with an error that includes the ZooKeeper error name, code and path", async () => {
     const error = await rejection(zk.get("/none"));
     expect(error).to.be.instanceOf(ZooKeeperError).and.instanceOf(NoNodeError);
     expect(error).to.include({ name: "NoNodeError", code: -101, path: "/none" });
@@ -137,7 +137,7 @@ describe("requests of the client library", () => {
     expect(await rejection(zk.get("none"))).to.include({ name: "BadArgumentsError", code: -8, path: "none" });
   });
 
-  it("find the session's ephemeral znodes, and count those below a path", async () => {
+  it("list the session's ephemeral znodes and count the descendants of a path", async () => {
     const inside = await connect(`${server.connectString}/app`);
     await server.load({ "/app/a/b": "", "/app/ax": "" });
     await inside.create("/a/mine", "", { mode: "ephemeral" });
@@ -149,12 +149,12 @@ describe("requests of the client library", () => {
     await inside.close();
   });
 
-  it("refuse a path that would cost the connection", async () => {
+  it("reject a path so long that the server would close the connection", async () => {
     const error = await rejection(zk.get(`/${"a".repeat(2_000_000)}`));
     expect(error.message).to.match(/^a text of 2000001 characters is no path of a znode; /);
   });
 
-  it("see a chroot as the root", async () => {
+  it("resolve paths relative to the chroot", async () => {
     const inside = await connect(`${server.connectString}/app/one`);
     expect(await inside.create("/a", "x", { parents: true })).to.equal("/a");
     expect(await inside.children("/")).to.deep.equal(["a"]);
@@ -166,7 +166,7 @@ describe("requests of the client library", () => {
     expect(await zk.children("/app/one")).to.include.members(["a", "b"]);
   });
 
-  it("listen once to a signal that many of them have", async () => {
+  it("add only one abort listener to a shared signal", async () => {
     const { signal } = new AbortController();
     const asked = Promise.all(Array.from({ length: 20 }, async () => zk.exists("/", { signal })));
     expect(getEventListeners(signal, "abort")).to.have.length(1);
@@ -174,7 +174,7 @@ describe("requests of the client library", () => {
     expect(getEventListeners(signal, "abort")).to.have.length(0);
   });
 
-  it("reject with the reason of a signal", async () => {
+  it("reject with the signal's abort reason", async () => {
     const reason = new Error("enough");
     expect(await rejection(zk.get("/", { signal: AbortSignal.abort(reason) }))).to.equal(reason);
     await server.fault({ do: "silence" });

@@ -1,19 +1,19 @@
 import { expect } from "chai";
 import { ServerList } from "../../src/client/serverList.ts";
 
-describe("the servers of the client library", () => {
+describe("client library server list", () => {
   const servers = ["a", "b", "c"].map((host) => ({ host, port: 1 }));
   const take = (list: ServerList, count: number): string =>
     Array.from({ length: count }, () => list.take().host).join("");
 
-  it("are tried in random order, each once in a round", () => {
+  it("tries each server once per round, in random order", () => {
     const orders = new Set(Array.from({ length: 200 }, () => take(new ServerList(servers, Math.random), 3)));
     expect([...orders].toSorted()).to.deep.equal(["abc", "acb", "bac", "bca", "cab", "cba"]);
     const order = take(new ServerList(servers, () => 0), 6);
     expect(order.slice(3)).to.equal(order.slice(0, 3));
   });
 
-  it("are left alone for longer after each round without success", () => {
+  it("backs off longer after each failed round", () => {
     const list = new ServerList(servers, () => 0);
     const pauses = Array.from({ length: 25 }, () => {
       const { pauseMs } = list;

@@ -14,7 +14,7 @@ import { patience } from "../support/patience.ts";
 
 const idOf = (zk: ZooKeeper): string => formatHex(zk.session.id);
 
-describe("a session of the client library", () => {
+describe("client library session", () => {
   let server: TestServer;
   let zk: ZooKeeper;
 
@@ -34,7 +34,7 @@ describe("a session of the client library", () => {
 
   after(() => server.stop());
 
-  it("has an id and a state, and ends with close", async () => {
+  it("exposes its ID and state, and ends on close()", async () => {
     expect(zk.session.id).not.to.equal(0n);
     expect(zk.session.state).to.equal("connected");
     await zk.create("/mine", "", { mode: "ephemeral" });
@@ -48,7 +48,7 @@ describe("a session of the client library", () => {
     await zk.close();
   });
 
-  it("is closed at the end of its block", async () => {
+  it("is closed at the end of an await using block", async () => {
     let ended: Promise<{ reason: string }>;
     {
       await using other = await connect(server.connectString);
@@ -59,7 +59,7 @@ describe("a session of the client library", () => {
     expect(await zk.exists("/mine")).to.equal(null);
   });
 
-  it("lives on over a lost connection", async () => {
+  it("survives a connection loss", async () => {
     const { id } = zk.session;
     await zk.create("/mine", "", { mode: "ephemeral" });
     await server.disconnect(idOf(zk));
@@ -67,7 +67,7 @@ describe("a session of the client library", () => {
     expect(zk.session).to.include({ id, state: "connected" });
   });
 
-  it("never sends a write again whose answer was lost", async () => {
+  it("never resends a write whose reply was lost", async () => {
     const fault = await server.fault({ do: "lose-reply", on: { op: "create" }, times: 1 });
     const error = await rejection(zk.create("/q-", "", { mode: "persistent-sequential" }));
     expect(error).to.be.instanceOf(ConnectionLossError).and.to.include({ path: "/q-", code: -4 });
@@ -75,18 +75,18 @@ describe("a session of the client library", () => {
     expect(Object.keys(await server.tree())).to.have.length(1);
   });
 
-  it("sends reads again, and then the writes that wait for a connection", async () => {
+  it("resends reads after a reconnect, then sends queued writes", async () => {
     await zk.create("/a", "old");
     await server.fault({ do: "lose-reply", on: { op: "get" }, times: 1 });
     const read = zk.get("/a");
-    // The second write is made while there is no connection.
+    // The second write is issued while the client is disconnected.
     const write = rejection(zk.set("/a", "lost")).then(() => zk.set("/a", "new"));
     expect(new TextDecoder().decode((await read).data)).to.match(/^(old|lost)$/);
     await write;
     expect(await server.tree()).to.deep.equal({ "/a": "new" });
   });
 
-  it("tells all callers when it has expired", async () => {
+  it("rejects pending and new requests after it expires", async () => {
     await server.fault({ do: "silence", on: { session: idOf(zk) } });
     const write = rejection(zk.create("/a"));
     const read = rejection(zk.get("/"));
@@ -99,7 +99,7 @@ describe("a session of the client library", () => {
     expect(zk.session.state).to.equal("expired");
   });
 
-  it("notices a server that has fallen silent", async () => {
+  it("detects an unresponsive server", async () => {
     await using strict = await startTestServer({ config: { minSessionTimeout: 300 } });
     await using quick = await connect(strict.connectString, {
       sessionTimeoutMs: Math.round(300 * patience()),
@@ -139,7 +139,7 @@ describe("a session of the client library", () => {
     }
   });
 
-  it("is not opened where no server answers, and says why", async () => {
+  it("fails to open with a descriptive error when no server is reachable", async () => {
     const gone = await startTestServer();
     await gone.stop();
     const error = await rejection(connect(gone.connectString, { sessionTimeoutMs: 100 }));
@@ -153,7 +153,7 @@ describe("a session of the client library", () => {
     expect((await rejection(connect("a:b"))).message).to.match(/^"a:b" in the connect string is no server; /);
   });
 
-  it("closes without a server", async () => {
+  it("closes while the server is down", async () => {
     const gone = await startTestServer();
     const lonely = await connect(gone.connectString);
     await gone.stop();
@@ -164,7 +164,7 @@ describe("a session of the client library", () => {
     expect(await rejection(lonely.delete("/a"))).to.be.instanceOf(SessionExpiredError);
   });
 
-  it("moves to another server when its own stops", async () => {
+  it("fails over to another server when the current server stops", async () => {
     await using three = await startTestServer({ servers: 3 });
     await using moving = await connect(three.connectString);
     const { id } = moving.session;

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import type { ClientWorld } from "../../src/client/clientWorld.ts";
 import { SessionProof } from "../../src/client/sessionProof.ts";
 
-describe("the proof that a session lives", () => {
+describe("session liveness verification", () => {
   let nowMs: number;
   let due: { readonly atMs: number; readonly run: () => void } | null;
   let log: string[];
@@ -30,7 +30,7 @@ describe("the proof that a session lives", () => {
     });
   });
 
-  /** Lets the timers run until a moment. */
+  /** Advances the clock to `ms`, running the timers that are due. */
   async function until(ms: number): Promise<void> {
     while (due !== null && due.atMs <= ms) {
       const { atMs, run } = due;
@@ -41,7 +41,7 @@ describe("the proof that a session lives", () => {
     nowMs = ms;
   }
 
-  it("is asked for each third of the timeout, while something is held", async () => {
+  it("runs every third of the session timeout while a lock is held", async () => {
     await until(5000);
     expect(log).to.deep.equal([]);
     proof.note(5000);
@@ -59,7 +59,7 @@ describe("the proof that a session lives", () => {
     expect(proof.isFresh).to.equal(false);
   });
 
-  it("makes the session leave a server that does not answer, and then ends what is held", async () => {
+  it("switches away from an unresponsive server, then reports held locks as lost", async () => {
     proof.whenTooOld(() => log.push(`lost at ${nowMs}`));
     await until(10_000);
     expect(log).to.deep.equal(["asked at 1000", "moved at 2000", "lost at 3000"]);

@@ -13,7 +13,7 @@ import {
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
 
-/** Reads as many events as there are expected ones, as `type path`. */
+/** Reads up to `count` events, formatted as `type path`. */
 async function read(watch: Watch, count: number): Promise<string[]> {
   const events: string[] = [];
   while (events.length < count) {
@@ -24,7 +24,7 @@ async function read(watch: Watch, count: number): Promise<string[]> {
   return events;
 }
 
-describe("a watch of the client library", () => {
+describe("client library watch", () => {
   let server: TestServer;
   let zk: ZooKeeper;
   let other: ZooKeeper;
@@ -51,7 +51,7 @@ describe("a watch of the client library", () => {
     await server.disconnect(formatHex(zk.session.id));
   };
 
-  it("tells what happens to a znode and to its children", async () => {
+  it("reports changes to a znode and its children", async () => {
     const watch = zk.watch("/a");
     await other.create("/a");
     await other.set("/a", "x");
@@ -67,7 +67,7 @@ describe("a watch of the client library", () => {
     ]);
   });
 
-  it("tells what happens below a znode if it is recursive", async () => {
+  it("reports changes to descendants when recursive", async () => {
     const watch = zk.watch("/a", { recursive: true });
     const all = zk.watch("/", { recursive: true });
     const plain = zk.watch("/a/b");
@@ -84,14 +84,14 @@ describe("a watch of the client library", () => {
     expect(await read(plain, 3)).to.deep.equal(["created /a/b", "children /a/b", "changed /a/b"]);
   });
 
-  it("has the zxid of the change", async () => {
+  it("includes the zxid of the change in the event", async () => {
     const watch = zk.watch("/a");
     await other.create("/a");
     const { value } = await watch.next();
     expect(value?.zxid).to.equal((await other.exists("/a"))?.czxid);
   });
 
-  it("misses nothing that comes after a read, because its request goes first", async () => {
+  it("is registered before a subsequent read, so it misses no later change", async () => {
     await other.create("/a", "0");
     const watch = zk.watch("/a");
     const { stat } = await zk.get("/a");
@@ -100,10 +100,10 @@ describe("a watch of the client library", () => {
     expect(value?.zxid).to.be.greaterThan(Number(stat.mzxid));
   });
 
-  it("goes on after a reconnect, and says that it has missed something", async () => {
+  it("reports missed events and continues after a reconnect", async () => {
     const watch = zk.watch("/a");
     await zk.exists("/a");
-    // The event is still on its way when the connection is lost.
+    // The event is still in flight when the connection is lost.
     await server.fault({ do: "delay-event", ms: 60_000 });
     await other.create("/a");
     await cut();
@@ -113,7 +113,7 @@ describe("a watch of the client library", () => {
     expect(await read(watch, 1)).to.deep.equal(["changed /a"]);
   });
 
-  it("has missed nothing if nothing was written meanwhile", async () => {
+  it("reports no missed events if nothing was written while disconnected", async () => {
     const watch = zk.watch("/a");
     await zk.exists("/a");
     await cut();
@@ -122,7 +122,7 @@ describe("a watch of the client library", () => {
     expect(await read(watch, 1)).to.deep.equal(["created /a"]);
   });
 
-  it("has missed something if nobody reads it for long", async () => {
+  it("reports missed events if the consumer falls too far behind", async () => {
     const watch = zk.watch("/a");
     await other.create("/a");
     for (let i = 0; i < 20; i++)
@@ -132,7 +132,7 @@ describe("a watch of the client library", () => {
     await watch.return();
   });
 
-  it("is removed when its reader stops", async () => {
+  it("is removed from the server when its last consumer stops", async () => {
     const watches = async (): Promise<number | undefined> =>
       (await server.sessions()).find(({ id }) => id === formatHex(zk.session.id))?.watches;
     const first = zk.watch("/a");
@@ -155,7 +155,7 @@ describe("a watch of the client library", () => {
     expect(await read(second, 1)).to.deep.equal(["end"]);
   });
 
-  it("continues when a watch of the other kind on its path is added and removed", async () => {
+  it("keeps working when a watch with the other mode is added and removed on the same path", async () => {
     await other.create("/a");
     const recursive = zk.watch("/a", { recursive: true });
     const plain = zk.watch("/a");
@@ -170,12 +170,12 @@ describe("a watch of the client library", () => {
     expect((await server.sessions(zk.session.id))[0].watches).to.equal(0);
   });
 
-  it("makes a cache reject if the server does not support it", async () => {
+  it("causes a cache to fail if the server does not support persistent watches", async () => {
     await server.fault({ do: "error", code: "Unimplemented", on: { op: "watch" } });
     expect(await rejection(cacheTree(zk, "/a"))).to.be.instanceOf(UnimplementedError);
   });
 
-  it("makes a lock reject and delete its znode if the server does not support it", async () => {
+  it("causes a lock to fail and clean up if the server does not support persistent watches", async () => {
     await server.fault({ do: "error", code: "Unimplemented", on: { op: "watch" } });
     expect(await rejection(lock(zk, "/a"))).to.be.instanceOf(UnimplementedError);
     await lock(other, "/a");
@@ -198,7 +198,7 @@ describe("a watch of the client library", () => {
     expect(await read(watch, 1)).to.deep.equal(["missed /a"]);
   });
 
-  it("ends with a closed session, and rejects after an expired one", async () => {
+  it("ends when the session is closed and rejects when the session expires", async () => {
     const watch = zk.watch("/a");
     const reading = read(watch, 1);
     const lost = rejection(other.watch("/a").next());
@@ -209,7 +209,7 @@ describe("a watch of the client library", () => {
     expect(await reading).to.deep.equal(["end"]);
   });
 
-  it("sees paths below a chroot", async () => {
+  it("reports paths relative to the chroot", async () => {
     await other.create("/app");
     const inside = await connect(`${server.connectString}/app`);
     const watch = inside.watch("/", { recursive: true });

@@ -26,7 +26,7 @@ describe("the client library over WebSocket", () => {
 
   after(() => server.stop());
 
-  it("does the same as over TCP, also with many requests and large data", async () => {
+  it("handles many concurrent requests with large payloads", async () => {
     const data = new Uint8Array(500_000).fill(7);
     await zk.create("/large", data, { parents: true });
     const all = await Promise.all(Array.from({ length: 100 }, () => zk.get("/large")));
@@ -34,7 +34,7 @@ describe("the client library over WebSocket", () => {
     expect(Object.keys(await server.tree())).to.deep.equal(["/app", "/app/large"]);
   });
 
-  it("keeps the session and its watches when a server cuts the connection", async () => {
+  it("keeps the session and its watches when the server closes the connection", async () => {
     const { id } = zk.session;
     const watch = zk.watch("/a");
     await zk.create("/a", "", { mode: "ephemeral", parents: true });
@@ -45,7 +45,7 @@ describe("the client library over WebSocket", () => {
     expect((await watch.next()).value).to.include({ type: "changed" });
   });
 
-  it("says why no server lets it in", async () => {
+  it("reports why it cannot connect to any server", async () => {
     const wrong = url.replace("/zk", "/other/zk");
     const error = await rejection(connect(wrong, { sessionTimeoutMs: 600_000 }));
     expect(error).to.be.instanceOf(ConnectionLossError);

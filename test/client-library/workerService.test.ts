@@ -14,7 +14,7 @@ const page = readFileSync(`${root}docs/client/worker-service.md`, "utf8");
 const [, code = ""] = /^```js\n(.*?)^```/ms.exec(page) ?? [];
 
 describe("the worker service in the manual", () => {
-  it("leads, finishes jobs and follows its configuration after an expiry and a long outage", async () => {
+  it("resumes leading, processing jobs and watching its config after expiration and a long outage", async () => {
     const timeoutMs = Math.round(1000 * patience());
     await using server = await startTestServer({
       config: { minSessionTimeout: timeoutMs, maxSessionTimeout: timeoutMs },
@@ -57,7 +57,7 @@ describe("the worker service in the manual", () => {
 
       worker.kill("SIGTERM");
       const [exitCode] = await exited;
-      // Windows has no signal that a process can handle.
+      // On Windows, a process cannot handle termination signals.
       if (hasFeature("signals")) expect(exitCode).to.equal(0);
     } finally {
       worker.kill("SIGKILL");

@@ -9,7 +9,7 @@ import { createBody, RawClient } from "../support/rawClient.ts";
 const create = 1;
 const config = { tickTime: 200, extendedTypesEnabled: true, "audit.enable": true };
 
-/** A log that keeps the lines of the audit log, each with its level. */
+/** Returns a logger that collects audit log lines in `lines`, each prefixed with its level. */
 function auditLines(lines: string[]): Log {
   const keep =
     (level: string) =>
@@ -29,7 +29,7 @@ describe("the audit log", () => {
     golden = recorded.trimEnd().split("\n");
   });
 
-  it("has the lines that Apache writes, in the log of the server", async () => {
+  it("writes the same lines as ZooKeeper to the server log", async () => {
     const lines: string[] = [];
     const server = await startServer({ config, log: auditLines(lines) });
     await auditSteps(server.port);
@@ -39,7 +39,7 @@ describe("the audit log", () => {
     expect(comparableAudit(lines)).to.deep.equal(expected);
   });
 
-  it("has the form of Apache's appender in a file of its own, and is not in the server's log then", async () => {
+  it("writes only to audit.file when it is set, in the format of ZooKeeper's appender", async () => {
     const folder = await mkdtemp(join(tmpdir(), "audit-"));
     try {
       const file = join(folder, "logs", "zookeeper_audit.log");
@@ -56,7 +56,7 @@ describe("the audit log", () => {
     }
   });
 
-  it("cannot be forged by text of clients", async () => {
+  it("prevents log injection through client-supplied text", async () => {
     const lines: string[] = [];
     const server = await startServer({ config, log: auditLines(lines) });
     const client = await RawClient.open(server.port);
@@ -74,7 +74,7 @@ describe("the audit log", () => {
     expect(long).to.match(/x… \(20003 characters in all\)\tznode_type=persistent\tresult=failure$/);
   });
 
-  it("stops the start if its file cannot be written", async () => {
+  it("fails startup if the audit file is not writable", async () => {
     const start = startServer({ config: { ...config, "audit.file": join(process.execPath, "audit.log") } });
     const refusal = await start.then(
       () => "started",

@@ -5,7 +5,7 @@ import { TestServer } from "./testServer.ts";
 
 const { Exception } = zookeeper;
 
-/** Follows a node's data: reads it, is told of a change, reads again. Keeps every version that it saw. */
+/** Tracks a node's data by rereading it after each watch event, and records every version it sees. */
 class Follower {
   readonly versions: number[] = [];
   readonly texts: string[] = [];
@@ -18,7 +18,7 @@ class Follower {
     this.#path = path;
   }
 
-  /** Reads on until the node holds `last`. */
+  /** Keeps reading until the node's data equals `last`. */
   async followUntil(last: string): Promise<void> {
     for (;;) {
       const { value, event } = await this.#client.watchData(this.#path);
@@ -54,7 +54,7 @@ describe("node-zookeeper-client: shared configuration", () => {
 
   afterEach(() => server.end());
 
-  it("reaches every client, each change in order", async () => {
+  it("delivers every change to every client in order", async () => {
     const last = 25;
     const followed = followers.map((follower) => follower.followUntil(String(last)));
     for (let version = 1; version <= last; version++) {
@@ -69,7 +69,7 @@ describe("node-zookeeper-client: shared configuration", () => {
     }
   });
 
-  it("stays in one order while several writers contend, and no change is lost", async () => {
+  it("preserves ordering and loses no updates when several writers contend", async () => {
     const writers = [writer, await server.client(), await server.client(), await server.client()];
     const each = 20;
     const followed = followers.map((follower) => follower.followUntil(String(writers.length * each)));
@@ -91,7 +91,7 @@ describe("node-zookeeper-client: shared configuration", () => {
     expect(lost, "the writers did contend").to.be.greaterThan(0);
     for (const { versions, texts } of followers) {
       expect(upwards(versions), versions.join(" ")).to.equal(true);
-      // Each version has one text, whoever reads it and when.
+      // Every reader sees the same data for a given version.
       expect(texts).to.deep.equal(versions.map(String));
     }
   });

@@ -13,11 +13,14 @@ import { createBody, RawClient, text } from "../support/rawClient.ts";
 const type = { create: 1, exists: 3 };
 const ephemeral = 1;
 
-/** The mark in the middle turns the rest of the line around. The letters around it are ordinary. */
+/**
+ * U+202E (right-to-left override) reverses the rest of the line. The surrounding characters are ordinary
+ * letters.
+ */
 const path = "/é\u202egpj.exe";
 const shown = String.raw`/é\u202egpj.exe`;
 
-describe("a path that would turn a line around", function () {
+describe("a path that contains a right-to-left override", function () {
   this.timeout(30_000);
   let dataDir: string;
   let server: StartedServer;
@@ -40,20 +43,20 @@ describe("a path that would turn a line around", function () {
   });
 
   for (const word of ["dump", "wchp", "wchc"])
-    it(`is readable in the answer to ${word}`, async () => {
+    it(`is escaped in the ${word} response`, async () => {
       const socket = connect(server.port, "127.0.0.1").end(word);
       await once(socket, "connect");
       expect(await textOf(socket)).to.include(shown);
     });
 
-  it("is readable in the pages of the AdminServer, which programs read as before", async () => {
+  it("is escaped in AdminServer responses without changing the parsed JSON", async () => {
     const page = await fetch(`http://127.0.0.1:${server.adminPort}/commands/watches_by_path`);
     const body = await page.text();
     expect(body).to.include(shown);
     expect(JSON.stringify(JSON.parse(body))).to.include(path);
   });
 
-  it("is readable in a printed log", async () => {
+  it("is escaped in a transaction log dump", async () => {
     const folder = join(dataDir, "version-2");
     const names = await readdir(folder);
     const log = names.find((name) => name.startsWith("log.")) ?? "";

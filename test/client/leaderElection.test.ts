@@ -6,11 +6,14 @@ import { TestServer } from "./testServer.ts";
 
 const { CreateMode } = zookeeper;
 
-/** The election recipe among clients: the least number leads, every other one watches the one before it. */
+/**
+ * The leader election recipe: the candidate with the lowest sequence number leads, and every other candidate
+ * watches its predecessor.
+ */
 class Candidate {
   readonly name: string;
   readonly client: NodeClient;
-  /** How often a watch woke this candidate. */
+  /** Number of times a watch woke this candidate. */
   wakeups = 0;
   path = "";
 
@@ -53,8 +56,8 @@ describe("node-zookeeper-client: leader election", () => {
     return (await client.getData(`/election/${least}`)).data;
   }
 
-  it("has one leader at a time, the next in line after each, and wakes nobody else", async () => {
-    // The first leader will fall silent; its session is the only short one.
+  it("elects one leader at a time, in order, and wakes only the successor", async () => {
+    // The first leader will become unresponsive, so it is the only client with a short session timeout.
     const { client: doomed, proxy } = await server.proxied({ sessionTimeout: 500 * patience() });
     const others = await Promise.all(
       Array.from({ length: 5 }, () => server.client({ sessionTimeout: 60_000 })),
@@ -84,7 +87,7 @@ describe("node-zookeeper-client: leader election", () => {
     server.forget(doomed);
   });
 
-  it("keeps its leader over a short break of the connection", async () => {
+  it("keeps the leader across a brief disconnection", async () => {
     const { client: leading, proxy } = await server.proxied({ sessionTimeout: 60_000 });
     const [leader, second] = [new Candidate("leader", leading), new Candidate("second", observer)];
     await leader.enter();

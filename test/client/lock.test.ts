@@ -6,7 +6,10 @@ import { TestServer } from "./testServer.ts";
 
 const { CreateMode, Exception } = zookeeper;
 
-/** The lock recipe: an ephemeral sequential node each; whoever has the least number holds the lock. */
+/**
+ * The lock recipe: each client creates an ephemeral sequential node, and the client with the lowest sequence
+ * number holds the lock.
+ */
 class Lock {
   readonly #client: NodeClient;
   readonly #folder: string;
@@ -21,7 +24,9 @@ class Lock {
     return this.#path;
   }
 
-  /** Waits for the one before us only, so that a release wakes one client. Resolves with the fencing token. */
+  /**
+   * Watches only the predecessor, so that a release wakes a single client. Resolves with the fencing token.
+   */
   async acquire(): Promise<bigint> {
     this.#path = await this.#client.create(`${this.#folder}/lock-`, "", CreateMode.EPHEMERAL_SEQUENTIAL);
     const own = this.#path.slice(this.#folder.length + 1);
@@ -43,7 +48,10 @@ class Lock {
   }
 }
 
-/** What the lock protects: takes a write only from a holder at least as new as any that it has seen. */
+/**
+ * The resource protected by the lock. Rejects a write whose fencing token is lower than the highest token
+ * seen.
+ */
 class FencedResource {
   #newest = -1n;
   readonly writes: bigint[] = [];
@@ -65,7 +73,7 @@ describe("node-zookeeper-client: a distributed lock", () => {
 
   afterEach(() => server.end());
 
-  it("lets one of many contending clients in at a time, in the order they asked", async () => {
+  it("is granted to one contending client at a time, in request order", async () => {
     const rounds = 4;
     const clients = await Promise.all(
       Array.from({ length: 8 }, () => server.client({ sessionTimeout: 60_000 })),
@@ -83,7 +91,7 @@ describe("node-zookeeper-client: a distributed lock", () => {
           const token = await lock.acquire();
           most = Math.max(most, ++holders);
           granted.push(lock.path);
-          // Read, then write without a version: right only because nobody else is in here.
+          // This unversioned read-modify-write is safe only because the lock is exclusive.
           const { data } = await client.getData("/counter");
           expect(resource.write(token)).to.equal(true);
           await client.setData("/counter", String(Number(data) + 1));
@@ -100,7 +108,7 @@ describe("node-zookeeper-client: a distributed lock", () => {
     expect(await clients[0].getChildren("/lock")).to.deep.equal([]);
   });
 
-  it("passes the lock on when its holder goes silent, and fences off what the old holder still sends", async () => {
+  it("passes to the next client when the holder is unresponsive, and fences the old holder", async () => {
     const { client: paused, proxy } = await server.proxied({ sessionTimeout: 500 * patience() });
     const heir = await server.client({ sessionTimeout: 60_000 });
     await heir.create("/lock");

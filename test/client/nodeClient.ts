@@ -11,13 +11,13 @@ import zookeeper, {
 
 const { createClient, CreateMode } = zookeeper;
 
-/** A value read together with the event that its watch will bring. */
+/** The result of a read, with a promise for the event of the watch that the read set. */
 export interface Watched<T> {
   readonly value: T;
   readonly event: Promise<Event>;
 }
 
-/** How a transaction ended: the first error's code, or 0, and what each operation answered. */
+/** The outcome of a transaction: the first error code (0 on success) and the result of each operation. */
 export interface Committed {
   readonly code: number;
   readonly results: readonly OpResult[];
@@ -31,7 +31,9 @@ function asked<T>(ask: (answer: Answer<T>) => void): Promise<T> {
   });
 }
 
-/** The code of the ZooKeeper error that a promise rejects with; 0 if it resolves. Other errors are thrown on. */
+/**
+ * Returns the ZooKeeper error code that `promise` rejects with, or 0 if it resolves. Rethrows other errors.
+ */
 export async function codeOf(promise: Promise<unknown>): Promise<number> {
   try {
     await promise;
@@ -42,12 +44,12 @@ export async function codeOf(promise: Promise<unknown>): Promise<number> {
   }
 }
 
-/** The 64-bit fields of a Stat, and a session id, as the numbers that they are. */
+/** Decodes a 64-bit Stat field or a session ID. */
 export function long(bytes: Buffer): bigint {
   return bytes.readBigInt64BE(0);
 }
 
-/** node-zookeeper-client with promises in the place of callbacks; no behaviour of its own. */
+/** A thin promise wrapper around node-zookeeper-client that adds no behavior. */
 export class NodeClient {
   readonly client: Client;
 
@@ -59,7 +61,10 @@ export class NodeClient {
     return long(this.client.getSessionId());
   }
 
-  /** Resolves at the next `connected`, `disconnected` or `expired`; ask before what causes it. */
+  /**
+   * Resolves on the next `connected`, `disconnected` or `expired` event. Call this before triggering the
+   * event.
+   */
   async until(state: "connected" | "disconnected" | "expired"): Promise<void> {
     await once(this.client, state);
   }
@@ -130,7 +135,7 @@ export class NodeClient {
     return asked((answer) => this.client.removeRecursive(path, -1, (error) => answer(error, undefined)));
   }
 
-  /** Carries out what `build` adds to a transaction, all or nothing. */
+  /** Atomically commits the operations that `build` adds to a transaction. */
   commit(build: (transaction: Transaction) => Transaction): Promise<Committed> {
     return new Promise((resolve, reject) => {
       build(this.client.transaction()).commit((error, results) => {
@@ -140,7 +145,10 @@ export class NodeClient {
     });
   }
 
-  /** Ends the session; resolves when the server has closed the connection. Without a connection it just gives up. */
+  /**
+   * Closes the session and resolves when the server closes the connection. If the client is disconnected, it
+   * only stops reconnecting.
+   */
   async close(): Promise<void> {
     if (this.client.getState() !== zookeeper.State.SYNC_CONNECTED) {
       const { connectionManager } = this.client;
@@ -169,7 +177,10 @@ function text(data: Buffer | undefined): string {
   return data === undefined ? "" : data.toString("utf8");
 }
 
-/** A client with a session. Reconnects at once after a broken connection, as far as the library allows. */
+/**
+ * Returns a connected client. After a connection loss, the client reconnects as quickly as the library
+ * allows.
+ */
 export async function connectClient(connectString: string, options: ClientOptions = {}): Promise<NodeClient> {
   const client = new NodeClient(createClient(connectString, { spinDelay: 10, ...options }));
   const connected = client.until("connected");

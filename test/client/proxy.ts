@@ -1,12 +1,12 @@
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 
-/** A wire on loopback that can be cut: connections to it go on to a server's port. */
+/** A loopback TCP proxy that forwards connections to a server port and can drop them on demand. */
 export interface Proxy {
   readonly connectString: string;
-  /** Where new connections go. */
+  /** Target port for new connections. */
   port: number;
-  /** Breaks every connection; with `stay` new ones are turned away too, until `mend`. */
+  /** Drops all connections. With `stay`, also rejects new connections until `mend` is called. */
   cut(stay?: "stay"): void;
   mend(): void;
   close(): Promise<void>;

@@ -12,7 +12,7 @@ describe("node-zookeeper-client: sessions", () => {
 
   afterEach(() => server.end());
 
-  it("negotiates the timeout into 2 to 20 ticks", async () => {
+  it("clamps the session timeout to between 2 and 20 ticks", async () => {
     server = await TestServer.start({ config: { tickTime: 1000 } });
     const timeoutOf = async (sessionTimeout: number): Promise<number> =>
       (await server.client({ sessionTimeout })).client.getSessionTimeout();
@@ -21,7 +21,7 @@ describe("node-zookeeper-client: sessions", () => {
     expect(await timeoutOf(1_000_000)).to.equal(20_000);
   });
 
-  it("keeps a session and its ephemeral node over a broken connection", async () => {
+  it("keeps a session and its ephemeral node across a connection loss", async () => {
     server = await TestServer.start();
     const { client, proxy } = await server.proxied();
     await client.create("/here", "", CreateMode.EPHEMERAL);
@@ -33,7 +33,7 @@ describe("node-zookeeper-client: sessions", () => {
     expect(await client.exists("/here")).to.not.equal(null);
   });
 
-  it("keeps data, sessions, ephemeral nodes and watches over a restart", async () => {
+  it("keeps data, sessions, ephemeral nodes and watches across a restart", async () => {
     server = await TestServer.start({ onDisk: true });
     const { client, proxy } = await server.proxied();
     await client.create("/data", "kept");
@@ -60,7 +60,7 @@ describe("node-zookeeper-client: sessions", () => {
     expect(proxy.port).to.equal(server.started.port);
   });
 
-  it("numbers sequential nodes on after a restart", async () => {
+  it("continues sequential node numbering after a restart", async () => {
     server = await TestServer.start({ onDisk: true });
     const { client } = await server.proxied();
     await client.create("/queue");
@@ -74,7 +74,7 @@ describe("node-zookeeper-client: sessions", () => {
     );
   });
 
-  it("hands a session over to another client with its id and password", async () => {
+  it("lets another client take over a session with its ID and password", async () => {
     server = await TestServer.start();
     const { client: first, proxy } = await server.proxied();
     await first.create("/here", "", CreateMode.EPHEMERAL);
@@ -95,7 +95,7 @@ describe("node-zookeeper-client: sessions", () => {
     server.forget(first);
   });
 
-  it("ends a session that has gone silent, and tells its client when it comes back", async () => {
+  it("expires an unresponsive session and notifies the client when it reconnects", async () => {
     server = await TestServer.start({ config: { tickTime: 100, maxSessionTimeout: 60_000 } });
     const other = await server.client({ sessionTimeout: 60_000 });
     const { client, proxy } = await server.proxied({ sessionTimeout: 500 * patience() });
@@ -109,12 +109,12 @@ describe("node-zookeeper-client: sessions", () => {
     server.forget(client);
   });
 
-  it("carries out all that a client has asked before it left, however much", async () => {
+  it("processes every request that a client sent before disconnecting", async () => {
     server = await TestServer.start();
     const other = await server.client();
     const raw = await RawClient.open(server.started.port);
     await raw.connect();
-    // More than a server has under way for one client.
+    // This exceeds the server's limit on in-flight requests per client.
     const last = 5000;
     const { event } = await other.watchExists(`/n${last}`);
     for (let xid = 1; xid <= last; xid++) raw.send(xid, 1, createBody(`/n${xid}`));
@@ -128,7 +128,7 @@ describe("node-zookeeper-client: sessions", () => {
     ["that says nothing while its connection stands", () => undefined],
   ];
   for (const [what, die] of deaths) {
-    it(`ends the session of a client ${what}`, async () => {
+    it(`expires the session of a client ${what}`, async () => {
       server = await TestServer.start({ config: { tickTime: 100, maxSessionTimeout: 60_000 } });
       const other = await server.client({ sessionTimeout: 60_000 });
       const raw = await RawClient.open(server.started.port);
@@ -141,7 +141,8 @@ describe("node-zookeeper-client: sessions", () => {
       expect((await event).name).to.equal("NODE_DELETED");
       expect(await raw.nextFrame(), "the connection is closed").to.equal(null);
 
-      // Its id and password open nothing any more: the answer is session 0, and the end.
+      // The session cannot be resumed with its ID and password: the server replies with session ID 0 and
+      // closes the connection.
       const late = await RawClient.open(server.started.port);
       await late.connect(500, raw.sessionId, raw.password);
       expect({ sessionId: late.sessionId, timeoutMs: late.timeoutMs }).to.deep.equal({

@@ -6,7 +6,7 @@ import { startServer, type StartedServer, type StartOptions } from "../../src/in
 import { connectClient, type NodeClient } from "./nodeClient.ts";
 import { startProxy, type Proxy } from "./proxy.ts";
 
-/** What a suite needs: a server of its own, clients that are closed again, and folders that are removed. */
+/** A dedicated server for a test suite. Closes its clients and removes its data directory on teardown. */
 export class TestServer {
   #server: StartedServer | null = null;
   #dataDir: string | null = null;
@@ -18,7 +18,10 @@ export class TestServer {
     this.#options = options;
   }
 
-  /** With `onDisk` the data survives `restart`, in a folder that `end` removes. */
+  /**
+   * Starts a server. With `onDisk`, data is stored in a temporary directory that survives `restart` and is
+   * removed by `end`.
+   */
   static async start(
     options: { readonly onDisk?: boolean; readonly config?: StartOptions["config"] } = {},
   ): Promise<TestServer> {
@@ -44,12 +47,15 @@ export class TestServer {
     return this.#server;
   }
 
-  /** A connected client, closed by `end` unless it is closed before. */
+  /** Returns a connected client. `end` closes it if it is still open. */
   async client(options: ClientOptions = {}): Promise<NodeClient> {
     return this.#keep(await connectClient(this.started.connectString, options));
   }
 
-  /** A client whose connections `proxy.cut()` breaks, and which follows the server to its next port. */
+  /**
+   * Returns a client that connects through a proxy. `proxy.cut()` drops its connections, and the proxy
+   * switches to the server's new port after a restart.
+   */
   async proxied(options: ClientOptions = {}): Promise<{ client: NodeClient; proxy: Proxy }> {
     const proxy = await startProxy(this.started.port);
     this.#proxies.push(proxy);
@@ -61,18 +67,18 @@ export class TestServer {
     return client;
   }
 
-  /** Forgets a client that is closed, or whose session has expired. */
+  /** Stops tracking a client that is closed or whose session has expired. */
   forget(client: NodeClient): void {
     this.#clients = this.#clients.filter((one) => one !== client);
   }
 
-  /** Ends a client's session. */
+  /** Closes a client's session. */
   async close(client: NodeClient): Promise<void> {
     this.forget(client);
     await client.close();
   }
 
-  /** Stops the server and starts another on the same folder, on whatever port is free. */
+  /** Restarts the server with the same data directory on any free port. */
   async restart(): Promise<void> {
     await this.started.stop();
     await this.#start();

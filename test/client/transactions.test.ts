@@ -19,7 +19,7 @@ describe("node-zookeeper-client: transactions", () => {
 
   afterEach(() => server.end());
 
-  it("carries out all operations as one change", async () => {
+  it("applies all operations atomically", async () => {
     const { code, results } = await client.commit((transaction) =>
       transaction
         .check("/a", 1)
@@ -44,12 +44,12 @@ describe("node-zookeeper-client: transactions", () => {
     expect(await client.exists("/a/b")).to.equal(null);
   });
 
-  it("changes nothing if one operation fails, and says which", async () => {
+  it("changes nothing if an operation fails, and reports which one failed", async () => {
     const { code, results } = await client.commit((transaction) =>
       transaction.create("/a/b", some).setData("/a", some, 7).remove("/a"),
     );
     expect(code).to.equal(Exception.BAD_VERSION);
-    // What stands before the failure reads as fine, what stands behind it as -2: not tried.
+    // Operations before the failure report success. Operations after it report -2 (not attempted).
     expect(results.map((result) => result.err)).to.deep.equal([0, Exception.BAD_VERSION, -2]);
     expect(await client.exists("/a/b")).to.equal(null);
     expect((await client.getData("/a")).stat.version).to.equal(1);
@@ -73,7 +73,7 @@ describe("node-zookeeper-client: transactions", () => {
     ["remove of a node that the transaction gave a child", (t) => t.remove("/new"), Exception.NOT_EMPTY],
   ];
   for (const [what, add, expected] of failures) {
-    it(`fails as a whole by a ${what}`, async () => {
+    it(`rolls back on a ${what}`, async () => {
       await client.create("/e", "", CreateMode.EPHEMERAL);
       const readOnly = [new zookeeper.ACL(zookeeper.Permission.READ, zookeeper.Id.ANYONE_ID_UNSAFE)];
       await client.create("/locked", "", CreateMode.PERSISTENT, readOnly);
@@ -87,7 +87,7 @@ describe("node-zookeeper-client: transactions", () => {
     });
   }
 
-  it("lets one of two transactions win that start from the same version", async () => {
+  it("commits only one of two transactions that expect the same version", async () => {
     const other = await server.client();
     const take = (one: NodeClient, name: string) =>
       one.commit((transaction) => transaction.check("/a", 1).setData("/a", Buffer.from(name), 1));

@@ -17,7 +17,7 @@ describe("node-zookeeper-client: watches", () => {
 
   afterEach(() => server.end());
 
-  it("says once that data has changed", async () => {
+  it("fires once when data changes", async () => {
     const { value, event } = await client.watchData("/a");
     expect(value.data).to.equal("0");
     await other.setData("/a", "1");
@@ -26,14 +26,14 @@ describe("node-zookeeper-client: watches", () => {
     expect((await client.getData("/a")).data).to.match(/^[12]$/);
   });
 
-  it("says that a node has come", async () => {
+  it("fires when a node is created", async () => {
     const { value, event } = await client.watchExists("/b");
     expect(value).to.equal(null);
     await other.create("/b");
     expect(await event).to.include({ name: "NODE_CREATED", path: "/b" });
   });
 
-  it("tells every kind of watch that a node has gone", async () => {
+  it("fires every watch type when a node is deleted", async () => {
     const data = await client.watchData("/a");
     const children = await client.watchChildren("/a");
     const parent = await client.watchChildren("/");
@@ -43,7 +43,7 @@ describe("node-zookeeper-client: watches", () => {
     expect(await parent.event).to.include({ name: "NODE_CHILDREN_CHANGED", path: "/" });
   });
 
-  it("says that children have come or gone, but not that they have changed", async () => {
+  it("fires a child watch when a child is created or deleted, but not on data changes", async () => {
     const names: string[] = [];
     const watched = await client.watchChildren("/a");
     await other.setData("/a", "no event for a child watch");
@@ -62,7 +62,7 @@ describe("node-zookeeper-client: watches", () => {
     expect(await client.getChildren("/a")).to.deep.equal([]);
   });
 
-  it("brings the event before any later read shows the change", async () => {
+  it("delivers the event before any read returns the changed data", async () => {
     let seen = false;
     const { event } = await client.watchData("/a");
     void event.then(() => (seen = true));
@@ -75,7 +75,7 @@ describe("node-zookeeper-client: watches", () => {
     await changed;
   });
 
-  it("catches up on what changed while the connection was gone", async () => {
+  it("delivers events for changes made while the client was disconnected", async () => {
     const { client: roaming, proxy } = await server.proxied();
     await roaming.create("/watched");
     const data = await roaming.watchData("/a");
@@ -97,8 +97,8 @@ describe("node-zookeeper-client: watches", () => {
     expect((await children.event).name).to.equal("NODE_CHILDREN_CHANGED");
   });
 
-  it("says it once: what changes after the event is not told", async () => {
-    // The library forgets a watch when it fires, so only the wire shows a second event.
+  it("sends no further events after a watch has fired", async () => {
+    // The library removes a watch when it fires, so a second event would only be visible on the wire.
     const raw = await RawClient.open(server.started.port);
     await raw.connect();
     const [existsType, getDataType, getChildrenType] = [3, 4, 8];
@@ -110,7 +110,7 @@ describe("node-zookeeper-client: watches", () => {
     const xids: (number | undefined)[] = [];
     while (xids.at(-1) !== 9) xids.push((await raw.next())?.xid);
     raw.close();
-    // One for the data, asked for twice, and one for the children.
+    // Expect one event for the data watch, which was set twice, and one for the child watch.
     expect(xids).to.deep.equal([-1, -1, 9]);
   });
 });

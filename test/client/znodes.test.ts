@@ -33,7 +33,7 @@ describe("node-zookeeper-client: znodes", () => {
     expect(await client.exists("/a")).to.equal(null);
   });
 
-  it("keeps empty data, UTF-8 names and a megabyte", async () => {
+  it("stores empty data, UTF-8 names and a 1 MB payload", async () => {
     const million = "x".repeat(1_000_000);
     await client.create("/empty", "");
     await client.create("/größe-資料", "ü");
@@ -44,7 +44,7 @@ describe("node-zookeeper-client: znodes", () => {
     expect(await client.getChildren("/")).to.include.members(["größe-資料", "zookeeper"]);
   });
 
-  it("counts versions, and refuses a write with a stale one", async () => {
+  it("increments the version and rejects a write with a stale version", async () => {
     await client.create("/a", "0");
     const first = await client.setData("/a", "1", 0);
     expect(first.version).to.equal(1);
@@ -55,7 +55,7 @@ describe("node-zookeeper-client: znodes", () => {
     await client.remove("/a", 2);
   });
 
-  it("lists children and counts their changes", async () => {
+  it("lists children and counts child changes in cversion", async () => {
     await client.mkdirp("/p/q/r");
     await client.create("/p/s");
     expect([...(await client.getChildren("/p"))].sort()).to.deep.equal(["q", "s"]);
@@ -66,7 +66,7 @@ describe("node-zookeeper-client: znodes", () => {
     expect(await client.getChildren("/p")).to.deep.equal([]);
   });
 
-  it("numbers sequential nodes one after the other, whoever creates them", async () => {
+  it("numbers sequential nodes consecutively across clients", async () => {
     const other = await server.client();
     await client.create("/queue");
     const made = await Promise.all(
@@ -78,14 +78,14 @@ describe("node-zookeeper-client: znodes", () => {
     expect([...made].sort()).to.deep.equal(expected);
     const own = made.filter((_, i) => i % 2 === 0);
     expect(own, "one client's requests are carried out in order").to.deep.equal([...own].sort());
-    // A removal leaves no gap and gives no number back.
+    // A delete neither skips a sequence number nor frees one for reuse.
     await client.remove("/queue/n-0000000019");
     expect(await client.create("/queue/n-", "", CreateMode.PERSISTENT_SEQUENTIAL)).to.equal(
       "/queue/n-0000000020",
     );
   });
 
-  it("removes ephemeral nodes with their session, and gives them no children", async () => {
+  it("removes ephemeral nodes with their session and does not allow them to have children", async () => {
     const other = await server.client();
     await other.create("/here", "", CreateMode.EPHEMERAL);
     const path = await other.create("/here-", "", CreateMode.EPHEMERAL_SEQUENTIAL);
@@ -113,7 +113,7 @@ describe("node-zookeeper-client: znodes", () => {
     ],
   ];
   for (const [what, ask, code] of refusals) {
-    it(`refuses ${what}`, async () => {
+    it(`rejects ${what}`, async () => {
       await client.create("/a");
       await client.create("/a/child");
       expect(await codeOf(ask(client))).to.equal(code);
@@ -121,7 +121,7 @@ describe("node-zookeeper-client: znodes", () => {
     });
   }
 
-  it("lets only its owner at a node with CREATOR_ALL_ACL", async () => {
+  it("restricts a node with CREATOR_ALL_ACL to its creator", async () => {
     client.addDigest("ann", "secret");
     await client.create("/private", "hers", CreateMode.PERSISTENT, ACL.CREATOR_ALL_ACL);
     const [entry, ...others] = await client.getAcl("/private");
@@ -139,7 +139,7 @@ describe("node-zookeeper-client: znodes", () => {
     expect((await stranger.getData("/private")).data).to.equal("hers");
   });
 
-  it("changes an ACL with its own version", async () => {
+  it("versions the ACL separately from the data", async () => {
     await client.create("/a", "one");
     const readOnly = [new ACL(Permission.READ | Permission.ADMIN, Id.ANYONE_ID_UNSAFE)];
     expect((await client.setAcl("/a", readOnly, 0)).aversion).to.equal(1);
@@ -156,7 +156,7 @@ describe("node-zookeeper-client: znodes", () => {
     ["EPHEMERAL_SEQUENTIAL", "/m/n0000000001", true],
   ];
   for (const [mode, path, ephemeral] of modes) {
-    it(`creates in mode ${mode}`, async () => {
+    it(`creates a node in ${mode} mode`, async () => {
       await client.mkdirp("/m/before");
       const other = await server.client();
       expect(await other.create("/m/n", "data", CreateMode[mode])).to.equal(path);
@@ -168,9 +168,9 @@ describe("node-zookeeper-client: znodes", () => {
     });
   }
 
-  it("takes a frame of jute.maxbuffer, and cuts the connection for one byte more", async () => {
+  it("accepts a frame of exactly jute.maxbuffer bytes and disconnects on one byte more", async () => {
     await client.create("/a");
-    // Header 8, path 6, length of the data 4, version 4.
+    // Overhead in bytes: header 8, path 6, data length 4, version 4.
     const most = 0xfffff - 22;
     expect((await client.setData("/a", "x".repeat(most))).dataLength).to.equal(most);
     expect((await client.getData("/a")).data.length).to.equal(most);
@@ -182,7 +182,7 @@ describe("node-zookeeper-client: znodes", () => {
     expect((await client.getData("/a")).stat.version).to.equal(1);
   });
 
-  it("holds 10,000 children below one node", async () => {
+  it("supports 10,000 children under one node", async () => {
     const count = 10_000;
     await client.create("/wide");
     const made = await Promise.all(

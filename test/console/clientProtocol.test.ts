@@ -14,7 +14,7 @@ import { closeCode, openRawWeb, openWeb } from "./webClient.ts";
 
 const webOn = "zabra.console=true";
 
-/** The lines of `cons`, asked on the client port. */
+/** Sends `cons` to the client port and returns the output. */
 async function cons(port: number): Promise<string> {
   const client = await RawClient.open(port);
   let answer = "";
@@ -41,7 +41,7 @@ describe("ZooKeeper over WebSocket", () => {
     await server.stop();
   });
 
-  it("serves one frame in each message, and shows the client's address in cons", async () => {
+  it("carries one frame per message and shows the client address in cons", async () => {
     await start();
     const { client } = await open();
     expect(await client.connect()).to.equal(true);
@@ -57,7 +57,7 @@ describe("ZooKeeper over WebSocket", () => {
     );
   });
 
-  it("refuses every write with zabra.console=read, and leaves the client port alone", async () => {
+  it("rejects all writes with zabra.console=read, without affecting the client port", async () => {
     server = await AdminTestServer.start(["zabra.console=read", "reconfigEnabled=true"]);
     const plain = await RawClient.open(server.port);
     clients.push(plain);
@@ -96,7 +96,7 @@ describe("ZooKeeper over WebSocket", () => {
     expect((await client.ask(6, OpCode.closeSession)).err).to.equal(0);
   });
 
-  it("continues a session that began on the client port", async () => {
+  it("resumes a session that was created on the client port", async () => {
     await start();
     const before = await RawClient.open(server.port);
     await before.connect();
@@ -106,7 +106,7 @@ describe("ZooKeeper over WebSocket", () => {
     expect(client.sessionId).to.equal(before.sessionId);
   });
 
-  it("counts its clients for maxClientCnxns", async () => {
+  it("counts WebSocket clients toward maxClientCnxns", async () => {
     await start("maxClientCnxns=2");
     const first = await open();
     await first.client.connect();
@@ -117,7 +117,7 @@ describe("ZooKeeper over WebSocket", () => {
     plain.close();
   });
 
-  it("closes a client that sends text, or more than jute.maxbuffer, and says why in the log", async () => {
+  it("disconnects a client that sends text or exceeds jute.maxbuffer, and logs the reason", async () => {
     await start("jute.maxbuffer=1000");
     const texting = await open();
     texting.web.send("hello");
@@ -129,7 +129,7 @@ describe("ZooKeeper over WebSocket", () => {
     expect(server.lines.join("\n")).to.contain("a frame length of 1001 is not in 0..jute.maxbuffer");
   });
 
-  it("closes a session whose client is silent", async () => {
+  it("expires the session of an unresponsive client", async () => {
     await start("tickTime=50");
     const { client, web } = await open();
     await client.connect(100);
@@ -139,7 +139,7 @@ describe("ZooKeeper over WebSocket", () => {
     expect(back.sessionId).to.equal(0n);
   });
 
-  it("stops reading from a client that does not read, and loses none of its replies", async () => {
+  it("applies backpressure to a client that stops reading, without losing replies", async () => {
     await start();
     const { client, web } = await open();
     await client.connect();
@@ -160,7 +160,7 @@ describe("ZooKeeper over WebSocket", () => {
     }
   });
 
-  it("lets in pages of the loopback and of listed hosts, and programs without an Origin", async () => {
+  it("accepts only loopback origins, listed hosts and requests without an Origin header", async () => {
     await start("admin.hostNames=tools.example");
     const url = `ws://127.0.0.1:${server.adminPort}/zk`;
     for (const origin of [
@@ -187,7 +187,7 @@ describe("ZooKeeper over WebSocket", () => {
     }
   });
 
-  it("keeps no connection of a page that it has refused, even if the other end never closes its side", async () => {
+  it("closes the connection of a rejected origin even if the peer leaves it half-open", async () => {
     await start();
     const socket = connect({ port: server.adminPort, host: "127.0.0.1", allowHalfOpen: true });
     const headers = [
@@ -199,14 +199,14 @@ describe("ZooKeeper over WebSocket", () => {
     socket.write(["GET /zk HTTP/1.1", ...headers, "", ""].join("\r\n"));
     socket.resume();
     await once(socket, "end");
-    // Who writes to a connection that is gone learns it with one of the next bytes.
+    // Writing to a closed connection only fails on a later write, so keep writing.
     let failure: Error | null = null;
     socket.on("error", (error) => (failure = error));
     while (failure === null) await new Promise((resolve) => socket.write("x", resolve));
     expect(String(failure)).to.match(/ECONNRESET|EPIPE/);
   });
 
-  it("answers other offers of a protocol as if they were none", async () => {
+  it("ignores upgrade requests for other protocols", async () => {
     await start();
     const headers = {
       connection: "Upgrade, HTTP2-Settings",
@@ -223,7 +223,7 @@ describe("ZooKeeper over WebSocket", () => {
     expect(posted.status, posted.body).to.equal(200);
   });
 
-  it("knows a client by its certificate", async () => {
+  it("authenticates a client by its certificate", async () => {
     const [own, bob] = ["server", "bob"].map((name) => makeCertificate({ name }));
     const stores = ["keyStore.location=<DIR>/own.pem", "trustStore.location=<DIR>/trusted.pem"];
     const tls = ["admin.forceHttps=true", "admin.needClientAuth=true"];
@@ -248,7 +248,7 @@ describe("ZooKeeper over WebSocket", () => {
     );
   });
 
-  it("is not there without zabra.console", async () => {
+  it("returns 404 unless zabra.console is set", async () => {
     server = await AdminTestServer.start();
     const refusal = await openWeb(`ws://127.0.0.1:${server.adminPort}/zk`).then(
       () => "none",
@@ -257,7 +257,7 @@ describe("ZooKeeper over WebSocket", () => {
     expect(refusal).to.match(/^404 /);
   });
 
-  it("ends its clients when the server stops", async () => {
+  it("closes client connections when the server stops", async () => {
     await start();
     const { client, web } = await open();
     await client.connect();
@@ -265,7 +265,7 @@ describe("ZooKeeper over WebSocket", () => {
     expect(code).to.equal(1000);
   });
 
-  it("keeps a session over a restart of the server", async () => {
+  it("keeps a session across a server restart", async () => {
     const dataDir = await mkdtemp(join(tmpdir(), "zabra-web-"));
     const config = { "zabra.console": true, "admin.serverPort": 0 };
     const first = await startServer({ dataDir, config });
@@ -284,7 +284,7 @@ describe("ZooKeeper over WebSocket", () => {
     await start();
   });
 
-  it("refuses a request that is too short for its header as the client port does", async () => {
+  it("rejects a request with a truncated header, as the client port does", async () => {
     await start();
     const { client, web } = await open();
     await client.connect();

@@ -6,7 +6,7 @@ import { FeedReader } from "./feedReader.ts";
 
 const create = 1;
 
-describe("the feed of an ensemble", function () {
+describe("console feed in an ensemble", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
   const readers: FeedReader[] = [];
@@ -32,7 +32,7 @@ describe("the feed of an ensemble", function () {
   const acksOf = ({ steps }: TxnEvent): number[] =>
     steps.flatMap(({ step, id }) => (step === "ack" ? [id] : [])).toSorted((a, b) => a - b);
 
-  it("has the zxids and acks of the members: all at the leader, a member's own elsewhere", async () => {
+  it("reports every member's ack on the leader and only the local ack on a follower", async () => {
     const leader = await ensemble.leader();
     const follower = ensemble.members.find((member) => member !== leader);
     if (follower === undefined) throw new Error("nobody follows");
@@ -49,7 +49,7 @@ describe("the feed of an ensemble", function () {
     expect([part.path, part.type, part.session]).to.deep.equal([whole.path, whole.type, whole.session]);
     for (const member of ensemble.members)
       expect(await word(member.port, "srvr")).to.contain(`Zxid: ${text}`);
-    // Each member is shown with its role, and with the zxid that it has itself.
+    // Each member is reported with its role and its own zxid.
     const { members } = await atLeader.feed.next("server", ({ members: all }) =>
       all.every((one) => one.zxid === text),
     );
@@ -58,7 +58,7 @@ describe("the feed of an ensemble", function () {
     );
   });
 
-  it("shows how the others vote when the leader is gone", async () => {
+  it("reports the remaining members' votes after the leader stops", async () => {
     const leader = await ensemble.leader();
     const others = ensemble.members.filter((member) => member !== leader);
     const { feed } = await look(others[0]);
@@ -81,7 +81,7 @@ describe("the feed of an ensemble", function () {
     expect(gone.members.find(({ id }) => id === leader.sid)?.role).to.be.oneOf(["gone", "unknown"]);
   });
 
-  it("tells without a majority what a member still knows, and who is silent", async () => {
+  it("reports the last known state and the unresponsive members after quorum loss", async () => {
     const leader = await ensemble.leader();
     const last = ensemble.members.find((member) => member !== leader);
     if (last === undefined) throw new Error("nobody follows");
@@ -98,7 +98,7 @@ describe("the feed of an ensemble", function () {
     expect(now.search?.silent.map(({ id }) => id)).to.deep.equal(ids);
     expect(now.members.filter(({ role }) => role === "gone").map(({ id }) => id)).to.deep.equal(ids);
     expect(await feed.ask({ what: "configuration" })).to.have.property("settings");
-    // Nobody gets a session now, so a new page has none.
+    // Sessions cannot be created without a quorum, so a new page connects without one.
     const visitor = await FeedReader.visit(last.adminPort);
     readers.push(visitor);
     expect((await visitor.next("server")).search).to.include({ voters: 3, needed: 2 });
@@ -108,7 +108,7 @@ describe("the feed of an ensemble", function () {
       ["looking", before.epoch, undefined],
     ]);
     expect(roles.every(({ isPast }) => isPast === true)).to.equal(true);
-    // What was written and measured before the outage is there, too.
+    // Transactions and metrics from before the outage are also available.
     const earlier = await visitor.ask({ what: "transactions", count: 1, until: `0x${zxid.toString(16)}` });
     expect(earlier).to.have.nested.property("txns[0].path", "/a");
     const kept = await visitor.ask({ what: "figures" });
@@ -118,7 +118,7 @@ describe("the feed of an ensemble", function () {
   });
 });
 
-/** When the last event came that the console had seen before. */
+/** Returns the latest timestamp among the first `count` events in the feed. */
 function startOf(feed: FeedReader, count: number): number {
   return Math.max(0, ...feed.events.slice(0, count).map((event) => ("at" in event ? event.at : 0)));
 }

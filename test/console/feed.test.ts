@@ -9,10 +9,10 @@ import { closeCode, openWeb } from "./webClient.ts";
 const OpCode = { create: 1, delete: 2, exists: 3, setData: 5, setACL: 7, getChildren: 8, closeSession: -11 };
 const none = Buffer.alloc(0);
 const superDigest = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
-/** An ACL for bob:secret alone. */
+/** An ACL that grants access only to bob:secret. */
 const forBob = [int(1), int(31), text("digest"), text("bob:fyVmFCwVbTJYrznoSu1koqYEYF0=")];
 
-describe("the console's feed", () => {
+describe("console feed", () => {
   let server: AdminTestServer;
   const clients: RawClient[] = [];
   const readers: FeedReader[] = [];
@@ -39,7 +39,7 @@ describe("the console's feed", () => {
     await server.stop();
   });
 
-  it("shows the server, its figures, and each transaction with its steps", async () => {
+  it("reports server status, metrics and the steps of each transaction", async () => {
     await start();
     const own = await connect();
     const feed = await look(own);
@@ -61,7 +61,7 @@ describe("the console's feed", () => {
     expect(figures.sessions).to.equal(1);
   });
 
-  it("measures reads, too, and counts who watches by their sessions", async () => {
+  it("measures read latency and counts watchers by session", async () => {
     await start();
     const own = await connect();
     const feed = await look(own);
@@ -75,7 +75,7 @@ describe("the console's feed", () => {
     expect(answer).to.have.property("watchers").with.lengthOf(2);
   });
 
-  it("shows 20 transactions a second, and counts the others", async () => {
+  it("samples 20 transactions per second and reports the rest as a count", async () => {
     await start();
     const own = await connect();
     const feed = await look(own);
@@ -94,7 +94,7 @@ describe("the console's feed", () => {
     expect(feed.events.filter(({ kind }) => kind === "txn").length).to.be.within(1, 20 * (figures + 2));
   });
 
-  it("hides paths that its session may not read, also after they are deleted", async () => {
+  it("hides paths that the session cannot read, even after they are deleted", async () => {
     await start();
     const own = await connect();
     const bob = await connect();
@@ -120,7 +120,7 @@ describe("the console's feed", () => {
     );
   });
 
-  it("tells no name that only the ACL of a znode above keeps", async () => {
+  it("hides names that are protected only by an ancestor's ACL", async () => {
     await start();
     const own = await connect();
     const bob = await connect();
@@ -129,7 +129,7 @@ describe("the console's feed", () => {
     await feed.next("server");
     const closed = (path: string): Buffer => Buffer.concat([text(path), int(0), ...forBob, int(0)]);
     const watch = Buffer.from([1]);
-    // Nothing keeps the name yet when the first watch is set.
+    // No ACL protects the name yet when the first watch is set.
     await bob.ask(1, OpCode.exists, text("/closed/open/name-4711"), watch);
     await bob.ask(2, OpCode.create, closed("/closed"));
     await bob.ask(3, OpCode.create, createBody("/closed/open"));
@@ -161,7 +161,7 @@ describe("the console's feed", () => {
     expect(await seen(his)).to.match(/watchFired","path":"\/closed\/open\/name-4711/);
   });
 
-  it("lists sessions, tells what happened to each, and who watches", async () => {
+  it("reports sessions, their timelines and their watches", async () => {
     await start("tickTime=50");
     const own = await connect();
     const feed = await look(own);
@@ -175,7 +175,7 @@ describe("the console's feed", () => {
     const watchers = await feed.ask({ what: "watchers", path: "/mine" });
     expect(watchers).to.deep.include({ total: 1 });
     expect(JSON.stringify(watchers)).to.contain(id);
-    // It says nothing more, so it expires.
+    // The client sends nothing further, so its session expires.
     await feed.next("txn", ({ type, session }) => type === "closeSession" && session === id);
     const told = await feed.ask({ what: "session", id });
     expect(told).to.have.nested.property("session.state", "ended");
@@ -186,7 +186,7 @@ describe("the console's feed", () => {
     expect(await feed.ask({ what: "session", id: "0x7" })).to.have.property("error");
   });
 
-  it("lists sessions in parts, without those that end between two answers", async () => {
+  it("paginates sessions and omits any that end between pages", async () => {
     await start();
     const own = await connect();
     const others = [await connect(), await connect(), await connect()];
@@ -204,7 +204,7 @@ describe("the console's feed", () => {
     expect(await part(0)).to.deep.equal(ids.slice(0, 2));
   });
 
-  it("leaves the server as it is when a client watches what is no path", async () => {
+  it("keeps running when a client watches an invalid path", async () => {
     await start();
     const own = await connect();
     const feed = await look(own);
@@ -218,7 +218,7 @@ describe("the console's feed", () => {
     expect(JSON.stringify(told)).to.contain('"path":"abc"').and.to.have.length.below(10_000);
   });
 
-  it("shows the configuration without its secrets", async () => {
+  it("redacts secrets from the configuration", async () => {
     await start(superDigest, "sasl.user.bob=hunter2");
     const feed = await look(await connect());
     const answer = await feed.ask({ what: "configuration" });
@@ -227,7 +227,7 @@ describe("the console's feed", () => {
     expect(JSON.stringify(answer)).not.to.match(/hunter2|D\/InIHSb7/);
   });
 
-  it("needs the AdminServer's login where others reach the server", async () => {
+  it("requires AdminServer credentials from remote clients", async () => {
     await start(superDigest);
     const own = await connect();
     const outside = { "x-forwarded-for": "10.9.8.7" };
@@ -253,7 +253,7 @@ describe("the console's feed", () => {
     expect(await feed.ask({ what: "configuration" })).to.have.property("settings");
   });
 
-  it("closes for a wrong password, for other messages, and when its session ends", async () => {
+  it("closes on a wrong password, an invalid message or the end of its session", async () => {
     await start();
     const own = await connect();
     const wrong = await look(own, { password: "00".repeat(16) });

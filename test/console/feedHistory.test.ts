@@ -6,10 +6,10 @@ import { FeedReader } from "./feedReader.ts";
 import { closeCode } from "./webClient.ts";
 
 const OpCode = { create: 1, delete: 2, auth: 100 };
-/** An ACL for bob:secret alone. */
+/** An ACL that grants access only to bob:secret. */
 const forBob = [int(1), int(31), text("digest"), text("bob:fyVmFCwVbTJYrznoSu1koqYEYF0=")];
 
-describe("what a console learns of the time before it was opened", () => {
+describe("console feed history", () => {
   let server: AdminTestServer;
   let bob: RawClient;
   const readers: FeedReader[] = [];
@@ -40,13 +40,16 @@ describe("what a console learns of the time before it was opened", () => {
     if (!("txns" in answer)) throw new Error(JSON.stringify(answer));
     return answer.txns;
   }
-  /** More than a server follows in some seconds, so that the last ones are in the log alone. */
+  /**
+   * Writes more transactions than the server traces in several seconds, so that the last ones are available
+   * only from the log.
+   */
   async function fill(): Promise<void> {
     for (let xid = 1; xid <= 300; xid++) bob.send(xid, OpCode.create, createBody(`/n${xid}`));
     for (let xid = 1; xid <= 300; xid++) await bob.next();
   }
 
-  it("has the figures, the steps of some writes, and all writes from the log", async () => {
+  it("returns past metrics, steps for sampled writes, and all writes from the log", async () => {
     await fill();
     const feed = await look(FeedReader.visit(server.adminPort));
     const last = await txnsOf(feed, { count: 1000 });
@@ -70,7 +73,7 @@ describe("what a console learns of the time before it was opened", () => {
     ).to.deep.equal([]);
   });
 
-  it("has no path that the reader could not find and read, in memory or in the log", async () => {
+  it("hides paths that the reader cannot list and read, both in memory and in the log", async () => {
     const closed = (path: string): Buffer => Buffer.concat([text(path), int(0), ...forBob, int(0)]);
     await bob.ask(1, OpCode.create, closed("/secret-kept"));
     await fill();
@@ -90,7 +93,7 @@ describe("what a console learns of the time before it was opened", () => {
     expect(his.slice(0, 3)).to.deep.equal(["/secret-kept", "/secret", "/secret/open"]);
   });
 
-  it("has no transactions without the AdminServer's login, and closes for a place that is none", async () => {
+  it("requires AdminServer credentials for transactions and closes on an invalid zxid", async () => {
     const outside = await look(FeedReader.open(server.adminPort, bob, {}, { "x-forwarded-for": "10.9.8.7" }));
     expect(await outside.ask({ what: "transactions", count: 1 })).to.have.property("error");
     expect(await outside.ask({ what: "figures" })).to.have.property("figures");

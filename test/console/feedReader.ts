@@ -7,7 +7,7 @@ import { openWeb } from "./webClient.ts";
 type EventOf<Kind extends FeedEvent["kind"]> = Extract<FeedEvent, { readonly kind: Kind }>;
 type Question = Ask extends infer Each ? (Each extends Ask ? Omit<Each, "ask"> : never) : never;
 
-/** A console without a page: it names its session, collects events and asks. */
+/** A headless console client that identifies its session, collects feed events and sends queries. */
 export class FeedReader {
   readonly web: WebSocket;
   readonly events: FeedEvent[] = [];
@@ -25,7 +25,7 @@ export class FeedReader {
     });
   }
 
-  /** @param client Whose session the console has. */
+  /** @param client The client whose session the console uses. */
   static async open(
     port: number,
     client: RawClient,
@@ -39,7 +39,7 @@ export class FeedReader {
     return reader;
   }
 
-  /** Opens a console that has no session. */
+  /** Opens the feed without a session. */
   static async visit(port: number): Promise<FeedReader> {
     const web = await openWeb(`ws://127.0.0.1:${port}/console/feed`);
     const reader = new FeedReader(web);
@@ -47,7 +47,7 @@ export class FeedReader {
     return reader;
   }
 
-  /** Resolves with the first event of a kind, now or later, that passes. */
+  /** Resolves with the first event of the given kind, past or future, that satisfies `passes`. */
   next<Kind extends FeedEvent["kind"]>(
     kind: Kind,
     passes: (event: EventOf<Kind>) => boolean = () => true,

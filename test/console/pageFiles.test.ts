@@ -2,11 +2,11 @@ import { gunzipSync } from "node:zlib";
 import { expect } from "chai";
 import { AdminTestServer } from "../unit/shell/admin/adminServer.ts";
 
-describe("the console's files", () => {
+describe("console static files", () => {
   let server: AdminTestServer;
   afterEach(() => server.stop());
 
-  it("come compressed, with a tag that saves sending them again", async () => {
+  it("are served gzipped with an ETag for conditional requests", async () => {
     server = await AdminTestServer.start(["zabra.console=true"]);
     for (const [path, type] of [
       ["/", "text/html"],
@@ -28,7 +28,7 @@ describe("the console's files", () => {
     }
   });
 
-  it("may run no script of others, and stand in no frame", async () => {
+  it("have security headers that block third-party scripts and framing", async () => {
     server = await AdminTestServer.start(["zabra.console=true"]);
     const { headers, body } = await server.ask("/");
     expect(headers["content-security-policy"]).to.match(/^default-src 'self';.*frame-ancestors 'none'/);
@@ -39,14 +39,14 @@ describe("the console's files", () => {
     expect((await server.ask("/console.js")).headers["access-control-allow-origin"]).to.equal(undefined);
   });
 
-  it("leave the commands where they are", async () => {
+  it("do not shadow AdminServer commands", async () => {
     server = await AdminTestServer.start(["zabra.console=true", "admin.commandURL=/"]);
     expect((await server.ask("/")).body).to.contain("ruok");
     expect((await server.ask("/ruok")).status).to.equal(200);
     expect((await server.ask("/console")).body).to.contain("<title>Zabra");
   });
 
-  it("are not there without zabra.console", async () => {
+  it("return 404 unless zabra.console is set", async () => {
     server = await AdminTestServer.start();
     expect((await server.ask("/")).status).to.equal(404);
     expect((await server.ask("/console.js")).status).to.equal(404);

@@ -8,7 +8,7 @@ import { startTestServer, type TestServer } from "../../src/testing/startTestSer
 import { askHttp } from "../support/askHttp.ts";
 import { openWeb } from "./webClient.ts";
 
-describe("the port of the buttons that break servers", () => {
+describe("fault injection port", () => {
   let server: TestServer;
   let port: StagePort;
   let origin: string;
@@ -23,7 +23,7 @@ describe("the port of the buttons that break servers", () => {
     await server.stop();
   });
 
-  /** Sends orders, and resolves with the first state that fits. */
+  /** Sends commands and resolves with the first state that satisfies `fits`. */
   async function ordered(
     orders: readonly object[],
     fits: (state: StageState) => boolean,
@@ -34,7 +34,7 @@ describe("the port of the buttons that break servers", () => {
     throw new Error("the stage is gone");
   }
 
-  it("lets no other page in, also none of the loopback, and nobody without the secret", async () => {
+  it("rejects other origins, including loopback, and requests without the secret", async () => {
     const tries = [
       openWeb(port.url, { origin: "http://127.0.0.1:1" }),
       openWeb(port.url, { origin: origin.replace("127.0.0.1", "example.invalid") }),
@@ -56,16 +56,16 @@ describe("the port of the buttons that break servers", () => {
     expect(statuses).to.deep.equal([200, 403]);
   });
 
-  it("is not known to the console of a test server", async () => {
+  it("is not advertised to the console of a test server", async () => {
     expect(await (await fetch(`${server.console}place.json`)).json()).to.deep.equal({ isReadOnly: false });
   });
 
-  it("says what is wrong with an order", async () => {
+  it("reports why a command is invalid", async () => {
     const { error } = await ordered([{ do: "stop", id: 4 }], (state) => state.error !== undefined);
     expect(error).to.equal("there is no member 4; write a number from 1 to 3");
   });
 
-  it("mends one line, and leaves the others of its members cut", async () => {
+  it("heals one link and leaves the members' other links partitioned", async () => {
     const cuts = [2, 3].map((other) => ({ do: "cut", id: 1, other }));
     await ordered(cuts, ({ members }) => members[0].cutFrom.length === 2 && members[0].role === null);
     const mended = await ordered(

@@ -4,7 +4,10 @@ import { Duplex } from "node:stream";
 import { WebSocket, type ClientOptions } from "ws";
 import { RawClient } from "../support/rawClient.ts";
 
-/** Frames with their length in front, as on the client port, over a WebSocket that carries them without. */
+/**
+ * Adapts the length-prefixed frames of the client port to a WebSocket, which carries frames without the
+ * prefix.
+ */
 class FrameStream extends Duplex {
   readonly #web: WebSocket;
 
@@ -21,7 +24,7 @@ class FrameStream extends Duplex {
   }
 
   override _read(): void {
-    // Messages come when they come.
+    // Nothing to do: messages are pushed as they arrive.
   }
 
   override _write(chunk: Buffer, _encoding: string, done: (error?: Error | null) => void): void {
@@ -34,7 +37,7 @@ class FrameStream extends Duplex {
   }
 }
 
-/** Opens a WebSocket. Rejects with the text of the answer if the server refuses it. */
+/** Opens a WebSocket. Rejects with the response status and body if the server denies the upgrade. */
 export async function openWeb(url: string, options: ClientOptions = {}): Promise<WebSocket> {
   const web = new WebSocket(url, options);
   await new Promise<void>((resolve, reject) => {
@@ -49,7 +52,7 @@ export async function openWeb(url: string, options: ClientOptions = {}): Promise
   return web;
 }
 
-/** A client of the client protocol over WebSocket. */
+/** Opens a raw ZooKeeper protocol client over WebSocket. */
 export async function openRawWeb(
   port: number,
   options: ClientOptions = {},

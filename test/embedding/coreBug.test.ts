@@ -7,7 +7,10 @@ type Method = "accept" | "countWord" | "disconnected" | "frame" | "logged" | "ti
 
 const brokenTickMs = 100;
 
-/** Breaks a method of the core of every server with that tick; returns what mends it. */
+/**
+ * Makes a core method throw in every server whose tick time is `brokenTickMs`. Returns a function that
+ * restores the method.
+ */
 function breakCore(method: Method): () => void {
   const whole = Object.getOwnPropertyDescriptor(ZooKeeperServer.prototype, method);
   if (whole === undefined) throw new Error(`the core has no ${method}`);
@@ -21,7 +24,7 @@ function breakCore(method: Method): () => void {
   return () => Object.defineProperty(ZooKeeperServer.prototype, method, whole);
 }
 
-describe("a bug in the core", () => {
+describe("an unexpected exception in the core", () => {
   const ways: [Method, (client: RawClient) => unknown][] = [
     ["frame", (client) => client.send(1, 11)],
     ["logged", (client) => client.send(1, -11)],
@@ -34,7 +37,7 @@ describe("a bug in the core", () => {
     ],
   ];
   for (const [method, provoke] of ways) {
-    it(`in ${method} ends its server with a reason and leaves the process and other servers alone`, async () => {
+    it(`stops only the affected server, with exit code 1, when thrown from ${method}`, async () => {
       const config = { tickTime: brokenTickMs };
       const [broken, other] = [await startServer({ config }), await startServer()];
       const client = await RawClient.open(broken.port);

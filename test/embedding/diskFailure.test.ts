@@ -16,14 +16,14 @@ const create = (path: string): Buffer => createBody(path, data);
 
 const exists = (path: string): Buffer => Buffer.concat([text(path), Buffer.of(0)]);
 
-/** A log of what ends a server. */
+/** Returns a logger that collects only fatal messages in `texts`. */
 function fatalInto(texts: string[]): Log {
   const ignore = (): void => undefined;
   const fatal = (first: unknown, second?: unknown): void => void texts.push(String(second ?? first));
   return { trace: ignore, debug: ignore, info: ignore, warn: ignore, error: ignore, fatal };
 }
 
-describe("an embedded server whose log cannot be written", () => {
+describe("an embedded server whose transaction log cannot be written", () => {
   let folder: string;
   let dataDir: string;
   let logs: string;
@@ -49,7 +49,10 @@ describe("an embedded server whose log cannot be written", () => {
     return server;
   }
 
-  /** A log file of its own for every kilobyte, so that the folder is soon needed. */
+  /**
+   * Starts a server that rotates its log every kilobyte, so that it soon needs to create a file in the log
+   * directory.
+   */
   const failing = (fatal: string[] = []): Promise<StartedServer> =>
     start({
       dataDir,
@@ -63,7 +66,10 @@ describe("an embedded server whose log cannot be written", () => {
     return client;
   }
 
-  /** Creates /n<first>, /n<first + 1>, … until the server hangs up; how many it acknowledged. */
+  /**
+   * Creates /n<first>, /n<first + 1>, … until the server closes the connection. Returns the number of
+   * acknowledged creates.
+   */
   async function createUntilClosed(client: RawClient, first: number): Promise<number> {
     for (let made = 0; ; made++) {
       if (made === 1_000) throw new Error("a thousand writes, and no failure");
@@ -74,7 +80,9 @@ describe("an embedded server whose log cannot be written", () => {
     }
   }
 
-  /** Takes the folder of the logs away and puts a file there, which no user, not even root, can write below. */
+  /**
+   * Replaces the log directory with a regular file, so that not even root can create files under that path.
+   */
   async function breakDisk(): Promise<void> {
     await rename(logs, aside);
     await writeFile(logs, "in the way");
@@ -85,7 +93,7 @@ describe("an embedded server whose log cannot be written", () => {
     await rename(aside, logs);
   }
 
-  it("ends with code 20, alone, and loses nothing that it acknowledged", async () => {
+  it("exits with code 20 without affecting other servers or losing acknowledged writes", async () => {
     const fatal: string[] = [];
     const server = await failing(fatal);
     const neighbour = await start({ dataDir: join(folder, "neighbour") });
@@ -115,7 +123,7 @@ describe("an embedded server whose log cannot be written", () => {
     reader.close();
   });
 
-  it("acknowledges none of the writes in flight that the disk did not take", async () => {
+  it("does not acknowledge in-flight writes that failed to reach the disk", async () => {
     const server = await failing();
     const client = await session(server);
     expect((await client.ask(1, createType, create("/n1"))).err).to.equal(0);
@@ -125,9 +133,9 @@ describe("an embedded server whose log cannot be written", () => {
     let acknowledged = 1;
     for (let reply = await client.next(); reply !== null; reply = await client.next()) {
       expect(reply.xid).to.equal(++acknowledged);
-      // What the disk did not take gets no answer, not even an error: it may yet be in the log.
+      // A failed write gets no reply, not even an error, because it may still have reached the log.
       expect(reply.err).to.equal(0);
-      // One sync may have taken them all; then the next one fails.
+      // A single fsync may have covered all the writes. In that case, the next write fails.
       if (acknowledged === sent) client.send(sent + 1, createType, create("/last"));
     }
     expect(await server.closed).to.deep.equal({ exitCode: 20 });
@@ -139,7 +147,7 @@ describe("an embedded server whose log cannot be written", () => {
     reader.close();
   });
 
-  it("ends with code 10 if no snapshot can be written", async () => {
+  it("exits with code 10 if a snapshot cannot be written", async () => {
     const fatal: string[] = [];
     const server = await start({
       dataDir,
@@ -153,7 +161,7 @@ describe("an embedded server whose log cannot be written", () => {
     expect(fatal.join()).to.include(dataDir);
   });
 
-  it("ends with code 20 too if the disk fails while the server stops", async () => {
+  it("exits with code 20 if the disk fails during shutdown", async () => {
     const server = await start({ dataDir });
     const client = await session(server);
     const { fdatasync } = fs;

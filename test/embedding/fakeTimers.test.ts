@@ -7,7 +7,7 @@ const createType = 1;
 const create2Type = 15;
 const ephemeral = 1;
 
-describe("fake timers of a test runner", () => {
+describe("a test runner's fake timers", () => {
   const { now } = Date;
 
   beforeEach(() =>
@@ -16,13 +16,13 @@ describe("fake timers of a test runner", () => {
 
   afterEach(() => mock.timers.reset());
 
-  it("stop neither a start nor writes nor the end of a silent session", async () => {
+  it("do not affect startup, writes or session expiration", async () => {
     const startedMs = now();
     const server = await startServer({ config: { tickTime: 100 } });
     const silent = await RawClient.open(server.port);
     await silent.connect(200);
     const created = await silent.ask(1, create2Type, createBody("/a", Buffer.alloc(0), ephemeral));
-    // Behind the path and two zxids.
+    // ctime follows the path and two zxids.
     const ctimeMs = created.body.readBigInt64BE(4 + "/a".length + 16);
     expect(Number(ctimeMs), "time of the znode").to.be.at.least(startedMs);
     expect(await silent.next(), "the connection of the expired session").to.equal(null);

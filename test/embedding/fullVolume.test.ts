@@ -9,7 +9,7 @@ import { logTo } from "../support/logTo.ts";
 import { createBody, RawClient } from "../support/rawClient.ts";
 
 const createType = 1;
-/** With more snapshots and logs than this the volume of the test is full. */
+/** The simulated volume is full when it has more than this many snapshot and log files. */
 const filesMax = 12;
 const starts = 8;
 
@@ -47,7 +47,7 @@ describe("a server on a full volume", () => {
     return err;
   }
 
-  /** Each start leaves a snapshot and a log. */
+  /** Fills the volume by restarting the server repeatedly. Each start leaves a snapshot and a log file. */
   async function fill(): Promise<void> {
     for (let i = 0; i < starts; i++) {
       const server = await start(0);
@@ -76,7 +76,7 @@ describe("a server on a full volume", () => {
     syncBuiltinESMExports();
   }
 
-  it("makes room before it writes anything if autopurge is on, and has lost nothing", async () => {
+  it("purges old files before its first write if autopurge is enabled, and loses no data", async () => {
     await fill();
     const server = await start(1);
     for (let i = 0; i < starts; i++) expect(await create(server, `/n${i}`), `/n${i} is there`).to.equal(-110);
@@ -85,18 +85,18 @@ describe("a server on a full volume", () => {
     expect(await server.closed).to.deep.equal({ exitCode: 0 });
   });
 
-  /** Reports a volume of which this many blocks of 4 KiB are in use. */
+  /** Mocks `statfsSync` to report a full volume with `count` 4 KiB blocks in use. */
   function useBlocks(count: number): void {
     Object.assign(fs, { statfsSync: () => ({ bsize: 4096, blocks: count, bfree: 0, bavail: 0 }) });
     syncBuiltinESMExports();
   }
 
-  it("says what to do if autopurge is off", async () => {
+  it("suggests enabling autopurge if it is disabled", async () => {
     await fill();
     useBlocks(100);
     const lines: string[] = [];
     const server = await start(0, lines);
-    // The log cannot take the session of a client either.
+    // Connecting may already fail, because the new session cannot be logged either.
     await create(server, "/new").catch(() => undefined);
     expect(await server.closed).to.deep.equal({ exitCode: 20 });
     expect(lines.join("\n")).to.match(
@@ -104,7 +104,7 @@ describe("a server on a full volume", () => {
     );
   });
 
-  it("says that other files fill the volume", async () => {
+  it("reports when unrelated files are filling the volume", async () => {
     await fill();
     useBlocks(10_000_000);
     const lines: string[] = [];
@@ -115,7 +115,7 @@ describe("a server on a full volume", () => {
     expect(lines.join("\n")).not.to.include("autopurge");
   });
 
-  it("goes on without a snapshot, and writes it when there is room", async () => {
+  it("keeps serving without a snapshot and writes one when space is available", async () => {
     const isFull = (): Promise<{ bavail: number; bsize: number }> =>
       Promise.resolve({ bavail: 10, bsize: 4096 });
     Object.assign(fs.promises, { statfs: isFull });

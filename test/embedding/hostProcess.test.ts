@@ -12,7 +12,7 @@ interface HostEnd {
   readonly errors: string;
 }
 
-/** Runs a scenario of the host program until it leaves by itself. */
+/** Runs a scenario of the host program and waits for the process to exit on its own. */
 async function run(scenario: string): Promise<HostEnd> {
   const child = spawn(process.execPath, ["--import", "tsx", program, scenario], {
     stdio: ["ignore", "pipe", "pipe"],

@@ -1,5 +1,5 @@
-// A program that embeds servers and must leave by itself: nobody calls process.exit here. Tests start it with the name of
-// a scenario; it prints a line for each thing done, "done" at last.
+// A program that embeds servers and must exit on its own, without calling process.exit. Tests pass a scenario
+// name as the argument. The program prints one line per step and "done" at the end.
 import { mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,7 +11,9 @@ import { RawClient } from "../support/rawClient.ts";
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const tlsFolder = fileURLToPath(new URL("../fixtures/tls/", import.meta.url));
 
-/** Writes, reads and ends its session; true if the server is fine. */
+/**
+ * Writes and reads a znode in a new session, then closes the session. Returns true if the server is working.
+ */
 async function use(server: StartedServer): Promise<boolean> {
   const client = await connectClient(server.connectString);
   await client.create("/used", "yes");
@@ -36,7 +38,7 @@ async function usedAndStopped(folder: string): Promise<void> {
   ];
   for (const server of servers) say(`used ${await use(server)}`);
   say(`TLS ${servers[2].securePort > 0}`);
-  // These connections stay open at this end.
+  // The clients never close these connections.
   const idle = await Promise.all(servers.map((server) => RawClient.open(server.port)));
   await idle[0].connect();
   await Promise.all(servers.map((server) => server.stop()));
@@ -59,7 +61,8 @@ async function diskFailed(folder: string): Promise<void> {
   const logs = join(folder, "logs");
   const failing = await startServer({ dataDir: folder, config: { dataLogDir: logs } });
   const neighbour = await startServer();
-  // The log is made with the first write, of the session; there is a file in the place of its folder by then.
+  // The log file is created on the first write, which is the session creation. Replace the log directory with
+  // a file before then.
   await rename(join(logs, "version-2"), join(logs, "aside"));
   await writeFile(join(logs, "version-2"), "in the way");
   const client = await RawClient.open(failing.port);

@@ -5,15 +5,15 @@ import { startTestServer } from "../../src/testing/startTestServer.ts";
 const portCount = (): number =>
   process.getActiveResourcesInfo().filter((name) => name === "TCPServerWrap").length;
 
-describe("servers that are started and stopped one after the other", () => {
+describe("servers started and stopped in quick succession", () => {
   for (const start of [startServer, startTestServer])
-    it(`leave no port behind, without a pause between them (${start.name})`, async () => {
+    it(`leak no listening ports (${start.name})`, async () => {
       const before = portCount();
       for (let i = 0; i < 30; i++) {
         const server = await start();
         await server.stop();
       }
-      // The last one may still be on its way.
+      // The last server's sockets may still be closing.
       expect(portCount() - before).to.be.at.most(4);
     });
 });

@@ -17,7 +17,7 @@ describe("startServer with server.N", () => {
     rmSync(directory, { recursive: true });
   });
 
-  it("resolves without a quorum, and a client waits for the quorum", async () => {
+  it("resolves without a quorum, and clients wait until a quorum forms", async () => {
     const ports = await freePorts(4);
     const config = {
       initLimit: 10,

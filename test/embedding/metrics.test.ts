@@ -36,7 +36,7 @@ describe("the Prometheus exporter", () => {
 
   afterEach(() => server?.stop());
 
-  it("shows what clients do, on the port of metricsProvider.httpPort", async () => {
+  it("exposes client activity on metricsProvider.httpPort", async () => {
     const { port, metricsPort } = await start({ config: exporter });
     const client = await RawClient.open(port);
     await client.connect();
@@ -55,7 +55,7 @@ describe("the Prometheus exporter", () => {
     client.close();
   });
 
-  it("measures pauses of the event loop with jvm.pause.monitor", async () => {
+  it("measures event loop pauses when jvm.pause.monitor is set", async () => {
     const pauses = { "jvm.pause.monitor": true, "jvm.pause.sleep.time.ms": 1 };
     const { metricsPort } = await start({ config: { ...exporter, ...pauses } });
     const count = async (): Promise<number> =>
@@ -64,7 +64,7 @@ describe("the Prometheus exporter", () => {
     expect(await count()).to.be.greaterThan(0);
   });
 
-  it("refuses TRACE, and knows no other path", async () => {
+  it("rejects TRACE and returns 404 for other paths", async () => {
     const { metricsPort } = await start({ config: { ...exporter, "metricsProvider.exportJvmInfo": false } });
     expect((await ask(metricsPort, "TRACE")).status).to.equal(403);
     expect((await ask(metricsPort, "GET", "/")).status).to.equal(404);
@@ -73,7 +73,7 @@ describe("the Prometheus exporter", () => {
     expect(posted.body).to.include("znode_count").and.not.include("process_cpu");
   });
 
-  it("gives only the samples that name[] asks for, as Apache's does", async () => {
+  it("filters samples by name[], as ZooKeeper does", async () => {
     const { metricsPort } = await start({ config: exporter });
     const only = async (...names: readonly string[]): Promise<string[]> => {
       const query = names.map((name) => `name[]=${name}`).join("&");
@@ -89,7 +89,7 @@ describe("the Prometheus exporter", () => {
       "zabra_ready",
       "",
     ]);
-    // The name is that of a sample, not of its family.
+    // The filter matches sample names, not metric family names.
     expect(await only("readlatency_count")).to.deep.equal([
       "# HELP readlatency readlatency",
       "# TYPE readlatency summary",
@@ -105,7 +105,7 @@ describe("the Prometheus exporter", () => {
     expect(await only("zookeeper_znode_count")).to.deep.equal([""]);
   });
 
-  it("has latencies as histograms, and whether the server is ready", async () => {
+  it("exposes latency histograms and a readiness gauge", async () => {
     const { port, metricsPort } = await start({
       dataDir: await mkdtemp(join(folder, "data")),
       config: exporter,
@@ -130,7 +130,7 @@ describe("the Prometheus exporter", () => {
     client.close();
   });
 
-  it("leaves mntr as it is, and srst does not set its counters back", async () => {
+  it("leaves mntr unchanged, and srst does not reset its counters", async () => {
     const words = { "4lw.commands.whitelist": "*" };
     const { port } = await start({ config: { ...exporter, ...words } });
     const client = await RawClient.open(port);
@@ -142,7 +142,7 @@ describe("the Prometheus exporter", () => {
     client.close();
   });
 
-  it("speaks TLS on metricsProvider.httpsPort, and asks for a certificate unless told not to", async () => {
+  it("serves TLS on metricsProvider.httpsPort and requires a client certificate by default", async () => {
     const own = makeCertificate({ name: "localhost", hosts: ["127.0.0.1"] });
     const prometheus = makeCertificate({ name: "prometheus" });
     const [keyStore, trustStore] = [join(folder, "key.pem"), join(folder, "trust.pem")];
@@ -168,11 +168,11 @@ describe("the Prometheus exporter", () => {
     expect(await askHttp(metricsPort, "/metrics", question).catch(() => "refused")).to.equal("refused");
   });
 
-  it("is off by default", async () => {
+  it("is disabled by default", async () => {
     expect((await start({})).metricsPort).to.equal(-1);
   });
 
-  it("costs a warning, not the start, if its port is taken", async () => {
+  it("logs a warning instead of failing startup if its port is in use", async () => {
     const other = createServer().listen(0, "127.0.0.1");
     await once(other, "listening");
     const lines: string[] = [];
@@ -191,7 +191,7 @@ describe("the Prometheus exporter", () => {
     other.close();
   });
 
-  it("starts without an exporter for a class that it does not know", async () => {
+  it("is skipped if metricsProvider.className is unknown", async () => {
     const { metricsPort } = await start({ config: { "metricsProvider.className": "my.Own" }, log: "silent" });
     expect(metricsPort).to.equal(-1);
   });

@@ -4,12 +4,12 @@ import { Writable } from "node:stream";
 import { expect } from "chai";
 import { connect, startServer, type StartOptions } from "../../src/index.ts";
 
-/** Starts a server and stops it again. */
+/** Starts a server and immediately stops it. */
 async function run(options: StartOptions): Promise<void> {
   await (await startServer(options)).stop();
 }
 
-/** What `startServer` says of an option that it refuses. */
+/** Returns the error that `startServer` reports for the given `log` option. */
 async function refusal(log: unknown): Promise<string> {
   const options = JSON.parse('{"log":null}') as { log: unknown };
   options.log = log;
@@ -21,8 +21,8 @@ async function refusal(log: unknown): Promise<string> {
   return "started";
 }
 
-describe("an embedding program", () => {
-  it("without a log gets a warning of the process for each misspelt key, once", async () => {
+describe("logging in an embedded server", () => {
+  it("emits one process warning per misspelled setting if no logger is given", async () => {
     const warnings: Error[] = [];
     const collect = (warning: Error): void => void warnings.push(warning);
     process.on("warning", collect);
@@ -30,7 +30,7 @@ describe("an embedding program", () => {
       const config = { tikTime: 100 };
       await run({ config });
       await run({ config });
-      // Warnings of the process come a turn later: this one is the last.
+      // Process warnings are emitted on a later tick, so emit a final one and wait for it.
       const last = once(process, "warning");
       process.emitWarning("the last one");
       await last;
@@ -42,7 +42,7 @@ describe("an embedding program", () => {
     expect(texts[0]).to.match(/unknown key tikTime.*did you mean tickTime\?/);
   });
 
-  it("may log with console or winston, which take the message first", async () => {
+  it("supports message-first loggers such as console and winston", async () => {
     let text = "";
     const stdout = new Writable({
       write(chunk: Buffer, _encoding, done) {
@@ -56,7 +56,7 @@ describe("an embedding program", () => {
     expect(text).to.match(/^ready: serving clients on 127\.0\.0\.1:\d+ \{\s*host: '127\.0\.0\.1',/m);
   });
 
-  it("loses only the lines at which its log throws, and hears why once", async () => {
+  it("drops only the lines for which the logger throws, and warns once", async () => {
     const fail = (): never => {
       throw new Error("the log is full");
     };
@@ -76,7 +76,7 @@ describe("an embedding program", () => {
     }
   });
 
-  it("hears that a key for the log of the program does nothing", async () => {
+  it("warns that log.file has no effect", async () => {
     const warnings: string[] = [];
     const log = {
       info: () => undefined,
@@ -87,7 +87,7 @@ describe("an embedding program", () => {
     expect(warnings).to.deep.equal(["log.file: no effect here; the option log takes a logger"]);
   });
 
-  it("hears that a key counts for nothing beside the option that says the same", async () => {
+  it("warns when an option overrides a conflicting setting", async () => {
     const warnings: string[] = [];
     const ignore = (): void => undefined;
     const log = { info: ignore, warn: (text: string) => warnings.push(text), error: ignore };
@@ -98,7 +98,7 @@ describe("an embedding program", () => {
     ]);
   });
 
-  it("hears which option has a wrong log", async () => {
+  it("rejects an invalid log option with an error that names the option", async () => {
     expect(await refusal("loud")).to.match(
       /option log of startServer is "loud"; it takes trace, debug, .*silent/,
     );

@@ -22,11 +22,11 @@ async function rejection(promise: Promise<unknown>): Promise<Error & { exitCode?
   throw new Error("did not reject");
 }
 
-describe("a second server on the same folder", () => {
+describe("a second server on the same data directory", () => {
   const folder = mkdtempSync(join(tmpdir(), "zabra-shared-"));
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("is refused before it reads or mends anything, and the first goes on", async () => {
+  it("is rejected before it reads or repairs anything, and the first server keeps running", async () => {
     const first = await startServer({ dataDir: folder });
     const client = await RawClient.open(first.port);
     await client.connect();
@@ -43,7 +43,7 @@ describe("a second server on the same folder", () => {
     await again.stop();
   });
 
-  it("is refused by whatever way it comes, also to a folder that the first one made", async function () {
+  it("is rejected through both the symlink and the real path of a newly created directory", async function () {
     skipUnless(this, "symlinks");
     const base = mkdtempSync(join(tmpdir(), "zabra-links-"));
     const link = join(base, "link");
@@ -58,7 +58,7 @@ describe("a second server on the same folder", () => {
     rmSync(base, { recursive: true });
   });
 
-  it("finds its port taken before it mends the folder: a torn end stays for the one whose folder it is", async () => {
+  it("fails on a port conflict before repairing a torn log tail", async () => {
     const first = await startServer();
     const torn = mkdtempSync(join(tmpdir(), "zabra-torn-"));
     const golden = new URL("../golden/disk/damaged_torn_padded/data/", import.meta.url);

@@ -4,12 +4,12 @@ import { RawClient } from "../support/rawClient.ts";
 
 const ping = 11;
 
-/** Nothing else in the process runs meanwhile. */
+/** Blocks the event loop for `ms` milliseconds. */
 function standStill(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
-describe("an event loop that stands still", () => {
+describe("a stalled event loop", () => {
   let server: StartedServer;
   let client: RawClient;
 
@@ -24,7 +24,7 @@ describe("an event loop that stands still", () => {
     await server.stop();
   });
 
-  it("costs no session whose ping came in meanwhile", async () => {
+  it("does not expire a session whose ping arrived during the stall", async () => {
     client.send(-2, ping);
     standStill(600);
     expect(await client.next(), "an answer").to.not.equal(null);
@@ -32,7 +32,7 @@ describe("an event loop that stands still", () => {
     expect(await client.next(), "another one").to.not.equal(null);
   });
 
-  it("ends silent ones even if it does so again and again", async () => {
+  it("expires inactive sessions despite repeated stalls", async () => {
     const slow = await startServer({ config: { tickTime: 300 } });
     const silent = await RawClient.open(slow.port);
     await silent.connect(600);
@@ -42,7 +42,7 @@ describe("an event loop that stands still", () => {
     await slow.stop();
   });
 
-  it("does not keep a silent one for ever", async () => {
+  it("does not keep an inactive session alive forever", async () => {
     standStill(600);
     expect(await client.next()).to.equal(null);
   });

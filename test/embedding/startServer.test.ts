@@ -12,7 +12,7 @@ import { skipUnless } from "../support/platform.ts";
 
 const { CreateMode } = zookeeper;
 
-/** The message that `startServer` rejects with. */
+/** Returns the message of the error that `startServer` rejects with. */
 async function refusal(options: StartOptions): Promise<string> {
   let server: StartedServer;
   try {
@@ -25,7 +25,7 @@ async function refusal(options: StartOptions): Promise<string> {
   throw new Error("the server started");
 }
 
-/** A log of warnings only. */
+/** Returns a logger that collects only warnings in `texts`. */
 function warningsInto(texts: string[]): Log {
   const ignore = (): void => undefined;
   const warn = (first: unknown, second?: unknown): void => void texts.push(String(second ?? first));
@@ -52,7 +52,7 @@ describe("startServer", () => {
     return server;
   }
 
-  /** Does something with a client of its own, whose session it ends. */
+  /** Runs `use` with a new client and closes the client afterward. */
   async function withClient<T>(server: StartedServer, use: (client: NodeClient) => Promise<T>): Promise<T> {
     const client = await connectClient(server.connectString);
     try {
@@ -62,7 +62,7 @@ describe("startServer", () => {
     }
   }
 
-  it("takes a free port of loopback and says which", async () => {
+  it("listens on a free loopback port and reports it", async () => {
     const server = await start();
     expect(server.host).to.equal("127.0.0.1");
     expect(server.port).to.be.within(1, 65_535);
@@ -71,7 +71,7 @@ describe("startServer", () => {
     expect(await withClient(server, (client) => client.create("/a", "1"))).to.equal("/a");
   });
 
-  it("answers at both addresses of localhost, on one port", async function () {
+  it("listens on both 127.0.0.1 and ::1 on the same port", async function () {
     skipUnless(this, "ipv6");
     const server = await start();
     for (const host of ["127.0.0.1", "::1"]) {
@@ -81,7 +81,7 @@ describe("startServer", () => {
     }
   });
 
-  it("starts where another program has the port at ::1, with a warning", async function () {
+  it("starts with a warning if the port is already in use on ::1", async function () {
     skipUnless(this, "ipv6");
     const { port } = await start({ host: "::1" });
     const warnings: string[] = [];
@@ -89,7 +89,7 @@ describe("startServer", () => {
     expect(warnings.join()).to.match(/^client port \d+: another program uses it at ::1/);
   });
 
-  it("answers at the address that is asked for alone", async function () {
+  it("listens only on the requested address", async function () {
     skipUnless(this, "ipv6");
     const { port } = await start({ host: "127.0.0.1" });
     const socket = connect(port, "::1");
@@ -97,7 +97,7 @@ describe("startServer", () => {
     expect(error.code).to.equal("ECONNREFUSED");
   });
 
-  it("runs several servers side by side, each with its own data and its own end", async () => {
+  it("runs several servers concurrently, each with its own data and lifecycle", async () => {
     const [first, second, third] = [await start(), await start({ dataDir: folder }), await start()];
     const own = [first, second, third];
     expect(new Set(own.map(({ port }) => port)).size).to.equal(3);
@@ -113,7 +113,7 @@ describe("startServer", () => {
     expect(seen).to.deep.equal(["1", "2"]);
   });
 
-  it("writes an IPv6 address as clients take it", async function () {
+  it("brackets an IPv6 address in the connect string", async function () {
     skipUnless(this, "ipv6");
     const server = await start({ host: "::1" });
     expect(server.connectString).to.equal(`[::1]:${server.port}`);
@@ -123,14 +123,14 @@ describe("startServer", () => {
   });
 
   for (const host of ["0.0.0.0", "::"]) {
-    it(`names an address that clients can connect to when it listens on all: ${host}`, async () => {
+    it(`reports a loopback connect string when listening on the wildcard address ${host}`, async () => {
       const server = await start({ host });
       expect(server.connectString).to.equal(`127.0.0.1:${server.port}`);
       await withClient(server, (client) => client.create("/reached"));
     });
   }
 
-  it("knows one folder for snapshots and logs by two spellings, as dirs shows", async () => {
+  it("recognizes equivalent dataDir and dataLogDir paths as one directory in dirs", async () => {
     const server = await start({ dataDir: folder, config: { dataLogDir: `${folder}/.` } });
     const socket = connect(server.port, "127.0.0.1");
     socket.write("dirs");
@@ -141,7 +141,7 @@ describe("startServer", () => {
     expect(logs).to.equal(data.replace("datadir", "logdir"));
   });
 
-  it("keeps its hands off ./zabra-data while its data is in memory", async () => {
+  it("ignores ./zabra-data when running in memory", async () => {
     const before = process.cwd();
     await mkdir(join(folder, "zabra-data"));
     await writeFile(join(folder, "zabra-data", "myid"), "no number");
@@ -153,7 +153,7 @@ describe("startServer", () => {
     }
   });
 
-  it("stops once, however often it is asked, and closed tells of it", async () => {
+  it("allows repeated calls to stop() and resolves closed after stopping", async () => {
     const server = await start();
     let ended = false;
     void server.closed.then(() => (ended = true));
@@ -167,7 +167,7 @@ describe("startServer", () => {
     expect(error).to.have.property("code", "ECONNREFUSED");
   });
 
-  it("stops although clients hold connections, silent ones and such without a session", async () => {
+  it("stops while idle clients and clients without a session are connected", async () => {
     const server = await start();
     const silent = await RawClient.open(server.port);
     const idle = await RawClient.open(server.port);
@@ -178,7 +178,7 @@ describe("startServer", () => {
     for (const client of [silent, idle, half]) expect(await client.nextFrame()).to.equal(null);
   });
 
-  it("serves again on the port and folder of a stopped server, with its data", async () => {
+  it("restarts on the same port and data directory with the data intact", async () => {
     const first = await start({ dataDir: folder });
     const { port } = first;
     await withClient(first, async (client) => {
@@ -203,7 +203,7 @@ describe("startServer", () => {
     expect(await withClient(third, async (client) => (await client.getData("/a")).data)).to.equal("three");
   });
 
-  it("forgets what it held in memory", async () => {
+  it("does not retain in-memory data across restarts", async () => {
     const first = await start();
     const { port } = first;
     await withClient(first, (client) => client.create("/a"));
@@ -212,7 +212,7 @@ describe("startServer", () => {
     expect(await withClient(second, (client) => client.exists("/a"))).to.equal(null);
   });
 
-  it("takes the keys of zoo.cfg, and logs what it has to say about them", async () => {
+  it("accepts zoo.cfg settings and logs warnings about them", async () => {
     const warnings: string[] = [];
     const config = { tickTime: 1_000, maxSessionTimeout: 5_000, "admin.httpVersion": 20 };
     const server = await start({ config, log: warningsInto(warnings) });
@@ -222,7 +222,7 @@ describe("startServer", () => {
     expect(warnings.filter((text) => text.includes("admin.httpVersion"))).to.have.lengthOf(1);
   });
 
-  it("names the port that is in use", async () => {
+  it("reports the port number if the port is in use", async () => {
     const holder = createServer().listen(0, "127.0.0.1");
     await once(holder, "listening");
     const { port } = holder.address() as AddressInfo;
@@ -235,12 +235,12 @@ describe("startServer", () => {
       holder.close();
       await once(holder, "close");
     }
-    // What failed holds neither the port nor the folder.
+    // A failed start must release both the port and the data directory.
     const server = await start({ port, dataDir: folder });
     expect(server.port).to.equal(port);
   });
 
-  it("names the folder that cannot be used", async () => {
+  it("reports the path of an unusable data directory", async () => {
     const file = join(folder, "file");
     await writeFile(file, "a file, not a folder");
     expect(await refusal({ dataDir: file }))
@@ -254,7 +254,7 @@ describe("startServer", () => {
       .and.include("datadir.autocreate");
   });
 
-  it("names the file that is damaged", async () => {
+  it("reports the name of a corrupt file", async () => {
     const first = await start({ dataDir: folder });
     await withClient(first, (client) => client.create("/a"));
     await first.stop();
@@ -262,14 +262,14 @@ describe("startServer", () => {
     expect(await refusal({ dataDir: folder })).to.include("snapshot.0");
   });
 
-  it("takes a port as the text of a variable, and passes over what is undefined or null", async () => {
+  it("accepts a port as a string and ignores undefined and null values", async () => {
     const { port, stop } = await start();
     await stop();
     const options = JSON.parse(`{"port":"${port}","host":null,"config":{"tickTime":null}}`);
     expect((await start(options)).port).to.equal(port);
   });
 
-  it("takes port and folder from keys too, unless they are given as options", async () => {
+  it("reads the port and data directory from config unless options override them", async () => {
     const first = await start();
     const { port } = first;
     await first.stop();
@@ -331,7 +331,7 @@ describe("startServer", () => {
     ],
   ];
   for (const [what, options, message] of faults) {
-    it(`names the key at fault: ${what}`, async () => {
+    it(`names the invalid option or setting: ${what}`, async () => {
       expect(await refusal(options)).to.match(message);
     });
   }

@@ -9,7 +9,7 @@ describe("stopping under load", () => {
   const folder = mkdtempSync(join(tmpdir(), "zabra-stop-"));
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("ends although a client never stops sending, and keeps all it acknowledged", async () => {
+  it("completes while a client keeps sending, and persists all acknowledged writes", async () => {
     const server = await startServer({ dataDir: folder });
     const client = await RawClient.open(server.port);
     await client.connect(60_000);

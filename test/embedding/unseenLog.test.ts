@@ -9,7 +9,7 @@ import { skipUnless } from "../support/platform.ts";
 const createType = 1;
 const existsType = 3;
 
-describe("a server whose log lies on a disk that is not mounted", () => {
+describe("a server whose transaction log is on an unmounted disk", () => {
   let dataDir: string;
   let other: string;
 
@@ -21,7 +21,7 @@ describe("a server whose log lies on a disk that is not mounted", () => {
 
   afterEach(() => rm(dataDir, { recursive: true, force: true }));
 
-  /** The answer of a new server to one request. */
+  /** Starts a server, sends one request and returns the error code of the reply. */
   async function ask(type: number, body: Buffer): Promise<number> {
     const server = await startServer({ dataDir });
     try {
@@ -35,7 +35,7 @@ describe("a server whose log lies on a disk that is not mounted", () => {
     }
   }
 
-  it("does not start without it, says which file it is, and has everything again once it is there", async function () {
+  it("fails to start and names the missing file, then recovers once the disk is mounted", async function () {
     skipUnless(this, "symlinks");
     const folder = join(dataDir, "version-2");
     expect(await ask(createType, createBody("/one"))).to.equal(0);

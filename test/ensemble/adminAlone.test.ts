@@ -3,7 +3,10 @@ import { recordedAnswer, recordedCommands, recordedStatuses, shapeOf } from "../
 import { askHttp } from "../support/askHttp.ts";
 import { TestEnsemble } from "./testEnsemble.ts";
 
-/** Commands that do something. Their status says that they did not do it. Apache's is 200. */
+/**
+ * Commands that perform an action. Their HTTP status reports that the action was not performed, whereas
+ * ZooKeeper returns 200.
+ */
 const actions = new Set([
   "connection_stat_reset",
   "observer_connection_stat_reset",
@@ -12,7 +15,10 @@ const actions = new Set([
   "stat_reset",
 ]);
 
-/** `system_properties` lists other things than a JVM. The others are commands that Apache 3.9 lacks. */
+/**
+ * `system_properties` lists different properties than a JVM does. The other commands do not exist in
+ * ZooKeeper 3.9.
+ */
 const comparedElsewhere = /^(system_properties|shed_connections)$/;
 
 describe("AdminServer without a quorum", function () {
@@ -20,14 +26,15 @@ describe("AdminServer without a quorum", function () {
   let ensemble: TestEnsemble;
 
   before(async () => {
-    // A restore waits for a role as long as a learner may take to catch up.
+    // A restore waits for the server to have a role for as long as a learner is allowed to sync, so keep
+    // `initLimit` low.
     ensemble = await TestEnsemble.make(3, [], { "admin.serverPort": 0, initLimit: 2 });
     await ensemble.member(1).start();
   });
 
   after(() => ensemble.end());
 
-  it("gives the recorded answers, with the status 503 for what was not done", async () => {
+  it("matches the recorded ZooKeeper responses, except that actions return 503", async () => {
     const { adminPort } = ensemble.member(1);
     const statuses = recordedStatuses("not-serving");
     for (const command of recordedCommands("not-serving").filter((name) => !comparedElsewhere.test(name))) {
@@ -38,7 +45,7 @@ describe("AdminServer without a quorum", function () {
     }
   });
 
-  it("answers 503 to every command that did nothing, whoever asks", async () => {
+  it("returns 503 for every action command, regardless of credentials", async () => {
     const asked = Array.from(actions, (name) => [name === "restore" ? "POST" : "GET", name] as const);
     const posted = ["shed_connections", "log_level?level=debug"].map((name) => ["POST", name] as const);
     for (const [method, name] of [...asked, ...posted]) {
@@ -52,7 +59,7 @@ describe("AdminServer without a quorum", function () {
     }
   });
 
-  it("says for monitor what it says for others, where Apache has a stack trace", async () => {
+  it("returns the usual not-serving error for monitor, where ZooKeeper returns a stack trace", async () => {
     const { status, body } = await askHttp(ensemble.member(1).adminPort, "/commands/monitor");
     expect([status, JSON.parse(body)]).to.deep.equal([
       200,
@@ -60,7 +67,7 @@ describe("AdminServer without a quorum", function () {
     ]);
   });
 
-  it("tells why the server is not ready", async () => {
+  it("reports that the server is live but not ready", async () => {
     const { adminPort } = ensemble.member(1);
     expect((await askHttp(adminPort, "/livez")).status).to.equal(200);
     expect((await askHttp(adminPort, "/readyz")).status).to.equal(503);

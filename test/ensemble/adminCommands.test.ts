@@ -8,13 +8,13 @@ const type = { create: 1, exists: 3 };
 const ephemeral = 1;
 const watch = Buffer.from([1]);
 const observerSid = 4;
-/** Transactions between two digests of the tree that all servers keep. */
+/** Number of transactions between the tree digests that every server records. */
 const digestInterval = 128;
 
-/** Metrics that a server has for each namespace and each learner once it has counted something for it. */
+/** Per-namespace and per-learner metrics, which appear only after their first sample. */
 const isCountedLater = /_per_namespace$|_learner_handler_qp_/;
 
-/** Commands whose fields depend on the machine, or are compared elsewhere. */
+/** Commands whose fields are machine-dependent or are compared in other tests. */
 const comparedElsewhere = new Set([
   "initial_configuration",
   "monitor",
@@ -24,7 +24,7 @@ const comparedElsewhere = new Set([
   "system_properties",
 ]);
 
-describe("AdminServer of an ensemble", function () {
+describe("AdminServer in an ensemble", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
   const clients: RawClient[] = [];
@@ -49,7 +49,10 @@ describe("AdminServer of an ensemble", function () {
     await ensemble.end();
   });
 
-  /** Does what the recorder has done on each server: a session with an ephemeral node and two watches. */
+  /**
+   * Repeats the workload of the ZooKeeper recording on one server: a session with an ephemeral node and two
+   * watches.
+   */
   async function recordedSession(member: TestMember): Promise<RawClient> {
     await synced(member);
     const client = await RawClient.open(member.port);
@@ -71,7 +74,7 @@ describe("AdminServer of an ensemble", function () {
   }
 
   for (const role of ["leader", "follower", "observer"]) {
-    it(`a ${role} gives the recorded fields`, async () => {
+    it(`returns the fields recorded from ZooKeeper on the ${role}`, async () => {
       const member = await memberOf(role);
       for (const command of recordedCommands(role).filter((name) => !comparedElsewhere.has(name))) {
         const { status, body } = await askHttp(member.adminPort, `/commands/${command}?traceMask=127`);
@@ -80,7 +83,7 @@ describe("AdminServer of an ensemble", function () {
       }
     });
 
-    it(`a ${role} has the recorded metrics`, async () => {
+    it(`reports the metrics recorded from ZooKeeper on the ${role}`, async () => {
       const { body } = await askHttp((await memberOf(role)).adminPort, "/commands/monitor");
       const names = Object.keys(JSON.parse(body) as object);
       const recorded = Object.keys(JSON.parse(recordedAnswer(role, "monitor")) as object);

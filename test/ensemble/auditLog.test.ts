@@ -5,7 +5,7 @@ import { synced, TestEnsemble, type TestMember } from "./testEnsemble.ts";
 const type = { create: 1, setData: 5, close: -11 };
 const ephemeral = 1;
 
-describe("the audit log of an ensemble", function () {
+describe("audit log in an ensemble", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
 
@@ -16,7 +16,7 @@ describe("the audit log of an ensemble", function () {
 
   after(() => ensemble.end());
 
-  /** Operation, path and result of each line that names one of the paths. */
+  /** Returns the operation, path and result of each audit line for one of `paths`. */
   function linesOf(member: TestMember, ...paths: string[]): string[] {
     return member.lines.flatMap((line) => {
       const [, operation, path, result] =
@@ -25,7 +25,7 @@ describe("the audit log of an ensemble", function () {
     });
   }
 
-  it("has a client's writes where the client is connected, and ends of sessions on every member", async () => {
+  it("records writes on the client's server only, and session cleanup on every member", async () => {
     const [follower] = await ensemble.followers();
     const client = await RawClient.open(follower.port);
     await client.connect();
@@ -41,7 +41,7 @@ describe("the audit log of an ensemble", function () {
     }
   });
 
-  it("has the write of a client that leaves before the answer", async () => {
+  it("records a write whose client disconnects before the reply", async () => {
     const [follower] = await ensemble.followers();
     const client = await RawClient.open(follower.port);
     await client.connect();

@@ -19,7 +19,10 @@ function info(sid: bigint, configVersion = 0n): Uint8Array {
   return LearnerInfo.encode({ sid, protocolVersion: 0x10000, configVersion });
 }
 
-/** What strangers may send to the quorum port and to that of a master of observers, whole and cut short. */
+/**
+ * Messages that an unknown peer might send to the quorum port or the observer master port. Each is sent both
+ * complete and truncated.
+ */
 const learnerWords: readonly Uint8Array[] = [
   packet(PacketType.FOLLOWERINFO, 0n, info(99n)),
   packet(PacketType.OBSERVERINFO, 0n, none),
@@ -29,7 +32,7 @@ const learnerWords: readonly Uint8Array[] = [
   Buffer.concat([packet(PacketType.OBSERVERINFO, 0n, info(95n)), packet(PacketType.REQUEST, -1n, none)]),
   packet(PacketType.PROPOSAL, 1n, none),
   packet(PacketType.UPTODATE, -1n, null),
-  // A packet that claims two gigabytes.
+  // A packet with a declared length of 2 GB.
   Buffer.from("0000000b00000000000000007fffffff", "hex"),
   Buffer.from("GET / HTTP/1.1\r\n\r\n"),
 ];
@@ -43,7 +46,7 @@ const voterWords: readonly Uint8Array[] = [
   Buffer.from("GET / HTTP/1.1\r\n\r\n"),
 ];
 
-describe("the ports between servers", function () {
+describe("server-to-server ports", function () {
   this.timeout(60_000);
   before(function () {
     skipUnless(this, "loopbackRange");
@@ -52,7 +55,7 @@ describe("the ports between servers", function () {
 
   afterEach(() => ensemble.end());
 
-  /** Says it, and hangs up; what comes back is of no interest. */
+  /** Sends `bytes` and closes the connection, ignoring any response. */
   async function say(port: number, host: string, bytes: Uint8Array): Promise<void> {
     const socket = connect(port, host);
     socket.on("error", () => undefined);
@@ -61,7 +64,7 @@ describe("the ports between servers", function () {
     await once(socket, "close");
   }
 
-  it("lose the connection of who talks nonsense, and nothing else", async () => {
+  it("close only the connection that sent malformed input", async () => {
     const [observerMasterPort] = await freePorts(1);
     ensemble = await TestEnsemble.make(3, [], { observerMasterPort }, (sid) => `127.0.0.${sid}`);
     await ensemble.start();

@@ -5,8 +5,8 @@ import { nameAddresses } from "../support/names.ts";
 import { TestEnsemble } from "./testEnsemble.ts";
 import { skipUnless } from "../support/platform.ts";
 
-/** As the usual localhost: a name that has an address of each family, IPv6 first. */
-describe("servers whose name has an IPv4 and an IPv6 address", function () {
+/** Like a typical localhost, the host name resolves to one address of each family, IPv6 first. */
+describe("servers with a dual-stack host name", function () {
   this.timeout(60_000);
 
   async function refusals(ports: readonly number[]): Promise<string[]> {
@@ -20,7 +20,7 @@ describe("servers whose name has an IPv4 and an IPv6 address", function () {
     return refused;
   }
 
-  it("listen on both for clients, votes and learners, and find each other", async function () {
+  it("form a quorum and listen on both addresses for the client, election and quorum ports", async function () {
     skipUnless(this, "ipv6");
     const lookup = nameAddresses({ "both.test": ["::1", "127.0.0.1"] });
     const ensemble = await TestEnsemble.make(2, [], { clientPortAddress: "both.test" }, "both.test");

@@ -41,7 +41,7 @@ describe("zabra ensemble", function () {
     lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   }
 
-  /** Lines until all of the patterns have been met, each by one of them. */
+  /** Reads output until every pattern has matched at least one line, and returns the lines read. */
   async function said(...patterns: RegExp[]): Promise<string> {
     const met: string[] = [];
     while (!patterns.every((pattern) => met.some((line) => pattern.test(line)))) {
@@ -52,20 +52,20 @@ describe("zabra ensemble", function () {
     return met.join("\n");
   }
 
-  it("runs three servers that elect a leader, shows them, and ends them together", async function () {
+  it("runs three servers, prints their status after the election, and stops them together", async function () {
     const port = await freePortsInARow(3, [0, 707, 1707]);
     start(port);
     const table = await said(
       /^connect string: /,
       / leader +1 +0x100000000 /,
-      // Two elect a leader, and the third may still be at its start.
+      // Two servers can elect a leader while the third is still starting.
       ...[1, 2, 3].map((sid) => new RegExp(`^${sid} +\\d+ +(leader|follower) `)),
     );
     expect(table).to.contain(`127.0.0.1:${port},127.0.0.1:${port + 1},127.0.0.1:${port + 2}`);
     const consoles = /^console: (.*)$/m.exec(table)?.[1].split(" ") ?? [];
     expect(consoles).to.have.lengthOf(3);
     for (const url of consoles) {
-      // A server opens this port after that for clients.
+      // A server opens this port after its client port, so retry.
       let page: Response | null = null;
       while (page === null) page = await fetch(url).catch(() => null);
       expect(await page.text()).to.contain("<title>Zabra");
@@ -75,7 +75,7 @@ describe("zabra ensemble", function () {
     await client.close();
     if (hasFeature("ipv6")) (await RawClient.open(port, "::1")).close();
     skipUnless(this, "signals");
-    // Neither it nor its servers have a terminal that could close.
+    // SIGHUP must be ignored, because neither the command nor its servers have a terminal that could close.
     child.kill("SIGHUP");
     child.kill("SIGTERM");
     const [code] = (await once(child, "exit")) as [number | null];
@@ -84,7 +84,7 @@ describe("zabra ensemble", function () {
       expect(await readFile(join(folder, String(sid), "log"), "utf8")).to.contain("SIGTERM: stopping");
   });
 
-  it("ends quietly when nobody reads its table any more", async () => {
+  it("exits quietly when its stdout is closed", async () => {
     start(await freePortsInARow(3, [0, 707, 1707]), "pipe");
     await said(/^connect string: /);
     const ended = once(child, "exit");
@@ -93,7 +93,7 @@ describe("zabra ensemble", function () {
     expect(await ended).to.deep.equal([0, null]);
   });
 
-  it("starts nothing where one of its ports is taken, and names the port", async () => {
+  it("starts no servers if a port is in use, and reports the port", async () => {
     const port = await freePortsInARow(3, [0, 707, 1707]);
     const other = createServer().listen(port + 1, "127.0.0.1");
     await once(other, "listening");
@@ -106,7 +106,7 @@ describe("zabra ensemble", function () {
     expect(await readdir(folder)).to.deep.equal([]);
   });
 
-  it("leaves no server behind, however it ends", async () => {
+  it("leaves no servers running, even when it is killed", async () => {
     const port = await freePortsInARow(3, [0, 707, 1707]);
     start(port);
     await said(/ leader /);

@@ -123,7 +123,7 @@ describe("copied volumes", function () {
         return pod;
       }
 
-      it("are rejected in another namespace, with the command that adopts them", async () => {
+      it("are rejected in another namespace, with an error that shows how to adopt them", async () => {
         const pod = await createVolume(production);
         moveToStaging(pod);
         expect(await outcomeOf(pod))
@@ -140,13 +140,13 @@ describe("copied volumes", function () {
         expect(await outcomeOf(pod)).to.include("runs in the namespace staging, but ZABRA_MEMBER_ADDRESS");
       });
 
-      it("start where they are, with members added by hand and with another spelling", async () => {
+      it("start in their original namespace with manually added members or equivalent host names", async () => {
         const pod = await createVolume(production, [external]);
         expect(await outcomeOf(pod.deploy("zk-{id}.zk:2888:3888"))).to.include(external);
         expect(await outcomeOf(pod.deploy(production))).to.include(external);
       });
 
-      it("start where they are if ZOO_SERVERS has other names than ZABRA_MEMBER_ADDRESS", async () => {
+      it("start in their original namespace if ZOO_SERVERS and ZABRA_MEMBER_ADDRESS use different names", async () => {
         const pod = createPod("alias-{id}:2888:3888");
         pod.store(pod.servers);
         pod.pattern = production;
@@ -154,7 +154,7 @@ describe("copied volumes", function () {
         expect(await outcomeOf(pod)).to.include("server.2=alias-2:");
       });
 
-      it("keep IDs, roles and versions when they are adopted, also in a proposed list", async () => {
+      it("keep IDs, roles and versions when adopted, including in a proposed configuration", async () => {
         const pod = await createVolume(production, [external]);
         pod.store(pod.servers.slice(1), "proposed");
         moveToStaging(pod);
@@ -168,7 +168,7 @@ describe("copied volumes", function () {
         expect(ensemble?.lastSeenConfig?.text.split("\n")).to.deep.equal([...voters.slice(1), "version=2"]);
       });
 
-      it("are rejected on a server that the stored list does not include", async () => {
+      it("are rejected on a server that is not in the stored member list", async () => {
         const pod = createPod(production);
         pod.store(pod.servers.slice(0, 1));
         if (hasLocation) await pod.prepare();
@@ -177,7 +177,7 @@ describe("copied volumes", function () {
       });
     });
 
-  it("start in another namespace if all names are relative, unless a member is outside it", async () => {
+  it("start in another namespace if all names are relative and there is no external member", async () => {
     const [relative, stretched] = [[], [external]].map((more) => {
       const pod = createPod("zk-{id}.zk:2888:3888");
       pod.store([...pod.servers, ...more]);
@@ -191,7 +191,7 @@ describe("copied volumes", function () {
     expect(await outcomeOf(stretched)).to.include(`has ${external}`);
   });
 
-  it("become an ensemble of their own, even if they were copied during a reconfiguration", async () => {
+  it("form a separate ensemble, even if they were copied during a reconfiguration", async () => {
     // The last digit of each port is the server's ID.
     const prefix = Math.ceil((await freePortsInARow(50, [0])) / 10);
     const patternAt = (offset: number): string =>
@@ -244,14 +244,14 @@ describe("copied volumes", function () {
     await Promise.all([ofCopy.close(), ofOriginal.close()]);
   });
 
-  it("start in a namespace that is named svc", async () => {
+  it("start in a namespace named svc", async () => {
     const pod = createPod("zk-{id}.zk.svc.svc.cluster.local:2888:3888");
     pod.domain = "svc.svc.cluster.local";
     pod.store(pod.servers);
     expect(await outcomeOf(pod)).to.include("version=1");
   });
 
-  it("are rejected if they were copied over a volume that has run in the new deployment", async () => {
+  it("are rejected if they overwrote a volume that was already used in the new deployment", async () => {
     const [original, copy] = [createPod(production), createPod(staging)];
     original.store(original.servers);
     moveToStaging(copy);
@@ -261,7 +261,7 @@ describe("copied volumes", function () {
   });
 
   for (const more of [[], [external]])
-    it(`${more.length > 0 ? "reject" : "ignore"} a corrupt location file with ${more.length} members added by hand`, async () => {
+    it(`${more.length > 0 ? "reject" : "ignore"} a corrupt location file with ${more.length} manually added members`, async () => {
       const pod = createPod(production);
       pod.store([...pod.servers, ...more]);
       writeFileSync(join(pod.dataDir, "members.location"), "");
@@ -270,7 +270,7 @@ describe("copied volumes", function () {
       );
     });
 
-  it("are reported by the doctor, which does not contact the original servers", async () => {
+  it("are reported by zabra doctor without contacting the original servers", async () => {
     let connections = 0;
     const original = createServer((socket) => void (connections++, socket.destroy()));
     await once(original.listen(0, "127.0.0.1"), "listening");

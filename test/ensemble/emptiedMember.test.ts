@@ -31,7 +31,10 @@ describe("a member that has lost its disk", function () {
     await Promise.all(members.map((member) => member.start(keysOf(member))));
   }
 
-  /** Starts the member that is behind and the emptied one. Resolves with what the emptied one logs. */
+  /**
+   * Starts the lagging member and the wiped member. Resolves with the log line that shows whether the wiped
+   * member abstains or serves.
+   */
   async function startWithoutLeader(): Promise<string> {
     const outcome = Promise.race([emptied.says(abstains), serving(emptied)]);
     await start(behind, emptied);
@@ -80,7 +83,7 @@ describe("a member that has lost its disk", function () {
       for (const member of ensemble.members) expect(await hasWrite(member)).to.equal(true);
     });
 
-  it("keeps a write whose holders were each started before their dataLogDir was mounted", async () => {
+  it("preserves a write when each server that has it was started before dataLogDir was mounted", async () => {
     for (const member of [leader, emptied]) {
       const logs = join(member.folder, "logs");
       await rename(logs, `${logs}.volume`);
@@ -111,7 +114,7 @@ describe("a member that has lost its disk", function () {
     for (const member of ensemble.members) expect(await hasWrite(member)).to.equal(true);
   });
 
-  it("votes if the operator has created the file initialize", async () => {
+  it("votes if the operator has created the initialize file", async () => {
     await remove("version-2");
     await remove("logs");
     await writeFile(join(emptied.folder, "initialize"), "");

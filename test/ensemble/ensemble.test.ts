@@ -13,7 +13,7 @@ import { serving, synced, TestEnsemble, word, type TestMember } from "./testEnse
 const { CreateMode } = zookeeper;
 const existsType = 3;
 
-describe("several servers", function () {
+describe("servers in an ensemble", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
   let clients: NodeClient[];
@@ -38,7 +38,7 @@ describe("several servers", function () {
     return (await (await client(member)).getData(path)).data;
   }
 
-  it("elect a leader, and what one is told all know", async () => {
+  it("elect a leader and replicate writes from any member to all members", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const leader = await ensemble.leader();
@@ -52,7 +52,7 @@ describe("several servers", function () {
     expect(await word(leader.port, "srvr")).to.match(/^Zxid: 0x1[0-9a-f]{8}$/m);
   });
 
-  it("can be measured through all of them at once", async () => {
+  it("can be benchmarked through all members concurrently", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const run = await LoadRun.begin({
@@ -69,7 +69,7 @@ describe("several servers", function () {
     expect(await (await client(ensemble.members[0])).exists("/measured")).to.equal(null);
   });
 
-  it("let a client take its session, ephemerals and all, to another server", async () => {
+  it("let a client move its session and ephemeral nodes to another server", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const [first, second] = await ensemble.followers();
@@ -89,7 +89,7 @@ describe("several servers", function () {
     expect((await gone.event).name).to.equal("NODE_DELETED");
   });
 
-  it("end a session with more ephemeral nodes than a transaction can name, wherever its client is", async () => {
+  it("close a session on any server even if its ephemeral nodes exceed one transaction", async () => {
     ensemble = await TestEnsemble.make(3, [], { "jute.maxbuffer": 4000 });
     await ensemble.start();
     for (const member of ensemble.members) {
@@ -105,7 +105,7 @@ describe("several servers", function () {
     }
   });
 
-  it("serve a session at one place only", async () => {
+  it("serve a session on only one server at a time", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const leader = await ensemble.leader();
@@ -126,7 +126,7 @@ describe("several servers", function () {
     }
   });
 
-  it("refuse a session that another server knows under another password", async () => {
+  it("reject an attempt to resume a session on another server with the wrong password", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const [first, second] = await ensemble.followers();
@@ -138,7 +138,7 @@ describe("several servers", function () {
     raw.close();
   });
 
-  it("go on without their leader, and take it back as a follower", async () => {
+  it("fail over when the leader stops, and let it rejoin as a follower", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const old = await ensemble.leader();
@@ -159,7 +159,7 @@ describe("several servers", function () {
     ).to.equal(true);
   });
 
-  it("give a server that was away what it has missed, in many pieces, while writes go on", async () => {
+  it("sync a lagging server with a multi-chunk DIFF while writes continue", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const leader = await ensemble.leader();
@@ -180,7 +180,7 @@ describe("several servers", function () {
       expect((await dataOn(away, path)).length).to.equal(long.length);
   });
 
-  it("give a server whose disk was wiped the whole tree", async () => {
+  it("send a full snapshot to a server whose disk was wiped", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const [wiped] = await ensemble.followers();
@@ -200,7 +200,7 @@ describe("several servers", function () {
     expect(
       (await readdir(join(wiped.folder, "version-2"))).some((name) => name.startsWith("snapshot.1")),
     ).to.equal(true);
-    // It has all of that after a restart of its own, too.
+    // The data also survives a restart of that server.
     await wiped.stop();
     await ensemble.start([wiped]);
     expect(await dataOn(wiped, "/n-0000000699")).to.equal("x".repeat(100));
@@ -210,14 +210,15 @@ describe("several servers", function () {
     ["TRUNC", false],
     ["SNAP", true],
   ] as const) {
-    it(`take back what was never committed, also where a snapshot holds it already: ${kind}`, async () => {
+    it(`roll back uncommitted writes that are already in a snapshot: ${kind}`, async () => {
       ensemble = await TestEnsemble.make(3);
       await ensemble.start();
       const [first, second] = await ensemble.followers();
       await (await client(first)).create("/committed", "c");
       await synced(second);
       for (const member of ensemble.members) await member.stop();
-      // What nobody else has: the folder of a member, served alone for a while, with a snapshot of that.
+      // Create a write that no other member has: run a standalone server on one member's data directory, then
+      // snapshot the result.
       const alone = await startServer({ dataDir: second.folder });
       await (await client({ connectString: alone.connectString })).create("/phantom", "p");
       await alone.stop();
@@ -240,7 +241,7 @@ describe("several servers", function () {
     });
   }
 
-  it("are not led by one whose quorum port is taken: it says so, and looks again", async () => {
+  it("log an error and start a new election if the leader's quorum port is in use", async () => {
     ensemble = await TestEnsemble.make(3);
     const best = ensemble.member(3);
     const occupant = createServer((socket) => socket.destroy());
@@ -253,14 +254,14 @@ describe("several servers", function () {
     await serving;
   });
 
-  it("find each other where one of two addresses leads nowhere", async () => {
+  it("form a quorum when one of two addresses is unreachable", async () => {
     const keys = { "multiAddress.enabled": true };
     ensemble = await TestEnsemble.make(3, [], keys, "192.0.2.1:2888:3888|127.0.0.1");
     await ensemble.start();
     expect(await ensemble.followers()).to.have.length(2);
   });
 
-  it("do not serve without a quorum, and say so", async () => {
+  it("stop serving without a quorum and report this in srvr", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const leader = await ensemble.leader();
@@ -275,7 +276,7 @@ describe("several servers", function () {
     await (await client(followers[0])).create("/again");
   });
 
-  it("keep nobody waiting for ever who comes while there is no leader", async () => {
+  it("time out a connection that is opened while there is no leader", async () => {
     ensemble = await TestEnsemble.make(3);
     const [alone] = ensemble.members;
     await alone.start({ "nio.sessionlessCnxnTimeout": 200 });
@@ -284,7 +285,7 @@ describe("several servers", function () {
     await once(socket, "close");
   });
 
-  it("tell an observer everything, and do without it", async () => {
+  it("replicate all writes to an observer and keep serving without it", async () => {
     ensemble = await TestEnsemble.make(4, [4]);
     await ensemble.start();
     const observer = ensemble.member(4);
@@ -297,7 +298,7 @@ describe("several servers", function () {
     expect(await dataOn(observer, "/without")).to.equal("w");
   });
 
-  it("lose no more than the connection over bytes that are none of theirs", async () => {
+  it("close only the connection that sends garbage to the quorum or election port", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const leader = await ensemble.leader();
@@ -322,7 +323,7 @@ describe("several servers", function () {
     expect(await word(leader.port, "mntr")).to.match(/zk_server_state\tleader/);
   });
 
-  it("do not serve from a tree that is not the others', and take a whole one", async () => {
+  it("detect a diverged tree and resync it from a snapshot", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     const leader = await ensemble.leader();
@@ -331,13 +332,13 @@ describe("several servers", function () {
     await writer.create("/a", "agreed");
     await synced(follower);
     await follower.stop();
-    // Somebody starts the member by itself, by mistake, and writes to it.
+    // Simulate an operator who mistakenly starts the member as a standalone server and writes to it.
     const astray = await startServer({ dataDir: follower.folder, config: { tickTime: 200 } });
     const lost = await connectClient(astray.connectString);
     await lost.create("/astray", "one");
     await lost.close();
     await astray.stop();
-    // What it has gone astray by looks like what the others have done meanwhile.
+    // Commit enough writes in the ensemble that the diverged transactions look like part of the same history.
     for (let i = 0; i < 3; i++) await writer.create(`/b${i}`, "agreed");
     const distrusted = follower.says(/^the role is over: its tree is not the leader's at 0x/);
     const again = serving(follower);
@@ -352,7 +353,7 @@ describe("several servers", function () {
     expect(await (await client(follower)).exists("/astray")).to.equal(null);
   });
 
-  it("with db.autocreate=false are filled by a leader, and make none, from an empty disk", async () => {
+  it("with db.autocreate=false and an empty disk sync from a leader but do not help elect one", async () => {
     ensemble = await TestEnsemble.make(3);
     await ensemble.start();
     await (await client(await ensemble.leader())).create("/kept", "by one");
@@ -363,7 +364,8 @@ describe("several servers", function () {
     const all = ensemble.members.map(serving);
     await anew.start();
     await empty.start({ "db.autocreate": false });
-    // Two of three, and yet no quorum: nothing happens, while two others, which may, come to serve from empty disks.
+    // Two of three servers are up, but they must not form a quorum. To allow enough time, wait while two
+    // servers of a control ensemble, which may start from empty disks, elect a leader.
     const others = await TestEnsemble.make(3);
     await others.start(others.members.slice(0, 2));
     await others.end();

@@ -14,14 +14,14 @@ async function sessionAt(port: number): Promise<RawClient> {
   return client;
 }
 
-describe("reads that show every acknowledged write", function () {
+describe("linearizable reads", function () {
   this.timeout(60_000);
 
   for (const [what, config, type, body] of [
     ["a sync", {}, OpCode.sync, [text("/")]],
     ["a read with zabra.linearizableReads", { "zabra.linearizableReads": true }, OpCode.exists, exists("/")],
   ] as const)
-    it(`a leader that is cut off does not answer ${what}`, async () => {
+    it(`a partitioned leader does not reply to ${what}`, async () => {
       await using three = await startTestServer({ servers: 3, config });
       const leader = three.servers.filter(({ isLeader }) => isLeader)[0];
       const client = await sessionAt(Number(leader.connectString.split(":").at(-1)));
@@ -31,7 +31,7 @@ describe("reads that show every acknowledged write", function () {
       expect(await client.next(), "its answer before the connection ends").to.equal(null);
     });
 
-  it("zabra.linearizableReads: followers and the observer of a follower show each write at once", async function () {
+  it("zabra.linearizableReads makes each write immediately visible on followers and their observers", async function () {
     skipUnless(this, "loopbackRange");
     const [observerMasterPort] = await freePorts(1);
     const keys = { observerMasterPort, "zabra.linearizableReads": true };

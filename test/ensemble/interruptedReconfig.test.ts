@@ -17,11 +17,17 @@ type Roles = Readonly<Record<number, Role>>;
 const committedVersion = "100000000";
 const proposedVersion = "200000000";
 
-/** Goes by a zoo.cfg and the files of configurations beside it, which outlive its server. */
+/**
+ * A member that reads zoo.cfg and the dynamic configuration files next to it, all of which persist across
+ * restarts.
+ */
 class Member extends TestMember {
   readonly file = join(this.folder, "zoo.cfg");
 
-  /** Writes zoo.cfg, with these lines server.N in it or, where they have a version, in the file of that. */
+  /**
+   * Writes zoo.cfg. The server.N lines go into zoo.cfg itself or, if `version` is given, into the dynamic
+   * configuration file for that version.
+   */
   async prepare(servers: readonly string[], version: string | null = null): Promise<void> {
     await mkdir(this.folder, { recursive: true });
     await writeFile(join(this.folder, "myid"), String(this.sid));
@@ -75,7 +81,10 @@ describe("an ensemble that was stopped in the middle of a reconfiguration", func
     return member;
   }
 
-  /** Members of a committed configuration that have served, and are stopped. */
+  /**
+   * Starts the members of a committed configuration, writes a znode, and returns the members after stopping
+   * them.
+   */
   async function stopped(roles: Roles): Promise<Member[]> {
     const all = Object.keys(roles).map((sid) => memberOf(Number(sid)));
     for (const member of all) await member.prepare(linesOf(roles), committedVersion);
@@ -94,15 +103,15 @@ describe("an ensemble that was stopped in the middle of a reconfiguration", func
     await writeFile(`${member.file}.dynamic.next`, lines.join("\n"));
   }
 
-  /** From here on `linesOf` has other ports for these servers. */
+  /** Assigns new ports to these servers for subsequent `linesOf` calls. */
   async function move(sids: readonly number[]): Promise<void> {
     for (const sid of sids) places[sid] = `127.0.0.1:${(await freePorts(2)).join(":")}`;
   }
 
-  /** Starts all; resolves when the members of the proposed configuration serve by it. */
+  /** Starts all members and resolves when the members of the proposed configuration are serving under it. */
   async function finished(all: readonly Member[], roles: Roles): Promise<void> {
     const inForce = all.filter(({ sid }) => sid in roles);
-    // Nobody has its new role before the proposed configuration is in force.
+    // No member takes its new role until the proposed configuration is active.
     const changed = inForce.map((member) =>
       member.says(roles[member.sid] === "observer" ? /^observer in epoch/ : /^(leader|follower) in epoch/),
     );
@@ -118,7 +127,7 @@ describe("an ensemble that was stopped in the middle of a reconfiguration", func
     }
   }
 
-  it("ends it where an observer and a new server take the place of all voters", async () => {
+  it("completes it when an observer and a new server replace all voters", async () => {
     const now: Roles = { 0: "participant", 1: "participant", 2: "observer" };
     const next: Roles = { 2: "participant", 3: "participant" };
     const old = await stopped(now);
@@ -128,7 +137,7 @@ describe("an ensemble that was stopped in the middle of a reconfiguration", func
     await finished([...old, joining], next);
   });
 
-  it("ends it where new servers take the place of all voters, which observe from there on", async () => {
+  it("completes it when new servers replace all voters, which become observers", async () => {
     const now: Roles = { 0: "participant", 1: "participant" };
     const next: Roles = {
       0: "observer",
@@ -150,7 +159,7 @@ describe("an ensemble that was stopped in the middle of a reconfiguration", func
     ["both servers", [0, 1]],
   ] as const))
     for (const behind of [0, 1])
-      it(`ends it where ${who} moved, and server ${behind} does not know yet that this is in force`, async () => {
+      it(`completes it when ${who} moved and server ${behind} has not seen the commit`, async () => {
         const roles: Roles = { 0: "participant", 1: "participant" };
         const members = await stopped(roles);
         await move(moving);

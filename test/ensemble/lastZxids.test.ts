@@ -8,12 +8,13 @@ import { serving, TestEnsemble, word } from "./testEnsemble.ts";
 
 const { CreateMode, Exception } = zookeeper;
 
-/** The zxids that the first leader leaves out. */
+/** Number of zxids that the first leader skips. */
 const leapt = 0xfffffff0n;
 
 /**
- * The leader's first proposal is the fifteenth from the end of its epoch. No folder can bring that about, since each leader
- * begins an epoch of its own. Returns what ends the effect on learners, which refuse gaps.
+ * Makes the leader's first proposal the fifteenth from the end of its epoch. A prepared data directory cannot
+ * achieve this, because every leader starts a new epoch. Learners reject gaps, so they are patched too.
+ * Returns a function that removes the learner patch.
  */
 async function leapToLastZxids(): Promise<() => void> {
   const { prepare } = Prep.prototype;
@@ -22,7 +23,8 @@ async function leapToLastZxids(): Promise<() => void> {
     this.lastZxid |= leapt;
     return this.prepare(...words);
   };
-  // Servers load their members late, and so another copy of this module than an import at the top would give.
+  // Servers load the ensemble code lazily, so they get a different copy of this module than a static import
+  // would.
   const { prototype } = (await import("../../src/core/zab/learner/learnerSync.ts")).LearnerSync;
   const lastLogged = Object.getOwnPropertyDescriptor(prototype, "lastLoggedZxid");
   if (lastLogged?.get === undefined) throw new Error("LearnerSync has no lastLoggedZxid");
@@ -37,7 +39,7 @@ async function leapToLastZxids(): Promise<() => void> {
   return () => void Object.defineProperty(prototype, "lastLoggedZxid", lastLogged);
 }
 
-describe("an ensemble whose epoch has no zxid left", function () {
+describe("an ensemble that exhausts the zxids of its epoch", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
 
@@ -48,7 +50,7 @@ describe("an ensemble whose epoch has no zxid left", function () {
     await ensemble.end();
   });
 
-  it("goes on in the next one, with every session and all that it has acknowledged", async () => {
+  it("rolls over to the next epoch without losing sessions or acknowledged writes", async () => {
     ensemble = await TestEnsemble.make(3);
     restore = await leapToLastZxids();
     await ensemble.start();
@@ -58,7 +60,8 @@ describe("an ensemble whose epoch has no zxid left", function () {
       await client.create("/mine", "", CreateMode.EPHEMERAL);
       const again = Promise.all(ensemble.members.map(serving));
       for (let i = 0; i < 30; i++) {
-        // A lost connection says nothing of the write: whoever asks again may find it done.
+        // After a connection loss, the outcome of the write is unknown, so a retry may find that the node
+        // exists.
         let code = Exception.CONNECTION_LOSS;
         while (code === Exception.CONNECTION_LOSS) code = await codeOf(client.create(`/n${i}`, `${i}`));
         expect(code).to.be.oneOf([0, Exception.NODE_EXISTS]);

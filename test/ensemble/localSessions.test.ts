@@ -12,7 +12,7 @@ const ephemeralOnLocalSession = -120;
 const noNode = -101;
 const local = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
 
-describe("several servers with local sessions", function () {
+describe("servers with local sessions", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
   let clients: RawClient[];
@@ -26,7 +26,7 @@ describe("several servers with local sessions", function () {
     await ensemble.end();
   });
 
-  /** A connection to that server, with a new session or that of another. */
+  /** Connects to `member` with a new session, or with the session of `like` if given. */
   async function connect(member: TestMember, like?: RawClient, timeoutMs = 10_000): Promise<RawClient> {
     const client = await RawClient.open(member.port);
     clients.push(client);
@@ -44,7 +44,7 @@ describe("several servers with local sessions", function () {
     return /^Zxid: (\S+)$/m.exec(await word(member.port, "srvr"))?.[1];
   }
 
-  it("keep a session to its server until it creates an ephemeral, whatever the server's role", async () => {
+  it("keep a session local until it creates an ephemeral node, in every server role", async () => {
     ensemble = await TestEnsemble.make(4, [4], local);
     await ensemble.start();
     const leader = await ensemble.leader();
@@ -81,7 +81,7 @@ describe("several servers with local sessions", function () {
     }
   });
 
-  it("refuse the ephemeral where local sessions stay local", async () => {
+  it("reject an ephemeral node if session upgrading is disabled", async () => {
     ensemble = await TestEnsemble.make(3, [], { localSessionsEnabled: true });
     await ensemble.start();
     for (const member of ensemble.members) {
@@ -92,7 +92,7 @@ describe("several servers with local sessions", function () {
     }
   });
 
-  it("expire a local session where it lives, and an upgraded one for all", async () => {
+  it("expire a local session on its own server and an upgraded session on all servers", async () => {
     ensemble = await TestEnsemble.make(3, [], local);
     await ensemble.start();
     const leader = await ensemble.leader();

@@ -8,7 +8,7 @@ import { TestEnsemble } from "./testEnsemble.ts";
 
 const megabytes = 1024 * 1024;
 
-describe("learners that are lost", function () {
+describe("disconnected learners", function () {
   this.timeout(20_000);
   let ensemble: TestEnsemble;
   let client: NodeClient;
@@ -18,7 +18,7 @@ describe("learners that are lost", function () {
     await ensemble.end();
   });
 
-  /** A learner that has asked for a snapshot, and reads no more than its begin. */
+  /** Opens a fake learner that requests a snapshot and stops reading after the first bytes. */
   async function stalled(port: number, sid: bigint): Promise<Socket> {
     const socket = connect(port, "127.0.0.1");
     const say = (type: PacketType, data: Uint8Array): void =>
@@ -31,7 +31,7 @@ describe("learners that are lost", function () {
     return socket;
   }
 
-  it("in the middle of their snapshot take what waited for them along", async () => {
+  it("have their queued packets freed if they disconnect during a snapshot transfer", async () => {
     ensemble = await TestEnsemble.make(2, [], { syncLimit: 100 });
     await ensemble.start();
     const leader = await ensemble.leader();
@@ -45,7 +45,8 @@ describe("learners that are lost", function () {
     const gone = leader.says(/^server 69 is gone/);
     for (const socket of sockets) socket.destroy();
     await gone;
-    // Three nodes in two trees and two committed logs are left; twenty times three were kept.
+    // Only three nodes should remain, in two trees and two committed logs. A leak would retain three nodes
+    // for each of the twenty learners.
     const keptMax = 40 * megabytes;
     let kept = Number.POSITIVE_INFINITY;
     for (let i = 0; i < 20 && kept > keptMax; i++) {

@@ -20,7 +20,7 @@ type Mode = "leader" | "follower" | "observer";
 const all: readonly Mode[] = ["leader", "follower", "observer"];
 const learners: readonly Mode[] = ["follower", "observer"];
 
-/** What a short story moves, and on which members: on those and on no others. */
+/** Metrics that a short workload makes nonzero, with the exact set of roles on which it does so. */
 const moved: readonly (readonly [roles: readonly Mode[], names: string])[] = [
   [
     all,
@@ -58,7 +58,7 @@ const moved: readonly (readonly [roles: readonly Mode[], names: string])[] = [
   [["leader", "follower"], "election_time proposal_ack_creation_latency"],
 ];
 
-/** What other tests move, each by the name that stands there. */
+/** Metrics that other tests cover. Each name must appear in one of those tests. */
 const movedElsewhere = `auth_failed_count connection_drop_probability connection_rejected
   connection_revalidate_count dead_watchers_cleaner_latency dead_watchers_cleared dead_watchers_queued
   digest_mismatches_count ensemble_auth_fail ensemble_auth_skip ensemble_auth_success
@@ -73,13 +73,16 @@ const movedElsewhere = `auth_failed_count connection_drop_probability connection
 
 const wordsOf = (names: string): string[] => names.split(/\s+/);
 
-/** The recorded names that have moved on a server: values above 0, and summaries with a value. */
+/**
+ * Returns the recorded metric names that are nonzero on a server: values above 0 and summaries with at least
+ * one sample.
+ */
 async function movedOn({ port }: TestMember): Promise<Set<string>> {
   const found = new Set<string>();
   for (const [, name, value] of (await word(port, "mntr")).matchAll(/^zk_(\S+)\t(\S+)$/gm)) {
     if (!(Number(value) > 0)) continue;
     const plain = name.replace(/^cnt_/, "");
-    // A set has the key in front: 1_ack_latency.
+    // Metrics in a set are prefixed with their key, as in 1_ack_latency.
     const isKnown = recordedNames.some((each) => each.name === plain);
     found.add(isKnown ? plain : plain.replace(/^[^_]+_/, ""));
   }
@@ -87,7 +90,8 @@ async function movedOn({ port }: TestMember): Promise<Set<string>> {
 }
 
 /**
- * A client that writes, reads behind its own writes, watches everything, and leaves an ephemeral and a watch.
+ * Runs a client that writes, pipelines reads behind its writes, and sets every type of watch. Leaves an
+ * ephemeral node and a watch behind.
  */
 async function story(member: TestMember): Promise<RawClient> {
   const client = await RawClient.open(member.port);
@@ -108,7 +112,7 @@ async function story(member: TestMember): Promise<RawClient> {
     [type.delete, [text(`${path}/a`), int(-1)]],
   ] as const) {
     client.send(4, what, ...body);
-    // The events come before the reply.
+    // Watch events arrive before the reply.
     for (let reply = await client.next(); reply?.xid === -1; reply = await client.next());
   }
   await ask(type.create, createBody(`${path}/eph`, undefined, ephemeral));
@@ -116,7 +120,7 @@ async function story(member: TestMember): Promise<RawClient> {
   return client;
 }
 
-/** A request of which only a part has come. */
+/** Opens a session and sends a partial request. */
 async function sendHalf(member: TestMember): Promise<RawClient> {
   const client = await RawClient.open(member.port);
   await client.connect(10_000);
@@ -124,7 +128,7 @@ async function sendHalf(member: TestMember): Promise<RawClient> {
   return client;
 }
 
-describe("metrics of an ensemble", function () {
+describe("ensemble metrics", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
   let folder: string;
@@ -147,7 +151,7 @@ describe("metrics of an ensemble", function () {
     await ensemble.start();
     const clients: RawClient[] = [];
     for (const member of ensemble.members) clients.push(await story(member), await sendHalf(member));
-    // A session that comes back to another server.
+    // Resume a session on a different server.
     const [follower] = await ensemble.followers();
     const moving = clients[0];
     const back = await RawClient.open(follower.port);
@@ -172,13 +176,13 @@ describe("metrics of an ensemble", function () {
   });
 
   for (const [roles, names] of moved)
-    it(`move on ${roles.join(" and ")}: ${wordsOf(names).length} names`, () => {
+    it(`are nonzero only on ${roles.join(" and ")}: ${wordsOf(names).length} names`, () => {
       for (const name of wordsOf(names))
         for (const role of all)
           expect(movedByRole.get(role)?.has(name), `${name} of the ${role}`).to.equal(roles.includes(role));
     });
 
-  it("have the names, types and labels of Apache in Prometheus, each role its own", () => {
+  it("match ZooKeeper's Prometheus names, types and labels for each role", () => {
     for (const role of all) {
       const families = scrapeByRole.get(role) ?? new Map<string, Family>();
       for (const { name, type: expected, labels, roles } of recordedNames) {
@@ -191,7 +195,7 @@ describe("metrics of an ensemble", function () {
     }
   });
 
-  it("are all that the alerts and the dashboard ask for", () => {
+  it("include every metric that the alerts and the dashboard query", () => {
     const scrapes = [...scrapeByRole.values(), parsePrometheus(formatMetrics(noEvidence))];
     for (const [title, query] of [...alertQueries(), ...dashboardQueries()]) {
       const reasons = scrapes.map((scrape) => missingIn(query, scrape));
@@ -199,7 +203,7 @@ describe("metrics of an ensemble", function () {
     }
   });
 
-  it("move again when a server starts with data, and when it closes a connection to another one", async () => {
+  it("record startup load statistics and peer socket closes when a follower restarts", async () => {
     const [follower] = await ensemble.followers();
     const leader = await ensemble.leader();
     await follower.stop();
@@ -208,7 +212,7 @@ describe("metrics of an ensemble", function () {
     expect(await movedOn(leader)).to.include.keys("socket_closing_time");
   });
 
-  it("count clients that are refused while there is no leader", async () => {
+  it("count clients that are rejected while there is no leader", async () => {
     const followers = await ensemble.followers();
     const leader = await ensemble.leader();
     const isAlone = leader.says(/^the role is over/);
@@ -224,7 +228,7 @@ describe("metrics of an ensemble", function () {
 });
 
 describe("alerts", () => {
-  it("are each explained, in the page on monitoring under their name or by their description", () => {
+  it("each have a section in the monitoring guide or a description", () => {
     const guide = readFileSync(new URL("../../docs/monitoring/README.md", import.meta.url), "utf8");
     const explained = Array.from(guide.matchAll(/^### (ZooKeeper\w+)$/gm), ([, name]) => name);
     const rules = readFileSync(new URL("../../docs/monitoring/alerts.yml", import.meta.url), "utf8");
@@ -238,11 +242,11 @@ describe("alerts", () => {
   });
 });
 
-describe("metrics of Apache", () => {
+describe("ZooKeeper metrics", () => {
   const tests = new URL("../", import.meta.url);
   const here = "ensemble/metrics.test.ts";
 
-  it("all move in some test, or have a reason in the docs", () => {
+  it("are each covered by a test or documented as an exception", () => {
     const inThisFile = moved.flatMap(([, names]) => wordsOf(names));
     const restarted = ["startup_txns_loaded", "startup_txns_load_time", "socket_closing_time"];
     const known = new Set([
@@ -257,7 +261,7 @@ describe("metrics of Apache", () => {
     expect(left.filter((name) => !known.has(name) && !name.startsWith("jvm_"))).to.deep.equal([]);
   });
 
-  it("move in other tests where this file says so", () => {
+  it("appear in another test if they are listed as covered elsewhere", () => {
     const texts = readdirSync(tests, { recursive: true, encoding: "utf8" })
       .filter((name) => name.endsWith(".test.ts") && name !== here)
       .map((name) => readFileSync(new URL(name, tests), "utf8"))
@@ -269,7 +273,7 @@ describe("metrics of Apache", () => {
     expect(wordsOf(movedElsewhere).filter((name) => !isNamed(name))).to.deep.equal([]);
   });
 
-  it("stay 0 only where the docs say why", () => {
+  it("stay at 0 only if the docs explain why", () => {
     const docs = readFileSync(new URL("../spec/metrics.md", tests), "utf8");
     const [, table = ""] = /<a id="stay"><\/a>([^]*?)\n<a id=/.exec(docs) ?? [];
     const named = Array.from(table.matchAll(/`(\w+)`/g), ([, name]) => name);

@@ -7,14 +7,14 @@ import { freePorts } from "../support/freePorts.ts";
 import { RawClient } from "../support/rawClient.ts";
 import { serving, TestEnsemble, TestMember, tickKeys } from "./testEnsemble.ts";
 
-/** How often each member has looked for a leader. */
+/** Returns the number of elections that each member has started. */
 const elections = ({ members }: TestEnsemble): number[] =>
   members.map(({ lines }) => lines.filter((line) => line.startsWith("LOOKING")).length);
 
 const countOf = (member: TestMember, pattern: RegExp): number =>
   member.lines.filter((line) => pattern.test(line)).length;
 
-describe("a server that is configured wrongly", function () {
+describe("a misconfigured server", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
   let folder: string;
@@ -24,7 +24,7 @@ describe("a server that is configured wrongly", function () {
     folder = await mkdtemp(join(tmpdir(), "zabra-misfit-"));
     ensemble = await TestEnsemble.make(3);
     await ensemble.start(ensemble.members.slice(0, 2));
-    // So that server 2 leads, and both others follow.
+    // Start server 3 last so that server 2 leads and the other two follow.
     await ensemble.start([ensemble.member(3)]);
     expect((await ensemble.leader()).sid).to.equal(2);
   });
@@ -35,7 +35,7 @@ describe("a server that is configured wrongly", function () {
     await rm(folder, { recursive: true });
   });
 
-  /** A server of this id that knows the others, and has addresses of its own. */
+  /** Creates a server with this ID that knows the other members but has its own addresses. */
   async function make(sid: number): Promise<TestMember> {
     const [quorumPort, electionPort] = await freePorts(2);
     const config: Record<string, string | number> = { ...tickKeys() };
@@ -54,7 +54,7 @@ describe("a server that is configured wrongly", function () {
     expect(elections(ensemble)).to.deep.equal(before);
   }
 
-  it("with the larger id of another one is turned away, and both sides say so once", async () => {
+  it("is rejected if it duplicates a higher ID, and both sides log this once", async () => {
     const before = elections(ensemble);
     const twin = await make(3);
     const leader = ensemble.member(2);
@@ -69,7 +69,7 @@ describe("a server that is configured wrongly", function () {
     expect(countOf(twin, /turns this server away/)).to.equal(1);
   });
 
-  it("with the smaller id of another one is called by nobody, and both sides say so once", async () => {
+  it("is not dialed back if it duplicates a lower ID, and both sides log this once", async () => {
     const before = elections(ensemble);
     const twin = await make(1);
     const told = [
@@ -82,7 +82,7 @@ describe("a server that is configured wrongly", function () {
     expect(countOf(ensemble.member(2), /^server 1 calls from /)).to.equal(1);
   });
 
-  it("with an id that the others do not know follows, and both sides say so once", async () => {
+  it("follows the leader if its ID is unknown to the ensemble, and both sides log this once", async () => {
     const before = elections(ensemble);
     const unknown = await make(4);
     const served = serving(unknown);
@@ -95,7 +95,7 @@ describe("a server that is configured wrongly", function () {
     ).to.equal(1);
   });
 
-  it("and cannot join its leader does not try without a pause", async () => {
+  it("backs off between attempts if it cannot join the leader", async () => {
     misfit = ensemble.member(3);
     await misfit.stop();
     await writeFile(join(misfit.folder, "version-2", "acceptedEpoch"), "50");
@@ -103,11 +103,11 @@ describe("a server that is configured wrongly", function () {
     await misfit.start();
     await refuses;
     const before = countOf(misfit, /^FOLLOWING/);
-    // For as long as it takes a silent client's session to expire.
+    // Wait for as long as an inactive client's session takes to expire.
     const silent = await RawClient.open(ensemble.member(2).port);
     await silent.connect(2000);
     expect(await silent.nextFrame()).to.equal(null);
-    // Ten ticks, or a few more.
+    // The wait lasts ten ticks or slightly more.
     expect(countOf(misfit, /^FOLLOWING/) - before).to.be.within(1, 50);
   });
 });

@@ -4,13 +4,13 @@ import { connectClient } from "../client/nodeClient.ts";
 import { serving, synced, TestEnsemble, type TestMember } from "./testEnsemble.ts";
 import { skipUnless } from "../support/platform.ts";
 
-describe("servers that are found by name", function () {
+describe("servers addressed by host name", function () {
   this.timeout(60_000);
   before(function () {
     skipUnless(this, "loopbackRange");
   });
   const { lookup } = dns;
-  /** What each name means at present. */
+  /** The address that each host name currently resolves to. */
   const addresses = new Map<string, string>();
   let ensemble: TestEnsemble;
 
@@ -37,12 +37,13 @@ describe("servers that are found by name", function () {
     await reader.close();
   }
 
-  it("are found again where they come back under another address, as pods do", async () => {
+  it("re-resolve a peer that restarts with a new IP address, as pods do", async () => {
     for (const sid of [1, 2]) addresses.set(`zabra-${sid}.test`, `127.0.0.${sid}`);
     ensemble = await TestEnsemble.make(2, [], {}, (sid) => `zabra-${sid}.test`);
     await ensemble.start();
     const [first, second] = ensemble.members;
-    // The first one has to find its leader anew; then the second one, which calls for votes, the first.
+    // In round one, the first server must re-resolve its leader. In round two, the second server, which opens
+    // the election connection, must re-resolve the first.
     for (const [moved, other] of [
       [second, first],
       [first, second],

@@ -17,7 +17,7 @@ const ephemeral = 1;
 const noNode = -101;
 const superUser = "super:secret";
 
-describe("observers of followers", function () {
+describe("observers with observer masters", function () {
   this.timeout(60_000);
   before(function () {
     skipUnless(this, "loopbackRange");
@@ -35,7 +35,10 @@ describe("observers of followers", function () {
     await ensemble.end();
   });
 
-  /** Three voters, each at an address of its own since the port of masters is one for all, and an observer. */
+  /**
+   * Starts three voters and an observer, and returns the observer. Each voter needs its own address because
+   * they all use the same observerMasterPort.
+   */
   async function made(keys: Readonly<Record<string, string | number | boolean>> = {}): Promise<TestMember> {
     [observerMasterPort] = await freePorts(1);
     ensemble = await TestEnsemble.make(4, [4], { observerMasterPort, ...keys }, (sid) => `127.0.0.${sid}`);
@@ -54,7 +57,7 @@ describe("observers of followers", function () {
     return ensemble.member(await value(observer, "observer_master_id"));
   }
 
-  /** A connection with a new session, or with that of another. */
+  /** Connects to `member` with a new session, or with the session of `like` if given. */
   async function connect(member: TestMember, like?: RawClient, timeoutMs = 10_000): Promise<RawClient> {
     const client = await RawClient.open(member.port);
     clients.push(client);
@@ -68,7 +71,7 @@ describe("observers of followers", function () {
     return reply.body;
   }
 
-  /** Whether a node is there when all that the leader has decided has come. */
+  /** Syncs with the leader, then returns whether the node exists. */
   async function has(client: RawClient, path: string): Promise<boolean> {
     await ask(client, type.sync, text("/"));
     const { err } = await client.ask(2, type.exists, text(path), Buffer.of(0));
@@ -76,7 +79,7 @@ describe("observers of followers", function () {
     return err === 0;
   }
 
-  it("pass a snapshot to restore on to the leader, and serve it when the answer comes", async () => {
+  it("forward a restore to the leader and serve the restored data by the time they respond", async () => {
     const observer = await made({ "admin.serverPort": 0, "admin.serverAddress": "127.0.0.1" });
     const headers = { authorization: "digest operator:x" };
     const { bytes } = await askHttp(observer.adminPort, "/commands/snapshot", { headers });
@@ -88,7 +91,7 @@ describe("observers of followers", function () {
     expect(await has(await connect(observer), "/new")).to.equal(false);
   });
 
-  it("learn from one of them, and serve clients as those of a leader do", async () => {
+  it("sync from a follower and serve clients as if connected to the leader", async () => {
     const observer = await made();
     const leader = await ensemble.leader();
     const master = await masterOf(observer);
@@ -107,7 +110,7 @@ describe("observers of followers", function () {
     expect(await value(master, "cnt_om_proposal_process_time_ms")).to.be.greaterThan(0);
     expect(await value(master, "cnt_om_commit_process_time_ms")).to.be.greaterThan(0);
     expect(await value(leader, "cnt_om_commit_process_time_ms")).to.equal(0);
-    // The session goes to the leader and comes back: each time its new server has to be told.
+    // Move the session to the leader and back. Its new server must be notified on each move.
     const away = await connect(leader, client);
     expect(away.sessionId).to.equal(client.sessionId);
     await ask(away, type.create, createBody("/away", undefined, ephemeral));
@@ -118,7 +121,7 @@ describe("observers of followers", function () {
     for (const path of ["/mine", "/away", "/back"]) expect(await has(atLeader, path)).to.equal(false);
   });
 
-  it("keep sessions alive through them, and refuse those that are over", async () => {
+  it("keep sessions alive through their master and reject expired sessions", async () => {
     const observer = await made();
     const leader = await ensemble.leader();
     const alive = await connect(observer, undefined, 800 * patience());
@@ -132,7 +135,7 @@ describe("observers of followers", function () {
     expect((await connect(observer, alive)).sessionId).to.equal(alive.sessionId);
   });
 
-  it("answer syncs of their clients and of the master's own in order", async () => {
+  it("preserve reply order when clients of both the observer and its master send syncs", async () => {
     const observer = await made();
     const master = await masterOf(observer);
     const both = [await connect(observer), await connect(master), await connect(observer)];
@@ -150,7 +153,7 @@ describe("observers of followers", function () {
       }
   });
 
-  it("go to another one when theirs has gone, and clients stay", async () => {
+  it("fail over to another master without losing client sessions", async () => {
     const observer = await made();
     const client = await connect(observer);
     await ask(client, type.create, createBody("/mine", undefined, ephemeral));
@@ -166,7 +169,7 @@ describe("observers of followers", function () {
     expect(await has(back, "/mine")).to.equal(true);
   });
 
-  it("are sent away when their master loses its leader, and find one of the next", async () => {
+  it("are disconnected when their master loses its leader, and reconnect after the election", async () => {
     const observer = await made();
     const leader = await ensemble.leader();
     await ask(await connect(observer), type.create, createBody("/before"));
@@ -181,7 +184,7 @@ describe("observers of followers", function () {
     expect(await has(await connect(next), "/after")).to.equal(true);
   });
 
-  it("are brought up to date with what they have missed, or with everything", async () => {
+  it("catch up after a restart, with or without their data", async () => {
     const observer = await made();
     const master = await masterOf(observer);
     const followers = (await ensemble.followers()).filter(({ sid }) => sid !== 4);
@@ -202,7 +205,7 @@ describe("observers of followers", function () {
     expect(await has(await connect(observer), "/missed4")).to.equal(true);
   });
 
-  it("hear of a new configuration", async () => {
+  it("receive configuration changes", async () => {
     const superDigest = `super:${createHash("sha1").update(superUser).digest("base64")}`;
     const observer = await made({
       reconfigEnabled: true,
@@ -215,7 +218,7 @@ describe("observers of followers", function () {
     expect(await has(await connect(observer), "/")).to.equal(true);
   });
 
-  it("find them over TLS, and nobody comes to them in plain text", async () => {
+  it("connect over TLS to a master that rejects plaintext connections", async () => {
     const stores = fileURLToPath(new URL("../fixtures/tls/", import.meta.url));
     const observer = await made({
       sslQuorum: true,
@@ -235,7 +238,7 @@ describe("observers of followers", function () {
     plain.destroy();
   });
 
-  it("have no master where its port is taken: it says so, and does not follow", async () => {
+  it("cannot use a server whose observerMasterPort is in use, which logs an error and does not follow", async () => {
     [observerMasterPort] = await freePorts(1);
     ensemble = await TestEnsemble.make(3, [], { observerMasterPort }, (sid) => `127.0.0.${sid}`);
     const occupant = createServer();

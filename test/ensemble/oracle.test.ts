@@ -28,7 +28,7 @@ describe("two servers with an oracle", function () {
     return err;
   }
 
-  it("have the same tree after each has led the same epoch alone", async () => {
+  it("converge on the same tree after each has led the same epoch alone", async () => {
     ensemble = await TestEnsemble.make(2, [], { "digest.enabled": false });
     await ensemble.start();
     const [first, second] = ensemble.members;

@@ -9,7 +9,7 @@ const existsType = 3;
 const syncType = 9;
 const notReadOnly = -119;
 
-describe("a server that finds no leader, with readonlymode.enabled", function () {
+describe("a server without a leader, with readonlymode.enabled", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
   let clients: RawClient[];
@@ -33,7 +33,7 @@ describe("a server that finds no leader, with readonlymode.enabled", function ()
     return /^Zxid: (\S+)$/m.exec(srvr)?.[1];
   }
 
-  it("serves reads to those who asked for that, until there is one again", async () => {
+  it("serves reads to read-only clients until a leader is elected", async () => {
     const keys = { "readonlymode.enabled": true, localSessionsEnabled: true };
     ensemble = await TestEnsemble.make(3, [], { ...keys, localSessionsUpgradingEnabled: true });
     await ensemble.start();
@@ -41,7 +41,7 @@ describe("a server that finds no leader, with readonlymode.enabled", function ()
     const writer = await open(lone);
     await writer.connect();
     expect((await writer.ask(1, createType, createBody("/kept"))).err).to.equal(0);
-    // A session of the ensemble: that one cannot go on at a server that is cut off.
+    // This upgrades the session to a global session, which cannot be resumed on a partitioned server.
     expect((await writer.ask(2, createType, createBody("/mine", undefined, 1))).err).to.equal(0);
     const before = zxid(await word(lone.port, "srvr"));
 
@@ -69,7 +69,7 @@ describe("a server that finds no leader, with readonlymode.enabled", function ()
     const back = serving(lone);
     await ensemble.start(others);
     await back;
-    // No event of what came later, and no answer: the connection is gone.
+    // The connection is closed without any further event or reply.
     expect(await reader.next()).to.equal(null);
     expect(await word(lone.port, "isro")).to.equal("rw");
     const again = await open(lone);
@@ -87,7 +87,7 @@ describe("a server that finds no leader, with readonlymode.enabled", function ()
     return reader;
   }
 
-  it("reports its own local session as expired, so that the client can open a read-only one", async () => {
+  it("reports a local session as expired so that the client can open a read-only session", async () => {
     ensemble = await TestEnsemble.make(3, [], { "readonlymode.enabled": true, localSessionsEnabled: true });
     await ensemble.start();
     const [remaining, ...others] = ensemble.members;
@@ -101,7 +101,7 @@ describe("a server that finds no leader, with readonlymode.enabled", function ()
     expect(resumed.sessionId).to.equal(0n);
   });
 
-  it("hides a write that was logged but not committed, and still stands for election with it", async () => {
+  it("hides a logged but uncommitted write and still includes it in the next election", async () => {
     ensemble = await TestEnsemble.make(3, [], { "readonlymode.enabled": true, localSessionsEnabled: true });
     await ensemble.start();
     const leader = await ensemble.leader();
@@ -153,7 +153,7 @@ describe("a server that finds no leader, with readonlymode.enabled", function ()
     expect((await reader.ask(1, existsType, text("/second"), Buffer.of(0))).err).to.equal(0);
     await follower.stop();
 
-    // This is what a crash between the two commits leaves behind.
+    // Simulate a crash between the two commits.
     await writeFile(join(leader.folder, "version-2", "committedZxid"), `0x${first.zxid.toString(16)}\n`);
     const unavailable = leader.says(/^read-only mode is unavailable/);
     await leader.start();
@@ -175,7 +175,7 @@ describe("a server that finds no leader, with readonlymode.enabled", function ()
     expect(await word(emptied.port, "isro")).to.equal("null");
   });
 
-  it("does not serve at all without the key", async () => {
+  it("serves no clients if the setting is off", async () => {
     ensemble = await TestEnsemble.make(3, [], { localSessionsEnabled: true });
     const [lone] = ensemble.members;
     const looking = lone.says(/^LOOKING/);
@@ -192,7 +192,7 @@ describe("a leader with leaderServes=no", function () {
 
   afterEach(() => ensemble.end());
 
-  it("leads, and turns clients away as a server without a role does", async () => {
+  it("leads but rejects clients, like a server that is not serving", async () => {
     ensemble = await TestEnsemble.make(3, [], { leaderServes: "no" });
     const { members } = ensemble;
     const leading = Promise.race(

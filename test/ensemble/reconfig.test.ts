@@ -20,7 +20,7 @@ const superDigest = `super:${createHash("sha1").update(superUser).digest("base64
 
 type Keys = Readonly<Record<string, string | number | boolean>>;
 
-/** A server with the ports of its line server.N. */
+/** A server's ID, its server.N line and its client port. */
 interface Place {
   readonly sid: number;
   readonly line: string;
@@ -34,7 +34,7 @@ const tlsKeys: Keys = {
   "ssl.clientAuth": "none",
 };
 
-/** Resolves to whether a TLS port answers `ruok`. */
+/** Resolves to true if a TLS port responds to `ruok`. */
 function answersOverTls(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connectTls({ port, host: "127.0.0.1", rejectUnauthorized: false });
@@ -44,7 +44,7 @@ function answersOverTls(port: number): Promise<boolean> {
   });
 }
 
-/** Goes by a zoo.cfg, in which its server keeps the configurations that it learns of. */
+/** A member that starts from a zoo.cfg file, in which the server persists configuration changes. */
 class MemberWithFile extends TestMember {
   readonly #keys: Keys;
   #file: string | null = null;
@@ -54,7 +54,7 @@ class MemberWithFile extends TestMember {
     this.#keys = { ...keys, dataDir: folder };
   }
 
-  /** Makes a new zoo.cfg from the first keys, as a new container does. */
+  /** Regenerates zoo.cfg from the original settings, as a new container does. */
   async renew(confFolder = join(this.folder, "conf")): Promise<void> {
     await rm(confFolder, { recursive: true, force: true });
     await mkdir(confFolder, { recursive: true });
@@ -71,7 +71,7 @@ class MemberWithFile extends TestMember {
   }
 }
 
-describe("an ensemble that is reconfigured", function () {
+describe("dynamic reconfiguration", function () {
   this.timeout(60_000);
   let folder: string;
   let members: TestMember[];
@@ -95,7 +95,7 @@ describe("an ensemble that is reconfigured", function () {
     return { sid, line, clientPort };
   }
 
-  /** Starts a server that knows of these, itself among them. */
+  /** Starts a server whose initial configuration lists the `known` servers, including itself. */
   async function start(
     place: Place,
     known: readonly Place[],
@@ -136,7 +136,7 @@ describe("an ensemble that is reconfigured", function () {
     return /^Mode: (.*)$/m.exec(await word(member.port, "srvr"))?.[1];
   }
 
-  it("grows from one to three, and tells who watches the configuration", async () => {
+  it("grows the ensemble from one to three servers and notifies config watchers", async () => {
     const places = [await placeOf(1), await placeOf(2), await placeOf(3)];
     const first = await start(places[0], [places[0]]);
     const watching = await client(first);
@@ -158,7 +158,7 @@ describe("an ensemble that is reconfigured", function () {
     expect((await (await client(third)).getData("/before")).data).to.equal("one");
   });
 
-  it("lets its leader leave for another one without an election, and no session is lost", async () => {
+  it("hands off leadership without an election or session loss when the leader is removed", async () => {
     const places = [await placeOf(1), await placeOf(2), await placeOf(3)];
     const first = await start(places[0], [places[0]]);
     const others = [await start(places[1], places.slice(0, 2)), await start(places[2], places)];
@@ -187,7 +187,7 @@ describe("an ensemble that is reconfigured", function () {
   });
 
   for (const who of ["follower", "leader"])
-    it(`shrinks to one, its ${who} leaving each time, and that one goes on, starts again, and is joined`, async () => {
+    it(`shrinks to one server by removing the ${who} each time, then restarts and grows again`, async () => {
       const places = [await placeOf(1), await placeOf(2), await placeOf(3), await placeOf(4)];
       const first = await start(places[0], [places[0]]);
       let left = [
@@ -202,7 +202,7 @@ describe("an ensemble that is reconfigured", function () {
         const leaving = left[modes.indexOf(who)];
         left = left.filter((member) => member !== leaving);
         const again = who === "leader" ? left.map(serving) : [];
-        // Who asks may lose its connection over the change of leaders.
+        // The client may lose its connection during the leader change.
         const asked = reconfigure(left[0].port, superUser, { leaving: String(leaving.sid) });
         expect(await asked.catch(() => 0)).to.equal(0);
         await Promise.all(again);
@@ -228,7 +228,7 @@ describe("an ensemble that is reconfigured", function () {
       expect((await reader.getData("/since-one")).data).to.equal("1");
     });
 
-  it("keeps its members when each zoo.cfg is made anew with the first list", async () => {
+  it("preserves the membership when every zoo.cfg is regenerated with the initial server list", async () => {
     const places = [await placeOf(1), await placeOf(2), await placeOf(3)];
     const started = await Promise.all(places.map((place) => start(place, places, true)));
     const left = started.slice(0, 2);
@@ -244,7 +244,7 @@ describe("an ensemble that is reconfigured", function () {
   });
 
   for (const isInContainer of [false, true])
-    it(`lets a server start again that has joined and has no vote yet, or no longer${isInContainer ? ", in a new container" : ""}`, async () => {
+    it(`lets a non-voting follower restart before it is added and after it is removed${isInContainer ? ", in a new container" : ""}`, async () => {
       const places = [await placeOf(1), await placeOf(2)];
       const first = await start(places[0], [places[0]], isInContainer);
       const second = await start(places[1], places, isInContainer);
@@ -262,7 +262,7 @@ describe("an ensemble that is reconfigured", function () {
       expect((await configOf(second.port)).split("\n").slice(0, -1)).to.deep.equal([places[0].line]);
     });
 
-  it("makes a voter an observer, and an observer a voter", async () => {
+  it("demotes a voter to observer and promotes it back", async () => {
     const places = [await placeOf(1), await placeOf(2), await placeOf(3)];
     const first = await start(places[0], [places[0]]);
     await start(places[1], places.slice(0, 2));
@@ -283,7 +283,7 @@ describe("an ensemble that is reconfigured", function () {
     expect(await mode(third)).to.equal("follower");
   });
 
-  it("is joined by a server with a smaller id, which nobody could know", async () => {
+  it("adds a previously unknown server with a lower ID", async () => {
     const places = [await placeOf(7), await placeOf(3)];
     const large = await start(places[0], [places[0]]);
     const small = await start(places[1], places);
@@ -295,7 +295,7 @@ describe("an ensemble that is reconfigured", function () {
     ]);
   });
 
-  it("moves a server to another client port, and leaves who is connected alone", async () => {
+  it("moves a server to another client port without dropping existing connections", async () => {
     const places = [await placeOf(1), await placeOf(2)];
     const first = await start(places[0], [places[0]]);
     const second = await start(places[1], places);
@@ -312,7 +312,7 @@ describe("an ensemble that is reconfigured", function () {
     await connected.create("/still-here");
   });
 
-  it("opens, moves and closes client ports as a server line with a secure port changes", async () => {
+  it("opens, moves and closes the plaintext and secure ports as the server line changes", async () => {
     const places = [await placeOf(1), { ...(await placeOf(2)), clientKeys: tlsKeys }];
     const first = await start(places[0], [places[0]]);
     const second = await start(places[1], places);
@@ -361,7 +361,7 @@ describe("an ensemble that is reconfigured", function () {
     expect([await answersOverTls(clientPort), await word(securePort, "ruok")]).to.deep.equal([true, "imok"]);
   });
 
-  it("names the cause if a secure port cannot be opened without a key store", async () => {
+  it("logs the cause if a secure port cannot be opened because there is no key store", async () => {
     const places = [await placeOf(1), await placeOf(2)];
     const first = await start(places[0], [places[0]]);
     const second = await start(places[1], places);
@@ -371,7 +371,7 @@ describe("an ensemble that is reconfigured", function () {
     await failed;
   });
 
-  it("keeps the secure port of zoo.cfg until a server line names one", async () => {
+  it("keeps the secure port from zoo.cfg until a server line specifies one", async () => {
     const [securePort, plainPort] = await freePorts(2);
     const clientKeys = { ...tlsKeys, secureClientPort: securePort, secureClientPortAddress: "127.0.0.1" };
     const places = [await placeOf(1), { ...(await placeOf(2)), clientKeys }];
@@ -392,7 +392,7 @@ describe("an ensemble that is reconfigured", function () {
     expect(await readFile(configFile, "utf8")).not.to.include("secureClientPort");
   });
 
-  it("takes another host on the same client port at once, and closes the old one", async function () {
+  it("immediately rebinds the client port to a new address and closes the old listener", async function () {
     skipUnless(this, "loopbackRange");
     const places = [await placeOf(1), await placeOf(2)];
     const first = await start(places[0], [places[0]]);
@@ -417,7 +417,7 @@ describe("an ensemble that is reconfigured", function () {
     await connected.create("/still-here");
   });
 
-  it("keeps the client port where the new address cannot be had, and says so", async function () {
+  it("keeps the old client port and logs an error if the new address cannot be bound", async function () {
     skipUnless(this, "loopbackRange");
     const places = [await placeOf(1), await placeOf(2)];
     const first = await start(places[0], [places[0]]);

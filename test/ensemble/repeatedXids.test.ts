@@ -5,7 +5,10 @@ import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { createBody, RawClient } from "../support/rawClient.ts";
 import { TestEnsemble } from "./testEnsemble.ts";
 
-/** Opens a session, creates /old with xid 1, and goes on at a new connection without its answer. */
+/**
+ * Opens a session, sends a create for /old with xid 1, and resumes the session on a new connection without
+ * waiting for the reply.
+ */
 async function afterLostAnswer([first, second]: number[], before = async () => {}): Promise<RawClient> {
   const [old, next] = [await RawClient.open(first), await RawClient.open(second)];
   await old.connect();
@@ -16,20 +19,21 @@ async function afterLostAnswer([first, second]: number[], before = async () => {
   return next;
 }
 
-// kazoo numbers the requests of each connection from 1.
-describe("a client that uses an xid again after a reconnect", function () {
+// kazoo restarts its xids at 1 on every connection.
+describe("a client that reuses an xid after reconnecting", function () {
   this.timeout(60_000);
 
   for (const [which, next] of [
     ["the same", 0],
     ["another", 1],
   ] as const)
-    it(`gets the outcome of its new write from ${which} follower, and not that of the old one`, async () => {
+    it(`gets the result of the new write, not the old one, from ${which} follower`, async () => {
       await using three = await startTestServer({ servers: 3 });
       const followers = three.servers.filter(({ isLeader }) => !isLeader);
       const ports = followers.map(({ connectString }) => Number(connectString.split(":").at(-1)));
       const slow = async () => void (await three.fault({ do: "slow-disk", ms: 300, times: 0 }));
-      // The old write is dropped if the session moves before it reaches the leader, and then proves nothing.
+      // Retry until the old write is applied. It is dropped if the session moves before it reaches the
+      // leader, and such an attempt proves nothing.
       while (Object.keys(await three.tree()).length === 0) {
         const client = await afterLostAnswer([ports[0], ports[next]], slow);
         const { err } = await client.ask(1, OpCode.create, createBody("/missing/new"));
@@ -39,7 +43,7 @@ describe("a client that uses an xid again after a reconnect", function () {
       expect(Object.keys(await three.tree())).to.deep.equal(["/old"]);
     });
 
-  it("gets the outcome of each new write from an observer", async () => {
+  it("gets the result of each new write from an observer", async () => {
     const ensemble = await TestEnsemble.make(3, [3]);
     try {
       await ensemble.start();

@@ -9,7 +9,7 @@ const type = { create: 1, exists: 3 };
 const observerSid = 4;
 const headers = { authorization: "digest operator:x" };
 
-/** The answer to a restore. */
+/** The response body of a restore request. */
 interface Outcome {
   readonly last_zxid?: number;
   readonly already_restored?: boolean;
@@ -42,7 +42,7 @@ const snapshotOf = async (member: TestMember): Promise<Buffer> =>
 const restore = (member: TestMember, body: Buffer): Promise<HttpAnswer> =>
   askHttp(member.adminPort, "/commands/restore?ensemble=true", { method: "POST", headers, body });
 
-describe("a restore of an ensemble", function () {
+describe("an ensemble restore", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
 
@@ -57,7 +57,7 @@ describe("a restore of an ensemble", function () {
 
   afterEach(() => ensemble.end());
 
-  /** Returns a snapshot that lacks `/new`, which all members have now. */
+  /** Creates `/old` and `/new` on all members, and returns a snapshot taken before `/new` was created. */
   async function scene(): Promise<Buffer> {
     const leader = await ensemble.leader();
     await create(leader, "/old");
@@ -75,7 +75,7 @@ describe("a restore of an ensemble", function () {
   }
 
   for (const role of ["a follower", "an observer", "the leader"])
-    it(`through ${role} is done on every member when the answer comes`, async () => {
+    it(`through ${role} is applied on every member before the response is sent`, async () => {
       const snapshot = await scene();
       const [follower] = await ensemble.followers();
       const member =
@@ -90,7 +90,7 @@ describe("a restore of an ensemble", function () {
       await create(member, "/after");
     });
 
-  it("is left to the leader by other members, unless they are asked for the ensemble", async () => {
+  it("is performed only by the leader unless ensemble=true is set", async () => {
     const snapshot = await scene();
     for (const member of await ensemble.followers()) {
       const question = { method: "POST", headers, body: snapshot };
@@ -104,7 +104,7 @@ describe("a restore of an ensemble", function () {
     expect(await states()).to.deep.equal(Array(observerSid).fill("true false"));
   });
 
-  it("that a script sends to each member in turn happens once", async () => {
+  it("is applied only once when a script sends it to each member in turn", async () => {
     const snapshot = await scene();
     const leader = await ensemble.leader();
     const [first, ...others] = [...(await ensemble.followers()), leader];
@@ -119,13 +119,13 @@ describe("a restore of an ensemble", function () {
     }
     expect((await client.ask(2, type.exists, text("/meanwhile"), Buffer.of(0))).err).to.equal(0);
     client.close();
-    // The same member again: somebody wants the old data once more.
+    // A second request to the same member is treated as a deliberate new restore.
     const { status, body } = await restore(first, snapshot);
     expect([status, (JSON.parse(body) as Outcome).already_restored]).to.deep.equal([200, undefined]);
     expect(await exists(first, "/meanwhile")).to.equal(false);
   });
 
-  it("waits while the ensemble elects a leader after another one", async () => {
+  it("waits for the election triggered by an earlier restore", async () => {
     const snapshot = await scene();
     const [first, second] = await ensemble.followers();
     const looks = second.says(/^LOOKING/);
@@ -137,7 +137,7 @@ describe("a restore of an ensemble", function () {
     expect(await states()).to.deep.equal(Array(observerSid).fill("true false"));
   });
 
-  it("is refused through a follower with the leader's reason, and nothing changes", async () => {
+  it("through a follower fails with the leader's error and changes nothing if the snapshot is invalid", async () => {
     const snapshot = await scene();
     const [follower] = await ensemble.followers();
     const { status, body } = await restore(follower, snapshot.subarray(0, snapshot.length - 9));
@@ -147,11 +147,11 @@ describe("a restore of an ensemble", function () {
     expect(await states()).to.deep.equal(Array(observerSid).fill("true true"));
   });
 
-  it("ends with an error if the client or the leader goes away in the middle", async () => {
+  it("fails if the client disconnects or the leader stops during the upload", async () => {
     const snapshot = await scene();
     const leader = await ensemble.leader();
     const [follower] = await ensemble.followers();
-    /** Sends half of the snapshot, and returns when the leader has begun to take it. */
+    /** Sends half of the snapshot and returns once the follower has started forwarding it to the leader. */
     const begun = async (): Promise<ReturnType<typeof request>> => {
       const taken = follower.says(/a snapshot to restore is passed on/);
       const path = "/commands/restore?ensemble=true";
@@ -181,7 +181,8 @@ describe("a restore of an ensemble", function () {
     half.end(snapshot.subarray(snapshot.length / 2));
     const [{ statusCode }] = (await answered) as [{ statusCode: number }];
     await Promise.all(back);
-    // The leader may fall before it has taken anything. The next one then gets the whole snapshot.
+    // The leader may stop before it has received any data. In that case, the next leader receives the whole
+    // snapshot.
     expect([200, 500]).to.include(statusCode);
     for (const member of others) expect(await exists(member, "/new")).to.equal(statusCode === 500);
   });

@@ -33,7 +33,7 @@ const password = "open-sesame";
 const guess = "open-barley";
 const secrets = new RegExp(`${password}|${guess}|changeit`);
 
-describe("servers that ask each other who they are", function () {
+describe("servers with quorum TLS or SASL", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
   let clients: NodeClient[];
@@ -48,7 +48,7 @@ describe("servers that ask each other who they are", function () {
     await Promise.all(clients.map((client) => client.close().catch(() => undefined)));
     await ensemble.end();
     await rm(folder, { recursive: true, force: true });
-    // Whatever a test was about: no password stands in any line of any log.
+    // After every test, verify that no password appears in any log line.
     const written = ensemble.members.flatMap((member) => member.written);
     expect(written.filter((line) => secrets.test(line))).to.deep.equal([]);
   });
@@ -64,7 +64,7 @@ describe("servers that ask each other who they are", function () {
     }
   }
 
-  /** What is told one is read from the others. */
+  /** Checks that a write to the first member can be read from all other members. */
   async function works(members: readonly TestMember[] = ensemble.members): Promise<void> {
     const path = await on(members[0], (client) =>
       client.create("/told", "", CreateMode.PERSISTENT_SEQUENTIAL),
@@ -75,7 +75,7 @@ describe("servers that ask each other who they are", function () {
     }
   }
 
-  /** Restarts one after the other with other keys; those that stay serve meanwhile. */
+  /** Performs a rolling restart with new settings and checks that the remaining members keep serving. */
   async function restartEach(keys: Keys): Promise<void> {
     for (const member of ensemble.members) {
       const others = ensemble.members.filter((other) => other !== member);
@@ -89,7 +89,7 @@ describe("servers that ask each other who they are", function () {
     await works();
   }
 
-  /** Starts these with keys of their own; resolves when each serves clients. */
+  /** Starts the members with the given settings and resolves when all of them are serving clients. */
   async function startAs(members: readonly TestMember[], keys: Keys): Promise<void> {
     const due = members.map(serving);
     await Promise.all(members.map((member) => member.start(keys)));
@@ -118,7 +118,7 @@ describe("servers that ask each other who they are", function () {
     return { quorum, election };
   }
 
-  /** Resolves when the server has hung up on what says hello without being a member. */
+  /** Sends a plaintext initial message as a non-member and resolves when the server closes the connection. */
   async function isHungUp(port: number): Promise<void> {
     const socket = connect(port, "127.0.0.1");
     socket.on("error", () => undefined);
@@ -128,7 +128,7 @@ describe("servers that ask each other who they are", function () {
     await new Promise((resolve) => socket.once("close", resolve));
   }
 
-  it("form an ensemble over TLS, which nobody joins in plain text (CVE-2018-8012)", async () => {
+  it("form an ensemble over TLS and reject plaintext peers (CVE-2018-8012)", async () => {
     ensemble = await TestEnsemble.make(3, [], tls);
     await ensemble.start();
     await works();
@@ -187,7 +187,7 @@ describe("servers that ask each other who they are", function () {
     ["stranger.pem", /TLS: .*not trusted/],
     ["elsewhere.pem", /TLS: its certificate is not for 127\.0\.0\.1/],
   ] as const) {
-    it(`refuse one that shows ${store}, and go on without it`, async () => {
+    it(`reject a peer that presents ${store} and continue without it`, async () => {
       ensemble = await TestEnsemble.make(3, [], tls);
       const [one, two, three] = ensemble.members;
       const isRefused = [one.says(reason), two.says(reason)];
@@ -204,7 +204,7 @@ describe("servers that ask each other who they are", function () {
     });
   }
 
-  it("say which server shows a certificate that is not its own", async () => {
+  it("log which peer presented a certificate for a different host", async () => {
     ensemble = await TestEnsemble.make(3, [], tls);
     const [one, two, three] = ensemble.members;
     const said = three.says(
@@ -215,7 +215,7 @@ describe("servers that ask each other who they are", function () {
     await said;
   });
 
-  it("say what is wrong with their passwords and stores, and show no password", async () => {
+  it("report password and key store errors without revealing any password", async () => {
     ensemble = await TestEnsemble.make(3, [], tls);
     const location = "ssl.quorum.keyStore.location";
     const open = join(folder, "open");
@@ -240,7 +240,7 @@ describe("servers that ask each other who they are", function () {
     }
   });
 
-  it("look at no name where that is switched off", async () => {
+  it("skip hostname verification when it is disabled", async () => {
     const keyStore = { "ssl.quorum.keyStore.location": `${stores}elsewhere.pem` };
     ensemble = await TestEnsemble.make(3, [], {
       ...tls,
@@ -251,7 +251,7 @@ describe("servers that ask each other who they are", function () {
     await works();
   });
 
-  it("take a name of the configuration that leads to the caller, and no reverse DNS (CVE-2026-24281)", async () => {
+  it("verify a peer by its configured host name, without reverse DNS (CVE-2026-24281)", async () => {
     const keys = {
       ...tls,
       "ssl.quorum.keyStore.location": `${stores}rsa-pkcs1.pem`,
@@ -263,7 +263,7 @@ describe("servers that ask each other who they are", function () {
     await works();
   });
 
-  it("go over to TLS one by one, without ever being too few", async () => {
+  it("migrate to TLS in rolling restarts without losing quorum", async () => {
     ensemble = await TestEnsemble.make(3, [], {});
     await ensemble.start();
     const { sslQuorum, ...keyStores } = tls;
@@ -273,7 +273,7 @@ describe("servers that ask each other who they are", function () {
     await isHungUp(election);
   });
 
-  it("log in at each other, and nobody joins without", async () => {
+  it("authenticate each other with SASL and reject unauthenticated peers", async () => {
     ensemble = await TestEnsemble.make(3, [], { ...(await jaas()), ...requires });
     await ensemble.start();
     await works();
@@ -291,7 +291,7 @@ describe("servers that ask each other who they are", function () {
         sid: 9n,
         addresses: ["127.0.0.1:1"],
       });
-      // On the election port a vote follows, or what looks like one.
+      // On the election port, the initial message is followed by bytes that look like a vote.
       socket.write(Buffer.concat([initial, Buffer.alloc(40)]));
       socket.resume();
       await new Promise((resolve) => socket.once("close", resolve));
@@ -300,7 +300,7 @@ describe("servers that ask each other who they are", function () {
     await works();
   });
 
-  it("refuse one with another password, and go on without it", async () => {
+  it("reject a peer with the wrong password and continue without it", async () => {
     ensemble = await TestEnsemble.make(3, [], { ...(await jaas()), ...requires });
     const [one, two, three] = ensemble.members;
     const refused = Promise.race(
@@ -317,7 +317,7 @@ describe("servers that ask each other who they are", function () {
     await works();
   });
 
-  it("log in at a follower that takes observers, and nobody comes to it with another password", async function () {
+  it("authenticate to an observer master, which rejects a wrong password", async function () {
     skipUnless(this, "loopbackRange");
     const [observerMasterPort] = await freePorts(1);
     const keys = { ...(await jaas()), ...requires, observerMasterPort };
@@ -327,7 +327,8 @@ describe("servers that ask each other who they are", function () {
     await ensemble.start([observer]);
     expect(await word(master.port, "mntr")).to.match(/^zk_synced_observers\t1$/m);
     await works([master, observer]);
-    // A whole server would not come as far: it has one password for all ports, and needs votes first.
+    // Use a bare transport. A real server would not get this far, because it uses the same password on all
+    // ports and must receive votes first.
     const warn = (): void => undefined;
     const login = { learner: { user: "member", password: guess }, users: new Map<string, string>() };
     const stranger = new PeerTransport(
@@ -347,7 +348,7 @@ describe("servers that ask each other who they are", function () {
     await works([master, observer]);
   });
 
-  it("begin to log in one by one, without ever being too few", async () => {
+  it("enable SASL in rolling restarts without losing quorum", async () => {
     ensemble = await TestEnsemble.make(3, [], {});
     await ensemble.start();
     const able = await jaas();
@@ -355,7 +356,7 @@ describe("servers that ask each other who they are", function () {
     for (const step of steps) await restartEach(step);
   });
 
-  it("pass a snapshot to restore on to their leader over such a connection, too", async () => {
+  it("forward a restore to the leader over a connection with TLS and SASL", async () => {
     const admin: Keys = { "admin.serverPort": 0, "admin.serverAddress": "127.0.0.1" };
     ensemble = await TestEnsemble.make(3, [], { ...tls, ...(await jaas()), ...requires, ...admin });
     await ensemble.start();
@@ -368,7 +369,7 @@ describe("servers that ask each other who they are", function () {
     await works();
   });
 
-  it("log in over TLS", async () => {
+  it("authenticate with SASL over TLS", async () => {
     ensemble = await TestEnsemble.make(3, [], { ...tls, ...(await jaas()), ...requires });
     await ensemble.start();
     await works();

@@ -11,14 +11,14 @@ const dataOf = (member: TestMember): string => join(member.folder, "version-2");
 const repaired = (member: TestMember): Promise<string> => member.says(/has repaired itself:/);
 const waits = (member: TestMember): Promise<string> => member.says(/is damaged, so it does not vote/);
 
-/** The content of each file in a folder, by name. */
+/** Returns the contents of the matching files in a directory, keyed by file name. */
 async function filesIn(folder: string, names = /./): Promise<Record<string, Buffer>> {
   const found = (await readdir(folder)).filter((name) => names.test(name));
   const read = found.map(async (name) => [name, await readFile(join(folder, name))] as const);
   return Object.fromEntries(await Promise.all(read));
 }
 
-/** Flips a bit where the text stands, in each file whose name begins so. */
+/** Flips one bit at the first occurrence of `text` in each file whose name starts with `begin`. */
 async function flip(folder: string, begin: string, text: string): Promise<void> {
   let count = 0;
   for (const [name, bytes] of Object.entries(await filesIn(folder, new RegExp(`^${begin}`)))) {
@@ -50,13 +50,13 @@ async function read(member: TestMember, name: string): Promise<string> {
   return data;
 }
 
-describe("a member whose data is damaged", function () {
+describe("a member with corrupt data", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
 
-  /** All members have /a, /b and /c. */
+  /** Starts an ensemble in which every member has /a, /b and /c. */
   async function made(size: number, observers: number[] = [], keys = {}): Promise<readonly TestMember[]> {
-    // The tests read and compare whole logs.
+    // Keep preallocation small, because the tests read and compare entire log files.
     ensemble = await TestEnsemble.make(size, observers, { preAllocSize: 16, ...keys });
     await ensemble.start();
     await write(ensemble.member(1), "a", "b", "c");
@@ -71,7 +71,7 @@ describe("a member whose data is damaged", function () {
 
   afterEach(() => ensemble.end());
 
-  it("takes the data of the others, keeps its files, counts the repair, and starts again afterwards", async () => {
+  it("resyncs from its peers, preserves the corrupt files, counts the repair and can restart", async () => {
     await made(3);
     const [member] = await ensemble.followers();
     await rot(member);
@@ -93,7 +93,7 @@ describe("a member whose data is damaged", function () {
     for (const name of ["a", "d"]) expect(await read(member, name)).to.equal(`value of ${name}`);
   });
 
-  it("waits while it alone may have had a write, changes no file, and goes on when the other copy is back", async () => {
+  it("leaves its files untouched and waits until the only other copy of a write is available", async () => {
     const [one, two, three] = await made(3, [], { "autopurge.purgeInterval": 1 });
     const leader = await ensemble.leader();
     const [member, behind] = [one, two, three].filter((each) => each !== leader);
@@ -105,7 +105,7 @@ describe("a member whose data is damaged", function () {
     const said = waits(member);
     await Promise.all([member.start({ "admin.serverPort": 0 }), behind.start({ "admin.serverPort": 0 })]);
     expect(await said).to.include("waits until a majority without it has a leader");
-    // Two voters that hear each other elect within a fifth of a second.
+    // Two voters that can reach each other would elect a leader within 200 ms.
     const heard = /is damaged[^]*looking for ([1-9]|\d\d)[\d.]* s; server \d is unresponsive/;
     while (!heard.test((await askHttp(member.adminPort, "/readyz")).body));
     const named = `cannot vote because of corrupt or missing data: server ${member.sid}`;
@@ -118,7 +118,7 @@ describe("a member whose data is damaged", function () {
     for (const each of ensemble.members) expect(await read(each, "rare")).to.equal("value of rare");
   });
 
-  it("keeps a damaged snapshot that has the name of the new one, and logs in their own folder", async () => {
+  it("preserves a corrupt snapshot despite a name clash, and keeps old log files under dataLogDir", async () => {
     const [, , member] = await made(4, [3]);
     await member.stop();
     await rm(dataOf(member), { recursive: true });
@@ -140,7 +140,7 @@ describe("a member whose data is damaged", function () {
     expect(await read(member, "a")).to.equal("value of a");
   });
 
-  it("repairs itself once an hour at most, also if a clock was ahead, and gives up after three repairs", async () => {
+  it("repairs at most once an hour, even if the clock was ahead, and gives up after three repairs", async () => {
     const [member] = await made(3);
     const record = join(dataOf(member), "repairs");
     const ago = (minutes: number): string => `${new Date(Date.now() - minutes * 60_000).toISOString()}\n`;
@@ -168,7 +168,7 @@ describe("a member whose data is damaged", function () {
     expect(await said).to.include("repair 3 of 3");
   });
 
-  it("ends with exit code 21 if an epoch is lost, too, and writes none in its place", async () => {
+  it("exits with code 21 if an epoch file is also missing, and does not recreate the file", async () => {
     const [member] = await made(3);
     await rot(member);
     await rm(join(dataOf(member), "acceptedEpoch"));
@@ -178,7 +178,7 @@ describe("a member whose data is damaged", function () {
     expect(await readdir(dataOf(member))).not.to.include("acceptedEpoch");
   });
 
-  it("ends with exit code 21 if the others can have no leader without it", async () => {
+  it("exits with code 21 if the other voters cannot form a quorum without it", async () => {
     const [member] = await made(2);
     await rot(member);
     const error = await rejection(member.start());

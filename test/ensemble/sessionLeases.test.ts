@@ -13,7 +13,7 @@ async function connect(server: { readonly connectString: string }, timeoutMs: nu
   return client;
 }
 
-/** Reads without ever pinging. Resolves when the server closes the connection. */
+/** Sends reads in a loop without ever pinging. Resolves when the server closes the connection. */
 async function readUntilClosed(client: RawClient): Promise<string> {
   do client.send(2, OpCode.exists, ...exists(0));
   while ((await client.next()) !== null);
@@ -25,7 +25,7 @@ describe("session leases in an ensemble", function () {
   const config = { tickTime: 200, syncLimit: 500, minSessionTimeout: 100, maxSessionTimeout: 60_000 };
   const lock = createBody("/lock", Buffer.alloc(0), CreateMode.EPHEMERAL);
 
-  it("disconnects a holder on a partitioned follower before its znode is deleted", async () => {
+  it("disconnect a lock holder on a partitioned follower before its znode is deleted", async () => {
     await using ensemble = await startTestServer({ servers: 3, config });
     const [follower, other] = ensemble.servers.filter(({ isLeader }) => !isLeader);
     const holder = await connect(follower, Math.ceil(1000 * patience()));
@@ -40,7 +40,7 @@ describe("session leases in an ensemble", function () {
     contender.close();
   });
 
-  it("keeps a holder connected while all disks stall for longer than its timeout", async () => {
+  it("keep a lock holder connected while all disks stall for longer than its timeout", async () => {
     await using ensemble = await startTestServer({ servers: 3, config });
     const [follower, other] = ensemble.servers.filter(({ isLeader }) => !isLeader);
     const holder = await connect(follower, Math.ceil(1500 * patience()));
@@ -54,7 +54,7 @@ describe("session leases in an ensemble", function () {
     await disconnected;
   });
 
-  it("disconnects a holder on a partitioned leader long before syncLimit", async () => {
+  it("disconnect a lock holder on a partitioned leader long before syncLimit", async () => {
     await using ensemble = await startTestServer({ servers: 3, config });
     const [leader] = ensemble.servers.filter(({ isLeader }) => isLeader);
     const holder = await connect(leader, Math.ceil(1000 * patience()));

@@ -9,13 +9,13 @@ import { freePorts } from "../support/freePorts.ts";
 import { patience } from "../support/patience.ts";
 import { RawClient, text } from "../support/rawClient.ts";
 
-/** One member: its folder, and its server while it runs. */
+/** An ensemble member: its data directory and, while it is running, its server. */
 export class TestMember {
   readonly sid: number;
   readonly folder: string;
-  /** What its log has said, texts alone. */
+  /** The message text of each log line. */
   readonly lines: string[] = [];
-  /** The log itself, whole lines of it. */
+  /** The complete log lines, as written. */
   readonly written: string[] = [];
   server: (Pick<StartedServer, "port" | "stop"> & Partial<StartedServer>) | null = null;
   readonly #config: Readonly<Record<string, string | number | boolean>>;
@@ -36,7 +36,7 @@ export class TestMember {
     return this.server?.adminPort ?? -1;
   }
 
-  /** What the configuration says of it: host, quorum port, election port. */
+  /** The value of this member's server.N setting: host, quorum port and election port. */
   get line(): string {
     return String(this.#config[`server.${this.sid}`]);
   }
@@ -45,7 +45,7 @@ export class TestMember {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** The next line of the log that matches; ask before what causes it. */
+  /** Resolves with the next log message that matches. Call this before triggering the message. */
   says(pattern: RegExp): Promise<string> {
     return new Promise((resolve) => this.#waiting.push({ pattern, resolve }));
   }
@@ -66,7 +66,10 @@ export class TestMember {
     await server?.stop();
   }
 
-  /** For the server: hears everything but single requests, as it would be written. */
+  /**
+   * Creates the server's logger, which captures formatted output at debug level (everything except individual
+   * requests).
+   */
   log(): Log {
     return createLog({ level: "debug", terminal: false, destination: { write: (line) => this.#take(line) } });
   }
@@ -84,12 +87,12 @@ export class TestMember {
 const syncType = 9;
 const served = /^ready: serving clients/;
 
-/** Short ticks, and how many of them servers wait for each other, which a busy machine makes more. */
+/** Returns a short tick time, with `initLimit` and `syncLimit` scaled up on a busy machine. */
 export function tickKeys(): { tickTime: number; initLimit: number; syncLimit: number } {
   return { tickTime: 200, initLimit: Math.ceil(25 * patience()), syncLimit: Math.ceil(10 * patience()) };
 }
 
-/** Several servers in this process, over real sockets and files. */
+/** An in-process ensemble that uses real sockets and files. */
 export class TestEnsemble {
   readonly members: readonly TestMember[];
   readonly #folder: string;
@@ -100,9 +103,9 @@ export class TestEnsemble {
   }
 
   /**
-   * @param observers Ids of those that do not vote.
-   * @param keys For all of them, beside the usual ones.
-   * @param host Where they find each other, or where each of them is found.
+   * @param observers IDs of the non-voting members.
+   * @param keys Settings for all members, in addition to the defaults.
+   * @param host The host of all members, or a function that returns the host of each member.
    */
   static async make(
     size: number,
@@ -130,7 +133,7 @@ export class TestEnsemble {
     );
   }
 
-  /** Starts these, or all; resolves when each serves clients. */
+  /** Starts the given members (all by default) and resolves when all of them are serving clients. */
   async start(members: readonly TestMember[] = this.members): Promise<void> {
     const serving = members.map((member) => member.says(served));
     await Promise.all(members.map((member) => member.start()));
@@ -141,7 +144,7 @@ export class TestEnsemble {
     return this.members[sid - 1];
   }
 
-  /** Who leads among those that run. */
+  /** Returns the leader among the running members. */
   async leader(): Promise<TestMember> {
     for (const member of this.members)
       if (member.server !== null && /^Mode: leader$/m.test(await word(member.port, "srvr"))) return member;
@@ -159,12 +162,12 @@ export class TestEnsemble {
   }
 }
 
-/** Resolves when the member serves clients (again). */
+/** Resolves the next time the member starts serving clients. */
 export function serving(member: TestMember): Promise<string> {
   return member.says(served);
 }
 
-/** Everything that the leader had committed before is on that server afterwards. */
+/** Waits until the member has applied everything that the leader had committed before the call. */
 export async function synced(member: TestMember): Promise<void> {
   const raw = await RawClient.open(member.port);
   await raw.connect();
@@ -173,7 +176,7 @@ export async function synced(member: TestMember): Promise<void> {
   raw.close();
 }
 
-/** The answer to a four-letter word. */
+/** Sends a four-letter command and returns the response. */
 export async function word(port: number, name: string): Promise<string> {
   const socket = connect(port, "127.0.0.1");
   const chunks: Buffer[] = [];

@@ -7,7 +7,9 @@ import { serving, synced, TestEnsemble, type TestMember } from "./testEnsemble.t
 
 const headerBytes = 16;
 
-/** Another value stands in the member's log, of the same length and with a checksum that fits. */
+/**
+ * Replaces a value in the member's transaction log with one of the same length, and fixes up the checksum.
+ */
 async function change(member: TestMember, from: string, to: string): Promise<void> {
   const folder = join(member.folder, "version-2");
   let count = 0;
@@ -37,11 +39,11 @@ async function dataOn(member: TestMember, path: string): Promise<string> {
   return data;
 }
 
-describe("members whose disk holds another tree than the digests say", function () {
+describe("members whose on-disk tree does not match its digests", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
 
-  /** A node that all of them have, and then all are down. */
+  /** Starts an ensemble, replicates one node to all members, and stops them. */
   async function makeAndStop(keys: Readonly<Record<string, number>> = {}): Promise<void> {
     ensemble = await TestEnsemble.make(3, [], keys);
     await ensemble.start();
@@ -54,7 +56,7 @@ describe("members whose disk holds another tree than the digests say", function 
 
   afterEach(() => ensemble.end());
 
-  it("do not lead, and take the tree of the others", async () => {
+  it("do not become leader, and resync from the other members", async () => {
     await makeAndStop();
     await change(ensemble.member(3), "agreed", "astray");
     await ensemble.start();
@@ -62,7 +64,7 @@ describe("members whose disk holds another tree than the digests say", function 
     for (const member of ensemble.members) expect(await dataOn(member, "/a")).to.equal("agreed");
   });
 
-  it("wait for a voter that is down, until the operator creates the file initialize", async () => {
+  it("wait for a voter that is down until the operator creates the initialize file", async () => {
     await makeAndStop({ initLimit: 10 });
     const [one, two] = ensemble.members;
     for (const member of [one, two]) await change(member, "agreed", "astray");
@@ -75,7 +77,7 @@ describe("members whose disk holds another tree than the digests say", function 
     expect(await ensemble.leader()).to.equal(one);
   });
 
-  it("lead all the same where nobody else can, and say so", async () => {
+  it("become leader anyway if no other member can, and log this", async () => {
     await makeAndStop({ initLimit: 10 });
     for (const member of ensemble.members) await change(member, "agreed", "astray");
     const stands = Promise.race(

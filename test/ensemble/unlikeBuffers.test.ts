@@ -7,7 +7,7 @@ const getDataType = 4;
 const bytes = 3_000_000;
 const larger = { "jute.maxbuffer": 10_000_000 };
 
-describe("servers with unlike jute.maxbuffer", function () {
+describe("servers with different jute.maxbuffer values", function () {
   this.timeout(60_000);
   let ensemble: TestEnsemble;
 
@@ -16,7 +16,10 @@ describe("servers with unlike jute.maxbuffer", function () {
   });
   afterEach(() => ensemble.end());
 
-  /** Starts all. Of the first two, which need each other, the one with the larger id leads. */
+  /**
+   * Starts all servers, 1 and 3 first. They need each other for a quorum, so server 3, with the higher ID,
+   * becomes leader.
+   */
   async function start(sidWithLarger: number): Promise<void> {
     for (const sids of [[1, 3], [2]]) {
       const members = sids.map((sid) => ensemble.member(sid));
@@ -35,7 +38,7 @@ describe("servers with unlike jute.maxbuffer", function () {
     return reply?.err ?? null;
   }
 
-  it("take what a leader with a larger one has committed, say so, and start with it", async () => {
+  it("accept and log an oversized write from a leader with a higher limit, and restart with it", async () => {
     await start(3);
     const leader = await ensemble.leader();
     expect(leader.sid).to.equal(3);
@@ -56,7 +59,7 @@ describe("servers with unlike jute.maxbuffer", function () {
     client.close();
   });
 
-  it("take what the client of a member with a larger one writes, and keep that member", async () => {
+  it("accept an oversized write from a follower with a higher limit without disconnecting it", async () => {
     await start(1);
     const follower = ensemble.member(1);
     expect((await ensemble.leader()).sid).to.equal(3);

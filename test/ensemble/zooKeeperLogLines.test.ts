@@ -9,7 +9,7 @@ import { runServer, type Server } from "../../src/shell/server/server.ts";
 import { freePorts } from "../support/freePorts.ts";
 import { join } from "../support/portablePaths.ts";
 
-describe("the log lines of ZooKeeper that scripts wait for", () => {
+describe("ZooKeeper log lines that scripts wait for", () => {
   const logged = new EventEmitter();
   let messages: string[];
   let servers: Server[];
@@ -49,7 +49,7 @@ describe("the log lines of ZooKeeper that scripts wait for", () => {
     ]);
   });
 
-  it("announce a member's port without a quorum, and its role only with one", async () => {
+  it("announce a member's port before it has a quorum, and its role afterward", async () => {
     const ports = await freePorts(6);
     const members = [0, 1].map(
       (i) => `server.${i + 1}=127.0.0.1:${ports[i]}:${ports[i + 2]};${ports[i + 4]}`,

@@ -1,17 +1,23 @@
 import { goldenNames, wireLines } from "../unit/protocol/goldenLines.ts";
 
-/** What clients sent to Apache, as whole frames without their lengths: the seeds of the mutations. */
+/**
+ * The seed corpus for mutation: complete frames that clients sent to ZooKeeper, without their length
+ * prefixes.
+ */
 export interface Corpus {
-  /** First frames of connections. */
+  /** The first frame of each connection. */
   readonly connects: readonly Uint8Array[];
-  /** All later ones. */
+  /** All subsequent frames. */
   readonly requests: readonly Uint8Array[];
 }
 
-/** Frames longer than this are left out: mutating a megabyte teaches nothing more and takes the time of thousands. */
+/**
+ * Longer frames are skipped. Mutating a 1 MB frame finds nothing new and takes as long as mutating thousands
+ * of small ones.
+ */
 const frameBytesMax = 8192;
 
-/** Every distinct client frame of test/golden/wire. */
+/** Returns every distinct client frame in test/golden/wire. */
 export function goldenCorpus(): Corpus {
   const connects = new Map<string, Uint8Array>();
   const requests = new Map<string, Uint8Array>();
@@ -30,7 +36,7 @@ export function goldenCorpus(): Corpus {
   return { connects: [...connects.values()], requests: [...requests.values()] };
 }
 
-/** Cuts up to the first length that no frame has. */
+/** Splits a stream into frames, stopping at the first invalid length. */
 function framesOf(stream: Buffer): Uint8Array[] {
   const frames: Uint8Array[] = [];
   let at = 0;

@@ -10,7 +10,7 @@ const usage = `usage: npm run fuzz -- [--seed N] [--frames N] [--life N]
   --life N    only the life of this seed, as a failure names it
 `;
 
-/** 0, or 1 after a failure, 2 for a wrong call. */
+/** Returns the exit code: 0 on success, 1 on a failure, 2 on a usage error. */
 function main(): number {
   const { values } = parseArgs({
     options: { seed: { type: "string" }, frames: { type: "string" }, life: { type: "string" } },

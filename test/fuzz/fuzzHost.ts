@@ -10,13 +10,13 @@ import { DataTree } from "../../src/core/tree/dataTree.ts";
 import { SeededRandom } from "../simulation/random.ts";
 import { CoreClient } from "../support/coreClient.ts";
 
-/** jute.maxbuffer of Apache by default. */
+/** ZooKeeper's default jute.maxbuffer. */
 const frameBytesMax = 0xfffff;
-/** Xid of a frame's transaction, which stands behind the client id in a header. */
+/** Offset of the type field in a transaction header, after the client ID, xid, zxid and time. */
 const typeOffset = 28;
 const errorType = -1;
 
-/** A connection that sends whatever it likes. */
+/** A connection that sends arbitrary bytes. */
 export class FuzzClient implements FrameSink {
   readonly connection: ClientConnection;
   readonly #host: FuzzHost;
@@ -30,7 +30,7 @@ export class FuzzClient implements FrameSink {
     connection.transport = this;
   }
 
-  /** Bytes as they come from a socket. */
+  /** Feeds in bytes as if they had been read from a socket. */
   push(bytes: Uint8Array): void {
     this.#splitter.push(bytes);
   }
@@ -53,20 +53,23 @@ export class FuzzClient implements FrameSink {
   }
 }
 
-/** A core whose log and sockets are of paper, as cheap as can be: millions of frames go through it. */
+/**
+ * Hosts a server core with a stub log and stub sockets. The stubs are as cheap as possible because millions
+ * of frames pass through them.
+ */
 export class FuzzHost implements Effects, TxnLog {
   readonly clock: Clock = { monotonicMs: 1_000_000, wallMs: 1_700_000_000_000 };
   readonly server: ZooKeeperServer;
   readonly autoLog = false;
   readonly healthy: CoreClient[] = [];
-  /** Connection whose bytes the core is looking at. */
+  /** The client whose bytes the core is currently processing. */
   speaking: FuzzClient | null = null;
-  /** What must not have happened; the first such thing. */
+  /** The first invariant violation, if any. */
   fault: string | null = null;
   readonly #txn = new JuteWriter();
   #appendedZxid = 0n;
   #loggedZxid = 0n;
-  /** Digest that the newest transaction of the log foretells, unsigned; null when it carries none. */
+  /** The unsigned tree digest recorded in the latest logged transaction, or null if it has none. */
   #foretold: bigint | null = null;
   readonly #dirty: ClientConnection[] = [];
   readonly #resumed: FuzzClient[] = [];
@@ -88,7 +91,8 @@ export class FuzzHost implements Effects, TxnLog {
     const { transport } = connection;
     if (transport instanceof FuzzClient) {
       transport.end();
-      // A session that is taken over closes the connection that it had; nothing else reaches over.
+      // A session takeover closes the session's previous connection. Nothing else may close another client's
+      // connection.
       if (this.speaking !== null && this.speaking !== transport && reason !== "client reconnected")
         this.fault ??= `a frame of one connection closed another: ${reason}`;
     } else this.fault ??= `the healthy session was closed: ${reason}`;
@@ -139,7 +143,10 @@ export class FuzzHost implements Effects, TxnLog {
     return client;
   }
 
-  /** One turn: the bytes, what was resumed because of them, and the output. */
+  /**
+   * Simulates one event-loop iteration: delivers the bytes, runs any connections that resume as a result, and
+   * drains the output.
+   */
   push(client: FuzzClient, bytes: Uint8Array): void {
     this.speaking = client;
     client.push(bytes);
@@ -164,7 +171,7 @@ export class FuzzHost implements Effects, TxnLog {
       if (connection.transport instanceof FuzzClient) this.#take(connection);
   }
 
-  /** Output consists of whole frames, whatever was asked. */
+  /** Drains the output and checks that it consists of complete frames, regardless of the request. */
   #take(connection: ClientConnection): void {
     const { out } = connection;
     const bytes = out.view();
@@ -182,7 +189,7 @@ export class FuzzHost implements Effects, TxnLog {
     connection.flushing = false;
   }
 
-  /** Everything is on disk, also what follows from that. */
+  /** Marks all appended transactions as durable, including any that are appended as a result. */
   settle(): void {
     this.pump();
     while (this.#loggedZxid < this.#appendedZxid) {

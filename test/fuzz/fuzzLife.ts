@@ -8,13 +8,13 @@ import { randomOptions, superAuth } from "./fuzzOptions.ts";
 import { Mutator } from "./mutator.ts";
 import { treeInconsistencies } from "./treeCheck.ts";
 
-/** Frames between two looks at everything. */
+/** Number of frames between full consistency checks. */
 const framesPerCheck = 2000;
 const clientsMax = 8;
 /** Nodes that every tree has: the root, /zookeeper and its two children. */
 const ownPaths = new Set(["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"]);
 
-/** What went wrong, with all that is needed to see it again. */
+/** A fuzzing failure, with the information needed to reproduce it. */
 export class FuzzFailure extends Error {
   constructor(seed: number, frame: number, hex: string, cause: unknown) {
     const what = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
@@ -24,8 +24,8 @@ export class FuzzFailure extends Error {
 }
 
 /**
- * One server from its birth to the moment when everything that was sent to it has been taken back: then nothing may
- * be left of it, neither nodes nor sessions, watches, counts or lists.
+ * One fuzzing iteration: starts a server, sends it mutated frames, and then undoes all their effects.
+ * Afterward, no nodes, sessions, watches, counters or list entries may remain.
  */
 export class FuzzLife {
   readonly #seed: number;
@@ -35,7 +35,10 @@ export class FuzzLife {
   readonly #healthy: CoreClient;
   #clients: FuzzClient[] = [];
   #lastFrame: Uint8Array = new Uint8Array(0);
-  /** How soon the disk catches up: many writes under way in some lives, few in others. */
+  /**
+   * Probability of flushing the log after a frame. It varies by iteration, so that some have many in-flight
+   * writes and others have few.
+   */
   readonly #settleChance: number;
   #version = 0;
   frames = 0;
@@ -50,7 +53,10 @@ export class FuzzLife {
     this.#connectHealthy();
   }
 
-  /** Sends `frames` frames, then checks that all of it can be taken back. Throws a FuzzFailure. */
+  /**
+   * Sends `frames` frames, then checks that all their effects can be undone. Throws a FuzzFailure if a check
+   * fails.
+   */
   run(frames: number): void {
     try {
       while (this.frames < frames) {
@@ -97,7 +103,10 @@ export class FuzzLife {
     if (random.chance(0.003)) this.#host.advance(random.below(3000));
   }
 
-  /** Most get a session by a good handshake, or nearly all their frames would be refused with the connection. */
+  /**
+   * Opens a connection, usually with a valid handshake. Otherwise, nearly all connections would be closed
+   * before their frames were processed.
+   */
   #connect(): FuzzClient {
     const client = this.#host.accept();
     if (this.#random.chance(0.1)) return client;
@@ -113,7 +122,7 @@ export class FuzzLife {
     const random = this.#random;
     this.#lastFrame = frame;
     const bytes = framed(frame);
-    // A length that lies: the rest of the connection is noise to the splitter.
+    // Corrupt the length prefix, which turns the rest of the stream into noise for the splitter.
     if (random.chance(0.002)) new DataView(bytes.buffer).setInt32(0, random.below(0xffffffff) | 0);
     if (random.chance(0.9)) return this.#host.push(client, bytes);
     const cut = random.below(bytes.length);
@@ -121,7 +130,7 @@ export class FuzzLife {
     if (!client.closed) this.#host.push(client, bytes.slice(cut));
   }
 
-  /** The healthy session still has a whole life, and the tree is what its parts say. */
+  /** Checks that the healthy session still works fully and that the tree is internally consistent. */
   #check(): void {
     const healthy = this.#healthy;
     this.#host.settle();
@@ -165,7 +174,7 @@ export class FuzzLife {
       timeouts: server.timeouts.size - 1,
       watches: watches.watchCount,
       "watched paths": watches.data.pathCount + watches.child.pathCount,
-      // The healthy connection, whose watches have fired, still counts.
+      // The healthy connection still counts as a watcher after its watches have fired.
       watchers: watches.data.watcherCount + watches.child.watcherCount - 1,
       "requests in process": outstanding.inProcess,
       "requests queued": outstanding.queued,

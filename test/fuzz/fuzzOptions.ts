@@ -6,10 +6,10 @@ import type { SeededRandom } from "../simulation/random.ts";
 import { serverOptionsOf } from "../support/coreHarness.ts";
 import { nodeHashFunctions } from "../unit/core/auth/testHashFunctions.ts";
 
-/** What the healthy session authenticates with; it is a super user, so that no stray ACL can stop it. */
+/** Credentials of the healthy session. It is a superuser, so that no fuzzed ACL can block it. */
 export const superAuth = "super:fuzz";
 
-/** A server of any configuration that keys allow. */
+/** Returns a random but valid server configuration. */
 export function randomOptions(random: SeededRandom): ServerOptions {
   const digest = createHash("sha1").update(superAuth).digest("base64");
   const options = serverOptionsOf({

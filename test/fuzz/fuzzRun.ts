@@ -2,35 +2,38 @@ import { memoryUsage } from "node:process";
 import { type Corpus, goldenCorpus } from "./corpus.ts";
 import { FuzzFailure, FuzzLife } from "./fuzzLife.ts";
 
-/** Frames of one server's life. */
+/** Number of frames sent to each server instance. */
 export const framesPerLife = 20_000;
 const megabyte = 1024 * 1024;
-/** What the heap may have grown by since the lives that warmed it up. */
+/** Maximum heap growth allowed after the warm-up iterations. */
 const heapGrowthMax = 16 * megabyte;
 const warmUpLives = 5;
 const progressEveryMs = 10_000;
 
 export interface FuzzSettings {
   readonly seed: number;
-  /** Collects all garbage. */
+  /** Forces a full garbage collection. */
   readonly collect: () => void;
   readonly progress: (text: string) => void;
 }
 
-/** Life after life, each from a seed of its own, in one process whose memory has to stay where it was. */
+/**
+ * Runs a series of `FuzzLife` iterations, each with its own seed, in one process, and checks that memory
+ * usage stays flat.
+ */
 export class FuzzRun {
   readonly #settings: FuzzSettings;
   readonly #corpus: Corpus = goldenCorpus();
   #heapAtFirst = 0;
   #sent = 0;
-  /** Lives that ended well. */
+  /** Number of iterations that passed. */
   lives = 0;
 
   constructor(settings: FuzzSettings) {
     this.#settings = settings;
   }
 
-  /** Throws a FuzzFailure. */
+  /** Sends `count` frames in total. Throws a FuzzFailure if a check fails. */
   frames(count: number): void {
     this.#while(
       () => this.#sent < count,
@@ -38,7 +41,7 @@ export class FuzzRun {
     );
   }
 
-  /** For so long, by the wall clock. Throws a FuzzFailure. */
+  /** Runs for `count` milliseconds of wall-clock time. Throws a FuzzFailure if a check fails. */
   milliseconds(count: number): void {
     const endMs = Date.now() + count;
     this.#while(
@@ -47,7 +50,7 @@ export class FuzzRun {
     );
   }
 
-  /** One life again. Throws a FuzzFailure. */
+  /** Runs or replays a single iteration. Throws a FuzzFailure if a check fails. */
   life(seed: number, frames: number = framesPerLife): void {
     new FuzzLife(seed, this.#corpus).run(frames);
     this.#sent += frames;

@@ -2,7 +2,7 @@ import { OpCode } from "../../protocol/opcodes.ts";
 import type { SeededRandom } from "../simulation/random.ts";
 import type { Corpus } from "./corpus.ts";
 
-/** Numbers that lengths, counts, versions and flags go wrong at. */
+/** Boundary values for lengths, counts, versions and flags. */
 const oddInts: readonly number[] = [
   -1, 0, 1, -2, 2, 3, 4, 5, 6, 7, 0x7f, 0x80, 0xff, 0x100, 0xffff, 0x10000, 0xfffff, 0x100000, 0x7fffffff,
   -0x80000000, -0x7fffffff, 0x7ffffffe, 0x40000000, 0x20000000, 1_000_000,
@@ -47,7 +47,7 @@ const oddTexts: readonly string[] = [
   "/" + "d/".repeat(200) + "d",
   "/" + "n".repeat(2000),
 ];
-/** Bytes that no decoder of UTF-8 takes as they are. */
+/** Invalid UTF-8 sequences. */
 const oddBytes: readonly number[][] = [
   [0xc0, 0x80],
   [0xed, 0xa0, 0x80],
@@ -58,7 +58,10 @@ const oddBytes: readonly number[][] = [
 ];
 const frameBytesMax = 64 * 1024;
 
-/** Makes frames that are nearly right, by a seed: some as recorded, most changed in a few places, some random. */
+/**
+ * Generates nearly valid frames from a seed. Most are recorded frames with a few mutations; the rest are
+ * unmodified or random.
+ */
 export class Mutator {
   readonly #random: SeededRandom;
   readonly #corpus: Corpus;
@@ -68,14 +71,14 @@ export class Mutator {
     this.#corpus = corpus;
   }
 
-  /** A first frame of a connection. */
+  /** Returns a frame to send first on a connection. */
   connect(): Uint8Array {
     const { connects, requests } = this.#corpus;
     if (this.#random.chance(0.1)) return this.#mutated(this.#pick(requests), 3);
     return this.#frame(connects);
   }
 
-  /** A frame behind the handshake. */
+  /** Returns a frame to send after the handshake. */
   request(): Uint8Array {
     if (this.#random.chance(0.01)) return this.#mutated(this.#pick(this.#corpus.connects), 3);
     return this.#frame(this.#corpus.requests);
@@ -99,7 +102,10 @@ export class Mutator {
     return bytes;
   }
 
-  /** A request type that exists, then small ints and short noise: passes more checks than noise alone. */
+  /**
+   * Returns a valid request header followed by a few small or boundary integers, which passes more validation
+   * than pure noise.
+   */
   #noiseBehindHeader(): Uint8Array {
     const bytes = new Uint8Array(8 + 4 * this.#random.below(20));
     const view = new DataView(bytes.buffer);
@@ -157,7 +163,10 @@ export class Mutator {
     return bytes;
   }
 
-  /** Replaces a string or buffer of the frame, its length included, so that what follows it is still read. */
+  /**
+   * Replaces a string or buffer in the frame and updates its length prefix, so that the following fields
+   * still parse.
+   */
   #withText(bytes: Uint8Array): Uint8Array {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     const starts: number[] = [];

@@ -2,8 +2,8 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { FuzzRun } from "./fuzzRun.ts";
 
-describe("mutated frames, a slice of npm run fuzz", () => {
-  it("cost their own connection at most, and nothing of them stays", () => {
+describe("mutated frames (a short run of npm run fuzz)", () => {
+  it("affect only their own connection and leak nothing", () => {
     setFlagsFromString("--expose-gc");
     const gc: unknown = runInNewContext("gc");
     const run = new FuzzRun({

@@ -12,7 +12,7 @@ import { TEXT_PARSERS, type TextParser } from "./textParsers.ts";
 
 /** At this length, a linear parser needs milliseconds and a quadratic one needs seconds. */
 const longInputChars = 100_000;
-/** CPU time, so that the result does not depend on the load of the machine. */
+/** Measured in CPU time so that the result does not depend on machine load. */
 const cpuMsMax = 1000;
 const failuresMax = 5;
 const CRASHES: readonly ErrorConstructor[] = [TypeError, RangeError, ReferenceError, SyntaxError];
@@ -29,7 +29,7 @@ const { values } = parseArgs({
   },
 });
 const directory = mkdtempSync(join(tmpdir(), "zabra-text-fuzz-"));
-// Only a script's timeout can interrupt a loop or a regular expression.
+// Only a `vm` script timeout can interrupt a running loop or regular expression.
 const sandbox = { call: (): unknown => null };
 createContext(sandbox);
 const script = new Script("call()");
@@ -51,7 +51,7 @@ function mutate(sample: string, random: SeededRandom): string {
   return text.slice(0, at) + (below(5) === 0 ? unit.repeat(longInputChars / unit.length) : "") + tail;
 }
 
-/** Returns what is wrong with the parser's reaction to one input, or null. */
+/** Runs the parser on one input. Returns a description of the failure, or null if it passed. */
 function check(parser: TextParser, text: string, timeoutMs = 2 * cpuMsMax): string | null {
   sandbox.call = () => parser.parse(text, directory);
   const before = process.cpuUsage();

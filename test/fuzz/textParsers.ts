@@ -34,9 +34,12 @@ export interface TextParser {
   readonly name: string;
   /** Inputs that the fuzzer mutates. The parser must accept each of them. */
   readonly samples: readonly string[];
-  /** Inputs that once broke a limit. They run before the random ones. */
+  /** Inputs that have exceeded a limit in the past. They run before the random inputs. */
   readonly regressions?: readonly string[];
-  /** The built-in error class by which the parser rejects input. Any other built-in one is a crash. */
+  /**
+   * The built-in error class that the parser throws to reject input. Any other built-in error counts as a
+   * crash.
+   */
   readonly rejectsWith?: ErrorConstructor;
   /** @param directory A scratch directory. */
   parse(text: string, directory: string): unknown;
@@ -53,7 +56,10 @@ function loadFiles(directory: string, files: Readonly<Record<string, string>>): 
 const ENSEMBLE =
   "dataDir=${DATA}\ninitLimit=5\nsyncLimit=2\nserver.1=a:1:2;2181\nserver.2=[::1]:3:4\nserver.3=c:5:6\n";
 
-/** Every parser of text that Zabra implements itself. krb5.conf is read by the system's GSSAPI library. */
+/**
+ * Every text parser that Zabra implements itself. krb5.conf is excluded because the system's GSSAPI library
+ * parses it.
+ */
 export const TEXT_PARSERS: readonly TextParser[] = [
   {
     name: "zoo.cfg",

@@ -5,7 +5,7 @@ import type { Tree } from "../../src/core/tree/tree.ts";
 import { statBytes } from "../../src/core/znode/statLayout.ts";
 import { storageOf } from "../support/treeStorage.ts";
 
-/** What does not fit in a tree at rest, found by a walk from the root; an empty list if all does. */
+/** Walks a quiescent tree from the root and returns the inconsistencies found, or an empty list. */
 export function treeInconsistencies(tree: Tree): string[] {
   const { nodes, acls } = storageOf(tree);
   const faults: string[] = [];

@@ -1,6 +1,6 @@
-/** A command of a scenario and the reaction that stands below it. */
+/** A scenario command and the expected output listed below it. */
 export interface Step {
-  /** Comments and empty lines above the command, as they are. */
+  /** The comments and blank lines above the command, verbatim. */
   readonly above: string;
   readonly command: string;
   readonly expected: string;
@@ -8,7 +8,7 @@ export interface Step {
 
 const divider = "----";
 
-/** Reads a scenario; throws for a command without a divider below it. */
+/** Parses a scenario. Throws if a command is not followed by a divider. */
 export function parseScenario(text: string): Step[] {
   const steps: Step[] = [];
   const lines = text.split("\n");
@@ -29,7 +29,7 @@ export function parseScenario(text: string): Step[] {
   return steps;
 }
 
-/** The file of these steps, with the reactions given. */
+/** Formats the steps as a scenario file, with `reactions` as the expected output. */
 export function formatScenario(steps: readonly Step[], reactions: readonly string[]): string {
   return steps
     .map(({ above, command }, i) => {

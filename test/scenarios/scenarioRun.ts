@@ -9,11 +9,11 @@ import { type CoreClient, openAcl } from "../support/coreClient.ts";
 import { CoreHarness } from "../support/coreHarness.ts";
 import type { Received, Reply } from "../support/coreFrames.ts";
 
-/** Carries out the commands of one scenario; see README.md for them. */
+/** Executes the commands of one scenario. See README.md for the list of commands. */
 export class ScenarioRun {
   #harness = new CoreHarness();
   readonly #clientByName = new Map<string, CoreClient>();
-  /** Names of the clients that made the sessions. */
+  /** Name of the client that created each session. */
   readonly #nameBySession = new Map<bigint, string>();
   readonly #closedTold = new Set<CoreClient>();
   #appendsTold = 0;
@@ -22,7 +22,7 @@ export class ScenarioRun {
     this.#harness.autoLog = true;
   }
 
-  /** One command; its reaction, lines without the last newline. */
+  /** Runs one command and returns its output, without a trailing newline. */
   run(command: string): string {
     const [first, ...words] = command.split(" ");
     const lines: string[] = [];
@@ -36,7 +36,7 @@ export class ScenarioRun {
     return [...lines, ...this.#reaction()].join("\n");
   }
 
-  /** Another server in the place of the usual one. */
+  /** Replaces the default server with one that has the given options. */
   #begin(words: string[]): void {
     const fields = new Map(words.map((word) => word.split("=", 2) as [string, string]));
     this.#harness = new CoreHarness({
@@ -71,7 +71,7 @@ export class ScenarioRun {
     });
   }
 
-  /** False for a verb that is no write. */
+  /** Sends a write request. Returns false if `verb` is not a write command. */
   #write(client: CoreClient, verb: string, path: string, words: string[]): boolean {
     switch (verb) {
       case "create": {

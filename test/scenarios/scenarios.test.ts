@@ -9,7 +9,7 @@ const rewrite = process.env["REWRITE"] === "1";
 describe("scenarios", () => {
   const files = readdirSync(folder).filter((name) => name.endsWith(".txt"));
 
-  it("are there", () => expect(files).to.include("sessions.txt"));
+  it("include the expected files", () => expect(files).to.include("sessions.txt"));
 
   for (const file of files) {
     it(file, () => {

@@ -13,7 +13,7 @@ import { join } from "../support/portablePaths.ts";
 const type = { create: 1, setAcl: 7, auth: 100, sasl: 102 };
 const hashOf = (login: string): string => createHash("sha1").update(login).digest("base64");
 
-/** Secrets, each planted where its name says. */
+/** Canary secrets, each named after the place where it is planted. */
 const secrets = {
   digestLogin: "plant-digest-login",
   wrongForm: "plant-auth-without-colon",
@@ -35,7 +35,7 @@ const secrets = {
   junkFrame: "plant-junk-frame",
 };
 
-/** Returns the names of the secrets that a text contains: as they are, in base64 or in hexadecimal. */
+/** Returns the names of the secrets that appear in `output` as plain text, base64 or hex. */
 function foundIn(output: string): string[] {
   return Object.entries(secrets).flatMap(([name, secret]) => {
     const bytes = Buffer.from(secret);
@@ -44,7 +44,7 @@ function foundIn(output: string): string[] {
   });
 }
 
-describe("the log of a server", () => {
+describe("server log", () => {
   let folder: string;
   let output: string[];
   const write = (name: string, lines: readonly string[]): string => {
@@ -59,7 +59,10 @@ describe("the log of a server", () => {
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  /** Loads a configuration with secrets in each place, and keeps what a program would print of it. */
+  /**
+   * Loads a configuration that has a secret in every possible source, and captures its printed form and
+   * notices.
+   */
   function load(...more: readonly string[]): LoadedConfig {
     const jaas = write("jaas.conf", [
       "Server {",
@@ -98,7 +101,7 @@ describe("the log of a server", () => {
   const log = (): Log =>
     createLog({ level: "trace", terminal: false, destination: { write: (line) => void output.push(line) } });
 
-  it("has no secret at the level trace, whatever clients and operators send", async () => {
+  it("contains no secrets at trace level, regardless of client and operator input", async () => {
     const server = await runServer(load().config, { log: log() });
     await clientsSend(server.address.port);
     const adminPort = await server.adminPort();
@@ -110,7 +113,7 @@ describe("the log of a server", () => {
       await askAdmin(adminPort, login);
     await server.stop();
     const text = output.join("");
-    // The steps have left lines that name their clients, so the log was really there.
+    // Confirm that these requests were logged, so that the test cannot pass on an empty log.
     expect(text)
       .to.match(/operation=setAcl/)
       .and.match(/request: setACL \/a/)
@@ -118,7 +121,7 @@ describe("the log of a server", () => {
     expect(foundIn(text)).to.deep.equal([]);
   });
 
-  it("has no secret if the start is refused", async () => {
+  it("contains no secrets when startup fails", async () => {
     const { config } = load(
       "secureClientPort=0",
       `ssl.keyStore.location=${write("store.p12", ["no store"])}`,
@@ -133,7 +136,7 @@ describe("the log of a server", () => {
   });
 });
 
-/** Every way in which a client can send a secret, right and wrong. */
+/** Sends secrets in every way that a client can, both valid and invalid. */
 async function clientsSend(port: number): Promise<void> {
   const one = await RawClient.open(port);
   await one.connect();
@@ -167,7 +170,7 @@ async function clientsSend(port: number): Promise<void> {
   for (const client of [one, login, thief, junk, stranger]) client.close();
 }
 
-/** Asks the AdminServer for a command that needs a login. */
+/** Calls an AdminServer command that requires authentication. */
 function askAdmin(port: number, login: string): Promise<void> {
   return new Promise((resolve) => {
     const options = { port, host: "127.0.0.1", path: "/commands/log_level?level=debug", method: "POST" };

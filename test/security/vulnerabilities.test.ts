@@ -9,12 +9,17 @@ import { openAcl } from "../support/coreClient.ts";
 import { word } from "../ensemble/testEnsemble.ts";
 
 /**
- * The lessons of the published vulnerabilities of Apache ZooKeeper, by name. Not here: CVE-2016-5017 (the shell of the C
- * client). Those of the AdminServer stand with it: CVE-2024-51504 in `test/unit/shell/admin/callerAddress.test.ts`,
- * CVE-2025-58457 in `commandAccess.test.ts` there. CVE-2018-8012, CVE-2023-44981 and CVE-2026-24281 stand with the ways
- * between servers: `test/ensemble/secured.test.ts`, `test/unit/shell/quorum/quorumSasl.test.ts`.
+ * Regression tests for the published vulnerabilities of Apache ZooKeeper, by CVE ID. CVE-2016-5017 (the C
+ * client's shell) is not covered here.
+ *
+ * The AdminServer vulnerabilities are tested with the AdminServer: CVE-2024-51504 in
+ * `test/unit/shell/admin/callerAddress.test.ts` and CVE-2025-58457 in `commandAccess.test.ts` in the same
+ * directory.
+ *
+ * CVE-2018-8012, CVE-2023-44981 and CVE-2026-24281 are tested with the server-to-server transport, in
+ * `test/ensemble/secured.test.ts` and `test/unit/shell/quorum/quorumSasl.test.ts`.
  */
-describe("lessons of published vulnerabilities", () => {
+describe("published ZooKeeper vulnerabilities", () => {
   let server: StartedServer | null = null;
 
   afterEach(async () => {
@@ -22,13 +27,13 @@ describe("lessons of published vulnerabilities", () => {
     server = null;
   });
 
-  it("CVE-2014-085: no password stands in what operators are shown", () => {
+  it("CVE-2014-085: redacts passwords from the printed configuration", () => {
     const keys = { "ssl.keyStore.password": "very-secret", "X509AuthenticationProvider.superUser": "CN=x" };
     const loaded = loadConfig({ keys, overrides: { port: "0", memory: true } });
     expect(printedConfig(loaded)).to.contain("ssl.keyStore.password").and.not.to.contain("very-secret");
   });
 
-  it("CVE-2017-5637: words that cost much are refused unless an operator has allowed them", async () => {
+  it("CVE-2017-5637: rejects expensive four-letter commands unless they are whitelisted", async () => {
     server = await startServer({
       config: { clientPortAddress: "127.0.0.1", "4lw.commands.whitelist": "srvr" },
     });
@@ -38,7 +43,7 @@ describe("lessons of published vulnerabilities", () => {
       );
   });
 
-  it("CVE-2019-0201: ACLs are shown to those who may read or administer, and digests to the latter alone", () => {
+  it("CVE-2019-0201: getACL requires READ or ADMIN, and shows digests only with ADMIN", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     const hashed = { scheme: "digest", id: "bob:secrethash" };
@@ -56,7 +61,7 @@ describe("lessons of published vulnerabilities", () => {
     expect(shown.map(({ id }) => id.id)).to.deep.equal(["bob:x", "anyone"]);
   });
 
-  it("CVE-2024-23944: a watch on everything below a node tells nothing of what may not be read", () => {
+  it("CVE-2024-23944: a recursive watch does not reveal nodes that the client cannot read", () => {
     const harness = new CoreHarness();
     harness.autoLog = true;
     const [watcher, writer] = [harness.session(), harness.session()];

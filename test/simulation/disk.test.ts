@@ -1,12 +1,15 @@
 import { expect } from "chai";
 import { StorageRun, type RunCounts } from "./storageRun.ts";
 
-/** SEEDS=n runs n seeds, which are more in .ci/run; SEED=n runs that one alone, as a failure asks for. */
+/**
+ * SEEDS=n runs n seeds (.ci/run uses more than the default). SEED=n runs only that seed, to reproduce a
+ * failure.
+ */
 const first = Number(process.env["SEED"] ?? 1);
 const seeds = process.env["SEED"] === undefined ? Number(process.env["SEEDS"] ?? 1) : 1;
 const steps = 60;
 
-describe("the storage on a disk that loses what was not synced", function () {
+describe("storage on a disk that loses unsynced writes", function () {
   this.timeout(seeds * 20_000);
 
   const total: RunCounts = {
@@ -19,7 +22,7 @@ describe("the storage on a disk that loses what was not synced", function () {
     faults: 0,
   };
 
-  it(`loses nothing acknowledged and invents nothing (${seeds} seeds from ${first})`, async () => {
+  it(`recovers all acknowledged writes and no phantom writes (${seeds} seeds from ${first})`, async () => {
     for (let seed = first; seed < first + seeds; seed++) {
       try {
         const counts = await new StorageRun(seed).run(steps);
@@ -32,7 +35,7 @@ describe("the storage on a disk that loses what was not synced", function () {
     }
   });
 
-  it("got around enough to mean something", function () {
+  it("exercises each case often enough to be meaningful", function () {
     if (seeds < 10) {
       process.stdout.write(`skipped: ${seeds} seeds are too few to count what they met\n`);
       this.skip();

@@ -4,24 +4,24 @@ import { EnsembleRun } from "./ensemble/ensembleRun.ts";
 import { mutants } from "./ensemble/mutants/mutants.ts";
 import { workloads, type WorkloadName } from "./ensemble/workloads/workloads.ts";
 
-// SEEDS: how many. .ci/run has more of them, and npm run simulate longer ones.
+// SEEDS sets the number of seeds. .ci/run uses more, and npm run simulate does longer runs.
 const seeds = Number(process.env["SEEDS"] ?? 1);
 
-/** A seed with busy clients, one of which is Java's, and with usual settings. */
+/** A seed with default settings and busy clients, one of which emulates the Java client. */
 const plain = { seed: 3, servers: 3, settings: { variationRate: 0 } };
 
 describe("an ensemble under faults", function () {
   this.timeout(240_000);
 
   for (let seed = 1; seed <= seeds; seed++) {
-    it(`loses nothing, agrees on everything, and is well again in the end: seed ${seed}`, async () => {
+    it(`loses no data, stays consistent and eventually recovers: seed ${seed}`, async () => {
       const result = await new EnsembleRun({ seed, seconds: 12, servers: seed % 2 === 0 ? 5 : 3 }).run();
       expect(result.violations, result.trace.slice(-60).join("\n")).to.deep.equal([]);
       expect(result.acked).to.be.above(20);
     });
   }
 
-  it("passes the check of each workload, and meets its case", async () => {
+  it("passes every workload's check and exercises its target case", async () => {
     const all = Object.keys(workloads) as WorkloadName[];
     const { violations, met } = await new EnsembleRun({
       ...plain,
@@ -46,7 +46,7 @@ describe("an ensemble under faults", function () {
     ]);
   });
 
-  it("gets no old answer from a leader that does not know its successor", async () => {
+  it("returns no stale reply from a deposed leader that is unaware of its successor", async () => {
     const { violations, met } = await new EnsembleRun({
       ...plain,
       seconds: 40,
@@ -56,7 +56,7 @@ describe("an ensemble under faults", function () {
     expect([...met.keys()]).to.include("requests to a deposed leader");
   });
 
-  it("repairs one damaged server, and lets all wait if all are damaged", async () => {
+  it("repairs a single corrupt server, and waits if all servers are corrupt", async () => {
     const cases = { corruptOne: "repairs", corruptSeveral: "corrupt servers that wait for a quorum" };
     for (const [kind, expected] of Object.entries(cases)) {
       const { violations, met } = await new EnsembleRun({ ...plain, seconds: 12, kinds: [kind] }).run();
@@ -65,7 +65,7 @@ describe("an ensemble under faults", function () {
     }
   });
 
-  it("does the same again from the same seed", async () => {
+  it("is deterministic for a given seed", async () => {
     const [one, other] = [
       await new EnsembleRun({ seed: 77, seconds: 6 }).run(),
       await new EnsembleRun({ seed: 77, seconds: 6 }).run(),
@@ -75,14 +75,14 @@ describe("an ensemble under faults", function () {
     expect(one.acked).to.equal(other.acked);
   });
 
-  it("has mutants whose patches fit the source", () => {
+  it("has mutant patches that still apply to the source", () => {
     for (const { file, before } of Object.values(mutants).flatMap(({ patches = [] }) => patches))
       expect(readFileSync(new URL(`../../src/core/${file}`, import.meta.url), "utf8"), file).to.include(
         before,
       );
   });
 
-  it("would show disks that acknowledge what is not durable", async () => {
+  it("detects disks that acknowledge writes that are not durable", async () => {
     let violations: readonly string[] = [];
     for (let seed = 1; seed <= 10 && violations.length === 0; seed++)
       violations = (

@@ -4,10 +4,13 @@ import { FaultyLife, Promises } from "./faultyLife.ts";
 import { SeededRandom } from "./random.ts";
 import { diskError, SimulatedDisk, type DiskOperation } from "./simulatedDisk.ts";
 
-/** A full disk, a broken one, one of the network, a read-only mount, too many open files, a folder without a sync. */
+/**
+ * Covers a full disk, a failed disk, a network file system, a read-only mount, too many open files, and a
+ * directory that does not support fsync.
+ */
 const codes = ["EIO", "ENOSPC", "EACCES", "ESTALE", "EMFILE", "EROFS", "EINVAL"];
 
-/** What a member does to each kind of file once it has lived. */
+/** The operations that a server with existing data performs on each kind of file. */
 const operations = {
   log: "open find read write datasync truncate size close stat remove",
   snapshot: "open find read write datasync size close stat rename remove",
@@ -15,14 +18,14 @@ const operations = {
   folder: "list syncDirectory",
 };
 
-/** One operation on one kind of file, such as "read log". */
+/** Returns a label for the operation and the kind of file, such as "read log". */
 function placeOf({ name, path }: DiskOperation): string {
   const file = path.slice(path.lastIndexOf("/") + 1).replace(/\.tmp$/, "");
   const kind = /^(log|snapshot)\./.exec(file)?.[1] ?? (file.endsWith("Epoch") ? "epoch" : "folder");
   return `${name} ${kind}`;
 }
 
-/** Notes in `counts` how often each operation comes in one life. */
+/** Runs one server lifetime and records in `counts` how often each operation occurs. */
 async function countOperations(
   disk: SimulatedDisk,
   promises: Promises,
@@ -36,7 +39,10 @@ async function countOperations(
   expect(await new FaultyLife(disk, promises).run()).to.equal(null);
 }
 
-/** A life in which the `n`th operation of a kind fails, and with `isLasting` all after it; then one without a fault. */
+/**
+ * Runs a server lifetime in which the `n`th matching operation fails (and all later ones, if `isLasting` is
+ * set), followed by a lifetime without faults.
+ */
 async function strike(
   disk: SimulatedDisk,
   promises: Promises,
@@ -55,15 +61,15 @@ async function strike(
   };
   await new FaultyLife(disk, promises).run();
   disk.fault = null;
-  // The machine loses its power as well, or lives on.
+  // Check the restart both with and without a power loss.
   for (const image of [disk.crash(new SeededRandom(n)), disk])
     expect(await new FaultyLife(image, promises.copy()).run(), "the next life").to.equal(null);
 }
 
-describe("a member whose disk fails", function () {
+describe("a server with a failing disk", function () {
   this.timeout(120_000);
   const counts = new Map<string, number>();
-  /** A disk on which a member has lived once, and what it has promised. */
+  /** A disk that a server has already run on once, and the state that the server acknowledged. */
   const lived = new SimulatedDisk();
   const promised = new Promises();
 
@@ -76,11 +82,11 @@ describe("a member whose disk fails", function () {
     names.split(" ").map((name) => `${name} ${kind}`),
   );
 
-  it("meets every operation that a server has", () => {
+  it("performs every kind of disk operation", () => {
     expect([...counts.keys()].sort()).to.deep.equal(places.sort());
   });
 
-  it("goes on or ends at its very first start, and the next one is right", async () => {
+  it("recovers from a fault during its very first start", async () => {
     const first = new Map<string, number>();
     await countOperations(new SimulatedDisk(), new Promises(), first);
     expect([...first.keys()]).to.include.members(["makeDirectory folder", "rename snapshot", "rename epoch"]);
@@ -90,12 +96,13 @@ describe("a member whose disk fails", function () {
   });
 
   for (const place of sliceOf(places))
-    it(`goes on or ends, and the next start finds everything: ${place}`, async () => {
+    it(`recovers all acknowledged data after a fault in: ${place}`, async () => {
       const count = counts.get(place) ?? 0;
       const strikes = slice(count);
       for (let n = 1; n <= count; n += Math.floor(count / strikes))
         for (const [i, code] of codes.entries()) {
-          // All codes, or a slice of them, strike the first operation; at the later ones they take turns.
+          // Inject all error codes (or a subset) at the first operation, and rotate through them for later
+          // operations.
           if (n > 1 ? i !== n % codes.length : i >= slice(codes.length)) continue;
           try {
             await strike(

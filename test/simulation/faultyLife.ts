@@ -17,12 +17,15 @@ const options: StorageOptions = {
   snapshot: { compression: "none", withDigest: true, withLastZxid: true },
 };
 
-/** Clients and leaders wait for no more than so many turns of the event loop. */
+/** Maximum number of event-loop iterations that clients and leaders wait. */
 const turnsMax = 500;
 
-/** What a member has said to others, over all its lives: what its disk must have. */
+/**
+ * The state that a server has acknowledged across all of its lifetimes, which its disk must therefore
+ * contain.
+ */
 export class Promises {
-  /** Transactions that were handed to the storage and not taken back. */
+  /** Transactions that were appended to the storage and not truncated. */
   readonly issued = new Map<bigint, Uint8Array>();
   acked = 0n;
   acceptedEpoch = 0;
@@ -35,7 +38,7 @@ export class Promises {
     return copy;
   }
 
-  /** Throws unless a start has brought back all that was promised, and nothing else. */
+  /** Throws unless recovery restored everything that was acknowledged and nothing that was never written. */
   check(model: StorageModel, acceptedEpoch: number): void {
     const { lastZxid } = model;
     if (lastZxid < this.acked)
@@ -57,8 +60,9 @@ export class Promises {
 }
 
 /**
- * One life of a member on a disk, as `src/shell/disk/serverDisk.ts` and `src/core/peer/peerDisk.ts` have it: start, writes,
- * epochs, snapshots, purges, histories for learners, a cut. Each life does the same.
+ * Simulates the disk activity of one server lifetime, mirroring `src/shell/disk/serverDisk.ts` and
+ * `src/core/peer/peerDisk.ts`: startup, writes, epoch updates, snapshots, purges, log reads for learners, and
+ * a truncation. Every lifetime performs the same steps.
  */
 export class FaultyLife {
   readonly #disk: SimulatedDisk;
@@ -91,7 +95,7 @@ export class FaultyLife {
     );
   }
 
-  /** Why the server has ended before its time; null where it has not. */
+  /** Returns the reason why the server exited early, or null if it ran to completion. */
   async run(): Promise<string | null> {
     try {
       await this.start();
@@ -112,7 +116,7 @@ export class FaultyLife {
     await this.#storage.refreshSizes();
     const { accepted } = await loadEpochs(this.#disk, options.folders.snapshots, lastZxid);
     this.#promises.check(this.#model, accepted);
-    // What is served counts as acknowledged; what was lost nobody has heard of.
+    // Recovered transactions count as acknowledged. Lost transactions were never visible to anyone.
     this.#last = this.#promises.acked = lastZxid;
     for (const zxid of this.#promises.issued.keys()) if (zxid > lastZxid) this.#promises.issued.delete(zxid);
   }
@@ -128,7 +132,8 @@ export class FaultyLife {
     this.#promises.acceptedEpoch = epoch;
     if (this.#isDue) await this.#storage.takeSnapshot(new ModelSource(this.#model));
     this.#isDue = false;
-    // A purge that fails is tried again another day; a learner without a history gets a snapshot.
+    // Both failures are tolerated: a purge is retried later, and a learner gets a snapshot instead of the
+    // log.
     await this.#storage.purge(3).catch(() => []);
     await this.#storage.history(this.#last - 4n, this.#last, 100, 1 << 20).catch(() => null);
   }
@@ -147,7 +152,7 @@ export class FaultyLife {
     this.#promises.acked = lastZxid;
   }
 
-  /** Waits until all is on disk; throws what the disk has failed with. */
+  /** Waits until all transactions are on disk. Throws the disk error if there is one. */
   async #settle(): Promise<void> {
     this.#storage.flush();
     for (let turns = 0; this.#promises.acked < this.#last; turns++) {
@@ -157,7 +162,7 @@ export class FaultyLife {
     }
   }
 
-  /** A leader takes back the last four, which were never committed. */
+  /** Truncates the last four transactions, as a leader would request if they were never committed. */
   async #cut(): Promise<void> {
     const last = this.#last - 4n;
     this.#promises.acked = last;

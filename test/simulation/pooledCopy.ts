@@ -2,7 +2,10 @@ const poolBytes = 64 * 1024;
 let pool = new Uint8Array(poolBytes);
 let used = 0;
 
-/** Copies bytes into memory that many copies share. Most of the time of a short copy goes into memory of its own. */
+/**
+ * Copies bytes into a shared pool. For short copies, allocating a separate buffer would take most of the
+ * time.
+ */
 export function pooledCopy(bytes: Uint8Array): Uint8Array {
   const { length } = bytes;
   if (length > poolBytes / 4) return new Uint8Array(bytes);

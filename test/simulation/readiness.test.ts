@@ -3,10 +3,10 @@ import { healthReasons } from "../../src/core/stats/healthReasons.ts";
 import { QuietEnsemble, tickTimeMs } from "./ensemble/quietEnsemble.ts";
 import type { SimulatedProcess } from "./ensemble/simulatedProcess.ts";
 
-/** Codes of the reasons why a server is not ready; an empty text for a ready one. */
+/** Returns the reason codes for why a server is not ready, or an empty string if it is ready. */
 function reasonsOf(process: SimulatedProcess): string {
   let codes = "";
-  // An input sets the clock.
+  // Run inside `input`, which updates the process's clock.
   process.input(() => {
     const { core, peer } = process;
     const why = healthReasons({
@@ -26,13 +26,13 @@ function reasonsOf(process: SimulatedProcess): string {
   return codes;
 }
 
-/** The codes for each server. */
+/** Returns the reason codes for each server. */
 function reasonsIn({ processes }: QuietEnsemble): Record<string, string> {
   return Object.fromEntries([...processes].map(([sid, process]) => [sid, reasonsOf(process)]));
 }
 
 describe("readiness in an ensemble", () => {
-  it("ends within two ticks on a leader that is cut off, while it still leads", async () => {
+  it("is lost within two ticks on a partitioned leader, before it steps down", async () => {
     const ensemble = new QuietEnsemble(1);
     while (Object.values(reasonsIn(ensemble)).includes("starting")) await ensemble.pass(1);
     expect(reasonsIn(ensemble)).to.deep.equal({ 1: "no_leader", 2: "no_leader", 3: "no_leader" });

@@ -9,7 +9,7 @@ import { makeBody, ModelSource, StorageModel } from "./storageModel.ts";
 
 const folder = "/data/version-2";
 const stateZxid = restoredZxid(0n, false);
-/** Marks the keys of the restored state, which no transaction of this test has written. */
+/** Marks the keys of the restored state. No transaction in this test writes this value. */
 const mark = 777n;
 
 interface Opened {
@@ -17,7 +17,7 @@ interface Opened {
   readonly model: StorageModel;
 }
 
-/** Recovers a disk. `synced` is told of each transaction that would be acknowledged. */
+/** Recovers the storage from a disk. `synced` is called for each transaction that would be acknowledged. */
 async function open(
   disk: SimulatedDisk,
   random: SeededRandom,
@@ -56,7 +56,10 @@ async function open(
   return { storage, model };
 }
 
-/** One restore, with a crash before each operation on the disk. Returns the states that were found. */
+/**
+ * Runs a restore and simulates a crash before every disk operation. Returns how often each state was
+ * recovered.
+ */
 async function restoreWithCrashes(seed: number): Promise<Record<"old" | "restored", number>> {
   const random = new SeededRandom(seed);
   const disk = new SimulatedDisk();
@@ -81,7 +84,7 @@ async function restoreWithCrashes(seed: number): Promise<Record<"old" | "restore
     await after.storage.close();
     expect(lastZxid >= ackedBefore, `${lastZxid} is there, acknowledged was ${ackedBefore}`).to.equal(true);
     const isRestored = lastZxid >= stateZxid;
-    // No key is left from the other state. Transactions write keys 0 to 4 only.
+    // No key may come from the other state. Transactions write only keys 0 to 4.
     const untouched = isRestored ? mark : 0n;
     expect(writtenBy.slice(5)).to.deep.equal(Array.from({ length: writtenBy.length - 5 }, () => untouched));
     for (const zxid of writtenBy.slice(0, 5)) expect(zxid >= stateZxid || zxid === mark).to.equal(isRestored);
@@ -111,8 +114,8 @@ async function restoreWithCrashes(seed: number): Promise<Record<"old" | "restore
   return found;
 }
 
-describe("a restored state on a disk that loses power", () => {
-  it("is there as a whole or not at all, with everything acknowledged after it", async () => {
+describe("a restore interrupted by a power loss", () => {
+  it("is atomic and preserves all transactions acknowledged after it", async () => {
     for (let seed = 1; seed <= 3; seed++) {
       const { old, restored } = await restoreWithCrashes(seed);
       expect(old).to.be.above(5);

@@ -11,11 +11,11 @@ import type { SimulatedProcess } from "./ensemble/simulatedProcess.ts";
 const folder = "/data/version-2";
 const juteLengthMax = 1 << 20;
 
-/** Two states of an ensemble, and a snapshot of the first one. */
+/** Test fixture that takes an ensemble through two states and keeps a snapshot of the first. */
 class RestoreScene {
   readonly ensemble: QuietEnsemble;
   snapshot: Uint8Array = new Uint8Array(0);
-  /** Whether the restore has said that it is done. Null: not yet. */
+  /** Whether the restore reported success. Null while it is in progress. */
   outcome: boolean | null = null;
 
   constructor(seed: number) {
@@ -44,7 +44,7 @@ class RestoreScene {
     await this.ensemble.pass(100);
   }
 
-  /** Lets virtual time pass until the promise settles. */
+  /** Advances virtual time until the promise settles. */
   async #during<T>(work: Promise<T>): Promise<T> {
     let isOver = false;
     void work.finally(() => (isOver = true)).catch(() => undefined);
@@ -62,7 +62,7 @@ class RestoreScene {
     return content;
   }
 
-  /** Begins to restore the snapshot on the leader. */
+  /** Starts restoring the snapshot on the leader. */
   async restore(): Promise<void> {
     const { leader } = this;
     const { core, storage } = leader;
@@ -99,13 +99,16 @@ class RestoreScene {
     return data !== null && !("/new" in dumpTree(data.tree));
   }
 
-  /** Checks that all members have one state and serve it. Returns whether it is the restored one. */
+  /**
+   * Checks that all members converge on the same state and serve it. Returns whether that is the restored
+   * state.
+   */
   async settle(): Promise<boolean> {
     await this.ensemble.pass(20_000);
     this.create("/after");
     await this.ensemble.pass(1000);
     const dumps = [...this.ensemble.processes.values()].map(({ data }) => {
-      // Each server writes the node of the configuration by itself.
+      // Each server writes the config znode locally, so exclude it.
       const { "/zookeeper/config": _, ...dump } = dumpTree(data?.tree ?? new DataTree(noRules));
       return dump;
     });
@@ -121,7 +124,7 @@ const noRules = { digestEnabled: true, extendedTypesEnabled: false, emulate353TT
 describe("a restore in an ensemble", function () {
   this.timeout(60_000);
 
-  it("reaches all members through the leader, also one that was away", async () => {
+  it("replicates from the leader to all members, including a partitioned one", async () => {
     const scene = new RestoreScene(1);
     await scene.begin();
     const { leader, ensemble } = scene;
@@ -135,12 +138,12 @@ describe("a restore in an ensemble", function () {
     expect((ensemble.leader?.core?.lastProcessedZxid ?? 0n) > zxid).to.equal(true);
     ensemble.network.healAll();
     expect(await scene.settle()).to.equal(true);
-    // A whole restart finds the same state.
+    // The state survives a restart of all servers.
     for (const sid of [1n, 2n, 3n]) ensemble.restart(sid);
     expect(await scene.settle()).to.equal(true);
   });
 
-  it("ends when every member that was in touch serves the restored state, also a slow one", async () => {
+  it("completes only when every reachable member, even a slow one, serves the restored state", async () => {
     const scene = new RestoreScene(3);
     await scene.begin();
     const { leader, ensemble } = scene;
@@ -157,7 +160,7 @@ describe("a restore in an ensemble", function () {
       expect([process.core !== null, scene.isRestoredOn(process)]).to.deep.equal([true, true]);
   });
 
-  it("keeps its leader, however slow its disk is", async () => {
+  it("keeps the same leader even if the leader's disk is slow", async () => {
     const scene = new RestoreScene(2);
     await scene.begin();
     const { leader, ensemble } = scene;
@@ -168,7 +171,7 @@ describe("a restore in an ensemble", function () {
     expect(scene.leader.sid).to.equal(leader.sid);
   });
 
-  it("is done on all members or on none, whenever the leader falls", async () => {
+  it("applies to all members or none, regardless of when the leader crashes", async () => {
     const found = new Set<string>();
     for (let ms = 0; ms < 400; ms += 40) {
       const scene = new RestoreScene(ms + 1);

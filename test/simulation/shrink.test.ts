@@ -27,10 +27,10 @@ function faultsOf({ faults }: RunResult): number {
   return [...faults.values()].reduce((sum, times) => sum + times, 0);
 }
 
-describe("a simulated run that fails", function () {
+describe("a failing simulation run", function () {
   this.timeout(120_000);
 
-  it("is made smaller, fails still, and says how", async () => {
+  it("shrinks to a smaller run that still fails and reports its trace", async () => {
     const { options, result } = await firstFailure();
     const shrunk = await shrink(options, result);
     const { seconds = 0, clients = 0 } = shrunk.options;

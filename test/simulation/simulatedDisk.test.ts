@@ -11,7 +11,7 @@ function write(file: FileHandle, text: string, position: number): Promise<void> 
 }
 
 describe("the simulated disk", () => {
-  it("brings a sector to safety with all that was written into it before", async () => {
+  it("persists a sector together with all earlier writes to that sector", async () => {
     const disk = new SimulatedDisk();
     await disk.makeDirectory("/data");
     const file = await disk.open("/data/log", "w");
@@ -28,7 +28,7 @@ describe("the simulated disk", () => {
     expect([...found].toSorted()).to.deep.equal(["", "first", "firstsecond"]);
   });
 
-  it("keeps a file of a crashed disk as it was, whatever becomes of the file on the other disk", async () => {
+  it("isolates a crash image from later writes to the original disk and to other images", async () => {
     const disk = new SimulatedDisk();
     await disk.makeDirectory("/data");
     const file = await disk.open("/data/log", "w");

@@ -9,25 +9,28 @@ type FileChange =
   | { readonly kind: "write"; readonly position: number; readonly bytes: Uint8Array }
   | { readonly kind: "truncate"; readonly length: number };
 
-/** A change that is not safe yet, with what it takes to undo it: the length before, and what stood where it wrote. */
+/**
+ * A change that is not yet durable, with the data needed to undo it: the previous length and the overwritten
+ * bytes.
+ */
 interface UnsafeChange {
-  /** Where it begins. */
+  /** Start offset of the change. */
   readonly from: number;
-  /** What of it may get to the disk: sectors go there whole, with what earlier writes have put into them. */
+  /** The data that may reach the disk. Sectors are written whole, including the bytes from earlier writes. */
   readonly toDisk: FileChange;
   readonly lengthBefore: number;
   readonly overwritten: Uint8Array;
 }
 
-/** A file's content as programs see it, and what of it is not safe yet. */
+/** A file's content as programs see it, and the changes that are not yet durable. */
 class Inode {
-  /** Has room behind the content; all of it is 0. */
+  /** Backing buffer. The spare capacity after the content is zero-filled. */
   #room: Uint8Array;
-  /** Whether a file of another disk has the same room. Whoever changes it takes a copy first. */
+  /** Whether the buffer is shared with a file on another disk. A shared buffer is copied on write. */
   #isShared = false;
   #length = 0;
   readonly #unsafe: UnsafeChange[];
-  /** Changes that were made ever, those from before a crash not counted. */
+  /** Total number of changes made, excluding those from before a crash. */
   changeCount: number;
 
   constructor(content: Uint8Array = new Uint8Array(0), unsafe: readonly UnsafeChange[] = []) {
@@ -66,13 +69,13 @@ class Inode {
     return this.#room.subarray(from, Math.min(until, this.#length));
   }
 
-  /** The first `count` changes ever are safe, by default all. */
+  /** Marks the first `count` changes as durable (default: all). */
   sync(count = this.changeCount): void {
     const safeBefore = this.changeCount - this.#unsafe.length;
     this.#unsafe.splice(0, Math.max(0, count - safeBefore));
   }
 
-  /** Everything as it is, on another disk. */
+  /** Returns an exact copy for use on another disk. */
   copy(): Inode {
     const copy = new Inode(this.content, this.#unsafe);
     this.#isShared = true;
@@ -80,7 +83,7 @@ class Inode {
     return copy;
   }
 
-  /** What a loss of power may leave: each unsafe change is there, or not, or in part. */
+  /** Returns a state that a power loss could leave: each unsynced change is applied, dropped or torn. */
   survivor(random: SeededRandom): Inode {
     if (this.#unsafe.length === 0) return this.copy();
     const survivor = new Inode(this.content.slice());
@@ -132,41 +135,52 @@ interface Folder {
   changes: FolderChange[];
 }
 
-/** What changes the disk, makes it safe, or reads content. */
+/** Operations that modify the disk, sync it, or read file content. */
 type Work = "open" | "read" | "write" | "datasync" | "truncate" | "rename" | "remove" | "syncDirectory";
 
-/** What only looks, and takes no time: `open` of an existing file, the names of a folder, what is known of each file. */
+/**
+ * Metadata operations that take no time, such as `open` on an existing file, listing a directory, and stat.
+ */
 type Glance = "find" | "list" | "stat" | "size" | "makeDirectory" | "close";
 
-/** What the disk is about to do; handed to `fault` and, unless it only looks, to `onOperation`. */
+/**
+ * An operation that the disk is about to perform. Passed to `fault` and, except for metadata operations, to
+ * `onOperation`.
+ */
 export interface DiskOperation {
   readonly name: Work | Glance;
   readonly path: string;
 }
 
 /**
- * A disk in memory that keeps its promises and no more: what was not synced may be there after a crash, or not, or in
- * part. `crash` gives one of the disks that may be found afterwards.
+ * An in-memory disk that provides only the minimum durability guarantees: after a crash, unsynced data may be
+ * present, missing or partially written. `crash` returns one of the possible resulting disks.
  */
 export class SimulatedDisk implements FileSystem {
-  /** Before each operation that changes the disk or makes it safe; the operation waits for it. */
+  /** Called and awaited before each operation that modifies or syncs the disk. */
   onOperation: ((operation: DiskOperation) => Promise<void> | void) | null = null;
-  /** An error that an operation is to fail with, or null. */
+  /** Returns the error that an operation should fail with, or null. */
   fault: ((operation: DiskOperation) => Error | null) | null = null;
   operationCount = 0;
-  /** A disk that says that it has synced, and has not. */
+  /** If true, syncs report success without making the data durable. */
   liesAboutSyncs = false;
-  /** A listing leaves out what it cannot look at, as if it were missing: a fault of the server, for tests of tests. */
+  /**
+   * If true, listings omit files whose stat fails, as if they were missing. Simulates a server bug to verify
+   * that the tests catch it.
+   */
   takesErrorsForAbsence = false;
-  /** A write that fails has written its first half, as on a disk that fills up. */
+  /** If true, a failed write stores the first half of its data, as on a disk that fills up. */
   tearsFailedWrites = false;
-  /** False if each directory is a volume of its own. */
+  /** False if each directory is a separate volume. */
   renamesAcrossDirectories = true;
-  /** What its files say of themselves. */
+  /** The value that file handles report as `isSlow`. */
   isSlow = false;
   #folders = new Map<string, Folder>();
 
-  /** What could be found after a loss of power now. Unsynced work is kept, dropped or torn by `random`. */
+  /**
+   * Returns a disk state that a power loss at this point could leave. `random` decides whether each unsynced
+   * change is kept, dropped or torn.
+   */
   crash(random: SeededRandom, keepsPower = false): SimulatedDisk {
     const after = new SimulatedDisk();
     const copies = new Map<Inode, Inode>();
@@ -175,7 +189,7 @@ export class SimulatedDisk implements FileSystem {
       copies.set(inode, copy);
       return copy;
     };
-    // One time in four the machine lives and only the process dies: then nothing at all is lost.
+    // In one of four cases, only the process crashes and the machine stays up, so no data is lost.
     const processOnly = random.chance(0.25) || keepsPower;
     for (const [path, folder] of this.#folders) {
       const entries = new Map<string, Inode>();
@@ -197,13 +211,13 @@ export class SimulatedDisk implements FileSystem {
     return after;
   }
 
-  /** The files of a folder by their names. The bytes are valid until the next change. */
+  /** Returns the files in a directory, by name. The bytes are valid until the next change. */
   contents(directory: string): Map<string, Uint8Array> {
     const entries = this.#folders.get(directory)?.entries ?? [];
     return new Map(Array.from(entries, ([name, { content }]) => [name, content]));
   }
 
-  /** These bits of a file's byte are other ones now, and the file is safe. */
+  /** Flips the given bits of one byte in a file, and syncs the file. */
   flip(path: string, position: number, mask: number): void {
     const [folder, name] = this.#locate(path);
     const inode = folder.entries.get(name);
@@ -212,7 +226,7 @@ export class SimulatedDisk implements FileSystem {
     inode.sync();
   }
 
-  /** The file has this content now, at once and durably. It is created with its directory if it is missing. */
+  /** Replaces the file's content immediately and durably. Creates the file and its directory if necessary. */
   put(path: string, content: Uint8Array): void {
     const directory = path.slice(0, path.lastIndexOf("/"));
     if (!this.#folders.has(directory))
@@ -224,7 +238,7 @@ export class SimulatedDisk implements FileSystem {
     folder.synced.set(name, inode);
   }
 
-  /** The file is gone at once and for good, if it was there. */
+  /** Deletes the file immediately and durably, if it exists. */
   erase(path: string): void {
     const [folder, name] = this.#locate(path);
     folder.entries.delete(name);
@@ -256,7 +270,7 @@ export class SimulatedDisk implements FileSystem {
     return new SimulatedFile(inode, path, this, (operation) => this.#operate(operation));
   }
 
-  /** As the real one does, it rejects where it cannot say what a data file is. */
+  /** Like the real file system, rejects if a data file cannot be inspected. */
   async list(directory: string): Promise<DirectoryEntry[] | null> {
     this.look("list", directory);
     const folder = this.#folders.get(directory);
@@ -295,7 +309,7 @@ export class SimulatedDisk implements FileSystem {
     if (inode === undefined) throw diskError("ENOENT", from);
     if (targetFolder === folder)
       return changeFolder(folder, { kind: "rename", from: name, to: target, inode });
-    // Each of two folders becomes safe by itself.
+    // The two directories become durable independently.
     changeFolder(targetFolder, { kind: "set", name: target, inode });
     changeFolder(folder, { kind: "remove", name });
   }
@@ -315,7 +329,7 @@ export class SimulatedDisk implements FileSystem {
     folder.changes = [];
   }
 
-  /** Something that takes no time; throws the fault that strikes it. */
+  /** Performs an instantaneous metadata operation. Throws the injected fault, if any. */
   look(name: Glance, path: string): void {
     const error = this.fault?.({ name, path }) ?? null;
     if (error !== null) throw error;
@@ -369,7 +383,7 @@ class SimulatedFile implements FileHandle {
     this.#operate({ name: "write", path: this.#path }).then(
       () => {
         this.#writing = false;
-        // Read here, not before the wait: a caller that touches its block too early is found out.
+        // Read the bytes only after the wait, to catch callers that modify their buffer too early.
         this.#inode.change({ kind: "write", position, bytes });
         done(null);
       },
@@ -385,7 +399,7 @@ class SimulatedFile implements FileHandle {
   datasync(done: (error: Error | null) => void): void {
     if (this.#syncing) throw new Error(`two syncs at once through one handle of ${this.#path}`);
     this.#syncing = true;
-    // What is written meanwhile is no part of it.
+    // Writes made while the sync is in progress are not covered by it.
     const { changeCount } = this.#inode;
     this.#operate({ name: "datasync", path: this.#path }).then(
       () => {
@@ -415,12 +429,12 @@ class SimulatedFile implements FileHandle {
   }
 
   async close(): Promise<void> {
-    // Closing makes nothing safe.
+    // Closing a file does not make it durable.
     this.#disk.look("close", this.#path);
   }
 }
 
-/** An error as Node's file system throws it. */
+/** Creates an error like those thrown by Node's fs module. */
 export function diskError(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: simulated, '${path}'`), { code });
 }
@@ -439,7 +453,7 @@ function applyToFolder(entries: Map<string, Inode>, made: FolderChange): void {
   }
 }
 
-/** A part of a write: whole sectors of it, either those in front or any. */
+/** Returns the whole sectors of a torn write that survive: either a prefix or a random subset. */
 function torn(made: FileChange & { kind: "write" }, random: SeededRandom, front: boolean): FileChange[] {
   const kept: FileChange[] = [];
   const end = made.position + made.bytes.length;

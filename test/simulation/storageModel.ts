@@ -5,7 +5,7 @@ import type { StoredNode } from "../../src/core/storage/storedNode.ts";
 export const keyCount = 12;
 const headerBytes = 32;
 
-/** What a server would keep: for each key the zxid that wrote it last. */
+/** A minimal model of server state: for each key, the zxid that last wrote it. */
 export class StorageModel implements SnapshotSink, TxnSink {
   readonly writtenBy: bigint[] = Array.from({ length: keyCount }, () => 0n);
   /** Bodies that were replayed, by zxid. */
@@ -26,7 +26,7 @@ export class StorageModel implements SnapshotSink, TxnSink {
   }
 
   acl(): void {
-    // Nor ACLs.
+    // The model has no ACLs.
   }
 
   node({ path, data }: StoredNode): void {
@@ -36,11 +36,11 @@ export class StorageModel implements SnapshotSink, TxnSink {
   }
 
   digest(): void {
-    // Checked by comparing the keys.
+    // The tests compare the keys instead of the digest.
   }
 
   lastProcessedZxid(): void {
-    // The file's name decides.
+    // The zxid is taken from the file name.
   }
 
   snapshotLoaded(zxid: bigint): void {
@@ -55,7 +55,7 @@ export class StorageModel implements SnapshotSink, TxnSink {
   }
 }
 
-/** A transaction that writes `key`: a header, and so much filling. */
+/** Builds a transaction that writes `key`, consisting of a header and `fillBytes` bytes of padding. */
 export function makeBody(zxid: bigint, key: number, fillBytes: number, fill: number): Uint8Array {
   const body = new Uint8Array(headerBytes + 1 + fillBytes).fill(fill);
   const view = new DataView(body.buffer);
@@ -72,7 +72,7 @@ function keyOf(body: Uint8Array): number {
   return body[headerBytes];
 }
 
-/** Reads the model while it goes on changing, a few keys a slice: a fuzzy snapshot. */
+/** Produces a fuzzy snapshot: reads a few keys per slice while the model keeps changing. */
 export class ModelSource implements SnapshotSource {
   readonly zxid: bigint;
   readonly #model: StorageModel;

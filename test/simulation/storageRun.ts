@@ -5,10 +5,10 @@ import { diskError, SimulatedDisk, type DiskOperation } from "./simulatedDisk.ts
 import { keyCount, makeBody, ModelSource, StorageModel } from "./storageModel.ts";
 
 const folder = "/data/version-2";
-/** How a disk shows what it holds. */
+/** Operations that read data or metadata from the disk. */
 const unreadable: ReadonlySet<DiskOperation["name"]> = new Set(["read", "list", "stat", "find", "size"]);
 
-/** What a run did; shown so that a test can tell that it did enough. */
+/** Statistics of a run, which let a test verify that the run exercised enough cases. */
 export interface RunCounts {
   txns: number;
   crashPoints: number;
@@ -20,9 +20,9 @@ export interface RunCounts {
 }
 
 /**
- * One long random life of a storage on a disk that loses what was not synced. At every operation on the disk some of
- * the disks that a crash could leave are recovered and compared with what was acknowledged; now and then the run goes
- * on from one of them.
+ * A long randomized run of the storage on a disk that loses unsynced data. At every disk operation, some of
+ * the possible crash images are recovered and compared with the acknowledged state. Occasionally the run
+ * continues from one of those images.
  */
 export class StorageRun {
   readonly counts: RunCounts = {
@@ -36,23 +36,26 @@ export class StorageRun {
   };
   readonly #random: SeededRandom;
   readonly #options: StorageOptions;
-  /** Whether blocks of the log go to disk several at a time. */
+  /** Whether several log blocks are written to disk concurrently. */
   readonly #hasSlowDisk: boolean;
   #disk = new SimulatedDisk();
   #storage: Storage | null = null;
   #model = new StorageModel();
-  /** Bodies by zxid, of everything handed to the storage in this life or inherited by it. Each life has its own map. */
+  /**
+   * Bodies of all transactions appended or recovered in this process lifetime, by zxid. Each lifetime has its
+   * own map.
+   */
   #issued: Map<bigint, Uint8Array> = new Map();
   #lastIssued = 0n;
   #acked = 0n;
   #snapshotDue = false;
   #snapshotting = false;
-  /** Counts the crashes: events of a life that is over are not heard. */
+  /** Incremented on every crash, so that events from an earlier process lifetime are ignored. */
   #life = 0;
   #failed = false;
   #die: () => void = () => undefined;
   #wrong: (error: unknown) => void = () => undefined;
-  /** Settles when this life is over. */
+  /** Settles when the current process lifetime ends. */
   #died: Promise<void> = Promise.resolve();
 
   constructor(seed: number) {
@@ -117,7 +120,7 @@ export class StorageRun {
     storage.append(zxid, body);
   }
 
-  /** Waits, with a bound, until all that was handed over is on disk. */
+  /** Waits a bounded time until all appended transactions are on disk. */
   async #settle(life: number): Promise<void> {
     for (let turns = 0; this.#acked < this.#lastIssued; turns++) {
       if (this.#life !== life || this.#failed) return;
@@ -147,14 +150,17 @@ export class StorageRun {
     }
   }
 
-  /** A disk that has failed ends the process, as a crash does. */
+  /** A disk failure terminates the process, like a crash. */
   #fail(life: number): void {
     if (this.#life !== life) return;
     this.#failed = true;
     this.#die();
   }
 
-  /** Each operation on the disk: it may fail, the process may die here, and other crashes are looked at. */
+  /**
+   * Runs before every disk operation. Either crashes the process at this point or checks a crash image. The
+   * operation itself may still fail.
+   */
   async #onOperation(life: number): Promise<void> {
     if (this.#life !== life || this.#failed) return;
     this.counts.crashPoints++;
@@ -169,7 +175,7 @@ export class StorageRun {
     try {
       await this.#check(image, acked, issued);
     } catch (error) {
-      // Not to be taken for a fault of the disk: it ends the run.
+      // Fail the run directly, so that the error is not mistaken for a disk fault.
       this.#wrong(error);
     }
   }
@@ -194,7 +200,7 @@ export class StorageRun {
     this.#snapshotting = false;
     const { storage, model } = await this.#open(this.#disk, life);
     this.#compare(model, this.#acked, this.#lastIssued, this.#issued);
-    // What is served now counts as acknowledged; what was lost was never heard of, and its zxids are used again.
+    // Recovered transactions count as acknowledged. Lost ones were never visible, so their zxids are reused.
     this.#acked = model.lastZxid;
     this.#lastIssued = model.lastZxid;
     this.#issued = new Map([...this.#issued].filter(([zxid]) => zxid <= model.lastZxid));
@@ -249,7 +255,10 @@ export class StorageRun {
     this.#acked = lastZxid;
   }
 
-  /** Recovers a disk as a crash left it; sometimes crashes again on the way, and always once it serves. */
+  /**
+   * Recovers a crash image and checks the result. Sometimes also simulates another crash during or after
+   * recovery.
+   */
   async #check(image: SimulatedDisk, acked: bigint, issued: bigint): Promise<void> {
     const bodies = this.#issued;
     if (this.#random.chance(0.1)) {
@@ -267,10 +276,10 @@ export class StorageRun {
     }
   }
 
-  /** A disk that cannot be read must end the start; an older state would be served otherwise. */
+  /** Checks that a read error aborts startup. Otherwise, the server would serve a stale state. */
   async #refuseUnreadable(image: SimulatedDisk): Promise<void> {
     let looks = this.#random.below(12);
-    // ENOENT for what is there: hidden for a moment.
+    // ENOENT simulates an existing file that is temporarily invisible.
     const code = this.#random.chance(0.5) ? "EIO" : "ENOENT";
     let hit = false;
     image.fault = ({ name, path }) => {
@@ -287,7 +296,7 @@ export class StorageRun {
       throw new Error(`with an unreadable file: ${outcome}`);
   }
 
-  /** Nothing acknowledged is lost and nothing is invented. */
+  /** Checks that no acknowledged transaction is lost and that no unknown transaction appears. */
   #compare(model: StorageModel, acked: bigint, issued: bigint, bodies: Map<bigint, Uint8Array>): void {
     const { lastZxid } = model;
     if (lastZxid < acked) throw new Error(`recovered up to ${lastZxid}, acknowledged were ${acked}`);

@@ -4,20 +4,21 @@ import { goldenText } from "./golden.ts";
 /** Fields of `environment` that differ between machines. */
 const ofMachine = /^(host|java|os|user)\./;
 
-/** The commands that were recorded for a role. */
+/** Returns the commands that were recorded for a role. */
 export function recordedCommands(role: string): string[] {
   const files = readdirSync(new URL(`../golden/admin/${role}`, import.meta.url));
   return files.filter((name) => /^[a-z].*\.json$/.test(name)).map((name) => name.slice(0, -".json".length));
 }
 
-/** The answer that Apache gave to a command. */
+/** Returns ZooKeeper's recorded response to a command. */
 export function recordedAnswer(role: string, command: string): string {
   return goldenText(`admin/${role}/${command}.json`);
 }
 
 /**
- * What must be equal in the answers of two servers: the fields, their order, and the kind of each value. Numbers, names
- * with numbers, addresses and versions are replaced. Lists show each kind of element once.
+ * Reduces a response to the parts that must match between two servers: the fields, their order, and the type
+ * of each value. Numbers, names that contain numbers, addresses and versions are masked. Lists contain each
+ * element shape only once.
  */
 export function shapeOf(json: string): unknown {
   return shape(JSON.parse(json));
@@ -31,7 +32,7 @@ function shape(value: unknown): unknown {
     return Array.from(new Set(value.map((each) => JSON.stringify(shape(each))))).sort();
   const entries = Object.entries(value);
   const isByNumber = entries.every(([name]) => /^\d+$/.test(name));
-  // Sessions and times differ in number, and a time without a session may be left out.
+  // The number of sessions and expiry times varies, and an expiry time with no sessions may be omitted.
   const shown = isByNumber ? entries.filter(([, each]) => !Array.isArray(each) || each.length > 0) : entries;
   const fields = shown.map(([name, each]) => [
     masked(name),
@@ -50,7 +51,10 @@ function masked(text: string): unknown {
     .replace(/(0x)?[0-9a-f]*\d[0-9a-f]*/g, "<N>");
 }
 
-/** The requests that were recorded for a role, such as `GET conf`, with what Apache answered: status and type. */
+/**
+ * Returns the requests recorded for a role, such as `GET conf`, with the status and content type of
+ * ZooKeeper's response.
+ */
 export function recordedStatuses(role: string): Map<string, readonly [number, string | null, string?]> {
   return new Map(Object.entries(JSON.parse(goldenText(`admin/${role}/_status.json`)) as object));
 }

@@ -1,12 +1,12 @@
 import type { JuteWriter } from "../../protocol/jute/writer.ts";
 
-/** A log, or a disk, as a server writes to it. */
+/** The write interface of a transaction log or disk. */
 interface TxnLog {
   begin(): JuteWriter;
   end(zxid: bigint): unknown;
 }
 
-/** Adds a transaction with this body. */
+/** Appends a transaction with the given body. */
 export function appendTxn(log: TxnLog, zxid: bigint, body: Uint8Array): void {
   log.begin().writeBytes(body);
   log.end(zxid);

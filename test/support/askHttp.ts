@@ -3,7 +3,7 @@ import { request, type IncomingHttpHeaders, type IncomingMessage } from "node:ht
 import { request as requestTls, type RequestOptions } from "node:https";
 import { buffer } from "node:stream/consumers";
 
-/** An answer of an HTTP server. */
+/** An HTTP response. */
 export interface HttpAnswer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
@@ -11,13 +11,13 @@ export interface HttpAnswer {
   readonly bytes: Buffer;
 }
 
-/** Options of a request, beside those of Node. `body` is sent as it is. */
+/** Request options in addition to Node's. `body` is sent unmodified. */
 export interface HttpQuestion extends RequestOptions {
   readonly body?: string | Buffer;
   readonly isTls?: boolean;
 }
 
-/** Sends one request to a port of this machine, over a connection of its own. */
+/** Sends one request to a local port over a new connection. */
 export async function askHttp(port: number, path: string, question: HttpQuestion = {}): Promise<HttpAnswer> {
   const { body, isTls = false, ...options } = question;
   const asking = (isTls ? requestTls : request)({ host: "127.0.0.1", port, path, agent: false, ...options });

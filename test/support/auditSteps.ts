@@ -10,7 +10,7 @@ import { frame, int, RawClient, text } from "./rawClient.ts";
 const bytes = (value: string): Uint8Array => Buffer.from(value);
 const own: ACL[] = [{ perms: 31, id: { scheme: "auth", id: "" } }];
 
-/** A client that waits for each reply. It says what it was answered. */
+/** A client that waits for each reply before it sends the next request. */
 class Stepper {
   readonly #client: RawClient;
   #xid = 0;
@@ -47,13 +47,13 @@ class Stepper {
     await this.#client.next();
   }
 
-  /** Ends the session, and waits until the server has closed the connection. */
+  /** Closes the session, waits for the reply, and then closes the connection. */
   async end(): Promise<void> {
     await this.ask(OpCode.closeSession, {});
     this.#client.close();
   }
 
-  /** Leaves without a word, so that the session expires. */
+  /** Disconnects without closing the session, so that the session expires. */
   leave(): void {
     this.#client.close();
   }
@@ -66,8 +66,8 @@ class Stepper {
 }
 
 /**
- * What a client does so that each kind of audit line appears, also those of refused writes. The server needs
- * extendedTypesEnabled.
+ * Sends requests that produce every kind of audit log line, including those for rejected writes. The server
+ * must have extendedTypesEnabled set.
  */
 export async function auditSteps(port: number): Promise<void> {
   const one = await Stepper.open(port);
@@ -163,8 +163,8 @@ async function refusals(client: Stepper): Promise<void> {
 }
 
 /**
- * Returns the lines with names in place of what differs by run: times, sessions, and the user of the server.
- * Apache logs the hashes of passwords, which Zabra leaves out.
+ * Replaces the parts of audit lines that vary between runs with placeholders: timestamps, session IDs and the
+ * server's user name. Also masks password hashes, which ZooKeeper logs and Zabra omits.
  */
 export function comparableAudit(lines: readonly string[]): string[] {
   const sessions: string[] = [];

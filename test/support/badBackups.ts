@@ -2,15 +2,15 @@ import { readFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { goldenDiskPath } from "./goldenDisk.ts";
 
-/** A file that somebody takes for a backup. */
+/** An invalid file that a user might mistake for a backup. */
 export interface BadBackup {
   readonly what: string;
   readonly bytes: Buffer<ArrayBuffer>;
-  /** What every command that reads it has to say. */
+  /** The error that every command must report when it reads the file. */
   readonly cause: RegExp;
 }
 
-/** A snapshot that Apache wrote, in each form that it may have. */
+/** Returns a snapshot written by ZooKeeper, in each compression format. */
 export function goodBackups(): Readonly<Record<"none" | "gz" | "snappy", Buffer<ArrayBuffer>>> {
   const read = (path: string): Buffer<ArrayBuffer> => Buffer.from(readFileSync(goldenDiskPath(path)));
   return {
@@ -20,7 +20,7 @@ export function goodBackups(): Readonly<Record<"none" | "gz" | "snappy", Buffer<
   };
 }
 
-/** Damaged backups, and files that were never one. */
+/** Returns corrupt backups and files that are not backups at all. */
 export function badBackups(): readonly BadBackup[] {
   const { none, gz, snappy } = goodBackups();
   const json = '{\n  "command" : "snapshot",\n  "error" : "not serving"\n}';

@@ -1,25 +1,25 @@
 import { X509Certificate, createPublicKey, generateKeyPairSync, randomBytes, sign } from "node:crypto";
 import type { KeyObject } from "node:crypto";
 
-/** What a test certificate says; everything has a default. */
+/** The contents of a test certificate. Every field has a default. */
 export interface CertificateSpec {
   readonly name?: string;
-  /** Years, or dates as `2026-01-31`. */
+  /** Validity period, given as years or as dates such as `2026-01-31`. */
   readonly from?: string;
   readonly until?: string;
   /** Subject alternative names: host names and IPv4 addresses. */
   readonly hosts?: readonly string[];
   readonly extendedKeyUsage?: readonly (keyof typeof PURPOSES)[];
-  /** The bits of keyUsage, the first one highest; 0x80 is digitalSignature, 0x04 keyCertSign. */
+  /** The keyUsage bits, most significant first: 0x80 is digitalSignature and 0x04 is keyCertSign. */
   readonly keyUsage?: number;
   readonly kind?: "ec" | "rsa";
   readonly isCa?: boolean;
   readonly hash?: "sha256" | "sha1";
   /** Self-signed if absent. */
   readonly issuer?: TestCertificate;
-  /** More extensions, as `extension` makes them. */
+  /** Additional extensions, created with `extension`. */
   readonly extensions?: readonly Buffer[];
-  /** Another certificate for the same key. */
+  /** An existing key to reuse instead of generating a new one. */
   readonly key?: KeyObject;
 }
 
@@ -29,7 +29,7 @@ export interface TestCertificate {
   readonly x509: X509Certificate;
   readonly keyPem: string;
   readonly certPem: string;
-  /** Key and certificate, and those of the issuers up to the root, which is left out. */
+  /** The key, the certificate and its issuer chain, excluding the root. */
   readonly pem: string;
 }
 
@@ -43,7 +43,7 @@ const SIGNATURES = {
   rsa: { sha256: "1.2.840.113549.1.1.11", sha1: "1.2.840.113549.1.1.5" },
 };
 
-/** Makes a certificate with a key of its own. */
+/** Creates a certificate, by default with a new key. */
 export function makeCertificate(spec: CertificateSpec = {}): TestCertificate {
   const { name = "test", kind = "ec", hash = "sha256", issuer } = spec;
   const key = spec.key ?? makeKey(kind);
@@ -82,7 +82,7 @@ function extensionsOf(spec: CertificateSpec): Buffer[] {
   const extensions = [...(spec.extensions ?? [])];
   const add = (id: string, value: Buffer): void => void extensions.push(extension(id, value));
   if (isCa === true) add("2.5.29.19", tlv(0x30, tlv(0x01, Buffer.of(0xff))));
-  // Critical, as authorities mark it.
+  // CAs mark this extension as critical.
   if (keyUsage !== undefined)
     extensions.push(extension("2.5.29.15", tlv(0x03, Buffer.of(0, keyUsage)), true));
   if (extendedKeyUsage !== undefined)
@@ -99,12 +99,12 @@ function extensionsOf(spec: CertificateSpec): Buffer[] {
   return extensions;
 }
 
-/** A Name with this common name, by default as a UTF8String. */
+/** Encodes an X.509 Name with the given common name, by default as a UTF8String. */
 export function nameOf(name: string, tag = 0x0c): Buffer {
   return tlv(0x30, tlv(0x31, tlv(0x30, oid("2.5.4.3"), tlv(tag, Buffer.from(name)))));
 }
 
-/** An extension of a certificate, a revocation list or an answer of OCSP. */
+/** Encodes an extension for a certificate, a CRL or an OCSP response. */
 export function extension(id: string, value: Buffer, isCritical = false): Buffer {
   return tlv(0x30, oid(id), ...(isCritical ? [tlv(0x01, Buffer.of(0xff))] : []), tlv(0x04, value));
 }
@@ -127,7 +127,7 @@ export function oid(text: string): Buffer {
   return tlv(0x06, Buffer.from(bytes));
 }
 
-/** A DER value of up to 64 KiB. */
+/** Encodes a DER value of up to 64 KiB. */
 export function tlv(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
   const { length } = content;

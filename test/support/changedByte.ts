@@ -2,14 +2,14 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { adler32 } from "../../protocol/checksums.ts";
 
-/* Damage that no checksum tells of, as a fault in a server would leave it. */
+/* Creates corruption that checksums cannot detect, such as a server bug would cause. */
 
-/** What follows each checksum of a snapshot: the text "/". */
+/** The marker that follows each checksum in a snapshot: the string "/". */
 const seal = Buffer.from([0, 0, 0, 1, 0x2f]);
 
 /**
- * Changes the last byte of a text in each snapshot, or each log, of a dataDir that has it. Throws if none
- * has.
+ * Changes the last byte of `needle` in every snapshot or log in `dataDir` that contains it. Throws if no file
+ * contains it.
  */
 export function changeByte(dataDir: string, kind: "snapshot" | "log", needle: string): void {
   const folder = join(dataDir, "version-2");
@@ -28,7 +28,7 @@ export function changeByte(dataDir: string, kind: "snapshot" | "log", needle: st
   if (count === 0) throw new Error(`no ${kind} of ${folder} has "${needle}"`);
 }
 
-/** Where a checksum stands, and which bytes it is of. */
+/** The offset of a checksum and the byte range that it covers. */
 interface Sum {
   readonly at: number;
   readonly start: number;
@@ -39,7 +39,10 @@ function sumOf(bytes: Buffer, { start, end }: Sum): bigint {
   return BigInt(adler32(bytes, start, end) >>> 0);
 }
 
-/** After a header of 16 bytes each record is checksum, length, transaction and one more byte. */
+/**
+ * Finds the checksum of the log record at `position`. After the 16-byte file header, each record consists of
+ * a checksum, a length, the transaction and one trailing byte.
+ */
 function recordAround(bytes: Buffer, position: number): Sum {
   for (let at = 16; ;) {
     const end = at + 12 + bytes.readInt32BE(at + 8);
@@ -48,7 +51,7 @@ function recordAround(bytes: Buffer, position: number): Sum {
   }
 }
 
-/** Each is of all bytes before it. */
+/** Finds the snapshot checksums after `position`. Each one covers all preceding bytes. */
 function sealsBehind(bytes: Buffer, position: number): Sum[] {
   const sums: Sum[] = [];
   for (let found = bytes.indexOf(seal, position); found >= 0; found = bytes.indexOf(seal, found + 1)) {

@@ -18,24 +18,24 @@ import {
 
 export const openAcl: ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 
-/** What a client needs of the harness around it. */
+/** The parts of the harness that a client uses. */
 interface CoreHost {
   readonly server: ZooKeeperServer;
-  /** Whether everything is on disk after each input. */
+  /** Whether all transactions are marked as logged after each input. */
   readonly autoLog: boolean;
   pump(): void;
   settle(): void;
 }
 
-/** One paper connection and the client behind it. */
+/** A test client with an in-memory connection. */
 export class CoreClient {
   readonly harness: CoreHost;
   readonly connection: ClientConnection;
   readonly number: number;
   readonly received: Received[] = [];
-  /** Why the core closed it; null while it is open. */
+  /** The reason why the core closed the connection, or null while it is open. */
   closeReason: string | null = null;
-  /** The core takes no frames at the moment. */
+  /** True while the core is not accepting frames. */
   blocked = false;
   readonly #decoder = new ReplyDecoder();
   readonly #unsent: Uint8Array[] = [];
@@ -60,7 +60,7 @@ export class CoreClient {
     return this.connected().passwd ?? new Uint8Array(0);
   }
 
-  /** The ConnectResponse; throws if none has come. */
+  /** Returns the ConnectResponse. Throws if it has not been received. */
   connected(): ConnectResponse {
     if (this.#session !== null) return this.#session;
     const first = this.received.shift();
@@ -69,7 +69,7 @@ export class CoreClient {
     return first.response;
   }
 
-  /** The ConnectResponse, for a caller that took it out of `received` itself. */
+  /** Stores the ConnectResponse, for callers that removed it from `received` themselves. */
   remember(response: ConnectResponse): void {
     this.#session = response;
   }
@@ -78,7 +78,7 @@ export class CoreClient {
     this.frame(connectFrame(request));
   }
 
-  /** Sends a request; the answer is picked up from `received`. Returns its xid. */
+  /** Sends a request and returns its xid. The reply is appended to `received`. */
   send<K extends keyof typeof requestBodies>(
     type: K,
     body: Infer<(typeof requestBodies)[K]>,
@@ -95,28 +95,30 @@ export class CoreClient {
     return xid;
   }
 
-  /** Whole frames of any bytes. */
+  /** Sends arbitrary bytes as one frame. */
   frame(bytes: Uint8Array): void {
     this.#unsent.push(bytes);
     this.harness.pump();
     if (this.harness.autoLog) this.harness.settle();
   }
 
-  /** The client goes away without a word. */
+  /** Disconnects without closing the session. */
   disconnect(): void {
     this.harness.server.disconnected(this.connection);
     this.closeReason = "gone";
     this.#unsent.length = 0;
   }
 
-  /** Sends a request, lets the disk finish and answers with the one reply; earlier ones stay in `received`. */
+  /**
+   * Sends a request, completes all disk writes and returns the reply. Earlier replies remain in `received`.
+   */
   call<K extends keyof typeof requestBodies>(type: K, body: Infer<(typeof requestBodies)[K]>): Reply {
     const xid = this.send(type, body);
     this.harness.settle();
     return this.takeReply(type === OpCode.ping ? -2 : xid);
   }
 
-  /** As `call`, for what must succeed; the body by its type. */
+  /** Like `call`, but asserts success and returns the typed reply body. */
   ok<K extends keyof typeof requestBodies & keyof typeof replyBodies>(
     type: K,
     body: Infer<(typeof requestBodies)[K]>,
@@ -141,18 +143,21 @@ export class CoreClient {
     return reply;
   }
 
-  /** Everything that came since the last call. */
+  /** Returns everything received since the last call. */
   take(): Received[] {
     return this.received.splice(0);
   }
 
-  /** For the harness: hands over frames while the core takes them. True if there was one. */
+  /**
+   * Called by the harness. Delivers frames as long as the core accepts them, and returns whether any were
+   * delivered.
+   */
   deliver(): boolean {
     let moved = false;
     while (!this.blocked && !this.closed && this.#unsent.length > 0) {
       const bytes = this.#unsent.shift();
       if (bytes === undefined) break;
-      // A resume that comes while the frame is handled counts: the core asks for more later.
+      // Set the flag first, so that a resume issued while the frame is being handled is not lost.
       this.blocked = true;
       if (this.harness.server.frame(this.connection, bytes, 0, bytes.length)) this.blocked = false;
       moved = true;
@@ -160,11 +165,11 @@ export class CoreClient {
     return moved;
   }
 
-  /** For the harness: takes over what the core wrote. */
+  /** Called by the harness. Collects the core's output. */
   collect(): void {
     const { out } = this.connection;
     if (out.length > 0 && !this.connection.flushing && !this.closed) {
-      // Output that waits for a session lease has a deadline.
+      // Output may be held back for a session lease, in which case a deadline is set.
       if (this.harness.server.leases.nextDueMs !== Infinity) return;
       throw new Error("output that nobody announced");
     }

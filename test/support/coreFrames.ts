@@ -13,13 +13,16 @@ import {
 
 type RequestBodies = typeof requestBodies;
 
-/** A frame that the server sent, decoded as a client would: by the opcode of the oldest unanswered request. */
+/**
+ * A frame from the server, decoded as a client would decode it: using the opcode of the oldest pending
+ * request.
+ */
 export type Received =
   | { readonly kind: "connect"; readonly response: ConnectResponse; readonly readOnlyByte: number | null }
   | { readonly kind: "event"; readonly zxid: bigint; readonly type: number; readonly path: string | null }
   | Reply;
 
-/** `body` is null where the frame ended behind its header. */
+/** `body` is null if the frame contains only a header. */
 export interface Reply {
   readonly kind: "reply";
   readonly xid: number;
@@ -29,10 +32,10 @@ export interface Reply {
   readonly body: unknown;
 }
 
-/** Fields of a ConnectRequest; `readOnly` null leaves the byte out, as clients before 3.4 do. */
+/** Fields of a ConnectRequest. If `readOnly` is null, that byte is omitted, as in clients before 3.4. */
 export type ConnectFields = Partial<ConnectRequest> & { readonly readOnly?: boolean | null };
 
-/** A request's frame without its length. */
+/** Encodes a request frame without the length prefix. */
 export function requestFrame<K extends keyof RequestBodies>(
   type: K,
   xid: number,
@@ -41,7 +44,7 @@ export function requestFrame<K extends keyof RequestBodies>(
   return rawFrame(type, xid, (requestBodies[type] as Codec<unknown>).encode(body));
 }
 
-/** Header and any bytes behind it, for opcodes and bodies that no client has. */
+/** Encodes a header followed by arbitrary bytes, for opcodes and bodies that no real client sends. */
 export function rawFrame(type: number, xid: number, body: Uint8Array = new Uint8Array(0)): Uint8Array {
   const writer = new JuteWriter();
   RequestHeader.write(writer, { xid, type });
@@ -49,7 +52,7 @@ export function rawFrame(type: number, xid: number, body: Uint8Array = new Uint8
   return writer.copy();
 }
 
-/** A ConnectRequest's frame. */
+/** Encodes a ConnectRequest frame. */
 export function connectFrame({ readOnly = false, ...fields }: ConnectFields): Uint8Array {
   const writer = new JuteWriter();
   const defaults = {
@@ -64,13 +67,13 @@ export function connectFrame({ readOnly = false, ...fields }: ConnectFields): Ui
   return writer.copy();
 }
 
-/** Cuts the server's output into frames and decodes them. */
+/** Splits the server's output into frames and decodes them. */
 export class ReplyDecoder {
   readonly #sent: { readonly xid: number; readonly type: number }[] = [];
   #connected = false;
   #rest = new Uint8Array(0);
 
-  /** To be called for every request, in order. */
+  /** Must be called for every request, in order. */
   sent(xid: number, type: number): void {
     this.#sent.push({ xid: type === OpCode.ping ? Xid.PING : xid, type });
   }

@@ -24,7 +24,7 @@ import { nodeHashFunctions } from "../unit/core/auth/testHashFunctions.ts";
 import { CoreClient } from "./coreClient.ts";
 import type { ConnectFields } from "./coreFrames.ts";
 
-/** What the core asked of the world, in order. `client` is the number of a `CoreClient`. */
+/** A side effect that the core requested, recorded in order. `client` is the number of a `CoreClient`. */
 export type Effect =
   | { readonly tag: "flush" | "pause" | "resume"; readonly client: number }
   | { readonly tag: "close"; readonly client: number; readonly reason: string }
@@ -37,21 +37,21 @@ export type Effect =
   | { readonly tag: "append"; readonly zxid: bigint }
   | { readonly tag: "report"; readonly level: Report["level"]; readonly message: string };
 
-/** Settings of a harness that differ from a plain server with tick 2000. */
+/** Overrides for the harness defaults, which describe a basic server with a tickTime of 2000 ms. */
 export interface HarnessOptions extends Partial<
   Omit<ServerOptions, "prep" | "access" | "enforcement" | "sasl">
 > {
   readonly prep?: Partial<PrepSettings>;
   readonly auth?: Partial<AuthSettings>;
-  /** Clients log in by Kerberos, and get these names. */
+  /** Enables Kerberos authentication, with these rules for mapping principals to names. */
   readonly kerberos?: AuthToLocal;
   readonly emulate353TTLNodes?: boolean;
-  /** Tree and last zxid to start from; an empty tree without it. */
+  /** The initial tree and last zxid. Defaults to an empty tree. */
   readonly state?: Partial<ConstructorParameters<typeof ZooKeeperServer>[1]>;
   readonly seed?: number;
-  /** A server alone without it. */
+  /** Defaults to a standalone server. */
   readonly role?: Role;
-  /** One that others go by, too. */
+  /** A clock shared with other components. */
   readonly clock?: Clock;
 }
 
@@ -66,7 +66,7 @@ export const plainPrep: PrepSettings = {
   digestEnabled: true,
 };
 
-/** The parts of the options that decide about identities. */
+/** Returns the server options related to authentication and access control. */
 export function authOptions(
   auth: Partial<AuthSettings> = {},
   kerberos: AuthToLocal | null = null,
@@ -86,7 +86,7 @@ export function authOptions(
   return { access, enforcement, sasl };
 }
 
-/** Options of a plain server with tick 2000, changed by `options`. */
+/** Returns the options of a basic server with a tickTime of 2000 ms, overridden by `options`. */
 export function serverOptionsOf(options: HarnessOptions): ServerOptions {
   const {
     prep,
@@ -127,18 +127,19 @@ export function serverOptionsOf(options: HarnessOptions): ServerOptions {
 }
 
 /**
- * A whole core with a clock, a log and connections of paper. Nothing is on disk until `logged` says so, which
- * `settle` does for all; the constructor's `autoLog` does it after every input.
+ * A complete server core with a fake clock, log and connections. A transaction counts as on disk only after
+ * `logged` is called for it. `settle` does that for all transactions, and `autoLog` does it after every
+ * input.
  */
 export class CoreHarness implements Effects, TxnLog {
   readonly clock: Clock;
   readonly effects: Effect[] = [];
-  /** What the log was given, oldest first: whole bodies, digest included. */
+  /** The transactions appended to the log, oldest first, as complete bodies including the digest. */
   readonly log: { readonly zxid: bigint; readonly body: Uint8Array }[] = [];
   readonly clients: CoreClient[] = [];
   readonly server: ZooKeeperServer;
   readonly #txn = new JuteWriter();
-  /** Zxids up to here were reported as on disk. */
+  /** The highest zxid reported as on disk. */
   loggedZxid: bigint;
   autoLog = false;
 
@@ -204,7 +205,7 @@ export class CoreHarness implements Effects, TxnLog {
 
   // ---- inputs ----
 
-  /** A connection that was let in; throws if it was one too many. */
+  /** Accepts a connection. Throws if a connection limit rejects it. */
   accept(origin: Partial<ConnectionOrigin> = {}): CoreClient {
     const client = this.tryAccept(origin);
     if (client === null) throw new Error("the connection was refused");
@@ -221,7 +222,7 @@ export class CoreHarness implements Effects, TxnLog {
     return client;
   }
 
-  /** A client with a new session whose createSession is on disk. */
+  /** Returns a client with a new session whose createSession transaction is on disk. */
   session(request: ConnectFields = {}, origin: Partial<ConnectionOrigin> = {}): CoreClient {
     const client = this.accept(origin);
     client.connect(request);
@@ -234,7 +235,7 @@ export class CoreHarness implements Effects, TxnLog {
     return this.log.at(-1)?.zxid ?? this.loggedZxid;
   }
 
-  /** The disk has everything up to `zxid`. */
+  /** Reports all transactions up to `zxid` as on disk. */
   logged(zxid: bigint): void {
     if (zxid <= this.loggedZxid) return;
     this.loggedZxid = zxid;
@@ -242,7 +243,7 @@ export class CoreHarness implements Effects, TxnLog {
     this.pump();
   }
 
-  /** The disk has everything; also what the core wrote because of that. */
+  /** Reports all transactions as on disk, including any that the core appends as a result. */
   settle(): void {
     this.pump();
     while (this.loggedZxid < this.lastAppendedZxid || this.server.writePath.isBehind) {
@@ -260,7 +261,7 @@ export class CoreHarness implements Effects, TxnLog {
     if (this.autoLog) this.settle();
   }
 
-  /** Hands over what clients have sent and the core takes, and collects what the core wrote. */
+  /** Delivers pending client frames as long as the core accepts them, and collects the core's output. */
   pump(): void {
     for (let moved = true; moved;) {
       moved = false;
@@ -269,7 +270,7 @@ export class CoreHarness implements Effects, TxnLog {
     for (const client of this.clients) client.collect();
   }
 
-  /** Effects since the last call. */
+  /** Returns the effects recorded since the last call. */
   takeEffects(): Effect[] {
     return this.effects.splice(0);
   }

@@ -5,16 +5,19 @@ import { ServerStats } from "../../src/core/stats/serverStats.ts";
 import type { ConnectionView, ServerConf, ServerView } from "../../src/core/stats/serverView.ts";
 import { Traffic } from "../../src/core/stats/trafficSampling.ts";
 
-/** The session of golden/4lw/standalone. */
+/** The session ID recorded in golden/4lw/standalone. */
 export const RECORDED_SESSION = 0x100004f9e930000n;
 const expiryMs = Date.UTC(2026, 10, 22, 23, 2, 15);
 
-/** The two connections of the recording: the one that asks, and the session's. */
+/**
+ * Returns the two recorded connections: the one that sent the four-letter command and the one that owns the
+ * session.
+ */
 export function recordedConnections(): ConnectionView[] {
   const asking = connection(50001, 0, 0n);
   asking.stats.packetsReceived = 1;
   const client = connection(50002, 1, RECORDED_SESSION);
-  // 61 requests, the slowest of 64 ms, 2.6 ms on average, the last one of 1 ms.
+  // 61 requests with a maximum latency of 64 ms, an average of 2.6 ms, and 1 ms for the last request.
   client.stats.updateForResponse(1, 1n, "CREA", 0, 64);
   for (let i = 0; i < 57; i++) client.stats.updateForResponse(2, 2n, "PING", 0, 1);
   client.stats.updateForResponse(0x3b, 0x22n, "GETD", 5218486, 5218487);
@@ -37,7 +40,7 @@ function connection(remotePort: number, interestOps: number, sessionId: bigint):
   };
 }
 
-/** The settings of the recording. */
+/** The settings of the recorded server. */
 export const recordedConf: ServerConf = {
   clientPort: 2181,
   secureClientPort: -1,
@@ -52,7 +55,7 @@ export const recordedConf: ServerConf = {
   quorum: null,
 };
 
-/** A server in the state of golden/4lw/standalone; `changes` replace parts of it. */
+/** Returns a view of a server in the state recorded in golden/4lw/standalone, with `changes` applied. */
 export function fakeServerView(changes: Partial<ServerView> = {}): ServerView {
   const metrics = new ServerMetrics(() => 0.5);
   const stats = new ServerStats(metrics);
@@ -127,7 +130,7 @@ export function fakeServerView(changes: Partial<ServerView> = {}): ServerView {
   };
 }
 
-/** The leader of golden/4lw/leader, as far as its own lines go. */
+/** Returns a view that matches golden/4lw/leader in the leader-specific lines. */
 export function fakeLeaderView(): ServerView {
   const proposalStats = new BufferStats();
   for (const bytes of [36, 157, 48]) proposalStats.add(bytes);

@@ -1,18 +1,21 @@
 import { createServer } from "node:net";
 
 /**
- * Below the range from which systems take the near end of a connection: a client that tries again and again on a port of
- * that range can end up connected to itself.
+ * Stay below the ephemeral port range. A client that repeatedly connects to a port in that range can end up
+ * connected to itself.
  */
 const lowest = 10_000;
 const count = 20_000;
 
-/** `npm test` numbers its processes. Each begins elsewhere, so that no two of them take the same free port. */
+/**
+ * `npm test` numbers its worker processes. Each worker starts at a different offset, so that two workers do
+ * not pick the same free port.
+ */
 const worker = Number(process.env["MOCHA_WORKER_ID"] ?? Math.random() * 8);
 
 /**
- * Ports are given in a row from a random one on. Drawn one by one, the same port now and then came twice within one
- * test, for two servers that then waited for each other's end.
+ * Ports are allocated sequentially from a random start. Choosing each port at random would occasionally give
+ * the same port to two servers in one test, and each would then wait for the other to exit.
  */
 let cursor = Math.floor(((worker + Math.random()) * count) / 8) % count;
 
@@ -22,7 +25,7 @@ function following(): number {
   return port;
 }
 
-/** A port that was free a moment ago, and that this process was not given before. */
+/** Returns a port that was free when checked and that has not been allocated in this process before. */
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = following();
@@ -36,7 +39,10 @@ export async function freePorts(wanted: number): Promise<number[]> {
   return ports;
 }
 
-/** The first of so many ports in a row, which are free together with those that lie `offsets` above them. */
+/**
+ * Returns the first of `wanted` consecutive ports, such that the range is free at each of the given
+ * `offsets`.
+ */
 export async function freePortsInARow(wanted: number, offsets: readonly number[]): Promise<number> {
   for (;;) {
     const first = following();

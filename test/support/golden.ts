@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** Text of a file below test/golden. */
+/** Returns the contents of a file under test/golden. */
 export function goldenText(path: string): string {
   return readFileSync(new URL(`../golden/${path}`, import.meta.url), "utf8");
 }

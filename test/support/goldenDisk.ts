@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { goldenText } from "./golden.ts";
 
-/** A row of decoded.jsonl: what golden/disk/decode.py made of a file, a record or the end of a log. */
+/** A row of decoded.jsonl: the output of golden/disk/decode.py for a file, a record or the end of a log. */
 export interface DecodedRow {
   readonly file?: string;
   readonly size?: number;
@@ -23,7 +23,7 @@ export interface DecodedRow {
   readonly lastZxid?: string;
 }
 
-/** Folders of golden/disk, by name. */
+/** Returns the names of the directories in golden/disk. */
 export function goldenDiskSets(): string[] {
   return readdirSync(goldenDiskPath(""), { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
@@ -41,7 +41,7 @@ export function decodedRows(set: string): DecodedRow[] {
     .map((line) => JSON.parse(line) as DecodedRow);
 }
 
-/** The version-2 folders of a set, in the order in which decode.py walked through them. */
+/** Returns the version-2 directories of a set, in the order in which decode.py visited them. */
 export function version2Folders(set: string): string[] {
   const folders: string[] = [];
   const walk = (path: string): void => {
@@ -55,7 +55,7 @@ export function version2Folders(set: string): string[] {
   return folders.sort();
 }
 
-/** Runs `use` on a copy of a folder below golden/disk, which is removed afterwards. */
+/** Runs `use` on a temporary copy of a directory under golden/disk, and then removes the copy. */
 export async function withCopy<T>(path: string, use: (folder: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), "zabra-disk-"));
   try {

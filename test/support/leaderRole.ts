@@ -2,7 +2,7 @@ import { QuorumConfig } from "../../src/core/quorum/quorumConfig.ts";
 import { MajorityQuorum } from "../../src/core/quorum/quorumVerifier.ts";
 import type { LeaderRole } from "../../src/core/server/role.ts";
 
-/** Of a leader that decides alone. */
+/** Returns the role of a leader that is the only voter. */
 export function leaderRole(epochZxid = 1n << 32n): LeaderRole {
   const nothing = (): void => undefined;
   const learners = { proposed: nothing, committed: nothing, exhausted: nothing, reconfiguring: nothing };

@@ -11,7 +11,7 @@ export interface Forwarded {
   readonly cxid: number;
 }
 
-/** A learner whose leader is played by the test. */
+/** A learner whose leader is simulated by the test. */
 export class LearnerHarness extends CoreHarness {
   readonly forwarded: Forwarded[];
 

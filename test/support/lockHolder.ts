@@ -1,4 +1,4 @@
-// Takes the lock of the folder that it is given, says what came of it, and holds it until its input ends.
+// Locks the directory given as an argument, prints the result, and holds the lock until stdin ends.
 import { FolderLock } from "../../src/shell/disk/folderLock.ts";
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);

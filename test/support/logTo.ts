@@ -1,6 +1,6 @@
 import type { Log } from "../../src/shell/log/log.ts";
 
-/** A log that keeps the texts of its warnings and errors in `lines`. */
+/** Returns a logger that appends warning and error messages to `lines`. */
 export function logTo(lines: string[]): Log {
   const none = (): void => undefined;
   const keep = (first: unknown, second?: unknown): void => void lines.push(String(second ?? first));

@@ -1,8 +1,8 @@
 /**
- * Texts of two servers, or of two moments, are compared after what may differ has been replaced: `<N>` a whole number,
- * `<D>` one with a fraction, `<H>` a hexadecimal one, `<ADDRESS>`, `<DATE>`, `<VALUE>` of what describes the machine.
- * `<VERSION>` is a release of 3.9 in Apache's format. Names in angle brackets of the golden files are replaced likewise.
- * Counters that only ZooKeeper 3.10 has are left out.
+ * Masks variable values so that output from different servers or times can be compared. The placeholders are
+ * `<N>` for an integer, `<D>` for a decimal, `<H>` for a hexadecimal number, `<ADDRESS>`, `<DATE>`, `<VALUE>`
+ * for machine-specific values, and `<VERSION>` for a 3.9 release in ZooKeeper's format. Placeholders in the
+ * golden files are normalized in the same way. Counters that exist only in ZooKeeper 3.10 are removed.
  */
 export function maskText(text: string): string {
   const lines = text.split("\n").filter((line) => !/^zk_(op_count|ttl_node)_/.test(line));

@@ -5,7 +5,7 @@ import { runInNewContext } from "node:vm";
 setFlagsFromString("--expose-gc");
 const collect: unknown = runInNewContext("gc");
 
-/** Bytes in use in this process, garbage apart: heap and buffers. */
+/** Returns the heap and buffer bytes that this process uses after a garbage collection. */
 export function memoryInUse(): number {
   if (typeof collect !== "function") throw new Error("this node has no garbage collection on demand");
   collect();

@@ -4,9 +4,9 @@ import { join } from "node:path";
 const versionOne = "/sys/fs/cgroup/memory";
 const versionTwo = "/sys/fs/cgroup";
 
-/** A control group of Linux with a memory limit, like that of a container. */
+/** A Linux cgroup with a memory limit, like that of a container. */
 export class MemoryGroup {
-  /** A process belongs to the group from the moment its id is written to this file. */
+  /** Writing a PID to this file moves the process into the cgroup. */
   readonly processesFile: string;
   readonly #folder: string;
 
@@ -15,7 +15,7 @@ export class MemoryGroup {
     this.processesFile = join(folder, "cgroup.procs");
   }
 
-  /** Returns null, and says why, if the system does not let this process make a group. */
+  /** Creates a cgroup. Prints the reason and returns null if the system does not allow it. */
   static make(name: string, megabytes: number): MemoryGroup | null {
     const errors: string[] = [];
     for (const [root, limit] of [
@@ -24,7 +24,7 @@ export class MemoryGroup {
     ] as const) {
       const group = new MemoryGroup(join(root, `${name}-${process.pid}`));
       try {
-        // Without this file a folder here would be an ordinary one.
+        // If this file is missing, this is not a cgroup mount and mkdir would create an ordinary directory.
         readFileSync(join(root, "cgroup.procs"));
         mkdirSync(group.#folder);
       } catch (error) {
@@ -43,7 +43,7 @@ export class MemoryGroup {
     return null;
   }
 
-  /** Removes the group. All its processes must have ended. */
+  /** Removes the cgroup. All of its processes must have exited. */
   remove(): void {
     rmdirSync(this.#folder);
   }

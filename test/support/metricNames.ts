@@ -1,15 +1,17 @@
 import { readFileSync } from "node:fs";
 
-/** A name that Apache's exporter has shown. */
+/** A metric name recorded from ZooKeeper's exporter. */
 export interface RecordedName {
   readonly name: string;
   readonly type: string;
   readonly labels: readonly string[];
-  /** The roles that have it; `all` for every server. */
+  /** The roles that export the metric, or `all` for every server. */
   readonly roles: readonly string[];
 }
 
-/** Everything that the exporter of Apache 3.9.5 has shown on four kinds of servers (golden/metrics-names.txt). */
+/**
+ * All metrics recorded from the ZooKeeper 3.9.5 exporter on four kinds of servers (golden/metrics-names.txt).
+ */
 export const recordedNames: readonly RecordedName[] = readFileSync(
   new URL("../golden/metrics-names.txt", import.meta.url),
   "utf8",
@@ -22,7 +24,7 @@ export const recordedNames: readonly RecordedName[] = readFileSync(
     return { name, type, labels: labels === "-" ? [] : labels.split(","), roles: roles.split(",") };
   });
 
-/** Names of the JVM that mean nothing in Node. spec/metrics.md#jvm says so of each. */
+/** JVM metrics that have no equivalent in Node. Each one is listed in spec/metrics.md#jvm. */
 export const namesOfJava: readonly string[] = [
   "jvm_buffer_pool_used_buffers",
   "jvm_classes_loaded",
@@ -40,7 +42,7 @@ export const namesOfJava: readonly string[] = [
   "jvm_threads_state",
 ];
 
-/** Names that stay 0. spec/metrics.md#stay says why, of each. */
+/** Metrics that are always 0. See spec/metrics.md#stay for the reasons. */
 export const namesThatStay: readonly string[] = [
   "add_dead_watcher_stall_time",
   "concurrent_request_processing_in_commit_processor",

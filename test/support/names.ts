@@ -2,8 +2,9 @@ import dns from "node:dns";
 import type { LookupAddress } from "node:dns";
 
 /**
- * Gives names addresses of the test's own, in that order, until `forget`. A name without any is unknown. The system's order, IPv6 first, is the one to
- * write: a caller that wants IPv4 first asks for it.
+ * Stubs DNS lookups so that the given names resolve to the given addresses, in order, until `forget` is
+ * called. A name with no addresses fails to resolve. List addresses in the system's order, IPv6 first;
+ * callers that prefer IPv4 request that order explicitly.
  */
 export function nameAddresses(names: Readonly<Record<string, readonly string[]>>): { forget(): void } {
   const { lookup } = dns;

@@ -1,4 +1,7 @@
-/** The part of node-zookeeper-client 1.1 that the tests use; the package has no types of its own. 64-bit fields are 8-byte buffers. */
+/**
+ * Types for the parts of node-zookeeper-client 1.1 that the tests use, because the package ships none. 64-bit
+ * fields are 8-byte buffers.
+ */
 declare module "node-zookeeper-client" {
   import type { EventEmitter } from "node:events";
   import type { Socket } from "node:net";
@@ -60,7 +63,7 @@ declare module "node-zookeeper-client" {
   type Watcher = (event: Event) => void;
   type Callback<T extends readonly unknown[]> = (error: Exception | null | undefined, ...results: T) => void;
 
-  /** A version that is falsy, 0 too, means any version here: the library writes `version || -1`. */
+  /** Any falsy version, including 0, matches every version, because the library sends `version || -1`. */
   export interface Transaction {
     create(path: string, data?: Buffer | null, acls?: readonly ACL[], mode?: number): this;
     check(path: string, version?: number): this;
@@ -69,7 +72,7 @@ declare module "node-zookeeper-client" {
     commit(callback: Callback<[results: readonly OpResult[] | undefined]>): void;
   }
 
-  /** `type` is the opcode, -1 for an error with `err` set. */
+  /** `type` is the opcode, or -1 for an error, in which case `err` is set. */
   export interface OpResult {
     readonly type: number;
     readonly err?: number;
@@ -78,7 +81,7 @@ declare module "node-zookeeper-client" {
   }
 
   export interface Client extends EventEmitter {
-    /** Not documented: what reconnects. */
+    /** Undocumented: the component that handles reconnection. */
     readonly connectionManager: { connect(): void; readonly socket?: Socket };
     connect(): void;
     close(): void;

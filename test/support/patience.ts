@@ -1,8 +1,9 @@
 import { availableParallelism, loadavg } from "node:os";
 
 /**
- * How many times longer than alone something may take on this machine now: as many processes share a processor. What must
- * not be over too early is multiplied by it, such as a session that a test lets expire once it has used it.
+ * Returns the slowdown factor caused by the current machine load, which is the number of processes per CPU.
+ * Multiply by it any timeout that must not elapse too early, such as that of a session that a test first uses
+ * and then lets expire.
  */
 export function patience(): number {
   return Math.max(1, loadavg()[0] / availableParallelism());

@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 const isPosix = process.platform !== "win32";
 
-/** What some tests need and some systems lack: whether this system has it, and its description. */
+/** Platform features that some tests require. Each entry has an availability check and a description. */
 const features = {
   linux: [() => process.platform === "linux" && existsSync("/proc/self"), "Linux and its /proc"],
   posix: [() => isPosix, "a POSIX system: its shell, tools, file names or error codes"],
@@ -27,7 +27,10 @@ export function hasFeature(feature: Feature): boolean {
   return result;
 }
 
-/** Skips the test, or the whole suite if called in `before`, and prints why, unless all features exist. */
+/**
+ * Skips the test and prints the reason unless all features are available. Skips the whole suite if called in
+ * `before`.
+ */
 export function skipUnless(context: Mocha.Context, ...needed: readonly Feature[]): void {
   const missing = needed.find((feature) => !hasFeature(feature));
   if (missing === undefined) return;
@@ -38,7 +41,7 @@ export function skipUnless(context: Mocha.Context, ...needed: readonly Feature[]
   context.skip();
 }
 
-/** Runs `action` while `process.platform` names another system. */
+/** Runs `action` with `process.platform` overridden. */
 export async function withPlatform<T>(platform: NodeJS.Platform, action: () => Promise<T>): Promise<T> {
   const actual = process.platform;
   Object.defineProperty(process, "platform", { value: platform });
@@ -49,7 +52,7 @@ export async function withPlatform<T>(platform: NodeJS.Platform, action: () => P
   }
 }
 
-/** Windows allows them only to administrators and in Developer Mode. */
+/** Windows allows symbolic links only for administrators or in Developer Mode. */
 function canCreateSymlinks(): boolean {
   return probe((directory) => {
     symlinkSync(directory, join(directory, "link"));
@@ -65,7 +68,7 @@ function canChangeOwners(): boolean {
   });
 }
 
-/** Tries something in a temporary directory. Returns false if it throws. */
+/** Runs `attempt` in a temporary directory. Returns false if it throws. */
 function probe(attempt: (directory: string) => boolean): boolean {
   const directory = mkdtempSync(join(tmpdir(), "zabra-probe-"));
   try {

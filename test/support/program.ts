@@ -5,26 +5,26 @@ import type { Readable } from "node:stream";
 import type { MemoryGroup } from "./memoryGroup.ts";
 import { programWords } from "./programWords.ts";
 
-/** What a program may use of the system; all that it has if absent. */
+/** Resource limits for the process. An omitted field means no limit. */
 export interface ProgramLimits {
-  /** Open files. */
+  /** Maximum number of open files. */
   readonly files?: number;
-  /** MB of JavaScript's heap. */
+  /** JavaScript heap limit in MB. */
   readonly heap?: number;
-  /** Options of Java, as in SERVER_JVMFLAGS. */
+  /** Java options, passed as SERVER_JVMFLAGS. */
   readonly java?: string;
-  /** The memory of the whole process. */
+  /** A cgroup that limits the memory of the whole process. */
   readonly group?: MemoryGroup;
 }
 
-/** The server as a process of its own, with low limits; and what it has logged. */
+/** Runs the server as a child process with low resource limits, and captures its log. */
 export class LimitedProgram {
   readonly lines: string[] = [];
-  /** The client port. Rejects if the process ends before it serves anybody. */
+  /** Resolves to the client port. Rejects if the process exits before it starts serving. */
   readonly ready: Promise<number>;
   readonly #child: ChildProcessByStdio<null, Readable, Readable>;
 
-  /** @param words Of its command line. */
+  /** @param words Command-line arguments. */
   constructor(words: readonly string[], { files, heap, java = "", group }: ProgramLimits) {
     const node = heap === undefined ? [] : [`--max-old-space-size=${heap}`];
     const command = [process.execPath, ...node, ...programWords, ...words];
@@ -51,12 +51,15 @@ export class LimitedProgram {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** Makes it stand still, until SIGKILL ends it. */
+  /** Suspends the process until it is killed with SIGKILL. */
   pause(): void {
     this.#child.kill("SIGSTOP");
   }
 
-  /** Ends it, by default as an operator does; answers the exit code, null after a signal that ends it at once. */
+  /**
+   * Stops the process, by default with SIGTERM. Returns the exit code, or null if the signal killed the
+   * process.
+   */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<number | null> {
     if (!this.isRunning) return this.#child.exitCode;
     this.#child.kill(signal);

@@ -15,8 +15,8 @@ function isBuilt(): boolean {
 }
 
 /**
- * What Node has to run for `zabra`: the built program, which starts in a tenth of the time, or the sources if they are
- * newer.
+ * The Node arguments that run `zabra`. Uses the build output, which starts ten times faster, unless the
+ * sources are newer.
  */
 export const programWords: readonly string[] = isBuilt()
   ? [join(root, "dist", "bin", "zabra.js")]

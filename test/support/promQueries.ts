@@ -1,20 +1,20 @@
 import { readFileSync } from "node:fs";
 import type { Family } from "./prometheusText.ts";
 
-/** One use of a metric in a query, with the labels that it must have. */
+/** A reference to a metric in a query, with its label matchers. */
 export interface Selector {
   readonly name: string;
   readonly matchers: readonly { readonly label: string; readonly operator: string; readonly value: string }[];
 }
 
-/** Labels that Prometheus adds to each sample that it scrapes, as its configuration says. */
+/** Labels that the scrape configuration makes Prometheus add to every sample. */
 const addedLabels: ReadonlySet<string> = new Set(["job", "instance", "ensemble"]);
 const words: ReadonlySet<string> = new Set("and or unless bool offset sum min max avg count topk".split(" "));
 
 const monitoring = (name: string): string =>
   readFileSync(new URL(`../../docs/monitoring/${name}`, import.meta.url), "utf8");
 
-/** The alert rules that are shipped, by name. */
+/** Returns the queries of the bundled alert rules, by alert name. */
 export function alertQueries(): ReadonlyMap<string, string> {
   const rules = monitoring("alerts.yml").matchAll(
     /- alert: (\w+)\n\s+expr: (?:\|\n)?([^]*?)\n\s+(?:for|labels):/g,
@@ -22,7 +22,7 @@ export function alertQueries(): ReadonlyMap<string, string> {
   return new Map(Array.from(rules, ([, name, query]) => [name, query]));
 }
 
-/** The queries of the dashboard that is shipped, by the title of their panel. */
+/** Returns the queries of the bundled dashboard, with their panel titles. */
 export function dashboardQueries(): readonly (readonly [title: string, query: string])[] {
   const { panels } = JSON.parse(monitoring("dashboard.json")) as {
     panels: { title: string; targets?: { expr: string }[] }[];
@@ -30,7 +30,10 @@ export function dashboardQueries(): readonly (readonly [title: string, query: st
   return panels.flatMap(({ title, targets = [] }) => targets.map(({ expr }) => [title, expr] as const));
 }
 
-/** Finds the metrics and labels that a query of PromQL names. Labels of `by`, `on` and the like count for all. */
+/**
+ * Extracts the metrics and labels that a PromQL query references. Labels in `by`, `on` and similar clauses
+ * apply to all metrics.
+ */
 export function selectorsOf(query: string): { readonly selectors: Selector[]; readonly grouping: string[] } {
   const selectors: Selector[] = [];
   const grouping: string[] = [];
@@ -48,7 +51,10 @@ export function selectorsOf(query: string): { readonly selectors: Selector[]; re
   return { selectors, grouping };
 }
 
-/** Why a query finds nothing in a scrape; null if it finds every metric and label that it names. */
+/**
+ * Describes a metric or label that the query references but the scrape lacks. Returns null if nothing is
+ * missing.
+ */
 export function missingIn(query: string, scrape: ReadonlyMap<string, Family>): string | null {
   const { selectors, grouping } = selectorsOf(query);
   if (selectors.length === 0) return `no metric in ${query}`;

@@ -1,4 +1,4 @@
-/** A family of samples in Prometheus's text format. */
+/** A metric family in the Prometheus text format. */
 export interface Family {
   readonly type: string;
   readonly samples: {
@@ -8,7 +8,10 @@ export interface Family {
   }[];
 }
 
-/** Parses the text format strictly: throws for a line or a sample that its family does not explain. */
+/**
+ * Strictly parses the Prometheus text format. Throws on any line or sample that does not belong to its
+ * family.
+ */
 export function parsePrometheus(text: string): Map<string, Family> {
   const families = new Map<string, Family>();
   let name = "";
@@ -48,7 +51,7 @@ function unescaped(value: string): string {
   return value.replaceAll(/\\(.)/g, (_, letter: string) => (letter === "n" ? "\n" : letter));
 }
 
-/** Returns the value of a sample; undefined if there is none. */
+/** Returns the value of a sample, or undefined if it does not exist. */
 export function sampleOf(
   families: ReadonlyMap<string, Family>,
   name: string,

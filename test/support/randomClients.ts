@@ -20,9 +20,9 @@ const acls: readonly ACL[][] = [
 ];
 
 /**
- * Clients that write at random to a small tree, so that collisions, refusals and re-creations are frequent: all write
- * opcodes, failing multis, sessions that come, close and expire. Many requests are under way at a time; `log` decides
- * by itself when the disk has caught up.
+ * Clients that send random writes to a small tree, so that conflicts, errors and re-creations are frequent.
+ * Covers all write opcodes, failing multis, and sessions that are created, closed and expired. Many requests
+ * are in flight at a time, and `log` independently decides when the disk catches up.
  */
 export class RandomClients {
   readonly harness: CoreHarness;
@@ -43,7 +43,7 @@ export class RandomClients {
     this.#clients.push(client);
   }
 
-  /** One request of one client, or a step of the disk or the clock. */
+  /** Sends one request from one client, or advances the disk or the clock. */
   step(): void {
     const { random, harness } = this;
     this.#clients = this.#clients.filter((client) => !client.closed);
@@ -57,7 +57,7 @@ export class RandomClients {
     if (random.chance(0.25)) this.log();
   }
 
-  /** The disk catches up with some of what was appended. */
+  /** Marks a random prefix of the pending transactions as on disk. */
   log(): void {
     const { harness, random } = this;
     const behind = Number(harness.lastAppendedZxid - harness.loggedZxid);

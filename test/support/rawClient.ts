@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect as connectPlain, type Socket } from "node:net";
 
-/** A reply or event as it came: header fields and the body behind them. */
+/** An undecoded reply or event: the header fields and the raw body. */
 export interface RawReply {
   readonly xid: number;
   readonly zxid: bigint;
@@ -9,7 +9,7 @@ export interface RawReply {
   readonly body: Buffer;
 }
 
-/** Bytes of a jute string. */
+/** Encodes a jute string. */
 export function text(value: string): Buffer {
   const bytes = Buffer.from(value);
   return Buffer.concat([int(bytes.length), bytes]);
@@ -27,27 +27,27 @@ export function long(value: bigint): Buffer {
   return bytes;
 }
 
-/** An ACL list that lets everybody do everything. */
+/** An encoded ACL list that grants all permissions to everyone. */
 export const openAcl = Buffer.concat([int(1), int(31), text("world"), text("anyone")]);
 
-/** The body of a create request with an open ACL. */
+/** Encodes the body of a create request with an open ACL. */
 export function createBody(path: string, data = Buffer.alloc(0), flags = 0): Buffer {
   return Buffer.concat([text(path), int(data.length), data, openAcl, int(flags)]);
 }
 
-/** A frame: its length and the parts. */
+/** Encodes a frame: a length prefix followed by the parts. */
 export function frame(...parts: readonly Buffer[]): Buffer {
   const body = Buffer.concat(parts);
   return Buffer.concat([int(body.length), body]);
 }
 
-/** A client of a few lines with an encoder of its own, over any socket. */
+/** A minimal client with its own encoder. Works over any socket. */
 export class RawClient {
   readonly socket: Socket;
   sessionId = 0n;
   password: Buffer = Buffer.alloc(16);
   timeoutMs = 0;
-  /** What the server has said of itself. */
+  /** Whether the server reported that it is read-only. */
   isReadOnly = false;
   #bytes: Buffer = Buffer.alloc(0);
   #frames: Buffer[] = [];
@@ -85,7 +85,7 @@ export class RawClient {
     for (const waiting of this.#waiting.splice(0)) waiting(null);
   }
 
-  /** The next frame, or null when the server has closed. */
+  /** Returns the next frame, or null if the server closed the connection. */
   nextFrame(): Promise<Buffer | null> {
     const ready = this.#frames.shift();
     if (ready !== undefined) return Promise.resolve(ready);
@@ -93,7 +93,9 @@ export class RawClient {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  /** Sends a ConnectRequest and reads the answer; false if the server closed instead. */
+  /**
+   * Sends a ConnectRequest and reads the response. Returns false if the server closed the connection instead.
+   */
   async connect(
     timeoutMs = 30_000,
     sessionId = 0n,
@@ -124,7 +126,7 @@ export class RawClient {
     this.socket.write(frame(int(xid), int(type), ...body));
   }
 
-  /** The next reply or event; null when the server has closed. */
+  /** Returns the next reply or event, or null if the server closed the connection. */
   async next(): Promise<RawReply | null> {
     const bytes = await this.nextFrame();
     if (bytes === null) return null;
@@ -136,7 +138,7 @@ export class RawClient {
     };
   }
 
-  /** Sends a request and waits for what comes next. */
+  /** Sends a request and returns the next reply or event. */
   async ask(xid: number, type: number, ...body: readonly Buffer[]): Promise<RawReply> {
     this.send(xid, type, ...body);
     const reply = await this.next();

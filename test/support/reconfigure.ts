@@ -1,6 +1,6 @@
 import { connect, ConnectionLossError, ZooKeeperError } from "../../src/client/node/nodeClient.ts";
 
-/** What a reconfiguration asks for; lists as in zkCli's reconfig. */
+/** A reconfiguration request. The lists use the format of zkCli's reconfig command. */
 export interface Reconfiguration {
   readonly joining?: string;
   readonly leaving?: string;
@@ -8,8 +8,8 @@ export interface Reconfiguration {
 }
 
 /**
- * Asks the server on that port, as `user:password`, which should be its super user; answers the error code. Rejects where
- * the connection is lost.
+ * Sends a reconfiguration to the server on `port` and returns the error code. Authenticates as
+ * `user:password`, which should be the server's superuser. Rejects if the connection is lost.
  */
 export async function reconfigure(
   port: number,
@@ -30,7 +30,7 @@ export async function reconfigure(
   }
 }
 
-/** The data of /zookeeper/config on that server. */
+/** Returns the data of /zookeeper/config from the server on `port`. */
 export async function configOf(port: number): Promise<string> {
   await using zk = await connect(`127.0.0.1:${port}`);
   return new TextDecoder().decode((await zk.get("/zookeeper/config")).data);

@@ -4,7 +4,7 @@ import type { ACL } from "../../protocol/records/client.ts";
 import type { SnapshotSink, TxnSink } from "../../src/core/storage/storageInterfaces.ts";
 import type { StoredNode } from "../../src/core/storage/storedNode.ts";
 
-/** Keeps what is loaded, as plain values. */
+/** Records everything that is loaded as plain values. */
 export class RecordingSink implements SnapshotSink, TxnSink {
   readonly sessions = new Map<bigint, number>();
   readonly acls = new Map<bigint, ACL[] | null>();
@@ -73,8 +73,8 @@ export class RecordingSink implements SnapshotSink, TxnSink {
   }
 
   /**
-   * The digest of the loaded nodes, computed from spec/disk.md#tree-digest and nothing of ours but
-   * CRC-32.
+   * Computes the digest of the loaded nodes directly from spec/disk.md#tree-digest. The only code shared with
+   * the server is CRC-32.
    */
   treeDigest(): bigint {
     let sum = 0n;

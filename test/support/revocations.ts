@@ -4,21 +4,21 @@ import { extension, nameOf, oid, tlv, type TestCertificate } from "./certificate
 
 const ecdsa = tlv(0x30, oid("1.2.840.10045.4.3.2"));
 
-/** What lists and answers have in common. Times are in milliseconds since 1970. */
+/** Fields shared by CRLs and OCSP responses. Times are in milliseconds since the Unix epoch. */
 interface Statement {
   readonly fromMs: number;
-  /** Left out if null. */
+  /** Omitted from the encoding if null. */
   readonly untilMs: number | null;
   readonly extensions?: readonly Buffer[];
 }
 
 export interface ListSpec extends Statement {
-  /** DER of the issuer's Name; by default that of the signer. */
+  /** The DER-encoded issuer Name. Defaults to the signer's name. */
   readonly issuer?: Buffer;
   readonly revoked?: readonly { readonly of: TestCertificate; readonly extensions?: readonly Buffer[] }[];
 }
 
-/** A revocation list that a test authority has signed. */
+/** Builds a CRL signed by a test CA. */
 export function revocationList(by: TestCertificate, spec: ListSpec): Buffer {
   const { issuer = nameOf(by.name), revoked = [], extensions = [] } = spec;
   const entries = revoked.map(({ of, extensions: own = [] }) =>
@@ -41,15 +41,15 @@ export function revocationList(by: TestCertificate, spec: ListSpec): Buffer {
 
 export interface AnswerSpec extends Statement {
   readonly issuer: TestCertificate;
-  /** When the certificate was revoked. Not at all if left out. */
+  /** When the certificate was revoked. If omitted, the certificate is not revoked. */
   readonly revokedMs?: number;
-  /** Extensions of the whole answer; `extensions` are those of the one certificate. */
+  /** Extensions of the whole response. `extensions` apply to the single certificate. */
   readonly outer?: readonly Buffer[];
-  /** Who signs, if it is not the issuer. */
+  /** The signer, if different from the issuer. */
   readonly responder?: TestCertificate;
 }
 
-/** What a responder says of a certificate by OCSP. */
+/** Builds an OCSP response for a certificate. */
 export function ocspAnswer(of: TestCertificate, spec: AnswerSpec): Buffer {
   const { issuer, responder = issuer, extensions = [], outer = [], revokedMs } = spec;
   const { subject, publicKey } = readCertificate(issuer.x509.raw);
@@ -70,7 +70,10 @@ export function ocspAnswer(of: TestCertificate, spec: AnswerSpec): Buffer {
   return tlv(0x30, tlv(0x0a, Buffer.of(0)), tlv(0xa0, tlv(0x30, oid("1.3.6.1.5.5.7.48.1.1"), basic)));
 }
 
-/** The extension by which a certificate names its lists. `signer` is who signs them, if not its issuer. */
+/**
+ * Builds the CRL distribution points extension. `signer` names the CRL issuer if it differs from the
+ * certificate's issuer.
+ */
 export function listPlaces(urls: readonly string[], signer?: string): Buffer {
   const signers = signer === undefined ? [] : [tlv(0xa2, tlv(0xa4, nameOf(signer)))];
   const place = (url: string): Buffer =>
@@ -78,7 +81,7 @@ export function listPlaces(urls: readonly string[], signer?: string): Buffer {
   return extension("2.5.29.31", tlv(0x30, ...urls.map(place)));
 }
 
-/** The extension by which a certificate names its OCSP responders. */
+/** Builds the extension that lists a certificate's OCSP responders. */
 export function responders(urls: readonly string[]): Buffer {
   const kind = oid("1.3.6.1.5.5.7.48.1");
   const places = urls.map((url) => tlv(0x30, kind, tlv(0x86, Buffer.from(url))));

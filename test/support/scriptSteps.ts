@@ -15,15 +15,16 @@ import { join } from "node:path";
 import { freePorts } from "./freePorts.ts";
 
 /*
- * What operators, watchdogs and init scripts do with zkServer.sh and its relatives, on servers that run, do not run or
- * cannot run. The same steps are taken with Apache's scripts and with ours. A start that fails is not among them: Apache
- * says STARTED or FAILED TO START, whichever comes first.
+ * Runs zkServer.sh and related scripts the way operators, watchdogs and init scripts do, against servers that
+ * are running, stopped or unable to start. The same steps are run with ZooKeeper's scripts and with Zabra's.
+ * A failed start is not covered, because ZooKeeper prints either STARTED or FAILED TO START depending on
+ * timing.
  */
 
-/** Exit code and the words that tools look for, by the title of a step. */
+/** The exit code and the messages that tools match on, keyed by step title. */
 export type ScriptAnswers = Readonly<Record<string, readonly string[]>>;
 
-/** The words that tools look for. Paths, ports and process numbers are replaced by names. */
+/** The messages that tools match on. Paths, ports and PIDs are replaced with placeholders. */
 const wanted = [
   /Using config: \S+/,
   /Client port found: .*/,
@@ -38,7 +39,7 @@ const wanted = [
   /Apache ZooKeeper, version [\d.]+/,
 ];
 
-/** A folder such as Apache's archive unpacks: bin, conf and, for Apache, lib. */
+/** A directory laid out like an unpacked ZooKeeper distribution: bin, conf and, for ZooKeeper only, lib. */
 class ScriptHome {
   readonly ports: readonly number[];
   readonly answers: Record<string, readonly string[]> = {};
@@ -63,7 +64,7 @@ class ScriptHome {
     this.write("conf/zoo.cfg", ...common, ...lines);
   }
 
-  /** Runs a script and keeps its answer under `state: command`. */
+  /** Runs a script and stores its result under the key `state: command`. */
   run(state: string, command: string, env: Readonly<Record<string, string>> = {}): void {
     const [script, ...words] = command.split(" ");
     const { status, stdout, stderr } = spawnSync(join(this.#folder, "bin", script), words, {
@@ -74,7 +75,7 @@ class ScriptHome {
     const plain = `${stderr}${stdout}`.replaceAll(this.#folder, "HOME").replace(/process \d+/g, "process N");
     const text = this.ports.reduce((all, port, i) => all.replaceAll(String(port), `PORT${i}`), plain);
     const found = text.split("\n").flatMap((line) => wanted.map((words) => words.exec(line)?.[0] ?? ""));
-    // Apache's restart is three scripts, each of which names the configuration.
+    // ZooKeeper's restart runs three scripts, each of which prints the configuration path.
     const kept = [...new Set(found.filter((word) => word !== ""))];
     this.answers[`${state}: ${command}`] = [`exit code ${status}`, ...kept];
   }
@@ -84,7 +85,7 @@ class ScriptHome {
   }
 }
 
-/** Resolves when the server on this port tells its role. */
+/** Resolves when the server on this port reports its mode. */
 async function serves(port: number): Promise<void> {
   for (let answer = ""; !answer.includes("Mode: ");) {
     const socket = connect({ host: "127.0.0.1", port });
@@ -147,7 +148,10 @@ function ports(home: ScriptHome): void {
   home.run("a member without a leader", "zkServer.sh stop");
 }
 
-/** Takes all steps with the scripts in `<source>/bin`, which need the jars in `<source>/lib` if they are Apache's. */
+/**
+ * Runs all steps with the scripts in `<source>/bin`. ZooKeeper's scripts also need the jars in
+ * `<source>/lib`.
+ */
 export async function scriptAnswers(source: string): Promise<ScriptAnswers> {
   const answers: Record<string, readonly string[]> = {};
   const parts: readonly ((home: ScriptHome) => void | Promise<void>)[] = [loneServer, folders, ports];

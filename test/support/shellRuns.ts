@@ -1,7 +1,7 @@
 import { PassThrough, Writable } from "node:stream";
 import { runShell } from "../../src/tools/shell/runShell.ts";
 
-/** What a command of a shell has left. */
+/** The result of a shell command. */
 export interface ShellRun {
   readonly words: readonly string[];
   readonly code: number;
@@ -9,18 +9,18 @@ export interface ShellRun {
   readonly err: string;
 }
 
-/** Splits a line of compat/shell/commands.txt into words. Quotes keep blanks. */
+/** Splits a line of compat/shell/commands.txt into arguments. Quotes preserve spaces. */
 export function wordsOf(line: string): string[] {
   return Array.from(line.matchAll(/"([^"]*)"|'([^']*)'|(\S+)/g), (found) => found[1] ?? found[2] ?? found[3]);
 }
 
 /**
- * Makes two runs comparable: without times, zxids and ports, without the events of watches, which arrive when they
- * like, and without the lines of a Java stack.
+ * Normalizes a run for comparison. Removes timestamps, zxids, ports, Java stack traces, and watch events,
+ * whose timing is unpredictable.
  */
 export function comparable({ words, code, out, err }: ShellRun): ShellRun {
   const plain = out
-    // Two at a time may be written into one another.
+    // The output of two concurrent events may be interleaved.
     .replace(/\nWATCHER::\n/g, "")
     .replace(/\nWatchedEvent [^\n]*\n/g, "")
     .replace(/^Connecting to \S+\n/, "")
@@ -29,7 +29,7 @@ export function comparable({ words, code, out, err }: ShellRun): ShellRun {
   return { words, code, out: plain, err: err.replace(/^\tat .*\n/gm, "") };
 }
 
-/** A stream that keeps its text. */
+/** A stream that collects the text written to it. */
 export class TextSink extends Writable {
   text = "";
   readonly isTTY: boolean;
@@ -45,7 +45,7 @@ export class TextSink extends Writable {
   }
 }
 
-/** Runs `zabra shell` in this process. `input` is what it finds on standard input. */
+/** Runs `zabra shell` in this process, with `input` as its standard input. */
 export async function runShellHere(words: readonly string[], input = "", isTTY = false): Promise<ShellRun> {
   const stdin = new PassThrough();
   stdin.end(input);

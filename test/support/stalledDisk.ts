@@ -1,6 +1,7 @@
-// Loaded into a server before its program (`--import`): from the moment that the file named by STALL_FILE exists, no
-// fdatasync ends any more, as on a disk that hangs. The first one says so on standard error. Those before it are slow: a
-// server waits in its own process for a disk that has been quick, and could do nothing else.
+// Preload this module into a server with `--import` to simulate a hung disk. Once the file named by
+// STALL_FILE exists, no fdatasync call completes, and the first stalled call prints a message to standard
+// error. Earlier calls are slowed down, because the server syncs a fast disk synchronously and a stall would
+// then block the whole process.
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 

@@ -8,8 +8,9 @@ import { statBytes } from "../../src/core/znode/statLayout.ts";
 import { storageOf } from "./treeStorage.ts";
 
 /**
- * All of a tree that equal histories must make equal, as text by path. Left out: ACL numbers and the order of
- * children, which depend on the way there, and the counts of quotas, which are each server's own.
+ * Returns, as text keyed by path, all tree state that must be identical after identical histories. Omits ACL
+ * IDs and the order of children, which depend on how the tree was built, and quota counts, which each server
+ * maintains locally.
  */
 export function dumpTree(tree: Tree): Record<string, string> {
   const dump: Record<string, string> = {
@@ -36,7 +37,7 @@ function dumpNode(tree: Tree, path: string): string {
   return `${Buffer.from(stat).toString("hex")} ${shown} [${acl.join(",")}] {${childrenOf(tree, path).join(",")}}`;
 }
 
-/** Names of the children, sorted, as getChildren shows them. */
+/** Returns the sorted names of the children that getChildren would list. */
 export function childrenOf(tree: Tree, path: string): string[] {
   const names: string[] = [];
   const { nodes } = storageOf(tree);
@@ -44,7 +45,9 @@ export function childrenOf(tree: Tree, path: string): string[] {
   return names.sort();
 }
 
-/** Every path in the tree's table, sorted; also of nodes that their parent does not know. */
+/**
+ * Returns all paths in the tree's node table, sorted, including nodes missing from their parent's child list.
+ */
 export function allPaths(tree: Tree): string[] {
   const { nodes } = storageOf(tree);
   const paths: string[] = [];
@@ -53,7 +56,7 @@ export function allPaths(tree: Tree): string[] {
   return paths.sort();
 }
 
-/** The tree digest made anew from the nodes. */
+/** Recomputes the tree digest from the nodes. */
 export function digestFromScratch(tree: Tree): bigint {
   let sum = 0n;
   const stat = new Uint8Array(statBytes);
@@ -78,7 +81,7 @@ export function digestInCharset(tree: Tree, encode: (path: string) => Uint8Array
   return BigInt.asUintN(64, sum);
 }
 
-/** What must hold of any tree at rest; an empty list if it does. */
+/** Checks the invariants of an idle tree. Returns the violations, or an empty list if there are none. */
 export function treeFaults(tree: Tree): string[] {
   const { nodes, acls } = storageOf(tree);
   const faults: string[] = [];

@@ -1,8 +1,8 @@
-/* Lines of zoo.cfg as people write them. `F` stands for the folder of the test. */
+/* zoo.cfg lines as users actually write them. `F` is a placeholder for the test directory. */
 
 const isWindows = process.platform === "win32";
 
-/** The line, the `dataDir` that it means, and the warning that it causes. */
+/** Each entry has a line, the intended `dataDir`, and the expected warning. */
 export const meantFolders: [string, string, RegExp][] = [
   ["dataDir=F/x # a note", "F/x", /line 1: dataDir=.* # a note is read as .*; write dataDir=(\w:)?\/.*\/x$/],
   ["dataDir=F/x // a note", "F/x", /a comment needs a line of its own/],
@@ -29,14 +29,14 @@ export const meantFolders: [string, string, RegExp][] = [
   ["dataDir => F/x", "F/x", /only one = belongs between key and value/],
   ["dataDir=F/x /* a note */", "F/x", /a comment needs a line of its own/],
   ["dataDir=F/zk–1", "F/zk-1", /dashes/],
-  // What is escaped is meant.
+  // Escaped characters are taken literally.
   ["dataDir=F/x\\ \\#\\ y", "F/x # y", /^$/],
   ["dataDir=F/disk\\ \\#1/x", "F/disk #1/x", /^$/],
   ["dataDir=F/disk #1/x", "F/disk #1/x", /line 1: dataDir: the # counts as a part of the name/],
   ["dataDir=F/x#note", "F/x#note", /the # counts as a part of the name/],
 ];
 
-/** The line, and the client port that it means. */
+/** Each entry has a line and the intended client port. */
 export const meantPorts: [string, number][] = [
   ["clientPort=2181 # a note", 2181],
   ["clientPort=2181#a note", 2181],
@@ -48,7 +48,7 @@ export const meantPorts: [string, number][] = [
   ["clientPort,2181,,", 2181],
 ];
 
-/** Texts that are refused, and the reason that the refusal gives. */
+/** Each entry has an invalid configuration and the expected error message. */
 export const refusedTexts: [string, RegExp][] = [
   ["dataDir=C:\\users", /zoo\.cfg line 1: \\u needs four hexadecimal digits.*write \//],
   ["dataDir=${DATA}/x", /line 1: dataDir=\$\{DATA\}\/x: nothing replaces \$\{DATA\} here.*write the value/],

@@ -6,7 +6,7 @@ import { StartedDev } from "./startedDev.ts";
 const ephemeral = 1;
 const connectionLoss = -4;
 
-/** What `GET /events` answers. */
+/** An event returned by `GET /events`. */
 interface SeenEvent {
   readonly n: number;
   readonly what: string;
@@ -14,7 +14,7 @@ interface SeenEvent {
   readonly path?: string;
 }
 
-describe("the control of zabra dev", () => {
+describe("the zabra dev control API", () => {
   let dev: StartedDev;
   const clients: NodeClient[] = [];
 
@@ -47,7 +47,7 @@ describe("the control of zabra dev", () => {
     expect(session["ephemerals"]).to.deep.equal(["/a"]);
   });
 
-  it("expires a session: its ephemeral nodes go, others hear of it, and its client hears it", async () => {
+  it("expires a session, deleting its ephemeral nodes and notifying watchers and the owner", async () => {
     const { client, id } = await connect();
     const { client: other } = await connect();
     await client.create("/a", "", ephemeral);
@@ -61,7 +61,7 @@ describe("the control of zabra dev", () => {
     expect(await dev.ask("GET", "/sessions")).to.deep.equal([]);
   });
 
-  it("cuts a connection whose session lives on", async () => {
+  it("drops a connection without ending its session", async () => {
     const { client } = await connect();
     await client.create("/a", "", ephemeral);
     const { sessionId } = client;
@@ -72,7 +72,7 @@ describe("the control of zabra dev", () => {
     expect(long((await client.getData("/a")).stat.ephemeralOwner)).to.equal(sessionId);
   });
 
-  it("loses the reply of a create that was carried out, and tells whom it struck", async () => {
+  it("drops the reply to a successful create and reports the affected session", async () => {
     const { client, id } = await connect();
     const fault = { do: "lose-reply", on: { op: "create", path: "/locks/**" } };
     await client.create("/locks");
@@ -102,7 +102,7 @@ describe("the control of zabra dev", () => {
     expect([await dev.ask("GET", "/tree"), await dev.ask("GET", "/faults")]).to.deep.equal([{}, []]);
   });
 
-  it("goes back to a checkpoint", async () => {
+  it("rolls back to a checkpoint", async () => {
     await dev.ask("PUT", "/tree", { "/a": "text" });
     const { id } = (await dev.ask("POST", "/checkpoint")) as { id: string };
     await dev.ask("PUT", "/tree", { "/a": "other", "/b": "" });
@@ -110,7 +110,7 @@ describe("the control of zabra dev", () => {
     expect(await dev.ask("GET", "/tree")).to.deep.equal({ "/a": "text" });
   });
 
-  it("tells what happened, in its order", async () => {
+  it("lists events in the order in which they occurred", async () => {
     const before = ((await dev.ask("GET", "/events")) as SeenEvent[]).at(-1)?.n ?? 0;
     const { client, id } = await connect();
     const { event } = await client.watchExists("/a");
@@ -134,7 +134,7 @@ describe("the control of zabra dev", () => {
     ]);
   });
 
-  it("lets time pass on a virtual clock", async () => {
+  it("advances a virtual clock", async () => {
     const virtual = await StartedDev.start(["--clock", "virtual"]);
     try {
       const { client } = await connect(virtual);
@@ -176,7 +176,7 @@ describe("the control of zabra dev", () => {
     }
   });
 
-  it("says what to write instead of a wrong call", async () => {
+  it("suggests a correction for an invalid request", async () => {
     const wrong = async (method: string, path: string, body?: unknown): Promise<unknown> => {
       const answer = await dev.call(method, path, body);
       expect(answer.status).to.be.within(400, 499);
@@ -197,7 +197,7 @@ describe("the control of zabra dev", () => {
     expect(await wrong("POST", "/clock/advance?ms=1000")).to.match(/virtual/);
   });
 
-  it("refuses other hosts and web pages, unless calls carry a token", async () => {
+  it("rejects foreign Host and Origin headers unless a token is used", async () => {
     const evil = { host: "evil.example:80" };
     const page = { origin: "http://evil.example" };
     expect((await dev.call("GET", "/tree", undefined, evil)).status).to.equal(403);

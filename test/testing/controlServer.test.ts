@@ -5,13 +5,14 @@ import { connect, type AddressInfo, type Socket } from "node:net";
 import { controlServer } from "../../src/testing/control/controlServer.ts";
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
 
-describe("the control of a test server", () => {
+describe("the control API of a test server", () => {
   let server: TestServer;
   let http: Server;
 
   beforeEach(async () => {
     server = await startTestServer();
-    // JSON has no form for its sessions, as it has none for an answer beyond the longest text.
+    // Return a value that JSON.stringify throws on, as it does for a response that exceeds the maximum string
+    // length.
     Object.defineProperty(server, "sessions", { value: async () => [1n] });
     http = controlServer(server, undefined).listen(0, "127.0.0.1");
     await once(http, "listening");
@@ -23,7 +24,7 @@ describe("the control of a test server", () => {
     await server.stop();
   });
 
-  /** Sends the head of a request, and returns the status of the answer. */
+  /** Sends a request head and returns the response status code. */
   const statusOf = async (head: string): Promise<string> => {
     const { port } = http.address() as AddressInfo;
     const socket: Socket = connect(port, "127.0.0.1");
@@ -33,12 +34,12 @@ describe("the control of a test server", () => {
     return answer.toString().split(" ")[1];
   };
 
-  it("answers a call whose result cannot be written with an error", async () => {
+  it("responds with 500 if the result cannot be serialized", async () => {
     expect(await statusOf("GET /sessions HTTP/1.1")).to.equal("500");
     expect(await statusOf("GET /servers HTTP/1.1")).to.equal("200");
   });
 
-  it("says that a body is too long, or that there is no path", async () => {
+  it("rejects an oversized body and an invalid path", async () => {
     expect(await statusOf("PUT /tree HTTP/1.1\r\nContent-Length: 300000000")).to.equal("413");
     expect(await statusOf("GET // HTTP/1.1")).to.equal("400");
   });

@@ -11,7 +11,7 @@ describe("zabra dev", () => {
 
   afterEach(() => dev.kill());
 
-  it("says where it is in one line of JSON, and serves writes by then", async () => {
+  it("prints its addresses as one line of JSON once it accepts writes", async () => {
     dev = await StartedDev.start();
     const { connectString, control, servers } = dev.at;
     expect(connectString).to.match(/^127\.0\.0\.1:\d+$/);
@@ -27,9 +27,9 @@ describe("zabra dev", () => {
     expect(dev.lines).to.have.lengthOf(1);
   });
 
-  it("has a console, also while its first server is down", async () => {
+  it("serves the console even while the first server is down", async () => {
     dev = await StartedDev.start(["--servers", "3"]);
-    // Each request needs a new connection, because a server that stops closes those that it serves.
+    // Each request needs a new connection, because a stopping server closes its open connections.
     const port = Number(new URL(dev.at.console).port);
     const page = await askHttp(port, "/");
     expect(page.status).to.equal(200);
@@ -39,7 +39,7 @@ describe("zabra dev", () => {
   });
 
   for (const signal of ["SIGTERM", "SIGINT"] as const)
-    it(`ends with exit code 0 on ${signal}, also with a client`, async function () {
+    it(`exits with code 0 on ${signal}, even with a connected client`, async function () {
       skipUnless(this, "signals");
       dev = await StartedDev.start([], "ignore");
       const client = await connectClient(dev.at.connectString);
@@ -48,7 +48,7 @@ describe("zabra dev", () => {
       await client.close();
     });
 
-  it("is not ended by /dev/null or a file as its standard input", async () => {
+  it("keeps running when standard input is /dev/null or a file", async () => {
     for (const stdin of ["ignore", openSync(fileURLToPath(import.meta.url), "r")] as const) {
       dev = await StartedDev.start([], stdin);
       expect(await dev.ask("GET", "/tree")).to.deep.equal({});
@@ -57,7 +57,7 @@ describe("zabra dev", () => {
     }
   });
 
-  it("listens on other addresses with a token only", async () => {
+  it("requires a token to listen on a non-loopback address", async () => {
     const refused = await StartedDev.start(["--host", "0.0.0.0"]).catch((error: Error) => error.message);
     expect(refused).to.match(
       /^zabra dev has ended: zabra: others could break this server at 0\.0\.0\.0; add a token/,

@@ -9,18 +9,18 @@ import {
 import { createBody } from "../support/rawClient.ts";
 import { EngineClient, Op } from "./engine/engineClient.ts";
 
-/** The leader comes first. */
+/** Returns the servers with the leader first. */
 const byRank = ({ servers }: TestServer): TestServerMember[] =>
   servers.toSorted((one, other) => Number(other.isLeader) - Number(one.isLeader));
 
-/** With it, no member notices a silence while a test runs. */
+/** A syncLimit so high that no member times out on a silent peer during a test. */
 const patient = { servers: 3, config: { syncLimit: 6000 } };
 
 const post = async (server: TestServer, path: string): Promise<unknown> =>
   (await fetch(server.control + path, { method: "POST", headers: { connection: "close" } })).json();
 
 describe("a silent partition", () => {
-  it("leaves a follower with old data and open connections, until it rejoins", async () => {
+  it("leaves a follower with stale data and open connections until it rejoins", async () => {
     await using server = await startTestServer(patient);
     const [leader, follower] = byRank(server);
     const client = await EngineClient.connect(follower.connectString);
@@ -36,7 +36,7 @@ describe("a silent partition", () => {
     client.close();
   });
 
-  it("costs a leader its followers once they have waited long enough, and a reset heals it", async () => {
+  it("makes the followers replace the leader after a timeout, and is healed by a reset", async () => {
     await using server = await startTestServer({ servers: 3, config: { syncLimit: 5 } });
     const [leader, ...others] = byRank(server);
     await leader.isolate({ silent: true });
@@ -47,7 +47,7 @@ describe("a silent partition", () => {
     expect(await server.tree()).to.deep.equal({});
   });
 
-  it("hides the end of a member until it is over", async () => {
+  it("hides a member's shutdown until the partition heals", async () => {
     await using server = await startTestServer(patient);
     const [leader, follower] = byRank(server);
     await leader.isolate({ silent: true });
@@ -58,8 +58,8 @@ describe("a silent partition", () => {
   });
 });
 
-describe("a cut line", () => {
-  it("parts two members only, and either of them mends it", async () => {
+describe("a cut link", () => {
+  it("partitions only its two members, and can be healed from either side", async () => {
     await using server = await startTestServer(patient);
     const [leader, follower, third] = byRank(server);
     expect(await post(server, `/servers/${leader.id}/cut?from=${follower.id}`)).to.deep.equal({});
@@ -79,7 +79,7 @@ describe("a cut line", () => {
     client.close();
   });
 
-  it("is refused with what to write instead", async () => {
+  it("is rejected with a suggested correction if its arguments are invalid", async () => {
     await using server = await startTestServer();
     const said = await Promise.all(
       ["cut?from=1", "cut?from=4", "cut", "isolate?silent=yes"].map((act) =>

@@ -6,14 +6,16 @@ import { startServer } from "../../src/index.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-/** Returns the modules that one imports, at once or later, as paths from the top of the repository. */
+/** Returns the static and dynamic imports of a module, as paths relative to the repository root. */
 function importsOf(file: string): string[] {
   const text = readFileSync(join(root, file), "utf8").replace(/^import type [^;]*;/gm, "");
   const found = text.matchAll(/(?:from|import|import\()\s*"(\.[^"]+\.ts)"/g);
   return Array.from(found, ([, target]) => relative(root, join(root, dirname(file), target)));
 }
 
-/** The only way into the test server: `startTestServer` of the package, which loads it when it is called. */
+/**
+ * The only allowed import of the test server: the package's `startTestServer` loads it lazily when called.
+ */
 const door = { from: "src/index.ts", to: "src/testing/startTestServer.ts" };
 
 function reachedFrom(...entries: string[]): string[] {
@@ -23,8 +25,8 @@ function reachedFrom(...entries: string[]): string[] {
   return [...reached].map((file) => file.replaceAll("\\", "/"));
 }
 
-describe("a server that was started for real", () => {
-  it("has no module of the test server, whatever its keys, variables and routes are", () => {
+describe("a production server", () => {
+  it("imports no test server module, regardless of settings, variables and routes", () => {
     const reached = reachedFrom(door.from, "src/shell/server/server.ts", "src/shell/cli/serve.ts");
     expect(reached).to.include("src/shell/config/keyTable.ts");
     expect(reached).to.include("src/shell/admin/commandRoutes.ts");
@@ -35,7 +37,7 @@ describe("a server that was started for real", () => {
     ]);
   });
 
-  it("gets no seams, which only the test server and the members of zabra ensemble have", () => {
+  it("has no test hooks, which are reserved for the test server and zabra ensemble", () => {
     const passing = readdirSync(join(root, "src"), { recursive: true, encoding: "utf8" })
       .map((name) => join("src", name).replaceAll("\\", "/"))
       .filter((file) => file.endsWith(".ts") && !file.startsWith("src/testing/"))
@@ -47,7 +49,7 @@ describe("a server that was started for real", () => {
     ]);
   });
 
-  it("answers no call of the control on its AdminServer", async () => {
+  it("does not expose the control API on its AdminServer", async () => {
     const server = await startServer({ config: { "admin.serverPort": 0 } });
     try {
       const calls = [

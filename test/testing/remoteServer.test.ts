@@ -10,7 +10,7 @@ const refusal = (act: Promise<unknown>): Promise<string> =>
     (error: Error) => error.message,
   );
 
-describe("a test server that is reached by its control", () => {
+describe("a test server accessed through its control API", () => {
   const token = "secret";
   let server: TestServer;
 
@@ -25,7 +25,7 @@ describe("a test server that is reached by its control", () => {
     return (await fetch(url, { method, headers, ...(body && { body }) })).json();
   };
 
-  it("has spaces with all acts", async () => {
+  it("supports all operations on spaces", async () => {
     const remote = await testServerAt(server.control, { token });
     expect(remote.connectString).to.equal(server.connectString);
     await using space = await remote.space();
@@ -54,7 +54,7 @@ describe("a test server that is reached by its control", () => {
     expect(await remote.tree()).to.deep.equal({});
   });
 
-  it("says what is wrong", async () => {
+  it("reports descriptive errors", async () => {
     const remote = await testServerAt(server.control, { token });
     await using space = await remote.space();
     for (const act of [space.advance(1), space.server(1).stop(), space.fault({ do: "slow-disk", ms: 1 })].map(
@@ -67,7 +67,7 @@ describe("a test server that is reached by its control", () => {
     expect(await refusal(testServerAt(undefined))).to.match(/^the control is missing; write /);
   });
 
-  it("takes the id of a session in each form that a client has, and never for its neighbour", async () => {
+  it("accepts a session ID in every client format without confusing it with an adjacent ID", async () => {
     const neighbour = await EngineClient.connect(server.connectString);
     const client = await connectClient(server.connectString);
     const id = client.sessionId;
@@ -79,7 +79,8 @@ describe("a test server that is reached by its control", () => {
         expect((await acts.sessions(form)).map((each) => each.id)).to.deep.equal([`0x${hex}`]);
     expect(await refusal(remote.expire(Number(id)))).to.contain("has lost digits");
 
-    // As Python, Java and Go write it. Of two ids in a row, at least one is no double.
+    // Python, Java and Go write the ID as a JSON integer. At least one of two consecutive IDs cannot be
+    // represented as a double.
     for (const each of [neighbour.raw.sessionId, id])
       for (const json of [`${each}`, `[${each}, "password"]`]) {
         await call("POST", `${server.control}/faults`, `{"do":"reset","on":{"session": ${json}}}`);

@@ -4,7 +4,7 @@ import { until } from "../../src/testing/engine/until.ts";
 import { startTestServer, type TestServer, type TestSpace } from "../../src/testing/startTestServer.ts";
 import { EngineClient, Op } from "./engine/engineClient.ts";
 
-/** The ports of a space without its root, for a client that writes its own bytes. */
+/** Returns a space's addresses without the chroot, for use with a raw client. */
 const portOf = ({ connectString }: TestSpace): string => connectString.split("/")[0];
 const refusal = (act: Promise<unknown>): Promise<string> =>
   act.then(
@@ -32,7 +32,7 @@ describe("two spaces on one server", () => {
 
   after(() => server.stop());
 
-  it("have znodes of their own, under the paths that their clients see", async () => {
+  it("have separate znodes, addressed by the paths that their clients see", async () => {
     await using zk = await connect(ours.connectString);
     await theirs.load({ "/a": "theirs" });
     await ours.load({ "/zookeeper/b": "loaded" });
@@ -63,7 +63,7 @@ describe("two spaces on one server", () => {
     await zk.create("/again");
   });
 
-  it("reject a loaded ephemeral znode whose session belongs elsewhere", async () => {
+  it("reject loading an ephemeral znode for a session outside the space", async () => {
     await using own = await connect(ours.connectString);
     await using neighbor = await connect(theirs.connectString);
     await using outsider = await connect(server.connectString);
@@ -84,7 +84,7 @@ describe("two spaces on one server", () => {
     await server.expire("all");
   });
 
-  it("do not get the znodes of a load that was still running when its space was removed", async () => {
+  it("do not keep znodes from a load that was still running when the space was removed", async () => {
     const data = "x".repeat(400_000);
     const loading = ours.load(Object.fromEntries(Array.from({ length: 40 }, (_, i) => [`/n${i}`, data])));
     const { root } = ours;
@@ -93,7 +93,7 @@ describe("two spaces on one server", () => {
     expect(Object.keys(await server.tree(root))).to.deep.equal([]);
   });
 
-  it("have events and hits of their own", async () => {
+  it("have separate events and fault hits", async () => {
     await using zk = await connect(ours.connectString);
     await using other = await connect(theirs.connectString);
     const delayed = await ours.fault({ do: "delay", ms: 1, on: { path: "/a*" }, times: 0 });
@@ -114,7 +114,7 @@ describe("two spaces on one server", () => {
     { do: "error", code: "NoAuth", times: 0 },
     { do: "silence", times: 0 },
   ])
-    it(`keep a fault without a path to themselves: ${JSON.stringify(order)}`, async () => {
+    it(`do not share a fault that has no path: ${JSON.stringify(order)}`, async () => {
       const early = await EngineClient.connect(portOf(theirs));
       const fault = await ours.fault(order);
       const others = [early, await EngineClient.connect(portOf(theirs))];
@@ -133,7 +133,7 @@ describe("two spaces on one server", () => {
       own.close();
     });
 
-  it("silence, cut and expire their own sessions alone", async () => {
+  it("silence, disconnect and expire only their own sessions", async () => {
     const [own, other] = await Promise.all([ours, theirs].map((each) => EngineClient.connect(portOf(each))));
     await own.create(`${ours.root}/mine`, 1);
     expect(await ours.sessions()).to.have.lengthOf(1);
@@ -150,7 +150,7 @@ describe("two spaces on one server", () => {
     for (const client of [own, other]) client.close();
   });
 
-  it("keep a session that comes back by the port of the server", async () => {
+  it("keep a session that reconnects through the server's own port", async () => {
     const first = await EngineClient.connect(portOf(ours));
     first.close();
     const again = await EngineClient.again(server.connectString, first);
@@ -158,7 +158,7 @@ describe("two spaces on one server", () => {
     expect(await again.get(ours.root)).to.equal(null);
   });
 
-  it("feel the faults, the reset and the rollback of the whole server, and stay", async () => {
+  it("are affected by server-wide faults, resets and rollbacks, but survive them", async () => {
     await using zk = await connect(ours.connectString);
     const fault = await server.fault({ do: "error", code: "NoAuth", on: { path: `${ours.root}/a` } });
     await refusal(zk.create("/a"));
@@ -173,14 +173,14 @@ describe("two spaces on one server", () => {
     expect(await server.tree()).to.have.keys(ours.root, `${ours.root}/a`, theirs.root, later.root);
   });
 
-  it("refuse what all of them share", async () => {
+  it("reject operations on shared resources", async () => {
     const advice = "which all spaces share; start a test server of its own for this test";
     expect(await refusal(ours.fault({ do: "full-disk" }))).to.equal(`full-disk strikes a disk, ${advice}`);
     expect(await refusal(ours.advance(1))).to.equal(`advance moves the clock, ${advice}`);
     expect(() => ours.server(1)).to.throw(advice);
   });
 
-  it("leave nothing when they are removed", async () => {
+  it("leave nothing behind when they are removed", async () => {
     const client = await EngineClient.connect(portOf(ours));
     await ours.load({ "/a/b": "" });
     await ours.fault({ do: "silence" });
@@ -197,14 +197,14 @@ describe("two spaces on one server", () => {
 });
 
 describe("a space", () => {
-  it("leaves a znode alone that has the name of its root", async () => {
+  it("does not touch an existing znode with the same name as its root", async () => {
     await using server = await startTestServer();
     await server.load({ "/space-1/a": "kept" });
     await (await server.space()).remove();
     expect(await server.tree()).to.deep.equal({ "/space-1": "", "/space-1/a": "kept" });
   });
 
-  it("has a port for each server, and does not hold up their end", async () => {
+  it("has a port for each server and does not block their shutdown", async () => {
     const server = await startTestServer({ servers: 3 });
     const space = await server.space();
     const leader = server.servers.findIndex(({ isLeader }) => isLeader);
@@ -220,7 +220,7 @@ describe("a space", () => {
     expect(await refusal(server.space())).to.equal("the test server has stopped; start another one");
   });
 
-  it("gets the same chaos, whatever other spaces have done", async () => {
+  it("gets the same chaos faults regardless of activity in other spaces", async () => {
     await using server = await startTestServer({ chaos: 7 });
     const struckAt = async (): Promise<number> => {
       await using space = await server.space();

@@ -3,7 +3,7 @@ import { connect } from "../../src/client/node/nodeClient.ts";
 import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { freePortsInARow } from "../support/freePorts.ts";
 
-describe("options of startTestServer", () => {
+describe("startTestServer options", () => {
   for (const [options, message] of [
     ['{"clock":"virtuel"}', /^clock is "virtuel"; write "real" or "virtual"$/],
     ['{"port":"3023a"}', /^port is "3023a"; write a port, such as 2181, or 0 for any free one$/],
@@ -15,7 +15,7 @@ describe("options of startTestServer", () => {
     ['{"tickTime":100}', /^startTestServer has no option tickTime; write config: \{ "tickTime": … \}$/],
     ["[]", /^startTestServer takes an object with servers, port/],
   ] as const)
-    it(`are refused with what to write instead: ${options}`, async () => {
+    it(`are rejected with a suggested correction: ${options}`, async () => {
       const error = await startTestServer(JSON.parse(options)).then(
         (server) => server.stop(),
         (reason: Error) => reason.message,
@@ -23,7 +23,7 @@ describe("options of startTestServer", () => {
       expect(error).to.match(message);
     });
 
-  it("may have numbers as the text of variables", async () => {
+  it("accept numbers as strings, as read from environment variables", async () => {
     const port = await freePortsInARow(2, [0]);
     const server = await startTestServer(JSON.parse(`{"servers":"2","port":"${port}"}`));
     expect(server.connectString).to.equal(`127.0.0.1:${port},127.0.0.1:${port + 1}`);
@@ -32,8 +32,8 @@ describe("options of startTestServer", () => {
   });
 });
 
-describe("a session of a test server", () => {
-  it("is named by the id that its client has", async () => {
+describe("a test server session", () => {
+  it("can be addressed by the client's session ID", async () => {
     await using server = await startTestServer();
     await using zk = await connect(server.connectString);
     const lost = await server.fault({ do: "lose-reply", on: { op: "exists", session: zk.session.id } });
@@ -47,8 +47,8 @@ describe("a session of a test server", () => {
   });
 });
 
-describe("the configuration of several test servers", () => {
-  it("has lines with which a member can join again", async () => {
+describe("the configuration of a multi-server test ensemble", () => {
+  it("contains server lines that let a removed member rejoin", async () => {
     await using server = await startTestServer({
       servers: 3,
       config: { reconfigEnabled: true, skipACL: "yes" },

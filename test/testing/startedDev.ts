@@ -15,13 +15,13 @@ interface Announced {
   readonly servers: readonly { readonly id: number; readonly connectString: string }[];
 }
 
-/** What a call of the control was answered with. */
+/** A response from the control API. */
 export interface Answer {
   readonly status: number;
   readonly body: unknown;
 }
 
-/** A built `zabra dev` in a process of its own, called as somebody with `curl` would. */
+/** Runs the built `zabra dev` as a child process and calls it over HTTP, as a user with `curl` would. */
 export class StartedDev {
   readonly process: ChildProcess;
   readonly at: Announced;
@@ -52,7 +52,7 @@ export class StartedDev {
     return new StartedDev(child, lines, errors);
   }
 
-  /** Resolves with the exit code, or the signal. */
+  /** Resolves to the exit code or the terminating signal. */
   async ended(): Promise<number | string | null> {
     const { exitCode, signalCode } = this.process;
     if (exitCode !== null || signalCode !== null) return exitCode ?? signalCode;
@@ -65,7 +65,7 @@ export class StartedDev {
     await this.ended();
   }
 
-  /** Calls the control. A body that is no text is sent as JSON. */
+  /** Calls the control API. A non-string body is sent as JSON. */
   async call(
     method: string,
     path: string,
@@ -78,7 +78,7 @@ export class StartedDev {
     return { status: response.statusCode, body: JSON.parse(await text(response)) };
   }
 
-  /** Calls the control, and throws unless it does what it was asked for. */
+  /** Calls the control API and throws unless the call succeeds. */
   async ask(method: string, path: string, body?: unknown): Promise<unknown> {
     const answer = await this.call(method, path, body);
     if (answer.status !== 200) throw new Error(`${method} ${path}: ${JSON.stringify(answer)}`);

@@ -9,14 +9,14 @@ describe("the timeline", () => {
     for (let n = 1; n <= count; n++) timeline.add({ what: "created", atMs: n, path: `/n${n}` });
   });
 
-  it("numbers events from 1, and begins after the number that somebody has seen", () => {
+  it("numbers events from 1 and returns those after a given number", () => {
     const [first, ...others] = timeline.since(count - 2);
     expect(first).to.deep.equal({ n: count - 1, what: "created", atMs: count - 1, path: `/n${count - 1}` });
     expect(others).to.have.lengthOf(1);
     expect(timeline.since(count)).to.deep.equal([]);
   });
 
-  it("forgets the oldest events, and says so", () => {
+  it("discards the oldest events and reports the gap", () => {
     const [forgotten, next, ...others] = timeline.since(0);
     expect(forgotten).to.include({ what: "forgotten", n: next.n - 1 });
     expect(next).to.include({ what: "created", path: `/n${next.n}` });

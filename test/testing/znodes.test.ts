@@ -33,7 +33,7 @@ describe("the znodes of a test server", () => {
       (error: Error) => error.message,
     );
 
-  it("show the text of queue items, which load accepts too", async () => {
+  it("show the text of queue items, in a format that load also accepts", async () => {
     await using zk = await connect(server.connectString);
     const jobs = queue(zk, "/jobs");
     await jobs.put("resize 17.png");
@@ -50,7 +50,7 @@ describe("the znodes of a test server", () => {
     );
   });
 
-  it("are read as text, as base64, and with the session that owns them", async () => {
+  it("are returned as text or base64, with the owning session if ephemeral", async () => {
     await client.create("/a", "text");
     await client.create("/a/empty");
     await client.create("/a/mine", "x", ephemeral);
@@ -68,7 +68,7 @@ describe("the znodes of a test server", () => {
     expect(await rejection(server.tree("a"))).to.equal('"a" is no path of a znode; write one such as "/a/b"');
   });
 
-  it("are created with their parents, or set", async () => {
+  it("are created with their parents on load, or updated if they exist", async () => {
     await client.create("/a", "old");
     const changed = await client.watchData("/a");
     await server.load({ "/a": "new", "/b/c/d": { data: "deep" } });
@@ -77,7 +77,7 @@ describe("the znodes of a test server", () => {
     expect((await client.getData("/a")).stat.version).to.equal(1);
   });
 
-  it("are loaded so that further sequential ones get free numbers", async () => {
+  it("do not collide with sequential znodes created after a load", async () => {
     for (let i = 0; i < 4; i++) await client.create("/job-", "", sequential);
     const tree = await server.tree();
     await server.reset();
@@ -97,7 +97,7 @@ describe("the znodes of a test server", () => {
     }
   });
 
-  it("are loaded for a session that lives, and for no other", async () => {
+  it("can be loaded as ephemeral only for a live session", async () => {
     const session = `0x${client.sessionId.toString(16)}`;
     await server.load({ "/mine": { data: "x", ephemeral: session } });
     const { stat } = await client.getData("/mine");
@@ -107,14 +107,14 @@ describe("the znodes of a test server", () => {
     expect(await server.tree()).to.have.all.keys("/mine");
   });
 
-  it("are refused in a form that would lose some of them", async () => {
+  it("are rejected if their format would lose data", async () => {
     const load = (form: unknown): Promise<string> => rejection(server.load(form as TreeForm));
     expect(await load(new Map([["/a", "text"]]))).to.match(/^a tree is an object of paths/);
     expect(await load({ "/a": { base64: "AAAAB" } })).to.match(/^\/a: base64 is not base64/);
     expect(await server.tree()).to.deep.equal({});
   });
 
-  it("belong to a session by its id in any form", async () => {
+  it("accept the owning session's ID in any format", async () => {
     const zk = await connect(server.connectString);
     const { id } = zk.session;
     await server.load({ "/a": { ephemeral: String(id) }, "/b": { ephemeral: id } } as unknown as TreeForm);
@@ -122,7 +122,7 @@ describe("the znodes of a test server", () => {
     await zk.close();
   });
 
-  it("go by a reset, which leaves clients connected and zxids rising", async () => {
+  it("are deleted by a reset, which keeps clients connected and zxids increasing", async () => {
     await client.create("/a", "x");
     const first = await client.create("/n-", "", sequential);
     const before = long((await client.getData("/a")).stat.mzxid);
@@ -135,7 +135,7 @@ describe("the znodes of a test server", () => {
     expect(long((await client.getData(second)).stat.mzxid) > before).to.equal(true);
   });
 
-  it("lose their quotas by a reset", async () => {
+  it("lose their quotas on a reset", async () => {
     await server.stop();
     await client.close();
     server = await startTestServer({ config: { enforceQuota: true } });
@@ -154,7 +154,7 @@ describe("the znodes of a test server", () => {
     expect(await client.getChildren("/zookeeper/quota")).to.deep.equal([]);
   });
 
-  it("come back by a rollback: names, data, ACLs, kinds and owners", async () => {
+  it("are restored by a rollback with their names, data, ACLs, types and owners", async () => {
     const readOnly = new zookeeper.ACL(zookeeper.Permission.READ, zookeeper.Id.ANYONE_ID_UNSAFE);
     await client.create("/kept", "kept");
     await client.create("/set", "old");
@@ -185,7 +185,7 @@ describe("the znodes of a test server", () => {
     expect(long((await client.getData("/mine")).stat.ephemeralOwner)).to.equal(client.sessionId);
   });
 
-  it("go on with their versions and sequence numbers after a rollback", async () => {
+  it("keep increasing versions and sequence numbers after a rollback", async () => {
     await client.create("/queue", "a");
     await client.create("/queue/n-", "", sequential);
     await client.setData("/queue", "b");
@@ -204,7 +204,7 @@ describe("the znodes of a test server", () => {
     expect(Number(next.slice(-10))).to.be.greaterThan(Number(last.slice(-10)));
   });
 
-  it("stay away after a rollback if they were ephemeral and their session has ended", async () => {
+  it("are not restored by a rollback if they were ephemeral and their session has ended", async () => {
     const other = await connectClient(server.connectString);
     await other.create("/theirs", "", ephemeral);
     await client.create("/mine", "", ephemeral);
@@ -215,7 +215,7 @@ describe("the znodes of a test server", () => {
     expect(await server.tree()).to.have.all.keys("/mine");
   });
 
-  it("are the same on every server when a call has ended", async () => {
+  it("are identical on every server when a call returns", async () => {
     const engine = await startEngine({ servers: 3 });
     const inside = new SuperClient(engine.members);
     try {
@@ -233,7 +233,7 @@ describe("the znodes of a test server", () => {
     }
   });
 
-  it("are loaded, read, reset and brought back by the ten thousands", async () => {
+  it("can be loaded, read, reset and rolled back in the tens of thousands", async () => {
     const paths = Array.from({ length: slice(100_000) }, (_, index) => `/p${index % 100}/n${index}`);
     await server.load(Object.fromEntries(paths.map((path) => [path, "data"])));
     const id = await server.checkpoint();

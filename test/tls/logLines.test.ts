@@ -13,8 +13,11 @@ import { startServer, type StartedServer } from "../../src/index.ts";
 import { makeCertificate, type TestCertificate } from "../support/certificates.ts";
 import { logTo } from "../support/logTo.ts";
 
-/** What the log tells people whose TLS does not work: which side refuses, why, and which setting helps. */
-describe("log lines about TLS", () => {
+/**
+ * Tests the log messages that help diagnose TLS failures: which side rejected the connection, why, and which
+ * setting fixes it.
+ */
+describe("TLS log messages", () => {
   const ca = makeCertificate({ name: "CA", isCa: true });
   const client = makeCertificate({ name: "client", issuer: ca });
   let folder: string;
@@ -56,7 +59,7 @@ describe("log lines about TLS", () => {
     }
   }
 
-  /** Connects with TLS to a port, and waits for the end of it. */
+  /** Opens a TLS connection to a port and waits for it to close. */
   async function dial(port: number, options: ConnectionOptions = {}): Promise<void> {
     const own = { key: client.keyPem, cert: client.certPem };
     const socket = connectTls({ port, host: "127.0.0.1", rejectUnauthorized: false, ...own, ...options });
@@ -71,7 +74,7 @@ describe("log lines about TLS", () => {
     await once(socket, "close");
   }
 
-  it("name the side that refuses, and the setting that helps", async () => {
+  it("name the side that rejected the handshake and the setting that fixes it", async () => {
     await start(makeCertificate());
     const refused = "TLS connection from 127.0.0.1 refused: ";
     const cases: [ConnectionOptions, RegExp][] = [
@@ -107,11 +110,11 @@ describe("log lines about TLS", () => {
     [70, /the client refuses the versions of TLS .*ssl\.enabledProtocols/],
   ];
   for (const [code, expected] of alerts) {
-    it(`tell who sent alert ${code}`, async () => {
+    it(`identify the sender of alert ${code}`, async () => {
       await start(makeCertificate());
       const raw = connect(server.securePort, "127.0.0.1");
       raw.on("error", () => undefined);
-      // The client's first words are real ones; Node itself would not send an alert.
+      // Send a real ClientHello, then write the alert manually, because Node would not send one.
       const write = (chunk: Buffer, _: unknown, done: () => void): void => void raw.write(chunk, done);
       const hello = connectTls({
         socket: new Duplex({ read: () => undefined, write }),
@@ -125,7 +128,7 @@ describe("log lines about TLS", () => {
     });
   }
 
-  it("tell TLS and HTTP on the plain port, and plain text on the TLS port", async () => {
+  it("report TLS or HTTP on the plaintext port, and plaintext on the TLS port", async () => {
     await start(makeCertificate());
     await dial(server.port);
     await line(/a client speaks TLS on the port without TLS; .*secureClientPort/);
@@ -138,7 +141,7 @@ describe("log lines about TLS", () => {
     expect(lines.join()).to.not.include("jute.maxbuffer");
   });
 
-  it("tell a proxy what to leave out, on both ports", async () => {
+  it("advise disabling the PROXY protocol, on both ports", async () => {
     for (const header of ["PROXY TCP4 192.0.2.1 192.0.2.2 56324 2181\r\n", "\r\n\r\n\0\r\nQUIT\n!\u0011"]) {
       await start(makeCertificate());
       await say(server.port, header);
@@ -149,7 +152,7 @@ describe("log lines about TLS", () => {
     }
   });
 
-  it("come once in a while, however often a client tries", async () => {
+  it("are rate-limited when a client keeps retrying", async () => {
     await start(makeCertificate());
     for (let tries = 0; tries < 5; tries++) {
       await dial(server.port);
@@ -158,18 +161,18 @@ describe("log lines about TLS", () => {
     expect(lines.filter((text) => text.includes("speaks"))).to.have.length(2);
   });
 
-  it("name a certificate that has ended", async () => {
+  it("identify an expired certificate", async () => {
     await start(makeCertificate({ until: "2021" }));
     await line(/ssl\.keyStore\.location=.*own\.pem: key "key": its certificate has expired on 2021-01-01/);
   });
 
-  it("say that changed stores need a restart, or client.certReload", async () => {
+  it("report that changed stores require a restart or client.certReload", async () => {
     await start(makeCertificate());
     writeFileSync(join(folder, "own.pem"), makeCertificate().pem);
     await line(/ssl\.keyStore or trustStore have changed: .*client\.certReload=true/);
   });
 
-  it("name a certificate that is signed with SHA-1, which is served all the same, and its clients", async () => {
+  it("warn about a SHA-1 server certificate, while SHA-1 clients are still served", async () => {
     await start(makeCertificate({ issuer: ca, hash: "sha1" }));
     await line(/its certificate is too weak .*: it is served all the same.*SHA-256/);
     const weak = makeCertificate({ issuer: ca, hash: "sha1" });
@@ -232,7 +235,7 @@ describe("log lines about TLS", () => {
     });
   });
 
-  it("do not appear for RSA keys of 1024 bits, which server and client accept on every Node", async () => {
+  it("do not appear for 1024-bit RSA keys, which are accepted on every Node version", async () => {
     const { privateKey: key } = generateKeyPairSync("rsa", { modulusLength: 1024 });
     const own = makeCertificate({ issuer: ca, key, hosts: ["127.0.0.1"] });
     await start(own);
@@ -242,17 +245,17 @@ describe("log lines about TLS", () => {
     expect(lines.filter((text) => /weak|refused/.test(text))).to.deep.equal([]);
   });
 
-  it("explain the refusal of a client where there are two authorities of one name", async () => {
+  it("explain the rejection of a client when two CAs have the same name", async () => {
     const other = makeCertificate({ name: "CA", isCa: true });
     writeFileSync(join(folder, "both.pem"), ca.certPem + other.certPem);
     await start(makeCertificate(), { "ssl.trustStore.location": join(folder, "both.pem") });
     const clients = [ca, other].map((issuer) => makeCertificate({ issuer }));
-    // The one that is let in stays until the server stops.
+    // Do not await: the accepted client stays connected until the server stops.
     for (const { keyPem, certPem } of clients) void dial(server.securePort, { key: keyPem, cert: certPem });
     await line(/CERT_SIGNATURE_FAILURE\): ssl\.trustStore has another authority .*authorityKeyIdentifier/);
   });
 
-  it("explain the refusal of a client whose certificate is signed with SHA-1", async () => {
+  it("explain the rejection of a client whose certificate is signed with SHA-1", async () => {
     await start(makeCertificate());
     const weak = makeCertificate({ issuer: ca, hash: "sha1" });
     await dial(server.securePort, { key: weak.keyPem, cert: weak.certPem, ciphers: "DEFAULT:@SECLEVEL=0" });

@@ -38,7 +38,7 @@ async function tlsSocket(port: number, clientCertificate: boolean): Promise<TLSS
   return socket;
 }
 
-/** The number of whole frames that a record has. Throws if one begins or ends in another record. */
+/** Returns the number of frames in a TLS record. Throws if a frame spans records. */
 function framesIn(record: Buffer): number {
   let count = 0;
   for (let at = 0; at < record.length; at += 4 + record.readInt32BE(at)) {
@@ -71,7 +71,7 @@ describe("the TLS client port", () => {
       "ssl.trustStore.password": password,
     },
   })) {
-    it(`serves a client with a certificate from ${name} stores, and knows it by its subject`, async () => {
+    it(`authenticates a client by its certificate subject, using ${name} stores`, async () => {
       server = await startServer({ config: { ...keys, secureClientPort: 0 } });
       const owner = new RawClient(await tlsSocket(server.securePort, true));
       expect(await owner.connect()).to.equal(true);
@@ -89,7 +89,7 @@ describe("the TLS client port", () => {
     ["ca.pem", "stranger.pem", true],
     ["stranger.pem", "ca.pem", false],
   ] as const)
-    it(`${isAccepted ? "accepts" : "rejects"} a client by ssl.server.trustStore, whatever ssl.trustStore has`, async () => {
+    it(`${isAccepted ? "accepts" : "rejects"} a client based on ssl.server.trustStore, ignoring ssl.trustStore`, async () => {
       const stores = {
         "ssl.trustStore.location": folder + other,
         "ssl.server.trustStore.location": folder + trusted,
@@ -100,7 +100,7 @@ describe("the TLS client port", () => {
       client.close();
     });
 
-  it("has room for clients of an address that has used up the plain port", async () => {
+  it("accepts a client whose address has reached the connection limit on the plaintext port", async () => {
     server = await startServer({ config: { ...pemKeys, secureClientPort: 0, maxClientCnxns: 1 } });
     const plain = await RawClient.open(server.port);
     expect(await plain.connect()).to.equal(true);
@@ -110,7 +110,7 @@ describe("the TLS client port", () => {
     secure.close();
   });
 
-  it("gives the subject named X509AuthenticationProvider.superUser every right", async () => {
+  it("grants all permissions to the subject in X509AuthenticationProvider.superUser", async () => {
     server = await startServer({
       config: { ...pemKeys, secureClientPort: 0, "X509AuthenticationProvider.superUser": subject },
     });
@@ -125,13 +125,13 @@ describe("the TLS client port", () => {
     admin.close();
   });
 
-  it("closes on a client without a certificate", async () => {
+  it("disconnects a client that has no certificate", async () => {
     server = await startServer({ config: { ...pemKeys, secureClientPort: 0 } });
     const refused = new RawClient(await tlsSocket(server.securePort, false));
     expect(await refused.connect()).to.equal(false);
   });
 
-  it("counts handshakes that fail, and those beyond the limit", async () => {
+  it("counts failed handshakes and handshakes over the limit", async () => {
     server = await startServer({
       config: {
         ...pemKeys,
@@ -157,12 +157,12 @@ describe("the TLS client port", () => {
     expect(Number(/^zk_auth_failed_count\t(\d)$/m.exec(text)?.[1])).to.be.at.least(1);
   });
 
-  it("begins a TLS record with the last frame of all that it sends at once", async () => {
+  it("sends the last frame of each batch in a separate TLS record", async () => {
     server = await startServer({ config: { ...pemKeys, secureClientPort: 0 } });
     const socket = await tlsSocket(server.securePort, true);
     const client = new RawClient(socket);
     await client.connect();
-    // Node hands over what it decrypts record by record.
+    // Node emits decrypted data one record at a time.
     const records: Buffer[] = [];
     socket.on("data", (record: Buffer) => records.push(record));
     const asked = [...Array(50).keys()].map((n) => client.ask(n + 1, 4, text("/"), Buffer.from([0])));
@@ -171,12 +171,13 @@ describe("the TLS client port", () => {
     expect(frames.reduce((sum, count) => sum + count)).to.equal(asked.length);
     // The requests arrive together, so most replies share a record.
     expect(records.length).to.be.below(asked.length / 2);
-    // A client that reads one frame for each signal of its socket would wait for the rest of the last record.
+    // A client that reads one frame per socket readiness event would never read further frames in the last
+    // record.
     expect(frames.at(-1)).to.equal(1);
     client.close();
   });
 
-  it("answers four-letter words inside TLS", async () => {
+  it("answers four-letter commands over TLS", async () => {
     server = await startServer({
       config: { ...pemKeys, secureClientPort: 0, "4lw.commands.whitelist": "*" },
     });
@@ -188,7 +189,7 @@ describe("the TLS client port", () => {
     expect(Buffer.concat(chunks).toString()).to.match(/Mode: standalone/);
   });
 
-  it("takes plain and TLS clients on one port with client.portUnification", async () => {
+  it("accepts plaintext and TLS clients on one port with client.portUnification", async () => {
     server = await startServer({
       config: {
         ...pemKeys,

@@ -15,13 +15,13 @@ import { fileURLToPath, join } from "../support/portablePaths.ts";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const folder = join(root, "node_modules", ".cache", "zabra", `muted-${process.pid}`);
 
-/** Stands in each module of the muted program. Its errors and its messages of a start all say "x". */
+/** Prepended to every module of the muted program. Replaces all error and startup messages with "x". */
 const muted = `
 class MutedError extends Error { constructor(_text, options) { super("x", options); } }
 const muted = (events, name) => (_text, ...about) => events[name]("x", ...about);
 `;
 
-/** Builds the program, with or without its texts. */
+/** Builds the program, with or without its message texts. */
 async function buildProgram(isMuted: boolean): Promise<string> {
   const outfile = join(folder, isMuted ? "muted.mjs" : "plain.mjs");
   const mute = (source: string): string =>
@@ -53,7 +53,7 @@ async function buildProgram(isMuted: boolean): Promise<string> {
 }
 
 interface Outcome {
-  /** Null if the program did not end by itself. */
+  /** Null if the program was killed. */
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -68,7 +68,10 @@ async function run(program: string, words: readonly string[]): Promise<Outcome> 
   return { code: child.exitCode, stdout, stderr };
 }
 
-/** Returns the length of each file below a folder. The name of the folder with the copies has a time in it. */
+/**
+ * Returns the size of each file under a directory. Strips the timestamp from the name of the pre-repair
+ * backup directory.
+ */
 function lengthsIn(path: string): unknown {
   return readdirSync(path, { recursive: true, encoding: "utf8" })
     .map((name) => [name.replace(/(before-repair-)[\dT-]+/, "$1"), statSync(join(path, name))] as const)
@@ -76,7 +79,7 @@ function lengthsIn(path: string): unknown {
     .toSorted((one, other) => one.localeCompare(other));
 }
 
-describe("without its texts, the program does the same", function () {
+describe("the program behaves the same with its messages muted", function () {
   this.timeout(300_000);
   let programs: readonly string[] = [];
 
@@ -86,7 +89,7 @@ describe("without its texts, the program does the same", function () {
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  /** Runs both programs, and expects of the muted one what the other does. Returns that. */
+  /** Runs both programs, asserts that their results are equal, and returns the result. */
   async function compare<T>(act: (program: string) => Promise<T>): Promise<T> {
     const [plain, silent] = await Promise.all(programs.map(act));
     expect(silent).to.deep.equal(plain);
@@ -129,7 +132,7 @@ describe("without its texts, the program does the same", function () {
     const moments = [
       ["--time", new Date(changedMs).toISOString()],
       ["--zxid", `0x${(newest.zxid - 3n).toString(16)}`],
-      // The only snapshot before it has later transactions than its name says.
+      // The only earlier snapshot is fuzzy: it contains transactions after the zxid in its name.
       ["--zxid", "0x17d7"],
     ];
     const codes: unknown[] = [];
@@ -167,7 +170,7 @@ describe("without its texts, the program does the same", function () {
     [21, "a missing snapshot", "", "snapbad_no_snapshot/data"],
   ];
   for (const [exitCode, name, lines, set = "snap_checked/data"] of sliceOf(ends))
-    it(`when a start ends for ${name}`, async () => {
+    it(`when startup fails because of ${name}`, async () => {
       const code = await compare((program) =>
         withCopy(set, async (copy) => {
           const file = join(copy, "zoo.cfg");
@@ -184,7 +187,7 @@ describe("without its texts, the program does the same", function () {
     ["restore", "/nowhere"],
     ["export", "/a", "/b"],
   ])
-    it(`when it refuses "zabra ${words.join(" ")}"`, async () => {
+    it(`when it rejects "zabra ${words.join(" ")}"`, async () => {
       const code = await compare(async (program) => (await run(program, words)).code);
       expect(code).not.to.equal(0);
     });

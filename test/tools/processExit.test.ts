@@ -45,7 +45,7 @@ describe("the output of a command", () => {
   });
 
   for (const words of [["--help"], ["version"], ["--memory", "--print-config"], ["doctor", "--help"]]) {
-    it(`may go to a closed pipe: zabra ${words.join(" ")}`, async () => {
+    it(`may be written to a closed pipe: zabra ${words.join(" ")}`, async () => {
       const child = spawnTool(...words);
       child.stdout.destroy();
       const [stderr] = await Promise.all([text(child.stderr), once(child, "close")]);

@@ -3,20 +3,20 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { programWords } from "../support/programWords.ts";
 
-/** How a tool has ended. */
+/** The exit code and output of a CLI run. */
 export interface ToolOutcome {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** Starts `zabra` with these words in a process of its own. Its streams are pipes. */
+/** Starts `zabra` with these arguments as a child process with piped stdio. */
 export function spawnTool(...words: string[]): ChildProcessWithoutNullStreams {
   const env = { PATH: process.env["PATH"] };
   return spawn(process.execPath, [...programWords, ...words], { env });
 }
 
-/** Starts `zabra` without standard input, and collects what it writes. */
+/** Starts `zabra` with empty standard input and collects its output. */
 export function startTool(...words: string[]): { child: ChildProcess; outcome: Promise<ToolOutcome> } {
   const child = spawnTool(...words);
   child.stdin.end();

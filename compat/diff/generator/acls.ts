@@ -4,10 +4,10 @@ import { pick, pickWeighted } from "./choose.ts";
 import { openAcl } from "./model.ts";
 import type { Sequence } from "./sequence.ts";
 
-/** Digest users, as auth sends them. */
+/** Digest credentials, in the format sent in an auth request. */
 export const users = ["anna:1", "ben:2"];
 
-/** The id that a digest user has in ACL lists. */
+/** Returns a digest user's ID as it appears in ACLs. */
 export function digestId(user: string): string {
   return `${user.split(":")[0]}:${createHash("sha1").update(user).digest("base64")}`;
 }
@@ -55,7 +55,7 @@ const bad: readonly AclText[] = [
   [world(31), { perms: 1, scheme: "x509", id: "CN=a" }],
 ];
 
-/** Open to all as a rule; else one that some callers fail, or one that no server takes. */
+/** Usually returns the open ACL. Otherwise returns an ACL that denies some callers, or an invalid ACL. */
 export function anyAcl({ random }: Sequence, open = 0.8): AclText {
   if (random.chance(open)) return openAcl;
   return pickWeighted<() => AclText>(random, [

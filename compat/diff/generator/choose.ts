@@ -1,6 +1,6 @@
 import type { SeededRandom } from "../../../test/simulation/random.ts";
 
-/** One of the items, each as likely. */
+/** Picks an item uniformly at random. */
 export function pick<T>(random: SeededRandom, items: readonly T[]): T {
   if (items.length === 0) throw new RangeError("nothing to pick from");
   return items[random.below(items.length)];
@@ -8,7 +8,7 @@ export function pick<T>(random: SeededRandom, items: readonly T[]): T {
 
 export type Weighted<T> = readonly (readonly [weight: number, item: T])[];
 
-/** One of the items, as likely as its weight says. At least one must have a weight. */
+/** Picks an item with probability proportional to its weight. At least one weight must be positive. */
 export function pickWeighted<T>(random: SeededRandom, items: Weighted<T>): T {
   const sum = items.reduce((total, [weight]) => total + weight, 0);
   let at = random.next() * sum;

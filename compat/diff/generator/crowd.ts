@@ -6,7 +6,10 @@ import type { ModelConn, Sequence } from "./sequence.ts";
 
 const childrenMax = 60;
 
-/** Many children of one node at once, some of them gone again: orders by hash, tables that double. */
+/**
+ * Creates many children under one node and deletes some of them, to exercise hash ordering and hash table
+ * resizing.
+ */
 export function crowd(sequence: Sequence, conn: ModelConn): void {
   const { random } = sequence;
   const parent = existing(sequence);

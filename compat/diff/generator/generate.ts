@@ -53,17 +53,20 @@ const scenes: Weighted<Scene> = [
 const connsMax = 4;
 const stepsMin = 6;
 const stepsMax = 40;
-/** Now and then, for what needs a history. */
+/** Step limit for the occasional long sequence, which finds bugs that need more history. */
 const longStepsMax = 200;
-/** jute.maxbuffer as it is by default. */
+/** The default jute.maxbuffer. */
 const frameBytesMax = 0xfffff;
 const oddXids = [0, -2, -4, -8, 1, 2 ** 31 - 1, -(2 ** 31)];
 
-/** The sequence of that seed: always the same. `oddContainers`: requests that spoil a folder for the other side, too. */
+/**
+ * Generates the sequence for a seed deterministically. With `oddContainers`, it also includes requests after
+ * which the other implementation cannot cleanly open the data directory.
+ */
 export function generate(seed: number, oddContainers: boolean): Sequence {
   const sequence = new Sequence(seed, oddContainers);
   const { random } = sequence;
-  // Each sequence does some things more often than others, so that rare things meet.
+  // Skew the weights for each sequence, so that rare operations occur together.
   const makers = requestMakers.map(
     ([weight, make]) => [weight * pick(random, [0.1, 1, 1, 4]), make] as const,
   );
@@ -77,7 +80,7 @@ export function generate(seed: number, oddContainers: boolean): Sequence {
   return sequence;
 }
 
-/** Data near the longest frame that a server takes, and beyond it; then what has become of the node. */
+/** Writes data near or above the maximum frame size. If the frame fits, reads the node back. */
 function large(sequence: Sequence, conn: ModelConn): void {
   const { random } = sequence;
   const { path } = writes.setData(sequence);
@@ -95,7 +98,7 @@ function large(sequence: Sequence, conn: ModelConn): void {
     ]);
 }
 
-/** A request, now and then with bytes missing or behind it, or with an odd xid. */
+/** Sends one request, occasionally truncated, with trailing bytes, or with an unusual xid. */
 function single(sequence: Sequence, conn: ModelConn, any: RequestMaker): void {
   const { random } = sequence;
   const request = any(sequence, conn);
@@ -108,7 +111,7 @@ function single(sequence: Sequence, conn: ModelConn, any: RequestMaker): void {
   sequence.send(conn, [Object.assign({}, request, spoil)]);
 }
 
-/** Several requests in one write. */
+/** Sends several requests in a single socket write. */
 function pipeline(sequence: Sequence, conn: ModelConn, any: RequestMaker): void {
   const count = 2 + sequence.random.below(sequence.random.chance(0.05) ? 40 : 5);
   sequence.send(

@@ -1,18 +1,18 @@
 import type { AclEntry, AclText, CreateFields, MultiOp, PlainRequest } from "../steps.ts";
 
-/** What the generator believes about a znode. */
+/** The generator's model of a znode. */
 export interface ModelNode {
   version: number;
   aversion: number;
-  /** Creates below it: the next sequence number. */
+  /** Number of children created so far, which is the next sequence number. */
   creates: number;
   children: number;
   acl: readonly AclEntry[];
-  /** The session that owns an ephemeral. */
+  /** The session that owns the node, if it is ephemeral. */
   readonly owner: number | null;
 }
 
-/** Who asks: the session and the ids of its connection. */
+/** The sender of a request: its session and the auth IDs of its connection. */
 export interface Caller {
   readonly session: number;
   readonly ids: readonly { readonly scheme: string; readonly id: string }[];
@@ -27,12 +27,12 @@ export function parentOf(path: string): string {
 }
 
 /**
- * The tree as the generator believes it to be. It steers towards requests that mean something and decides nothing: where
- * it is wrong, requests only become less interesting.
+ * The generator's model of the tree. It only steers generation toward meaningful requests and is not used as
+ * an oracle, so an inaccurate model just makes the requests less interesting.
  */
 export class Model {
   readonly nodes = new Map<string, ModelNode>();
-  /** Paths that were there once. */
+  /** Paths of deleted nodes. */
   readonly removed: string[] = [];
 
   constructor() {
@@ -63,7 +63,7 @@ export class Model {
     );
   }
 
-  /** Takes over what the request would do, if it would. */
+  /** Applies the request to the model if it is expected to succeed. */
   apply(request: PlainRequest | MultiOp, caller: Caller): void {
     switch (request.op) {
       case "create":
@@ -95,7 +95,7 @@ export class Model {
     }
   }
 
-  /** The session is over, and its ephemerals with it. */
+  /** Removes the ephemeral nodes of a session that has ended. */
   endSession(session: number): void {
     for (const path of this.ephemerals(session)) this.#remove(path);
   }
@@ -138,7 +138,7 @@ export class Model {
   }
 }
 
-/** The list with `auth` replaced by the caller's ids. */
+/** Returns the ACL with `auth` entries replaced by the caller's IDs. */
 function expanded(acl: AclText, caller: Caller): readonly AclEntry[] {
   return (acl ?? []).flatMap((entry) =>
     entry.scheme === "auth"

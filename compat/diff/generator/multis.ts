@@ -5,7 +5,7 @@ import { Model } from "./model.ts";
 import type { ModelConn, Sequence } from "./sequence.ts";
 import * as writes from "./writes.ts";
 
-/** Each operation is chosen for the tree that the ones before it leave behind. */
+/** Generates a multi. Each operation is chosen against the tree as modified by the preceding operations. */
 export function multi(sequence: Sequence, conn: ModelConn): PlainRequest {
   const { random } = sequence;
   const ahead = Object.create(sequence, { model: { value: copyOf(sequence.model) } }) as Sequence;
@@ -27,7 +27,7 @@ export function multi(sequence: Sequence, conn: ModelConn): PlainRequest {
   return { op: "multi", ops, ...(random.chance(0.01) ? { noEnd: true } : {}) };
 }
 
-/** Operations that a multi may not hold. */
+/** Generates an operation that is not allowed in a multi. */
 function strayOp(sequence: Sequence): MultiOp {
   return pickWeighted<(from: Sequence) => MultiOp>(sequence.random, [
     [1, writes.setAcl],

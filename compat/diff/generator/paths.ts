@@ -1,11 +1,14 @@
 import type { Sequence } from "./sequence.ts";
 import { pick, pickWeighted } from "./choose.ts";
 
-/** Few, so that they meet; some are the begin of others, and Aa and BB have one hash. */
+/**
+ * A small set of names, so that requests collide. Some are prefixes of others, and Aa and BB have the same
+ * hash code.
+ */
 const names = ["a", "ab", "abc", "b", "c", "Aa", "BB", "a b", "é", "..."];
 const depthMax = 5;
 
-/** What no znode can be called, and what only looks like it. */
+/** Invalid paths, plus some valid special cases. */
 const badPaths: readonly (string | null)[] = [
   null,
   "",
@@ -26,12 +29,12 @@ const badPaths: readonly (string | null)[] = [
   "/zookeeper/config",
 ];
 
-/** A node that is there. */
+/** Returns the path of an existing node. */
 export function existing({ random, model }: Sequence): string {
   return pick(random, model.paths());
 }
 
-/** A child of a node that is there, often not there itself. */
+/** Returns a child path of an existing node. The child itself often does not exist. */
 export function child(sequence: Sequence): string {
   const { random, model } = sequence;
   const parents = model.paths().filter((path) => path.split("/").length < depthMax);
@@ -48,7 +51,7 @@ function orphan(sequence: Sequence): string {
 
 const bad = ({ random }: Sequence): string | null => pick(random, badPaths);
 
-/** A path for a request that wants a node: mostly one that is there. */
+/** Returns a path for a request that operates on a node, usually an existing one. */
 export function target(sequence: Sequence): string | null {
   return pickWeighted(sequence.random, [
     [70, existing],
@@ -59,7 +62,7 @@ export function target(sequence: Sequence): string | null {
   ])(sequence);
 }
 
-/** A path for a request that makes a node. */
+/** Returns a path for a create request. */
 export function place(sequence: Sequence): string | null {
   return pickWeighted(sequence.random, [
     [70, child],
@@ -70,7 +73,7 @@ export function place(sequence: Sequence): string | null {
   ])(sequence);
 }
 
-/** A path to be watched; watches take any. */
+/** Returns a path to watch. The node does not need to exist. */
 export function watchable(sequence: Sequence): string {
   return pickWeighted(sequence.random, [
     [60, existing],

@@ -17,7 +17,7 @@ const limits: readonly (string | null)[] = [
   "",
 ];
 
-/** Sets a quota on a node that is there, changes one, or takes one away. */
+/** Sets a quota on an existing node, or changes or removes a quota. */
 export function quota(sequence: Sequence, conn: ModelConn): void {
   const { random, model } = sequence;
   const limited = [...model.nodes.keys()].filter((path) => path.endsWith("/zookeeper_limits"));

@@ -3,7 +3,7 @@ import { pick } from "./choose.ts";
 import { existing, target } from "./paths.ts";
 import type { ModelConn, Sequence } from "./sequence.ts";
 
-/** exists, getData or a list of children; half of them leave a watch. */
+/** Generates an exists, getData or getChildren request. Half of them set a watch. */
 export function watchingRead(sequence: Sequence, conn: ModelConn): ReadRequest {
   const { random } = sequence;
   const op = pick(random, ["exists", "getData", "getChildren", "getChildren2"] as const);
@@ -13,14 +13,17 @@ export function watchingRead(sequence: Sequence, conn: ModelConn): ReadRequest {
   return { op, path, watch };
 }
 
-/** The reads that leave no watch. */
+/** Generates a read that cannot set a watch. */
 export function plainRead(sequence: Sequence): ReadRequest {
   const { random } = sequence;
   const op = pick(random, ["getACL", "getACL", "sync", "getAllChildrenNumber", "whoAmI"] as const);
   return op === "whoAmI" ? { op } : { op, path: target(sequence) };
 }
 
-/** A prefix of text, which need not end where a name ends. */
+/**
+ * Generates a getEphemerals request. Its argument is a string prefix, which may end in the middle of a path
+ * component.
+ */
 export function getEphemerals(sequence: Sequence): ReadRequest {
   const { random } = sequence;
   if (random.chance(0.2)) return { op: "getEphemerals", path: pick(random, [null, "", "/", " ", "$R"]) };

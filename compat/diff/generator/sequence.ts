@@ -4,28 +4,28 @@ import { pick } from "./choose.ts";
 import { withheldBy, type ExclusionName } from "../exclusions.ts";
 import { Model, type Caller } from "./model.ts";
 
-/** A connection as the generator believes it to be. */
+/** The generator's model of a connection. */
 export interface ModelConn extends Caller {
   readonly number: number;
   readonly ids: { readonly scheme: string; readonly id: string }[];
-  /** Paths on which it has asked for watches, to be set again after a reconnect. */
+  /** Paths on which the connection has set watches, to be restored after a reconnect. */
   readonly watched: string[];
 }
 
 export type RequestMaker = (sequence: Sequence, conn: ModelConn) => Request;
 
-/** A sequence under construction: the steps so far, and what they are believed to have led to. */
+/** A sequence under construction: the steps so far and the modeled state after them. */
 export class Sequence {
   readonly random: SeededRandom;
   readonly model = new Model();
   readonly steps: Step[] = [];
   /** Open connections. */
   conns: ModelConn[] = [];
-  /** Sessions without an open connection, each with the connection that it had last. */
+  /** Sessions without an open connection, each represented by its last connection. */
   idle: ModelConn[] = [];
-  /** Exclusions for whose sake a request was left out. */
+  /** Exclusions that caused a request to be omitted. */
   readonly withheld: ExclusionName[] = [];
-  /** Containers by flag or by opcode alone. */
+  /** Whether to create containers using only the flag or only the opcode. */
   readonly oddContainers: boolean;
   #nextConn = 1;
 
@@ -42,7 +42,7 @@ export class Sequence {
     return pick(this.random, this.conns);
   }
 
-  /** Opens a connection with a session of its own. */
+  /** Opens a connection with a new session. */
   openNew(timeoutMs: number): ModelConn {
     const number = this.freshNumber();
     this.steps.push({ kind: "open", conn: number, resume: null, timeoutMs });
@@ -55,20 +55,20 @@ export class Sequence {
     return conn;
   }
 
-  /** The connection is no longer there; its session is. */
+  /** Records that the connection has closed but its session is still alive. */
   parted(conn: ModelConn): void {
     this.conns = this.conns.filter((one) => one !== conn);
     this.idle.push(conn);
   }
 
-  /** The session is over, and its connection with it. */
+  /** Records that the session and its connection have ended. */
   ended(conn: ModelConn): void {
     this.conns = this.conns.filter(({ session }) => session !== conn.session);
     this.idle = this.idle.filter(({ session }) => session !== conn.session);
     this.model.endSession(conn.session);
   }
 
-  /** Sends the requests in one write, but for those that must not be sent, or not together. */
+  /** Sends the requests in a single socket write, omitting or separating those that an exclusion covers. */
   send(conn: ModelConn, requests: readonly Request[], hold = false): void {
     if (requests.length > 1 && this.model.hasQuota()) {
       this.withheld.push("requests below a quota in one write");
@@ -81,7 +81,7 @@ export class Sequence {
     for (const request of sent) if (request.cut === undefined) this.model.apply(request, conn);
   }
 
-  /** Sends what ends the connection and changes nothing else. */
+  /** Sends a request that closes the connection, without applying it to the model. */
   sendLast(conn: ModelConn, request: Request): void {
     this.steps.push({ kind: "send", conn: conn.number, requests: [request] });
   }

@@ -7,10 +7,13 @@ import { setWatches } from "./watches.ts";
 import type { ModelConn, RequestMaker, Sequence } from "./sequence.ts";
 import { superUser } from "../../folders/dumpTree.ts";
 
-/** No session ends by its timeout while a sequence goes on; see `expire` for that. */
+/** Long enough that no session times out during a sequence. See `expire` for session expiration. */
 export const timeoutsMs = [60_000, 61_234, 600_000, 700_000, 2 ** 31 - 1];
 
-/** A digest user, now and then the super user; now and then with requests of the new user in the same write. */
+/**
+ * Authenticates as a digest user or, occasionally, the superuser. Sometimes pipelines the new user's requests
+ * in the same socket write.
+ */
 export function addAuth(sequence: Sequence, conn: ModelConn, any: RequestMaker): void {
   const { random } = sequence;
   const user = random.chance(0.1) ? superUser : pick(random, users);
@@ -21,14 +24,14 @@ export function addAuth(sequence: Sequence, conn: ModelConn, any: RequestMaker):
   sequence.send(conn, [{ op: "auth", scheme: "digest", auth: user }, ...behind]);
 }
 
-/** Now and then requests for behind one that decides what becomes of them. */
+/** Sometimes returns requests to pipeline after a request that determines their outcome. */
 function followers(sequence: Sequence, conn: ModelConn, any: RequestMaker): Request[] {
   const { random } = sequence;
   const count = random.chance(0.3) ? 1 + random.below(4) : 0;
   return Array.from({ length: count }, () => any(sequence, conn));
 }
 
-/** Auth that is refused or changes nothing; a refusal closes the connection. */
+/** Sends an auth request that is rejected or has no effect. A rejection closes the connection. */
 export function oddAuth(sequence: Sequence, conn: ModelConn, any: RequestMaker): void {
   const request = pick<PlainRequest>(sequence.random, [
     { op: "auth", scheme: "ip", auth: "10.1.1.1" },
@@ -57,10 +60,13 @@ function isTaken(request: PlainRequest): boolean {
   );
 }
 
-/** The connection of a session is lost, or taken over by another one, with the right password or without. */
+/**
+ * Reconnects a session after dropping its connection, or takes over the session from another connection, with
+ * or without the correct password.
+ */
 export function reconnect(sequence: Sequence): void {
   const { random } = sequence;
-  // Behind a restart no connection may be left.
+  // After a restart, there may be no open connections.
   const isIdle = sequence.idle.length > 0 && (sequence.conns.length === 0 || random.chance(0.6));
   const old = isIdle ? pick(random, sequence.idle) : sequence.anyConn();
   if (sequence.conns.includes(old) && random.chance(0.5))
@@ -90,7 +96,10 @@ export function reconnect(sequence: Sequence): void {
   }
 }
 
-/** A new session of a client that has seen too much, or that asks in another way. */
+/**
+ * Opens a new session with an unusual connect request, such as one whose last seen zxid is ahead of the
+ * server.
+ */
 export function oddOpen(sequence: Sequence): void {
   const { random } = sequence;
   const number = sequence.freshNumber();
@@ -123,7 +132,7 @@ export function expire(sequence: Sequence): void {
   const conn =
     sequence.idle.length > 0 && random.chance(0.3) ? pick(random, sequence.idle) : sequence.anyConn();
   const number = sequence.freshNumber();
-  // So that there is something to go with the session.
+  // Create an ephemeral node so that the expiration has something to delete.
   if (sequence.conns.includes(conn) && random.chance(0.7))
     sequence.send(conn, [{ op: "create2", path: `$R/mortal${number}`, data: "", acl: openAcl, flags: 1 }]);
   sequence.steps.push({ kind: "expire", conn: number, session: conn.session, silent: random.chance(0.6) });
@@ -133,13 +142,13 @@ export function expire(sequence: Sequence): void {
 export function restart(sequence: Sequence): void {
   sequence.steps.push({ kind: "restart", signal: sequence.random.chance(0.8) ? "SIGKILL" : "SIGTERM" });
   for (const conn of sequence.conns) sequence.parted(conn);
-  // At once as a rule, as clients do.
+  // Usually reconnect immediately, as real clients do.
   while (sequence.idle.length > 0 && sequence.random.chance(0.8)) reconnect(sequence);
 }
 
 const closingTypes = [0, -1, 10, 13, 20, 23, 99, 108, 1000, -2, -12];
 
-/** What no client library sends. */
+/** Sends a request that no client library would send. */
 export function oddRequest(sequence: Sequence, conn: ModelConn): void {
   const { random } = sequence;
   const request = pickWeighted<() => Request>(random, [

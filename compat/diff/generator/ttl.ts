@@ -3,12 +3,12 @@ import { openAcl } from "./model.ts";
 import type { ModelConn, Sequence } from "./sequence.ts";
 
 const ttlMs = 1500;
-/** Together less than the TTL, each more than the time between two looks of the server. */
+/** The pauses total less than the TTL, and each is longer than the server's check interval. */
 const pausesMs = [550, 350];
 
 /**
- * Two nodes with one short TTL, of which the older one is written to before its time is over: so the other one goes
- * first. In which order they went is told by the events of a persistent watch.
+ * Creates two nodes with the same short TTL and writes to the older one before it expires, so the newer one
+ * must expire first. The events of a persistent watch reveal the order of deletion.
  */
 export function ttlScene(sequence: Sequence, conn: ModelConn): void {
   const base = `$R/ttl${sequence.freshNumber()}`;

@@ -10,7 +10,7 @@ export function addWatch(sequence: Sequence, conn: ModelConn): WatchRequest {
   return { op: "addWatch", path, mode: random.chance(0.95) ? random.below(2) : pick(random, [-1, 2]) };
 }
 
-/** Of a watch that is there, mostly. */
+/** Generates a removeWatches or checkWatches request, usually for an existing watch. */
 export function removeOrCheckWatches(sequence: Sequence, conn: ModelConn): WatchRequest {
   const { random } = sequence;
   const path = conn.watched.length > 0 && random.chance(0.8) ? pick(random, conn.watched) : target(sequence);
@@ -27,7 +27,10 @@ function somePaths(sequence: Sequence, known: readonly string[]): readonly strin
   );
 }
 
-/** What a client sends behind a reconnect: the watches of the connection before, `old`. */
+/**
+ * Generates the request that a client sends after a reconnect to restore the watches of its previous
+ * connection, `old`.
+ */
 export function setWatches(sequence: Sequence, old: ModelConn): WatchRequest {
   const { random } = sequence;
   const seen = pickWeighted<Seen>(random, [

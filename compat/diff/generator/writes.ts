@@ -4,12 +4,12 @@ import { pick, pickWeighted } from "./choose.ts";
 import { existing, place, target } from "./paths.ts";
 import type { Sequence } from "./sequence.ts";
 
-/** Longer than any sequence takes. */
+/** Longer than any sequence runs. */
 const longTtlMs = 3_600_000;
 
 const contents = ["", "x", "some data", "é\u0000", "0123456789".repeat(5)];
 
-/** Data of a node: now and then null. */
+/** Returns random node data, occasionally null. */
 export function anyData({ random }: Sequence): string | null {
   return random.chance(0.1) ? null : pick(random, contents);
 }
@@ -18,7 +18,10 @@ function createFields(sequence: Sequence, flags: number): CreateFields {
   return { path: place(sequence), data: anyData(sequence), acl: anyAcl(sequence), flags };
 }
 
-/** create or create2 of any mode that they know, now and then one that they do not. */
+/**
+ * Generates a create or create2 request, usually with a supported mode and occasionally with an unsupported
+ * one.
+ */
 export function create(sequence: Sequence): WriteRequest {
   const { random } = sequence;
   const flags = pickWeighted(random, [
@@ -56,7 +59,7 @@ export function createTtl(sequence: Sequence): WriteRequest {
   return { op: "createTTL", ...createFields(sequence, flags), ttl };
 }
 
-/** -1, the right one, or a wrong one. */
+/** Returns -1, the correct version, or an incorrect version. */
 function anyVersion({ random }: Sequence, right: number): number {
   return pickWeighted(random, [
     [50, -1],
@@ -83,7 +86,8 @@ export function setData(sequence: Sequence): WriteRequest {
 export function setAcl(sequence: Sequence): WriteRequest {
   const path = sequence.random.chance(0.8) ? existing(sequence) : target(sequence);
   const right = sequence.model.nodes.get(path ?? "")?.aversion ?? 0;
-  // The super user's nodes belong to all sequences.
+  // Nodes outside the sequence's root belong to the superuser and are shared by all sequences, so leave their
+  // ACLs unchanged.
   const own = path === null || path.startsWith("$R") ? path : "$R";
   return { op: "setACL", path: own, acl: anyAcl(sequence, 0.3), version: anyVersion(sequence, right) };
 }

@@ -8,7 +8,7 @@ import { mutants, type Mutant, type Patch } from "./mutants.ts";
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const cache = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "zabra", "mutants");
 
-/** The mutant of that name; throws an Error that lists the names there are. */
+/** Returns the mutant with the given name, or throws an Error that lists the available names. */
 export function findMutant(name: string): Mutant {
   const mutant = mutants.find((one) => one.name === name);
   if (mutant === undefined)
@@ -16,7 +16,10 @@ export function findMutant(name: string): Mutant {
   return mutant;
 }
 
-/** Source text of every file that the mutant changes, by full path. Throws unless each patch fits exactly once. */
+/**
+ * Returns the patched source of every file that the mutant changes, keyed by full path. Throws unless each
+ * patch matches exactly once.
+ */
 export function patchedSources({ name, patches }: Mutant): Map<string, string> {
   const sources = new Map<string, string>();
   for (const patch of patches) {
@@ -36,9 +39,9 @@ function patched(name: string, { file, find, replace }: Patch, source: string): 
 }
 
 /**
- * Bundles the program with the mutant's patches and answers its path, to be run by `node`, or by `compat/launch/zabra`
- * if the path is in `ZABRA_PROGRAM`. Built anew each time, in the cache outside the checkout; nothing of it enters the
- * product.
+ * Bundles the server with the mutant's patches and returns the bundle's path. Run it with `node`, or with
+ * `compat/launch/zabra` by setting `ZABRA_PROGRAM` to the path. The bundle is rebuilt every time in a cache
+ * directory outside the checkout, so mutant code never ends up in the product.
  */
 export async function buildMutant(name: string): Promise<string> {
   const program = join(cache, `${name}.mjs`);
@@ -58,7 +61,7 @@ export async function buildMutant(name: string): Promise<string> {
     plugins: [patching(patchedSources(findMutant(name)))],
     logLevel: "warning",
   });
-  // In one step, since another run may be starting the same mutant.
+  // Rename atomically, since another run may be starting the same mutant.
   renameSync(fresh, program);
   return program;
 }

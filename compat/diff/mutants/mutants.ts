@@ -1,20 +1,20 @@
-/** One exact piece of source text, which must be there once, and what stands in its place. */
+/** An exact source fragment, which must occur exactly once, and its replacement. */
 export interface Patch {
-  /** From the root of the repository. */
+  /** Path relative to the repository root. */
   readonly file: string;
   readonly find: string;
   readonly replace: string;
 }
 
-/** A server with one fault that the fuzzer must find. */
+/** A server with one injected bug that the fuzzer must find. */
 export interface Mutant {
   readonly name: string;
-  /** What a client would notice. */
+  /** The bug as a client would observe it. */
   readonly fault: string;
   readonly patches: readonly Patch[];
 }
 
-/** The faults that issue 4 names, in its order. Each is the smallest one of its kind that we could think of. */
+/** The injected bugs. Each is the smallest example of its kind that we could think of. */
 export const mutants: readonly Mutant[] = [
   {
     name: "create-keeps-cversion",
@@ -101,7 +101,7 @@ export const mutants: readonly Mutant[] = [
       {
         file: "src/core/writes/multi.ts",
         find: "const prepared = prepareOp(context, request, op);",
-        // The scheme has no provider, so the id is left out where a list is made of the caller's ids.
+        // The scheme has no provider, so this ID is omitted when an ACL is built from the caller's IDs.
         replace: `const authIds = [...request.authIds, { scheme: "super", id: "" }];
     const prepared = prepareOp(context, txns.length === 1 ? { ...request, authIds } : request, op);`,
       },

@@ -11,7 +11,7 @@ import { Transfers } from "../workloads/transfers.ts";
 import { Watches } from "../workloads/watches.ts";
 import { orElse, patienceMs, until } from "../waiting.ts";
 
-/** All nine workloads at once. */
+/** Runs all nine workloads concurrently. */
 export class Load implements World {
   readonly doors: readonly Door[];
   readonly random: () => number;
@@ -31,7 +31,10 @@ export class Load implements World {
     this.workloads = [this.register, ...others];
   }
 
-  /** The longest time without an acknowledged write, from the first sign of work until the load stops. */
+  /**
+   * The longest interval without an acknowledged write, measured from the first progress until the load
+   * stops.
+   */
   get gapMsMax(): number {
     const isOpen = this.#writtenMs !== null && !this.#isStopped;
     return Math.max(this.#gapMsMax, isOpen ? performance.now() - (this.#writtenMs ?? 0) : 0);
@@ -50,7 +53,7 @@ export class Load implements World {
     this.#writtenMs = performance.now();
   }
 
-  /** Resolves when each workload has done more work, or has found a broken promise and has stopped. */
+  /** Resolves once every workload has either made further progress or stopped after finding a violation. */
   async progress(): Promise<void> {
     const progresses = this.workloads.map((workload) => workload.watchProgress());
     for (const [i, workload] of this.workloads.entries()) {
@@ -59,7 +62,7 @@ export class Load implements World {
     }
   }
 
-  /** Stops the clients and closes their sessions, so that no late request changes the tree any more. */
+  /** Stops the clients and closes their sessions, so that no delayed request can still modify the tree. */
   async stop(): Promise<void> {
     this.#gapMsMax = this.gapMsMax;
     this.#isStopped = true;

@@ -8,15 +8,18 @@ const requestHeaderBytes = 8;
 const replyHeaderBytes = 16;
 const eventXid = -1;
 
-/** What a relay makes of the traffic between clients and a member. Without an answer it passes the original. */
+/**
+ * Hooks that alter the traffic between clients and a member. If a hook returns undefined, the original is
+ * forwarded.
+ */
 export interface Lie {
   request?(request: Request): Request | undefined;
-  /** Is asked only about replies without an error. */
+  /** Called only for successful replies. */
   reply?(request: Request, body: Buffer): Buffer | undefined;
   swallowsEvent?(body: Buffer): boolean;
 }
 
-/** Opens a door on the loopback that leads to a member, and makes the member look as if it had a bug. */
+/** Starts a loopback proxy in front of a member that makes the member appear to have a bug. */
 export async function lyingDoor(door: Door, newLie: () => Lie): Promise<Door> {
   const server = createServer({ noDelay: true }, (socket) => {
     const near = new RawClient(socket);
@@ -47,7 +50,9 @@ export async function lyingDoor(door: Door, newLie: () => Lie): Promise<Door> {
   return { sid: door.sid, host: "127.0.0.1", port };
 }
 
-/** Passes the first frame, which opens the session, as it is, and the others as `change` returns them. */
+/**
+ * Forwards the first frame (the session handshake) unchanged, and passes all later frames through `change`.
+ */
 async function pass(
   from: RawClient,
   to: RawClient,

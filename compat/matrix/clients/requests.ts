@@ -1,6 +1,6 @@
 import { createBody, int, text } from "../../../test/support/rawClient.ts";
 
-/* The requests of the workloads, in bytes of their own making. They share no code with the server. */
+/* Hand-encoded requests for the workloads. They share no code with the server. */
 
 export const Op = {
   create: 1,
@@ -17,7 +17,10 @@ export const Op = {
   closeSession: -11,
 } as const;
 
-/** `lost` stands for each answer that leaves open whether the request takes effect, now or later. */
+/**
+ * `lost` represents any result that leaves it unknown whether the request has taken effect or will take
+ * effect later.
+ */
 export const Code = { ok: 0, lost: -4, noNode: -101, badVersion: -103, nodeExists: -110 } as const;
 
 export const Mode = { persistent: 0, ephemeral: 1, sequential: 2, ephemeralSequential: 3 } as const;
@@ -28,7 +31,7 @@ const multiHeaderBytes = 9;
 export interface Request {
   readonly type: number;
   readonly body: Buffer;
-  /** The watch that the request leaves if it succeeds. */
+  /** The watch that the request sets if it succeeds. */
   readonly watch?: { readonly kind: "data" | "children"; readonly path: string };
 }
 
@@ -67,7 +70,7 @@ export function textAt(body: Buffer, at = 0): string {
   return body.toString("utf8", at + 4, at + 4 + Math.max(0, body.readInt32BE(at)));
 }
 
-/** The versions in the stat that ends a reply. */
+/** Returns the versions from the Stat at the end of a reply. */
 export function versionsOf(body: Buffer): { version: number; cversion: number } {
   const at = body.length - statBytes;
   return { version: body.readInt32BE(at + 32), cversion: body.readInt32BE(at + 36) };
@@ -80,12 +83,12 @@ export function childrenOf(body: Buffer): string[] {
   return names;
 }
 
-/** A server refuses a multi with an error in place of each result. */
+/** Returns whether a multi failed, in which case the server replaces every result with an error. */
 export function isRefusedMulti(body: Buffer): boolean {
   return body.readInt32BE(0) === -1;
 }
 
-/** The results of a multiRead of getData requests. Throws if one is an error. */
+/** Parses the results of a multiRead of getData requests. Throws if any result is an error. */
 export function readsOf(body: Buffer): { data: string; version: number }[] {
   const reads = [];
   for (let at = 0; body[at + 4] === 0;) {
@@ -97,7 +100,7 @@ export function readsOf(body: Buffer): { data: string; version: number }[] {
   return reads;
 }
 
-/** The number that a server has appended to the name of a sequential znode. */
+/** Returns the sequence number that the server appended to the name of a sequential znode. */
 export function sequenceOf(name: string): number {
   return Number(name.slice(-10));
 }

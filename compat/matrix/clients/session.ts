@@ -4,9 +4,9 @@ import { pause } from "../../ensemble/members.ts";
 import { orElse } from "../waiting.ts";
 import { Code, Op, textAt, type Request } from "./requests.ts";
 
-/** A client leaves a server that owes an answer for this long. */
+/** A client disconnects from a server that has not replied within this time. */
 const silenceMsMax = 2000;
-/** No row lasts this long, so a session with this timeout never expires. */
+/** Longer than any matrix row, so a session with this timeout never expires. */
 const longTimeoutMs = 3_600_000;
 const eventXid = -1;
 const pingXid = -2;
@@ -17,7 +17,7 @@ const sessionExpired = -112;
 /** Connection loss, timeout, session expired, session moved, throttled. */
 const uncertainCodes = [-4, -7, sessionExpired, -118, -127];
 
-/** Where clients reach a member. */
+/** A member's client address. */
 export interface Door {
   readonly sid: number;
   readonly host: string;
@@ -27,38 +27,40 @@ export interface Door {
 export interface Watch {
   readonly kind: "data" | "children";
   readonly path: string;
-  /** The place of its event among the frames of the session; Infinity until the event comes. */
+  /**
+   * Index of the watch event among the frames received by the session, or Infinity until the event arrives.
+   */
   firedAt: number;
-  /** The number of the connection that has brought the event. */
+  /** Number of the connection that delivered the event. */
   firedBy: number;
 }
 
 export interface Reply {
   readonly err: number;
   readonly body: Buffer;
-  /** The member that was asked. */
+  /** ID of the member that the request was sent to. */
   readonly sid: number;
   readonly sentMs: number;
   readonly answeredMs: number;
-  /** The place of the reply among the frames of the session. */
+  /** Index of the reply among the frames received by the session. */
   readonly place: number;
-  /** A number that differs for each connection of the session. */
+  /** Identifies the connection. It is unique within the session. */
   readonly connection: number;
   readonly watch: Watch | null;
 }
 
 export interface SessionOptions {
-  /** The session tries them in turn. */
+  /** Server addresses, which the session tries in round-robin order. */
   readonly doors: readonly Door[];
   readonly timeoutMs?: number;
-  /** The session waits for a silent server, as a client with a long timeout does. */
+  /** If true, the session keeps waiting for an unresponsive server, like a client with a long timeout. */
   readonly isPatient?: boolean;
   /**
-   * The session behaves like kazoo: it restarts its xids on each connection, pings after a third of its
-   * timeout, disconnects after two thirds without a reply, and reconnects immediately.
+   * If true, the session behaves like kazoo: it resets its xid on each connection, pings after one third of
+   * the session timeout, disconnects after two thirds without a reply, and reconnects immediately.
    */
   readonly emulatesLibrary?: boolean;
-  /** Hears of each broken promise that needs no workload to see it. */
+  /** Called for each violation that the session can detect without a workload's checker. */
   readonly complain: (message: string) => void;
   readonly onWritten: () => void;
 }
@@ -71,11 +73,11 @@ interface Pending {
 }
 
 /**
- * A session that moves from member to member as the Java client does: it names the last zxid that it has
- * seen, and sets its watches again. It never repeats a request.
+ * A session that fails over between members like the Java client: on reconnect, it sends the last zxid it has
+ * seen and re-registers its watches. It never retries a request.
  */
 export class Session {
-  /** A server has said that the session is closed or has expired. */
+  /** True once a server has reported the session as closed or expired. */
   isOver = false;
   readonly #options: SessionOptions;
   readonly #watches = new Set<Watch>();
@@ -89,11 +91,11 @@ export class Session {
   #lastZxid = 0n;
   #xid = 0;
   #framesCount = 0;
-  /** When the last ping was sent. It is unanswered while this is later than `#heardMs`. */
+  /** Time at which the last ping was sent. The ping is outstanding while this is later than `#heardMs`. */
   #pingSentMs = 0;
   /**
-   * When the last request that got a reply was sent. A library uses the arrival time of the reply, which
-   * would make a stall of this process look like a fault of the server.
+   * Send time of the last request that received a reply. Client libraries use the reply's arrival time, but
+   * that would make a stall in this process look like a server fault.
    */
   #heardMs = 0;
 
@@ -105,12 +107,12 @@ export class Session {
     return this.#link !== null;
   }
 
-  /** The member that responded to the last ConnectRequest. */
+  /** ID of the member that responded to the last ConnectRequest. */
   get sid(): number {
     return this.#sid;
   }
 
-  /** Whether the session is connected and has had a reply within its read timeout. */
+  /** Whether the session is connected and has received a reply within its read timeout. */
   get isResponsive(): boolean {
     return this.#link !== null && performance.now() - this.#heardMs < (this.#timeoutMs * 2) / 3;
   }
@@ -119,12 +121,12 @@ export class Session {
     return this.#options.timeoutMs ?? longTimeoutMs;
   }
 
-  /** Resolves when a member serves the session or reports it as expired. */
+  /** Resolves when a member accepts the session or reports it as expired. */
   async connect(): Promise<void> {
     if (this.#link === null && !this.isOver) await (this.#connecting ??= this.#connect());
   }
 
-  /** Sends a request as soon as a member serves the session. Requests leave in the order of the calls. */
+  /** Sends a request as soon as the session is connected. Requests are sent in call order. */
   async ask(request: Request): Promise<Reply> {
     if (this.#link === null) await this.connect();
     const link = this.#link;
@@ -136,7 +138,7 @@ export class Session {
     return reply;
   }
 
-  /** Asks until there is an answer. Only for requests that may take effect twice. */
+  /** Retries a request until it gets a definite reply. Use only for requests that are safe to apply twice. */
   async insist(request: Request): Promise<Reply> {
     for (;;) {
       const reply = await this.ask(request);
@@ -145,7 +147,10 @@ export class Session {
     }
   }
 
-  /** Returns true if a server acknowledges the end, and false if a server says that it was over before. */
+  /**
+   * Closes the session. Returns true if a server acknowledges the close, or false if a server reports that
+   * the session had already ended.
+   */
   async close(): Promise<boolean> {
     while (!this.isOver) {
       const { err } = await this.ask({ type: Op.closeSession, body: Buffer.alloc(0) });
@@ -157,7 +162,7 @@ export class Session {
     return false;
   }
 
-  /** Ends the connection and leaves the session open. The next request goes to the next member. */
+  /** Closes the connection but leaves the session open. The next request goes to the next member. */
   hangUp(): void {
     this.#link?.close();
     this.#link = null;
@@ -204,7 +209,7 @@ export class Session {
     void this.#listen(link);
   }
 
-  /** Pings until the connection ends or the read timeout passes, and then reconnects. */
+  /** Pings until the connection closes or the read timeout elapses, then reconnects. */
   async #keepAlive(link: RawClient): Promise<void> {
     while (this.#link === link && this.isResponsive) {
       const nowMs = performance.now();
@@ -219,7 +224,7 @@ export class Session {
   }
 
   #watchedPaths(kind: Watch["kind"]): Buffer {
-    // Like a library, it names each path once. A server sends an event for each entry of the list.
+    // List each path only once, as client libraries do. The server sends one event per list entry.
     const paths = new Set([...this.#watches].filter((watch) => watch.kind === kind).map(({ path }) => path));
     return Buffer.concat([int(paths.size), ...[...paths].map((path) => text(path))]);
   }

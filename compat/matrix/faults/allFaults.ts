@@ -4,7 +4,7 @@ import { networkFaults } from "./networkFaults.ts";
 import { operationFaults } from "./operationFaults.ts";
 import { processFaults } from "./processFaults.ts";
 
-/** The rows of the matrix, in their order. The first one shows the figures without a fault. */
+/** The rows of the matrix, in order. The first row is a baseline with no fault. */
 export const allFaults: Faults = {
   none: { strike: ({ hold }) => hold().then(() => "") },
   ...processFaults,

@@ -6,12 +6,12 @@ import { until } from "../waiting.ts";
 import type { Fault, Faults, Scene } from "./fault.ts";
 
 /**
- * Cuts the power of these members at a moment when one of them has written what is not synced. Returns the
- * number of bytes that are lost. `keptShare` tears the unsynced part, see `Disk.losePower`.
+ * Simulates a power loss on the given members while at least one of them has unsynced writes. Returns the
+ * number of bytes lost. `keptShare` simulates a torn write of the unsynced data; see `Disk.losePower`.
  */
 export async function cutPower(some: readonly Member[], keptShare: () => number): Promise<number> {
   await until("a log has bytes that are not synced", async () => {
-    // No sync ends from here on. A server that acknowledges before its sync has time to do so.
+    // Block all syncs, which gives a server that acknowledges writes before syncing them time to do so.
     for (const { disk } of some) disk.set("isStuck", 1);
     await pause(150);
     if (some.some(({ disk }) => disk.hasUnsyncedLog())) return true;
@@ -39,7 +39,7 @@ function powerFault(options: { readonly isEarly?: boolean; readonly isTorn?: boo
   };
 }
 
-/** Sets a control of these disks until each has counted a sync that it has hit. */
+/** Enables a disk fault on the given members until it has affected at least one sync on each of them. */
 async function whileSet(
   { hold }: Scene,
   some: readonly Member[],
@@ -53,7 +53,7 @@ async function whileSet(
   return some.reduce((sum, { disk }) => sum + disk.get(counter), 0);
 }
 
-/** Flips one bit in the middle of a follower's newest file, while the follower is down. */
+/** Flips one bit in the middle of a follower's newest log or snapshot while the follower is stopped. */
 function bitRot(kind: "log" | "snapshot", snapCount: string): Fault {
   return {
     mayNeedHelp: ["apache"],
@@ -78,7 +78,7 @@ function bitRot(kind: "log" | "snapshot", snapCount: string): Fault {
   };
 }
 
-/** Faults of disks and of power. */
+/** Disk and power faults. */
 export const diskFaults: Faults = {
   slowDisks: {
     strike: async (scene) =>

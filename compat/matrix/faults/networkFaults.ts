@@ -2,7 +2,10 @@ import { caughtCount, clearRules, losePackets, resetConnections } from "../machi
 import { until } from "../waiting.ts";
 import { droppedOut, replaced, type Fault, type Faults, type Scene } from "./fault.ts";
 
-/** Clients still reach the old leader. They read there as soon as the new one has taken a write. */
+/**
+ * Builds a fault that disconnects the leader from its peers. Clients can still reach the old leader, and read
+ * from it as soon as the new leader has committed a write.
+ */
 function againstLeader(cut: (scene: Scene) => void, heal = healLinks): Fault {
   return {
     async strike(scene) {
@@ -32,13 +35,14 @@ function healLinks({ cluster }: Scene): void {
   cluster.machines.heal();
 }
 
-/** Faults of the links between members. Clients reach each member all the time. */
+/** Network faults between members. Clients can reach every member at all times. */
 export const networkFaults: Faults = {
   cutOffLeader: againstLeader(({ cluster, leader }) => cluster.machines.isolate([leader.sid])),
   cutOffFollower: againstFollower(({ cluster, follower }) => cluster.machines.isolate([follower.sid])),
   abandonedLeader: {
     needs: ["nft"],
-    // The old leader must outlast the election of the others, also on a slow machine.
+    // The old leader must not step down before the other members finish their election, even on a slow
+    // machine.
     keys: { syncLimit: "20" },
     ...againstLeader(
       ({ cluster, leader }) => cluster.others(leader).forEach((member) => resetConnections(member, leader)),

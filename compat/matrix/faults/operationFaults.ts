@@ -8,7 +8,10 @@ import { replaced, type Faults, type Scene } from "./fault.ts";
 
 const daySeconds = 86_400;
 
-/** Sets the leader's wall clock off by days, and the others' as far the other way. Waits until a write shows it. */
+/**
+ * Shifts the leader's wall clock by `days`, and the other members' clocks by the same amount in the opposite
+ * direction. Waits until a write's timestamp reflects the shift.
+ */
 async function setClocks({ cluster, load }: Scene, days: number): Promise<void> {
   await until(`a write has a time that is off by ${days} days`, async () => {
     const leader = await cluster.leader();
@@ -21,7 +24,7 @@ async function setClocks({ cluster, load }: Scene, days: number): Promise<void> 
   });
 }
 
-/** Asks a member for a reconfiguration, and waits until it shows the voters and the observer. */
+/** Sends a reconfiguration to a member and waits until the config lists the given voters and observer. */
 async function reconfigure(scene: Scene, voters: readonly Member[], observer?: Member): Promise<void> {
   const { cluster, follower, load } = scene;
   const lines = [...voters, ...(observer === undefined ? [] : [observer])].map(
@@ -39,8 +42,9 @@ async function reconfigure(scene: Scene, voters: readonly Member[], observer?: M
 }
 
 /**
- * Clocks are wrong, links are slow and lose packets, and disks are slow. Meanwhile a follower loses power with a
- * torn write, the leader is paused, and its successor is killed as soon as the old leader wakes.
+ * Combines clock skew, network delay, packet loss and slow disks. Under these conditions, a follower loses
+ * power with a torn write, the leader is paused, and the new leader is killed as soon as the old leader
+ * resumes.
  */
 async function allAtOnce(scene: Scene): Promise<string> {
   const { cluster, random, hold } = scene;
@@ -71,7 +75,7 @@ async function allAtOnce(scene: Scene): Promise<string> {
   return `two leaders replaced, ${lostCount} bytes and ${packetsCount} packets lost`;
 }
 
-/** Clocks, the work of operators, and everything together. */
+/** Clock skew, maintenance operations, and a combination of faults. */
 export const operationFaults: Faults = {
   clocks: {
     async strike(scene) {

@@ -19,7 +19,7 @@ async function whilePaused(scene: Scene, member: Member, prove: () => Promise<st
   const readers = await scene.load.register.waitingReaders(member.sid);
   member.signal("SIGSTOP");
   const [proof] = await Promise.all([prove(), scene.hold()]);
-  // The requests wait in the sockets of the member, which finds them when it wakes.
+  // The requests queue up in the member's sockets, and the member reads them when it resumes.
   const reads = readers.read();
   await pause(50);
   member.signal("SIGCONT");
@@ -35,7 +35,7 @@ async function nobodyServes({ cluster }: Scene): Promise<string> {
   return "nobody serves";
 }
 
-/** Sets how many files the server may have open, and returns the limit before. */
+/** Sets the server's open file limit and returns the previous limit. */
 function limitFiles({ server }: Member, limit: string): string {
   const pid = `--pid=${server?.pid}`;
   const before = execFileSync("prlimit", [pid, "--nofile", "--output=SOFT", "--noheadings"]);
@@ -43,7 +43,7 @@ function limitFiles({ server }: Member, limit: string): string {
   return before.toString().trim();
 }
 
-/** Faults of a server's process. */
+/** Faults that affect the server process. */
 export const processFaults: Faults = {
   killedLeader: { strike: (scene) => whileKilled(scene, [scene.leader], () => replaced(scene)) },
   killedFollower: {
@@ -74,14 +74,14 @@ export const processFaults: Faults = {
     async strike({ leader, follower, hold }) {
       const logsCount = (): number => follower.disk.filesOf("log").length;
       const before = limitFiles(leader, "3");
-      // While a follower begins three logs, the leader needs at least one.
+      // In the time it takes a follower to start three new logs, the leader needs to start at least one.
       const enough = logsCount() + 3;
       await until("the leader takes no connection", async () => !(await leader.isServing()));
       await Promise.all([until("a follower begins three logs", () => logsCount() >= enough), hold()]);
       try {
         limitFiles(leader, before);
       } catch {
-        // The server has ended. If it has not, it does not recover, and the row shows that.
+        // The server has exited. If it is still running, it will not recover, and the row will report that.
       }
       return "the leader takes no connection while a new log is due";
     },

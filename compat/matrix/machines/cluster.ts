@@ -4,20 +4,20 @@ import { until } from "../waiting.ts";
 import { Member } from "./member.ts";
 import { PeerRelay, relayHost } from "./peerRelay.ts";
 
-/** A short tick keeps a row short. Small logs make snapshots and new logs frequent. */
+/** A short tickTime keeps rows fast. A low snapCount causes frequent snapshots and log rollovers. */
 const usualKeys = { tickTime: "200", initLimit: "25", syncLimit: "8", snapCount: "1500" };
 
-/** What a fault or a planted bug needs before the members start. */
+/** Setup that a fault or an injected bug requires before the members start. */
 export interface Setup {
-  /** Lines of zoo.cfg. */
+  /** zoo.cfg settings. */
   readonly keys?: Readonly<Record<string, string>>;
-  /** The members reach each other through the relay. */
+  /** Whether traffic between members goes through the relay. */
   readonly isRelayed?: boolean;
-  /** The disks remember what was synced. */
+  /** Whether the disks track synced data, which is required to simulate a power loss. */
   readonly losesPower?: boolean;
 }
 
-/** The members of one row, each on a machine of its own. */
+/** The ensemble for one row. Each member runs on its own simulated host. */
 export class Cluster {
   readonly members: readonly Member[];
   readonly machines: Machines;
@@ -26,7 +26,7 @@ export class Cluster {
 
   constructor({ servers, size, seed }: RowOrder, folder: string, library: string) {
     const sids = Array.from({ length: size }, (_, i) => i + 1);
-    // In a mixed ensemble the seed decides who has the majority.
+    // In a mixed ensemble, the seed determines which implementation has the majority.
     const kindOf = (sid: number): string =>
       servers === "mixed" ? ["apache", "zabra"][(sid + seed) % 2] : servers;
     this.machines = new Machines(sids);
@@ -47,7 +47,7 @@ export class Cluster {
     await until("all members serve for the first time", () => this.allServe());
   }
 
-  /** The value of the member's key `server.N`. */
+  /** Returns the value of the member's `server.N` setting. */
   lineOf(member: Member, role = "participant"): string {
     const peers = [this.#isRelayed ? relayHost : member.host, ...peerPortsOf(member), role];
     return `${peers.join(":")};${member.host}:${member.port}`;
@@ -61,7 +61,7 @@ export class Cluster {
     return this.members.filter((member) => !some.includes(member));
   }
 
-  /** Waits until one of these members leads. */
+  /** Waits until one of the given members is the leader, and returns that member. */
   leader(among = this.members): Promise<Member> {
     return until(`one of the servers ${among.map(({ sid }) => sid).join(", ")} leads`, async () => {
       const modes = await Promise.all(among.map((member) => member.mode()));

@@ -3,7 +3,7 @@ import { closeSync, cpSync, existsSync, mkdirSync, openSync, readdirSync, readFi
 import { readSync, rmSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 
-/** The fields of `struct control` in preload.c, in their order. */
+/** The fields of `struct control` in preload.c, in declaration order. */
 const fields = [
   "syncDelayMs",
   "isStuck",
@@ -18,13 +18,16 @@ type Field = (typeof fields)[number];
 
 const diskSize = "256m";
 
-/** The disk of one member: a file system in memory that ends with the row, and the controls of preload.c. */
+/**
+ * A member's disk: an in-memory file system that exists for the duration of the row, plus the fault controls
+ * in preload.c.
+ */
 export class Disk {
-  /** Words that run a command with this disk. */
+  /** Command prefix that runs a command with this disk. */
   readonly prefix: readonly string[];
   readonly #data: string;
   readonly #files: string;
-  /** Holds the control file, and what was synced of each file. */
+  /** Directory that holds the control file and the synced contents of each file. */
   readonly #synced: string;
   readonly #control: number;
 
@@ -51,7 +54,7 @@ export class Disk {
     return value[0];
   }
 
-  /** The paths of the logs or the snapshots, oldest first. */
+  /** Returns the paths of the logs or snapshots, oldest first. */
   filesOf(kind: "log" | "snapshot"): string[] {
     const zxidOf = (path: string): number => parseInt(path.slice(path.lastIndexOf(".") + 1), 16);
     return this.#paths()
@@ -59,7 +62,7 @@ export class Disk {
       .sort((one, other) => zxidOf(one) - zxidOf(other));
   }
 
-  /** Takes all free space, so that the kernel itself refuses writes and cuts them short. */
+  /** Fills the disk, so that failed and partial writes come from the kernel itself. */
   fill(): void {
     const file = openSync(join(this.#data, "filler"), "w");
     const zeros = Buffer.alloc(1 << 20);
@@ -76,33 +79,34 @@ export class Disk {
     rmSync(join(this.#data, "filler"));
   }
 
-  /** Leaves only the member's id, and returns how many files are gone. */
+  /** Deletes all data except the myid file, and returns the number of files deleted. */
   empty(): number {
     const count = this.#paths().length;
     rmSync(this.#files, { recursive: true, force: true });
     return count;
   }
 
-  /** Saves the files that the server has never synced, as a kernel does after half a minute. */
+  /** Persists the files that the server has never synced, as kernel writeback does after 30 seconds. */
   writeBack(): void {
     for (const path of this.#paths()) {
       try {
         writeFileSync(this.#syncedPath(path), readFileSync(path), { flag: "wx" });
       } catch {
-        // The server has synced the file, or has just renamed it.
+        // The server has already synced the file, or has just renamed it.
       }
     }
   }
 
-  /** Tells whether a power cut would cost the newest log some bytes. */
+  /** Returns whether a power loss would lose any bytes from the newest log. */
   hasUnsyncedLog(): boolean {
     const log = this.filesOf("log").at(-1);
     return log !== undefined && differences(readFileSync(log), this.#syncedBytes(log)).length > 0;
   }
 
   /**
-   * Takes from each file what was not synced, and returns the number of such bytes. The server must be dead.
-   * `keptShare` is the part of these bytes that reaches the disk all the same, from the first one on.
+   * Discards the unsynced bytes of every file and returns the number of bytes lost. The server must not be
+   * running. `keptShare` is the fraction of the unsynced bytes that reach the disk anyway, starting from the
+   * first unsynced byte.
    */
   losePower(keptShare: number): number {
     let lostCount = 0;
@@ -118,7 +122,7 @@ export class Disk {
     return lostCount;
   }
 
-  /** Copies the files to where they outlast the row. */
+  /** Copies the data files to a directory that persists after the row ends. */
   keepAs(name: string): void {
     if (existsSync(this.#files)) cpSync(this.#files, join(this.#data, "..", name), { recursive: true });
   }
@@ -138,7 +142,7 @@ export class Disk {
   }
 }
 
-/** The offsets of the written bytes that are not synced. Zeros at the end of a file do not count. */
+/** Returns the offsets of the written bytes that are not synced. Trailing zeros are ignored. */
 function differences(written: Buffer, synced: Buffer): number[] {
   const offsets = [];
   for (let at = 0; at < written.length; at++) if (written[at] !== (synced[at] ?? 0)) offsets.push(at);

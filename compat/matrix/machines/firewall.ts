@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import type { Member } from "./member.ts";
 
-/** The ports for the quorum and for elections lie in this range, and those for clients outside of it. */
+/** The quorum and election ports are within this range, and the client ports are outside it. */
 const peerPorts = "2800-3899";
 const table = "inet matrix";
 
@@ -17,17 +17,17 @@ function addRules(member: Member, hook: "input" | "output", verdict: string): vo
   nft(member, [`add table ${table}`, chain, ...rules].join("; "));
 }
 
-/** Loses a share of the packets that come to the member from its peers. */
+/** Drops a percentage of the packets that the member receives from its peers. */
 export function losePackets(member: Member, percent: number): void {
   addRules(member, "input", `numgen random mod 100 < ${percent} counter drop`);
 }
 
-/** Resets each connection on which the member sends to a peer. The peer does not hear of it. */
+/** Resets every connection on which the member sends to the peer. The peer does not see the reset. */
 export function resetConnections(member: Member, peer: Member): void {
   addRules(member, "output", `ip daddr ${peer.host} counter reject with tcp reset`);
 }
 
-/** How many packets the member's rules have caught. */
+/** Returns the number of packets that matched the member's firewall rules. */
 export function caughtCount(member: Member): number {
   const counters = nft(member, "list ruleset").matchAll(/counter packets (\d+)/g);
   return [...counters].reduce((sum, [, packets]) => sum + Number(packets), 0);

@@ -5,14 +5,14 @@ import { addressOf, type Machines } from "../../ensemble/namespaces.ts";
 import { orElse } from "../waiting.ts";
 import { Disk } from "./disk.ts";
 
-/** A member that does not answer `srvr` within this time counts as silent. */
+/** A member that does not respond to `srvr` within this time is considered unresponsive. */
 const silenceMsMax = 1000;
 
-/** One machine with its disk and its server. */
+/** A simulated host with its disk and server. */
 export class Member extends Place {
   readonly host: string;
   readonly disk: Disk;
-  /** The matrix has ended the server, and starts it again. */
+  /** True while the harness has intentionally stopped the server and not yet restarted it. */
   #isDown = true;
 
   constructor(parent: string, sid: number, kind: string, machines: Machines, library: string) {
@@ -23,7 +23,7 @@ export class Member extends Place {
     this.prefix = [...machines.prefixOf(sid), ...this.disk.prefix];
   }
 
-  /** The server has ended by itself. */
+  /** Whether the server has exited on its own. */
   get hasEnded(): boolean {
     return !this.#isDown && !existsSync(`/proc/${this.server?.pid}`);
   }
@@ -46,19 +46,22 @@ export class Member extends Place {
     await this.server?.kill();
   }
 
-  /** Ends the server in good order. */
+  /** Stops the server gracefully. */
   async stop(): Promise<void> {
     await this.#takeDown();
     await this.server?.stop();
   }
 
-  /** Returns how a server has ended by itself. */
+  /** Describes the exit status of a server that exited on its own. */
   async endOf(): Promise<string> {
     this.#isDown = true;
     return `ends with ${await this.server?.stop()}`;
   }
 
-  /** Rejects if the server has ended before, because a new start would hide that. */
+  /**
+   * Marks the server as intentionally down. Rejects if it has already exited, because a restart would hide
+   * that.
+   */
   async #takeDown(): Promise<void> {
     if (this.hasEnded) throw new Error(`server ${this.sid} ${await this.endOf()}:\n${this.server?.tail()}`);
     this.#isDown = true;
@@ -68,7 +71,7 @@ export class Member extends Place {
     if (this.server !== null && !this.hasEnded) process.kill(this.server.pid, name);
   }
 
-  /** Returns a function that tells whether the server has logged a pattern since this call. */
+  /** Returns a function that checks whether the server has logged a match for `pattern` since this call. */
   watchLog(pattern: RegExp): () => boolean {
     const read = (): string => readFileSync(join(this.folder, `${this.kind}.log`), "latin1");
     const start = read().length;

@@ -2,21 +2,24 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { pause } from "../../ensemble/members.ts";
 
-/** The address of the row's own process on the switch of `Machines`. */
+/** Address of the row's process on the virtual switch created by `Machines`. */
 export const relayHost = "10.0.0.254";
 
-/** A follower may knock before its leader listens, and the relay cannot refuse what it has accepted. */
+/**
+ * Maximum number of connection attempts. A follower may connect before its leader is listening, and the relay
+ * cannot refuse a connection that it has already accepted.
+ */
 const attemptsMax = 10;
 
-/** Carries the traffic between members, and delays or changes it. */
+/** A TCP proxy between members that can delay or modify their traffic. */
 export class PeerRelay {
-  /** Returns how long the next bytes are under way. They never overtake earlier ones. */
+  /** Returns the delay for the next chunk. Chunks are never reordered. */
   delayMs: () => number = () => 0;
-  /** May change the bytes that a listening member sends to the member at an address. */
+  /** Hook that can modify the bytes that a listening member sends to the member at `toHost`. */
   tamper: (bytes: Buffer, toHost: string | undefined) => void = () => undefined;
   delayedCount = 0;
 
-  /** Passes what comes to a port of `relayHost` on to the same port of a member. */
+  /** Forwards connections from a port on `relayHost` to the same port on a member. */
   async open(port: number, host: string): Promise<void> {
     const server = createServer({ noDelay: true }, (near) => void this.#join(near, port, host));
     await once(server.listen(port, relayHost), "listening");

@@ -2,15 +2,19 @@ import { until } from "../waiting.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Member } from "./member.ts";
 
-/** A server that runs and does not serve for this long after the fault is restarted, where help is allowed. */
+/**
+ * If the fault allows intervention, a server that is running but still not serving this long after the fault
+ * is restarted.
+ */
 const hangMsMax = 15_000;
 
 /**
- * Waits until all members serve again after a fault. Where the fault allows it, the supervisor restarts a member
- * that has ended or hangs. If that does not help, it empties the member's folder, as an operator does.
+ * Waits until all members are serving again after a fault. If the fault allows it, the supervisor restarts a
+ * member that has exited or hangs. If the restart does not help, it wipes the member's data directory, as an
+ * operator would.
  */
 export class Supervisor {
-  /** What had to be done, for the table. */
+  /** The interventions that were needed, for the results table. */
   readonly help: string[] = [];
   readonly #cluster: Cluster;
   readonly #helpedKinds: readonly string[];
@@ -43,7 +47,7 @@ export class Supervisor {
     this.#helpCounts.set(member, count + 1);
     await member.kill();
     if (count === 1) {
-      // An empty member may not vote before the others have a leader.
+      // A member with no data may not vote until the other members have elected a leader.
       await this.#cluster.leader(this.#cluster.others(member));
       member.disk.keepAs("emptied");
       member.disk.empty();

@@ -5,8 +5,8 @@ import { Workload, type Step, type Tree } from "./workload.ts";
 const path = "/counter";
 
 /**
- * Clients add one to a number by a read and a write by version. Each acknowledged addition counts once, and no
- * session sees the number go back.
+ * Clients increment a counter with a read followed by a conditional write. Each acknowledged increment must
+ * be applied exactly once, and no session may see the counter decrease.
  */
 export class Counter extends Workload {
   readonly name = "counter";
@@ -31,7 +31,7 @@ export class Counter extends Workload {
       this.complain(`${acknowledged.length} acknowledged and ${lostCount} uncertain additions make ${value}`);
   }
 
-  /** Returns the highest number that the session has seen. */
+  /** Attempts one increment and returns the highest value that the session has seen. */
   async #add(session: Session, seen: number): Promise<number> {
     const read = await this.ask(session, getData(path));
     if (read.err !== Code.ok) return seen;

@@ -4,24 +4,26 @@ import type { Session } from "../clients/session.ts";
 import { Workload, type Step } from "./workload.ts";
 
 const path = "/leases";
-/** Half of syncLimit × tickTime, so a session can expire while its partitioned member still serves. */
+/**
+ * Half of syncLimit × tickTime, so that a session can expire while its partitioned member is still serving.
+ */
 const timeoutMs = 800;
-/** Long enough to span the start of a fault and the session timeout after it. */
+/** Long enough to cover the start of a fault and the session timeout that follows. */
 const holdMs = 5000;
 const pollMs = 50;
 
 interface Lease {
   readonly znode: string;
   readonly session: Session;
-  /** Another client has taken the lock. */
+  /** Whether another client has acquired the lock. */
   isTaken: boolean;
 }
 
 /**
- * On each member, a client with a short session holds a lock while other clients try to take it. The holder
- * behaves like a client library: it considers the lock held while it is connected and has heard from its
- * server within the read timeout. Nobody else may get the lock during that time. A session that was reported
- * as expired must have ended.
+ * On each member, a client with a short session timeout holds a lock while other clients try to acquire it.
+ * The holder behaves like a client library: it considers the lock held as long as it is connected and has
+ * received a reply within the read timeout. No other client may acquire the lock during that time. A session
+ * that was reported as expired must really have ended.
  */
 export class Leases extends Workload {
   readonly name = "leases";
@@ -38,7 +40,7 @@ export class Leases extends Workload {
     return [...holders, ...this.atEachMember((session) => () => this.#contend(session))];
   }
 
-  /** The final tree proves nothing: an election may extend a session whose client has given up. */
+  /** The final tree is not checked, because an election can extend a session whose client has given up. */
   judge(): void {}
 
   async #hold(member: number, witness: Session): Promise<void> {
@@ -77,13 +79,13 @@ export class Leases extends Workload {
     await pause(pollMs);
   }
 
-  /** Takes and releases the lock in one transaction. Returns false if the lock is held. */
+  /** Acquires and releases the lock in one transaction. Returns false if the lock is held. */
   async #tryLock(session: Session, znode: string): Promise<boolean> {
     const reply = await session.insist(multi(Op.multi, [create(znode), remove(znode)]));
     return !isRefusedMulti(this.expect(reply).body);
   }
 
-  /** Returns false if the lock is released or has two holders. */
+  /** Returns false if the lock has been released or has two holders. */
   #check(lease: Lease): boolean {
     const { znode, session, isTaken } = lease;
     if (!this.#leases.has(lease)) return false;

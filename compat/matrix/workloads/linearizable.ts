@@ -2,30 +2,32 @@ import { withFloors } from "./realTime.ts";
 
 /** One operation on the register. */
 export interface RegisterOperation {
-  /** `refused` is a write by version that has failed. `lost` is a write without an answer. */
+  /** `refused` is a conditional write that failed. `lost` is a write that received no reply. */
   readonly kind: "read" | "write" | "refused" | "lost";
-  /** No two writes have the same value. The first value of the register is empty. */
+  /** Every write has a unique value. The register's initial value is empty. */
   readonly value: string;
-  /** The version that a read or a write has shown. */
+  /** The version returned by a read or write. */
   readonly version: number;
-  /** The version that a write has asked for; -1 for any. */
+  /** The expected version of a write, or -1 for any version. */
   readonly expected: number;
   readonly sid: number;
   readonly sentMs: number;
   readonly answeredMs: number;
 }
 
-/** `staleAt` is the member that has answered a read with old data. */
+/** Reports a violation. For a stale read, `staleAt` is the ID of the member that served it. */
 export type Complain = (message: string, staleAt?: number) => void;
 
 /**
- * Checks that a history is linearizable. The versions name the only order in which the writes can have taken
- * effect, so no search is needed: this order must give each version one value, and must agree with real time.
+ * Checks that a history is linearizable. The versions determine the only possible order of the writes, so no
+ * search is needed. It is enough to check that each version has exactly one value and that the order is
+ * consistent with real time.
  */
 export function checkLinearizable(history: readonly RegisterOperation[], complain: Complain): void {
   const versionOf = versionsOfValues(history, complain);
   const timed = history.flatMap((operation) => {
-    // A client asks for a version that it has seen, so a refusal shows that there is a later one.
+    // A client only expects a version that it has seen, so a rejected write proves that a later version
+    // exists.
     const number = operation.kind === "refused" ? operation.expected + 1 : versionOf.get(operation.value);
     const answeredMs = operation.kind === "lost" ? Infinity : operation.answeredMs;
     return number === undefined ? [] : [{ ...operation, number, answeredMs }];

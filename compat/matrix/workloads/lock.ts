@@ -8,12 +8,13 @@ const path = "/lock";
 const holdMsMax = 30;
 
 /**
- * Clients take a lock by ZooKeeper's recipe, and keep their place in the queue when they change servers. The
- * lock has one holder at a time, and the holders' numbers rise.
+ * Clients acquire a lock using the ZooKeeper lock recipe, and keep their position in the queue when they
+ * switch servers. The lock must have at most one holder at a time, and the holders' sequence numbers must
+ * increase.
  */
 export class Lock extends Workload {
   readonly name = "lock";
-  /** The znodes of the holders, in turn. */
+  /** The holders' znode names, in order of acquisition. */
   readonly history: string[] = [];
   #holder: string | null = null;
 
@@ -37,7 +38,9 @@ export class Lock extends Workload {
     for (const name of childrenIn(tree, path).keys()) this.complain(`${name} outlives its session`);
   }
 
-  /** Returns false if the workload stops first. */
+  /**
+   * Waits until this client's znode is first in the queue. Returns false if the workload stops before then.
+   */
   async #waitForTurn(session: Session, prefix: string, own: string): Promise<boolean> {
     while (this.isRunning) {
       const names = childrenOf(this.expect(await session.insist(getChildren(path))).body);
@@ -47,7 +50,7 @@ export class Lock extends Workload {
         .sort((one, other) => sequenceOf(one) - sequenceOf(other));
       const last = ahead.at(-1);
       if (last === undefined) return true;
-      // A create or a delete without an answer may leave a znode of this client in the queue.
+      // A create or delete that received no reply may have left one of this client's znodes in the queue.
       const leftOver = ahead.find((name) => name.startsWith(prefix));
       if (leftOver === undefined) await this.#waitUntilGone(session, `${path}/${last}`);
       else await this.ask(session, remove(`${path}/${leftOver}`), Code.noNode);
@@ -59,7 +62,7 @@ export class Lock extends Workload {
     const { watch } = await this.ask(session, getData(ahead, true), Code.noNode);
     for (let round = 1; watch?.firedAt === Infinity && this.isRunning; round++) {
       await pause(5);
-      // Only a request makes the session leave a server that is gone or silent.
+      // The session only fails over from a dead or unresponsive server when it sends a request.
       if (round % 20 === 0) await session.insist(getData(path));
     }
   }

@@ -7,13 +7,16 @@ import { Workload, type Step, type Tree } from "./workload.ts";
 const path = "/register";
 const waitingReadersCount = 8;
 
-/** Readers that stay with one member while it is paused or cut off. */
+/** Readers that stay connected to one member while it is paused or partitioned. */
 export interface WaitingReaders {
-  /** All read at once. Resolves when all have an answer or have lost their connection. */
+  /** Reads from all sessions concurrently. Resolves when each has received a reply or lost its connection. */
   read(): Promise<void>;
 }
 
-/** Clients write one znode, also by version, and read it after a sync. The history must be linearizable. */
+/**
+ * Clients write a single znode, both conditionally and unconditionally, and read it after a sync. The history
+ * must be linearizable.
+ */
 export class Register extends Workload {
   readonly name = "register";
   readonly history: RegisterOperation[] = [];
@@ -42,7 +45,7 @@ export class Register extends Workload {
     );
   }
 
-  /** Resolves when a write that is sent from now on is acknowledged. */
+  /** Resolves when a write sent after this call has been acknowledged. */
   async nextWrite(): Promise<void> {
     const now = performance.now();
     await until("the register takes a write", () =>
@@ -65,7 +68,7 @@ export class Register extends Workload {
     };
   }
 
-  /** Returns the version, or -1 without an answer. */
+  /** Reads the register and returns its version, or -1 if no reply was received. */
   async #read(session: Session): Promise<number> {
     const requests = this.readsWithoutSync ? [getData(path)] : [sync(path), getData(path)];
     const replies = await Promise.all(requests.map((request) => this.ask(session, request)));

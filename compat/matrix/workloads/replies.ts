@@ -7,9 +7,8 @@ const path = "/replies";
 const writesPerConnection = 4;
 
 /**
- * Clients reconnect with writes in flight and restart their xids on each connection, as kazoo does. Each
- * reply must belong to its request, and a session's writes must take effect in the order in which they were
- * sent.
+ * Clients reconnect with writes in flight and reset their xids on each connection, as kazoo does. Each reply
+ * must match its request, and a session's writes must be applied in the order in which they were sent.
  */
 export class Replies extends Workload {
   readonly name = "replies";
@@ -58,7 +57,7 @@ export class Replies extends Workload {
     await pause(100);
   }
 
-  /** Sends a create that must succeed, or one that must fail because its parent is missing. */
+  /** Sends either a create that must succeed or a create that must fail because the parent is missing. */
   async #write(session: Session, client: number): Promise<void> {
     const hasParent = this.world.random() < 0.5;
     const prefix = `${path}/${hasParent ? "" : "missing/"}client${client}-${++this.#writeCount}-`;

@@ -6,8 +6,9 @@ import { childrenIn, Workload, type Step, type Tree } from "./workload.ts";
 const path = "/sequence";
 
 /**
- * Clients create sequential znodes, two at a time. Each acknowledged one is there at the end, none is there
- * twice, and the numbers follow real time and the order of a session's requests.
+ * Clients create sequential znodes, two at a time. Every acknowledged znode must exist at the end with no
+ * duplicates, and the sequence numbers must be consistent with real time and with each session's request
+ * order.
  */
 export class Sequence extends Workload {
   readonly name = "sequence";

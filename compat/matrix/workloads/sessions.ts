@@ -5,17 +5,17 @@ import { childrenIn, Workload, type Step, type Tree } from "./workload.ts";
 
 const path = "/sessions";
 const shortTimeoutMs = 600;
-/** Servers count in whole milliseconds, and by clocks of their own. */
+/** Tolerance for the servers' clocks, which are independent and have millisecond resolution. */
 const clockSlackMs = 50;
 
 /**
- * Sessions move between members, are closed, or fall silent. An ephemeral znode lives exactly as long as its
- * session. A silent session expires, but not before its timeout, and then it cannot write.
+ * Sessions move between members, are closed, or go idle. An ephemeral znode must exist exactly as long as its
+ * session. An idle session must expire, but not before its timeout, and must be unable to write afterward.
  */
 export class Sessions extends Workload {
   readonly name = "sessions";
   readonly history = { keptCount: 0, closedCount: 0, expiredAfterMs: new Array<number>() };
-  /** The znodes of sessions whose end nobody has acknowledged. A new leader may keep such a session. */
+  /** Znodes of sessions whose close was never acknowledged. A new leader may keep these sessions alive. */
   readonly #uncertain = new Set<string>();
   #znodesCount = 0;
 
@@ -33,7 +33,7 @@ export class Sessions extends Workload {
       if (!this.#uncertain.has(`${path}/${name}`)) this.complain(`${name} outlives its session`);
   }
 
-  /** Progress takes a move, a close and an expiry. */
+  /** Progress requires at least one session move, one close and one expiry. */
   override watchProgress(): () => boolean {
     const { history } = this;
     const counts = (): number[] => [history.keptCount, history.closedCount, history.expiredAfterMs.length];
@@ -88,7 +88,9 @@ export class Sessions extends Workload {
     this.doneCount++;
   }
 
-  /** A write comes first, so that the answer is fresh without a sync. */
+  /**
+   * Returns whether the znode exists. Performs a write first, so that the read is up to date without a sync.
+   */
   async #isThere(session: Session, znode: string): Promise<boolean> {
     this.expect(await session.insist(setData(path, "")));
     return this.expect(await session.insist(getData(znode)), Code.noNode).err === Code.ok;

@@ -8,12 +8,12 @@ const accounts = ["a", "b", "c", "d", "e"].map((name) => `${path}/${name}`);
 const firstBalance = 1000;
 
 /**
- * Clients move amounts between accounts by a multi, which also makes an entry in a ledger. Each read of all
- * accounts shows the same sum. At the end the ledger explains each balance.
+ * Clients transfer amounts between accounts using a multi that also creates a ledger entry. Every read of all
+ * accounts must yield the same total, and the final balances must match the ledger.
  */
 export class Transfers extends Workload {
   readonly name = "transfers";
-  /** The outcome of each transfer, by the name of its entry. */
+  /** The outcome of each transfer, keyed by the name of its ledger entry. */
   readonly history: Record<string, "done" | "refused" | "lost"> = {};
   #transfersCount = 0;
 
@@ -55,7 +55,7 @@ export class Transfers extends Workload {
     const from = below(accounts.length);
     const to = (from + 1 + below(accounts.length - 1)) % accounts.length;
     const [name, amount] = [`transfer${++this.#transfersCount}`, 1 + below(50)];
-    // The entry comes first, so that a refused write has something to take back.
+    // Create the ledger entry first, so that a failed write has something to roll back.
     const parts = [
       create(`${ledger}/${name}`, `${from} ${to} ${amount}`),
       setData(accounts[from], String(Number(reads[from].data) - amount), reads[from].version),

@@ -7,8 +7,9 @@ const path = "/watches";
 const child = `${path}/child`;
 
 /**
- * One client changes the data and the children of a znode, and the others watch it, also across a change of
- * servers. A watcher hears of a change before it can read it, once, and never without a change.
+ * One client changes a znode's data and children while the other clients watch it, including across server
+ * failovers. A watcher must receive the event before it can read the change, exactly once, and never without
+ * a change.
  */
 export class Watches extends Workload {
   readonly name = "watches";
@@ -29,13 +30,14 @@ export class Watches extends Workload {
     };
     const watchers = this.atEachMember((session) => async () => {
       await this.#watchOnce(session, this.world.random() < 0.5 ? "data" : "children");
-      // A watch that is set again at another member is the hard case, so it does not wait for a fault.
+      // Re-registering a watch on another member is the hard case, so force it instead of waiting for a
+      // fault.
       if (this.world.random() < 0.05) await this.#watchOnce(session, "data", true);
     });
     return [change, ...watchers];
   }
 
-  /** The clients check each watch while they run. */
+  /** Nothing to check at the end, because the clients check each watch as they run. */
   judge(): void {}
 
   async #watchOnce(session: Session, kind: Watch["kind"], moves = false): Promise<void> {
@@ -53,7 +55,8 @@ export class Watches extends Workload {
       if (hasChanged && watch.firedAt > later.place)
         return this.complain(`server ${later.sid} shows a change of the ${kind} before its event`);
       if (hasChanged) return void this.doneCount++;
-      // An event names no zxid, so only the member that has sent it is sure to have the change.
+      // Events carry no zxid, so only the member that sent the event is guaranteed to have applied the
+      // change.
       if (watch.firedAt < later.place && watch.firedBy === later.connection)
         return this.complain(`server ${later.sid} sends an event without a change of the ${kind}`);
     }

@@ -5,14 +5,14 @@ import { Session, type Door, type Reply, type SessionOptions } from "../clients/
 import type { Finding, WorkloadName } from "../rowForm.ts";
 import { messageOf, orElse, patienceMs } from "../waiting.ts";
 
-/** A client rests up to this long between two steps, so that the servers keep a share of two cores. */
+/** Maximum pause between a client's steps, which leaves CPU time for the servers on a two-core machine. */
 const restMsMax = 40;
-/** So many operations count as progress. */
+/** Number of completed operations that counts as progress. */
 const progressCount = 10;
 
 export type Tree = ReadonlyMap<string, ZnodeDump>;
 
-/** What all workloads share. */
+/** Context shared by all workloads. */
 export interface World {
   readonly doors: readonly Door[];
   readonly random: () => number;
@@ -23,14 +23,15 @@ export interface World {
 export type Step = () => Promise<void>;
 
 /**
- * Clients that do one kind of work below a znode of the workload's name, and the checker of their history.
+ * A set of clients that run one type of operation under a znode named after the workload, plus the checker
+ * for their history.
  */
 export abstract class Workload {
   abstract readonly name: WorkloadName;
   readonly findings: Finding[] = [];
-  /** Operations with a certain outcome. */
+  /** Number of operations with a definite outcome. */
   doneCount = 0;
-  /** What the checker reads. A failed row keeps it as evidence. */
+  /** Input to the checker. It is saved for debugging if the row fails. */
   abstract readonly history: unknown;
   protected readonly world: World;
   readonly #sessions: Session[] = [];
@@ -42,16 +43,16 @@ export abstract class Workload {
     this.world = world;
   }
 
-  /** The znodes that the clients need, with their data. */
+  /** Returns the znodes that the clients need, with their initial data. */
   protected abstract znodes(): readonly (readonly [path: string, data: string])[];
 
-  /** Returns the step of each client. */
+  /** Returns one step function per client. */
   protected abstract clients(): readonly Step[];
 
-  /** Holds the history against the tree that the members show at the end. */
+  /** Checks the history against the members' final tree. */
   abstract judge(tree: Tree): void;
 
-  /** Returns a function that tells whether the workload has done some work since this call. */
+  /** Returns a function that checks whether the workload has made progress since this call. */
   watchProgress(): () => boolean {
     const goal = this.doneCount + progressCount;
     return () => this.doneCount >= goal;
@@ -66,7 +67,8 @@ export abstract class Workload {
     for (const [path, data] of this.znodes())
       this.expect(await session.insist(create(path, data)), Code.nodeExists);
     const steps = this.clients();
-    // A member may lag behind. It shows the znodes to a session that has written after them.
+    // A member may lag behind. Writing once from each session guarantees that the session sees the initial
+    // znodes.
     await Promise.all(this.#sessions.map((each) => each.insist(create(`/${this.name}`))));
     this.#loops = steps.map((step) => this.#repeat(step));
   }
@@ -83,19 +85,22 @@ export abstract class Workload {
     this.findings.push({ column: this.name, message });
   }
 
-  /** Reports a fault of member `sid` that Apache ZooKeeper is known to have. */
+  /** Reports a violation by member `sid`, of a type that is a known issue in Apache ZooKeeper. */
   protected complainAbout(sid: number, label: string, message: string): void {
     this.findings.push({ column: this.name, message, blame: { sid, label } });
   }
 
-  /** Returns a session that must live until the workload stops. */
+  /** Creates a session that must stay alive until the workload stops. */
   protected session(options: Partial<SessionOptions> = {}): Session {
     const session = this.passingSession(options);
     this.#sessions.push(session);
     return session;
   }
 
-  /** Returns a session whose end is the caller's business. Each one begins at another member. */
+  /**
+   * Creates a session that the caller is responsible for ending. Successive sessions start on different
+   * members.
+   */
   protected passingSession(options: Partial<SessionOptions> = {}): Session {
     const { doors, onWritten } = this.world;
     const first = this.#openedCount++ % doors.length;
@@ -103,12 +108,15 @@ export abstract class Workload {
     return new Session({ doors: turned, onWritten, complain: (text) => this.complain(text), ...options });
   }
 
-  /** Returns the steps of as many clients as there are members, each with a session of its own. */
+  /** Creates one client per member, each with its own session, and returns their step functions. */
   protected atEachMember(stepOf: (session: Session, client: number) => Step): Step[] {
     return this.world.doors.map((_, client) => stepOf(this.session(), client));
   }
 
-  /** Asks once. Throws if the answer is an error that a correct server cannot give. */
+  /**
+   * Sends a request without retrying. Throws if the reply has an error that a correct server would never
+   * return.
+   */
   protected async ask(session: Session, request: Request, ...allowed: number[]): Promise<Reply> {
     return this.expect(await session.ask(request), ...allowed);
   }
@@ -132,7 +140,7 @@ export abstract class Workload {
   }
 }
 
-/** The children of a znode with their data. */
+/** Returns the data of a znode's children, keyed by name. */
 export function childrenIn(tree: Tree, path: string): Map<string, string> {
   const names = tree.get(path)?.children ?? [];
   return new Map(names.map((name) => [name, tree.get(`${path}/${name}`)?.data ?? ""]));

@@ -24,7 +24,7 @@ export const sessions = {
     assert.equal(client_password.length, again.client_password.length);
   },
 
-  // A second client takes the session of a process that was killed over, ephemerals included.
+  // A second client takes over the session of a killed process, including its ephemeral znodes.
   async "sessions.takeover"({ server, clients, root }) {
     await clients.rooted(server, root);
     const session = await sleeper(server, root, 20_000);
@@ -56,7 +56,7 @@ export const sessions = {
       const { client_id } = client;
       let fire;
       const event = soon(new Promise((resolve) => (fire = resolve)), "the event of a watch set before");
-      // The library also tells each watch of the lost and the new connection.
+      // The library also notifies every watcher of disconnects and reconnects.
       await client.w_get(root, (type) => type !== zk.ZOO_SESSION_EVENT && fire(type));
       const connecting = emitted(client, "connecting");
       await server.kill();
@@ -90,7 +90,10 @@ export const sessions = {
   },
 };
 
-/** Opens a session in a process that is then killed, with an ephemeral of its own: nobody pings for it any more. */
+/**
+ * Opens a session and creates an ephemeral znode in a child process, then kills the process so that the
+ * session stops pinging.
+ */
 async function sleeper(server, root, timeout) {
   const program = `
     import { Clients, constants } from ${JSON.stringify(new URL("../clients.mjs", import.meta.url).href)};

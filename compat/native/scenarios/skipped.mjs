@@ -1,7 +1,7 @@
 const transactions = "the library has no transactions";
 const persistent = "the library has no persistent watches";
 
-/** What the library cannot do, and why. */
+/** Scenarios that the library does not support, with the reasons. */
 export const skipped = {
   "watches.persistent": persistent,
   "watches.persistent-recursive": persistent,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { constants as zk, soon } from "../clients.mjs";
 
-/** Waits until our place in the queue is the first; each waits for the one before it only. */
+/** Waits until this client's znode is first in the queue. Each client watches only its predecessor. */
 async function firstInLine(client, root, mine) {
   for (;;) {
     const names = (await client.get_children(root, false)).sort();
@@ -18,7 +18,8 @@ async function firstInLine(client, root, mine) {
 }
 
 export const uses = {
-  // Holders write a counter with the number of their place; a place that came too late would show as a step back.
+  // Each holder writes a counter along with its sequence number as a fencing token. An out-of-order holder
+  // would make the token decrease.
   async "use.lock"({ server, clients, root }) {
     const observer = await clients.rooted(server, root);
     await observer.create(`${root}/queue`, "", 0);
@@ -43,7 +44,8 @@ export const uses = {
     assert.equal((await observer.get(`${root}/resource`, false))[1].toString(), "30 29");
   },
 
-  // One writes, many watch and read: each sees versions in order and ends at the last.
+  // One client writes while several clients watch and read. Each reader must see the versions in order and
+  // reach the last version.
   async "use.config"({ server, clients, root }) {
     const writer = await clients.rooted(server, root);
     await writer.create(`${root}/config`, "0", 0);
@@ -67,7 +69,8 @@ export const uses = {
     await readers;
   },
 
-  // Candidates stand in line; the leader leaves, the next one takes over, and no term is led twice.
+  // Candidates form a queue. When the leader leaves, the next candidate takes over, and no term has two
+  // leaders.
   async "use.leader"({ server, clients, root }) {
     await clients.rooted(server, root);
     const terms = [];

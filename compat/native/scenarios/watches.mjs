@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { constants as zk, soon } from "../clients.mjs";
 
-/** A watch's callback, and the promise of its event. */
+/** Returns a watcher callback and a promise for its event. */
 function watch(what) {
   let fire;
   const event = soon(new Promise((resolve) => (fire = resolve)), what);

@@ -139,7 +139,7 @@ export const znodes = {
     assert.equal(await codeOf(client.create(`${root}/a/b`, "", 0)), zk.ZNOAUTH);
     assert.equal(await codeOf(client.set(`${root}/a`, "", -1)), zk.ZNOAUTH);
     assert.deepEqual(await client.get_children(`${root}/a`, false), []);
-    // What counts for a deletion is the parent's list.
+    // Permission to delete a znode comes from the parent's ACL.
     await client.delete_(`${root}/a`, -1);
   },
 

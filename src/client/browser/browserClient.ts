@@ -24,9 +24,9 @@ const world: ClientWorld = {
   },
 };
 
-/** Options of `connect`. All of them are optional. */
+/** Options for `connect`. All are optional. */
 export interface ConnectOptions extends SessionForm {
-  /** Speaks TLS, which URLs with wss:// do anyway. The browser checks the certificate. */
+  /** Uses TLS, which wss:// URLs already imply. The browser verifies the certificate. */
   readonly tls?: boolean;
 }
 
@@ -36,13 +36,13 @@ const connectKinds: OptionKinds<ConnectOptions> = {
 };
 
 /**
- * Opens a session from a web page: `ws://host:port/zk`, or several of them with commas between. Resolves when
- * a server has let it in. Rejects with a TypeError for an option that cannot be, and with a
- * `ConnectionLossError` if no server answers within the session timeout.
+ * Opens a session from a web page. The connect string is `ws://host:port/zk`, or a comma-separated list of
+ * such URLs. Resolves when a server accepts the session. Rejects with a TypeError if an option is invalid,
+ * and with a `ConnectionLossError` if no server responds within the session timeout.
  */
 export async function connect(connectString: string, options: ConnectOptions = {}): Promise<ZooKeeper> {
   checkOptions("connect", options, connectKinds);
-  // Jest takes the client of browsers for tests with a DOM.
+  // Jest loads the browser client for tests that run in a DOM environment.
   const hint = Reflect.has(globalThis, "process")
     ? ", or begin the test with /** @jest-environment node */"
     : "";

@@ -6,9 +6,9 @@ const shifts = [
 ] as const;
 const constants = Array.from({ length: 64 }, (_, i) => Math.floor(Math.abs(Math.sin(i + 1)) * 2 ** 32) | 0);
 
-/** Returns the MD5 of `bytes` (RFC 1321). Browsers have no function for it, and SASL DIGEST-MD5 needs it. */
+/** Returns the MD5 hash of `bytes` (RFC 1321). SASL DIGEST-MD5 needs it, and browsers do not provide it. */
 export function md5(bytes: Uint8Array): Uint8Array {
-  // A byte 0x80, zeros, and the length in bits fill the last block of 64 bytes.
+  // Pad the last 64-byte block with a 0x80 byte, zeros, and the length in bits.
   const padded = new DataView(new ArrayBuffer((Math.floor((bytes.length + 8) / 64) + 1) * 64));
   new Uint8Array(padded.buffer).set(bytes);
   padded.setUint8(bytes.length, 0x80);

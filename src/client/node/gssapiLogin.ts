@@ -11,13 +11,13 @@ import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { KerberosForm, SaslExchange } from "../clientWorld.ts";
 import { AuthFailedError } from "../zooKeeperErrors.ts";
 
-/** All sessions of the process share it. It keeps no process alive while it has nothing to do. */
+/** Shared by all sessions in the process. An idle thread does not keep the process alive. */
 const thread = new GssThread({});
 let lastNumber = 0;
 
 /**
- * Logs in by SASL GSSAPI (RFC 4752). Rejects with an `AuthFailedError` that names the cause, or with
- * another error if no KDC answers: that may pass.
+ * Authenticates with SASL GSSAPI (RFC 4752). Rejects with an `AuthFailedError` that describes the cause, or
+ * with a different error if no KDC responds, because that failure may be transient.
  */
 export async function gssapiLogin(form: KerberosForm, exchange: SaslExchange): Promise<void> {
   const identity = identityOf(form);
@@ -47,7 +47,7 @@ export async function gssapiLogin(form: KerberosForm, exchange: SaslExchange): P
       }
       const token = await exchange.send(move.token ?? new Uint8Array(0)).catch((error: unknown) => {
         if (!(error instanceof AuthFailedError)) throw error;
-        // The server's key may have changed, so the next session asks for new tickets.
+        // The server's key may have changed, so make the next session request new tickets.
         if (identity.keyTab !== null) thread.run({ call: "forget", identity }, () => undefined);
         throw fail(`the server refuses ${principal}; its log says why`);
       });
@@ -63,7 +63,8 @@ export async function gssapiLogin(form: KerberosForm, exchange: SaslExchange): P
 function identityOf({ principal, keyTab, ticketCache }: KerberosForm): GssIdentity {
   const own = { use: "initiate", principal: principal ?? null, isClient: true } as const;
   if (keyTab === undefined) return { ...own, keyTab: null, ticketCache: ticketCache ?? null };
-  // Sessions with the same keys share their tickets, which never touch those of the user.
+  // Sessions with the same keytab and principal share an in-memory ticket cache, separate from the user's
+  // cache.
   const name = createHash("sha256").update(`${principal}\0${keyTab}`).digest("hex");
   return { ...own, keyTab, ticketCache: `MEMORY:${name}` };
 }
@@ -72,11 +73,11 @@ function targetOf({ service = "zookeeper", serverPrincipal }: KerberosForm, host
   return serverPrincipal?.replaceAll("_HOST", () => host.toLowerCase()) ?? { service, host };
 }
 
-/** Finds or gets the tickets, and resolves with the full name of their owner. */
+/** Finds or obtains tickets and resolves with the full name of their principal. */
 async function principalOf(identity: GssIdentity, fail: (reason: string) => Error): Promise<string> {
   const { keyTab } = identity;
   try {
-    // The library would only say that it has no tickets.
+    // Check the keytab first, because the Kerberos library would only report that it has no tickets.
     if (keyTab !== null) accessSync(keyTab.replace(/^FILE:/, ""), constants.R_OK);
   } catch (error) {
     throw fail(
@@ -85,7 +86,8 @@ async function principalOf(identity: GssIdentity, fail: (reason: string) => Erro
   }
   let outcome = await thread.ask({ call: "acquire", identity });
   if (!outcome.ok && keyTab !== null && hasExpired(outcome.reason)) {
-    // While it has old tickets, the library hides why it gets no new ones, and waits 30 s for its next try.
+    // While it holds expired tickets, the library hides why it cannot get new ones and waits 30 s before
+    // retrying.
     await thread.ask({ call: "forget", identity });
     outcome = await thread.ask({ call: "acquire", identity });
   }

@@ -3,7 +3,7 @@ import type { KerberosForm } from "../clientWorld.ts";
 import type { LoginForm } from "../connectionLogin.ts";
 
 const name = (write: string): OptionKind => ({
-  // The system's library would cut a text at a zero.
+  // The native library would truncate the string at a NUL character.
   takes: (value) => typeof value === "string" && /^[^\0]+$/.test(value),
   write,
 });
@@ -16,7 +16,10 @@ const kinds: OptionKinds<KerberosForm> = {
   serverPrincipal: name('a name such as "zookeeper/_HOST@EXAMPLE.COM"'),
 };
 
-/** Throws a TypeError that says what to write if the option `kerberos` leaves open who logs in, or where. */
+/**
+ * Throws a TypeError that describes the fix if the `kerberos` option does not unambiguously identify the
+ * client and the server.
+ */
 export function checkKerberos({ kerberos = false, sasl }: LoginForm): void {
   if (kerberos === false) return;
   if (sasl !== undefined) throw new TypeError("a session has one login by SASL; write sasl or kerberos");

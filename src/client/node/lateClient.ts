@@ -3,8 +3,8 @@ import { Endable } from "../endable.ts";
 export type { ConnectOptions, TlsForm } from "./nodeClient.ts";
 
 /*
- * The functions of `nodeClient.ts` for the package's main entry. Programs that only start servers load
- * nothing of the client but the classes of its errors.
+ * Lazy-loading wrappers around the functions of `nodeClient.ts`, for the package's main entry point. Programs
+ * that only start servers load none of the client except its error classes.
  */
 
 type Client = typeof import("./nodeClient.ts");
@@ -12,19 +12,19 @@ type Followed = ReturnType<Client["follow"]>;
 
 const load = (): Promise<Client> => import("./nodeClient.ts");
 
-/** Opens a session with an ensemble, as `connect` of `nodeClient.ts`. */
+/** Opens a session with an ensemble. See `connect` in `nodeClient.ts`. */
 export const connect: Client["connect"] = async (...given) => (await load()).connect(...given);
 
-/** Waits for a lock and takes it, as `lock` of `nodeClient.ts`. */
+/** Acquires a lock, waiting if necessary. See `lock` in `nodeClient.ts`. */
 export const lock: Client["lock"] = async (...given) => (await load()).lock(...given);
 
-/** Stands for election, as `elect` of `nodeClient.ts`. */
+/** Campaigns for leadership. See `elect` in `nodeClient.ts`. */
 export const elect: Client["elect"] = async (...given) => (await load()).elect(...given);
 
-/** Yields the data of a znode now and after each change, as `follow` of `nodeClient.ts`. */
+/** Yields the data of a znode initially and after each change. See `follow` in `nodeClient.ts`. */
 export const follow: Client["follow"] = (...given) => late((client) => client.follow(...given));
 
-/** Yields who leads now and after each change, as `followLeader` of `nodeClient.ts`. */
+/** Yields the current leader initially and after each change. See `followLeader` in `nodeClient.ts`. */
 export const followLeader: Client["followLeader"] = (...given) =>
   late((client) => client.followLeader(...given));
 

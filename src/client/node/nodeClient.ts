@@ -10,20 +10,20 @@ import { nodeWorld } from "./nodeWorld.ts";
 import { openTcpLink, tlsSettingsOf } from "./tcpLink.ts";
 import type { TlsForm } from "./tlsForm.ts";
 
-/** Options of `connect`. All of them are optional. */
+/** Options for `connect`. All are optional. */
 export interface ConnectOptions extends SessionForm {
-  /** Speaks TLS. The name or address of each server must be in its certificate. */
+  /** Enables TLS. Each server's certificate must include its host name or address. */
   readonly tls?: TlsForm | false;
 }
 
-/** `tlsSettingsOf` looks into `tls`. */
+/** `tls` is validated by `tlsSettingsOf`. */
 const connectKinds: OptionKinds<ConnectOptions> = { ...sessionKinds, tls: anything };
 
 /**
- * Opens a session with an ensemble: `host:port,host:port/chroot`, `dns-srv://name/chroot`, or over WebSocket
- * `ws://host:port/zk,ws://host:port/zk/chroot`. Resolves when a server has let it in. Rejects with a
- * TypeError for an option that cannot be, and with a `ConnectionLossError` if no server answers within the
- * session timeout.
+ * Opens a session with an ensemble. The connect string is `host:port,host:port/chroot`,
+ * `dns-srv://name/chroot` or, for WebSocket, `ws://host:port/zk,ws://host:port/zk/chroot`. Resolves when a
+ * server accepts the session. Rejects with a TypeError if an option is invalid, and with a
+ * `ConnectionLossError` if no server responds within the session timeout.
  */
 export async function connect(connectString: string, options: ConnectOptions = {}): Promise<ZooKeeper> {
   checkOptions("connect", options, connectKinds);

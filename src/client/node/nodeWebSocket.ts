@@ -2,12 +2,12 @@ import { WebSocket } from "ws";
 import type { WebSocketLike } from "../webSocketLink.ts";
 import type { TlsSettings } from "./tcpLink.ts";
 
-/** Longest answer, in bytes. */
+/** Maximum size of a response, in bytes. */
 const messageBytesMax = 256 * 1024 * 1024;
 
-/** Begins to open a WebSocket. Throws if the URL cannot be. */
+/** Starts opening a WebSocket. Throws if the URL is invalid. */
 export function openNodeWebSocket(url: string, tls: TlsSettings | undefined): WebSocketLike {
-  // The types of `ws` know another form of checkServerIdentity than Node, which calls it.
+  // The `ws` typings declare checkServerIdentity with a different signature than the one Node calls it with.
   const settings: object = tls ?? {};
   return new WebSocket(url, {
     ...settings,

@@ -4,7 +4,7 @@ import { nodeHashFunctions } from "../../node/nodeHashFunctions.ts";
 import { clearTimeout, setTimeout, steadyMs } from "../../node/realTime.ts";
 import type { ClientWorld, Link, LinkEvents } from "../clientWorld.ts";
 
-/** What the client library needs of Node, whatever its links are. */
+/** The Node platform services for the client library, independent of the transport. */
 export const nodeWorld: Omit<ClientWorld, "open"> = {
   after(ms, run) {
     const timer = setTimeout(run, ms);
@@ -17,7 +17,7 @@ export const nodeWorld: Omit<ClientWorld, "open"> = {
   logInByKerberos: async (form, exchange) => (await import("./gssapiLogin.ts")).gssapiLogin(form, exchange),
 };
 
-/** Returns a link over a stream. `explain` makes the reason of its end from an error of the stream. */
+/** Returns a link over a stream. `explain` converts a stream error into the close reason. */
 export function linkOver(stream: Duplex, events: LinkEvents, explain: (error: Error) => Error): Link {
   let reason = new Error("the server has closed the connection");
   let isDropped = false;

@@ -4,7 +4,7 @@ import type { ServerAddress } from "../clientWorld.ts";
 
 /** Looks up the DNS SRV records of a name. Like ZooKeeper's Java client, it ignores priority and weight. */
 export async function resolveSrv(name: string, timeoutMs: number): Promise<ServerAddress[]> {
-  // Only a resolver of its own can be canceled without affecting the application's queries.
+  // Use a dedicated resolver, so that canceling the lookup does not affect the application's queries.
   const resolver = new dns.Resolver();
   resolver.setServers(dns.getServers());
   const timer = setTimeout(() => resolver.cancel(), timeoutMs);

@@ -13,13 +13,15 @@ import type { TlsForm } from "./tlsForm.ts";
 import type { Link, LinkEvents, ServerAddress } from "../clientWorld.ts";
 import { withClientSecurityLevel } from "../../node/securityLevel.ts";
 
-/** The same for each connection. */
+/** TLS settings shared by all connections. */
 export interface TlsSettings {
   readonly secureContext: SecureContext;
   readonly checkServerIdentity: typeof checkName;
 }
 
-/** Node takes the path of a file for one without certificates. */
+/**
+ * Checks for PEM content. Node would silently treat a file path as PEM data that contains no certificates.
+ */
 function isPem(value: unknown): boolean {
   if (Array.isArray(value)) return value.every(isPem);
   if (typeof value === "string") return value.includes("-----BEGIN ");
@@ -37,7 +39,7 @@ const tlsKinds: OptionKinds<Exclude<TlsForm, true>> = {
   anyName: flag,
 };
 
-/** Reads certificates and keys. Throws a TypeError if they cannot be used. */
+/** Parses certificates and keys. Throws a TypeError if they are unusable. */
 export function tlsSettingsOf(tls: TlsForm): TlsSettings {
   const form = tls === true ? {} : tls;
   try {
@@ -45,7 +47,7 @@ export function tlsSettingsOf(tls: TlsForm): TlsSettings {
     const { ca, cert, key, anyName = false } = form;
     if ((cert === undefined) !== (key === undefined))
       throw new Error(`${cert === undefined ? "key without cert" : "cert without key"}; write both`);
-    // Node takes all views of bytes, but its types know Buffer alone.
+    // Node accepts any byte view, but its typings allow only Buffer.
     const pems: object = { ca, cert, key };
     const secureContext = createSecureContext(withClientSecurityLevel(pems));
     return { secureContext, checkServerIdentity: anyName ? () => undefined : checkName };
@@ -54,12 +56,12 @@ export function tlsSettingsOf(tls: TlsForm): TlsSettings {
   }
 }
 
-/** Returns the error of a client that speaks TLS to a server without it. */
+/** Returns a descriptive error if `error` indicates a TLS client connecting to a plaintext port. */
 function tlsFault(error: Error): Error | undefined {
   const code = codeOfText(error) || errorCode(error);
   if (code === "ERR_SSL_WRONG_VERSION_NUMBER" || code === "ERR_SSL_PACKET_LENGTH_TOO_LONG")
     return new LastingFault("the server does not speak TLS on this port");
-  // No call of the system has failed: Node itself says that the greeting of TLS has no end.
+  // No system call failed, so Node itself is reporting that the TLS handshake did not complete.
   if (code === "ECONNRESET" && !("syscall" in error))
     return new Error(
       "the server has closed the connection in the greeting of TLS, as a port without TLS does",
@@ -67,13 +69,13 @@ function tlsFault(error: Error): Error | undefined {
   return undefined;
 }
 
-/** Opens a TCP connection, with TLS if there are options for it. */
+/** Opens a TCP connection, using TLS if `tls` is given. */
 export function openTcpLink(
   { host, port }: ServerAddress,
   events: LinkEvents,
   tls: TlsSettings | undefined,
 ): Link {
-  // An address has no place in the greeting of TLS.
+  // IP addresses are not allowed in SNI.
   const servername = isIP(host) === 0 ? host : "";
   const socket = tls === undefined ? connect({ host, port }) : connectTls({ host, port, servername, ...tls });
   socket.setNoDelay(true);

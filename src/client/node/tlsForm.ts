@@ -1,15 +1,15 @@
-/** Certificates or keys in PEM: the text or the bytes of a file, or of several. */
+/** PEM-encoded certificates or keys: the contents of one or more files, as strings or bytes. */
 type Pem = string | Uint8Array | (string | Uint8Array)[];
 
-/** True for a server whose certificate Node trusts anyway. */
+/** TLS options. Use `true` if Node already trusts the servers' certificates. */
 export type TlsForm =
   | true
   | {
-      /** The authorities that may have signed the certificates of the servers. */
+      /** The CA certificates that are trusted to sign the servers' certificates. */
       readonly ca?: Pem;
-      /** The client's own certificate and key, if the servers want one. */
+      /** The client certificate and key, if the servers require client authentication. */
       readonly cert?: Pem;
       readonly key?: Pem;
-      /** Also takes a server whose certificate is for other names. */
+      /** Disables host name verification of the server's certificate. */
       readonly anyName?: boolean;
     };

@@ -13,40 +13,40 @@ import {
 import { createProviders } from "./providers/configuredProviders.ts";
 
 /**
- * Most identities that are compared one by one. For a connection with more, they are looked up instead. A
- * check would otherwise compare each entry of the ACL with each identity.
+ * Maximum number of identities for a linear scan. Connections with more identities use a set lookup, to avoid
+ * comparing every ACL entry with every identity.
  */
 const fewIds = 8;
 
 /**
- * Decides what a connection may do: checks ACLs, cleans the ACLs that clients send, and handles auth
- * requests. It never changes during a server's life.
+ * Authorizes connections: checks ACLs, normalizes the ACLs that clients send, and handles auth requests. Its
+ * configuration is fixed for the lifetime of the server.
  */
 export class AccessControl {
   readonly #skipAcl: boolean;
   readonly #providers: ReadonlyMap<string, AuthProvider>;
   readonly #idSets = new IdSets();
   /**
-   * The last ACL that was found to grant something to everybody, and what it grants. No ACL is changed in
-   * place.
+   * Caches the last ACL that granted permissions to world:anyone, along with those permissions. This is safe
+   * because ACLs are never mutated.
    */
   #openList: readonly ACL[] | null = null;
   #openPerms = 0;
 
-  /** Throws an Error that names the key if a provider class or a hash function is not available. */
+  /** Throws an Error that names the setting if a provider class or a hash function is not available. */
   constructor(settings: AuthSettings, digests: HashFunctions) {
     this.#skipAcl = settings.skipAcl;
     this.#providers = createProviders(settings, digests);
   }
 
-  /** Tells whether there is a provider for this scheme. */
+  /** Returns true if a provider is registered for this scheme. */
   hasScheme(scheme: string): boolean {
     return this.#providers.has(scheme);
   }
 
   /**
-   * Tells whether an ACL grants one of `perms` (bits of Perms) to a connection with these identities
-   * (ZooKeeperServer.checkACL). An empty ACL grants everything. Allocates nothing.
+   * Returns true if an ACL grants any of `perms` (a bitmask of Perms) to a connection with these identities
+   * (ZooKeeperServer.checkACL). An empty ACL grants everything. Does not allocate.
    */
   allows(acl: readonly ACL[], perms: number, ids: readonly AuthId[]): boolean {
     if (acl === this.#openList && (perms & this.#openPerms) !== 0) return true;
@@ -65,8 +65,8 @@ export class AccessControl {
   }
 
   /**
-   * Tells whether an ACL grants all of `perms` to these identities themselves, or whether one of them is a
-   * super user's. What the ACL grants to everybody does not count, and neither does skipACL.
+   * Returns true if an ACL explicitly grants all of `perms` to these identities, or if one of them is a super
+   * user. Permissions granted to world:anyone are ignored, as is skipACL.
    */
   allowsByName(acl: readonly ACL[], perms: number, ids: readonly AuthId[]): boolean {
     if (ids.some(({ scheme }) => scheme === "super")) return true;
@@ -76,9 +76,9 @@ export class AccessControl {
   }
 
   /**
-   * Returns the ACL to store for one that a client sent with create or setACL
-   * (PrepRequestProcessor.fixupACL). If it is refused, returns the error to answer: INVALIDACL, or
-   * MARSHALLINGERROR where Apache fails on a null.
+   * Normalizes an ACL sent with create or setACL and returns the ACL to store
+   * (PrepRequestProcessor.fixupACL). If the ACL is rejected, returns the error code instead: INVALIDACL, or
+   * MARSHALLINGERROR in the cases where ZooKeeper fails on a null value.
    */
   fixAcl(acl: readonly ACL[] | null, ids: readonly AuthId[]): readonly ACL[] | ErrorCode {
     if (acl?.length === 1 && isWorldAnyone(acl[0])) return acl;
@@ -86,7 +86,8 @@ export class AccessControl {
   }
 
   /**
-   * Returns an ACL as getACL shows it to readers without ADMIN: `x` replaces the hashes of digest entries.
+   * Returns an ACL as getACL reports it to clients without ADMIN permission, with the hashes of digest
+   * entries replaced by `x`.
    */
   mask(acl: readonly ACL[]): ACL[] {
     return acl.map((entry) => {
@@ -97,14 +98,14 @@ export class AccessControl {
   }
 
   /**
-   * Returns the name of an identity's user, for whoAmI and the audit log. Returns null if the scheme has no
+   * Returns the user name of an identity, for whoAmI and the audit log. Returns null for a scheme that has no
    * provider, such as `super`.
    */
   userName(id: AuthId): string | null {
     return this.#providers.get(id.scheme)?.userName(id.id) ?? null;
   }
 
-  /** Decides about an auth request. It changes nothing: the caller adds the identities. */
+  /** Evaluates an auth request without side effects. The caller adds the resulting identities. */
   authenticate(scheme: string | null, data: Uint8Array | null, connection: AuthConnection): AuthResult {
     const provider = scheme === null ? undefined : this.#providers.get(scheme);
     return provider === undefined ? authRefused : provider.authenticate(data, connection);
@@ -127,8 +128,8 @@ export class AccessControl {
 }
 
 /**
- * Does the same as Java's `replaceAll(":.*", ":x")`. There, `.` stops at the end of a line, so each line of
- * an id is cut on its own.
+ * Equivalent to Java's `replaceAll(":.*", ":x")`. In Java, `.` does not match line terminators, so each line
+ * of an ID is masked separately.
  */
 function maskHash(id: string): string {
   return id.replace(/:[^\n\r\u0085\u2028\u2029]*/g, ":x");
@@ -136,12 +137,12 @@ function maskHash(id: string): string {
 
 const none: ReadonlySet<string> = new Set();
 
-/** Identities by scheme, for connections that have many. The sets are made when they are first needed. */
+/** Indexes identities by scheme, for connections that have many. The sets are built lazily. */
 export class IdSets {
-  /** The keys are the arrays of identities. A change replaces the array, so no entry is ever outdated. */
+  /** Keyed by the identity array. Any change replaces the array, so entries never become stale. */
   readonly #setsByIds = new WeakMap<readonly AuthId[], Map<string, Set<string>>>();
 
-  /** Returns the ids of one scheme. */
+  /** Returns the IDs for one scheme. */
   of(ids: readonly AuthId[], scheme: string): ReadonlySet<string> {
     let sets = this.#setsByIds.get(ids);
     if (sets === undefined) {

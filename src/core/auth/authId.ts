@@ -1,9 +1,9 @@
 import { javaHashCode, javaSpread } from "../java/javaHash.ts";
 
 /**
- * An identity that a connection has proved, or its address (Id of zookeeper.jute, but never null). The
- * identities of a connection are an immutable array, which is replaced on a change. So a request in progress
- * keeps those that it came with.
+ * An authenticated identity of a connection, or its address (like Id in zookeeper.jute, but never null). A
+ * connection's identities are stored in an immutable array that is replaced on every change, so an in-flight
+ * request keeps the identities that it arrived with.
  */
 export interface AuthId {
   readonly scheme: string;
@@ -11,25 +11,28 @@ export interface AuthId {
 }
 
 /**
- * Marks the digest identity with the same id as an alias: the same credentials in another JVM charset. An
- * alias matches ACLs, but is never stored in one, because such a charset may drop most of a password. The
- * mark is an identity of its own, so that it reaches the leader with a forwarded request.
+ * Marks the digest identity with the same ID as an alias, that is, the same credentials in another JVM
+ * charset. An alias matches ACLs but is never stored in one, because that charset may discard most of a
+ * password. The marker is a separate identity so that it reaches the leader with forwarded requests.
  */
 export const aliasScheme = "digest-alias";
 
-/** Returns the identities without aliases and their marks. */
+/** Returns the identities without aliases and their markers. */
 export function withoutAliases(ids: readonly AuthId[]): readonly AuthId[] {
   if (!ids.some(({ scheme }) => scheme === aliasScheme)) return ids;
   const aliases = new Set(ids.filter(({ scheme }) => scheme === aliasScheme).map(({ id }) => id));
   return ids.filter(({ id }) => !aliases.has(id));
 }
 
-/** Most identities of one connection. Each check of a permission may have to look at all of them. */
+/** Maximum number of identities per connection. Every permission check may need to scan all of them. */
 export const authIdsMax = 1000;
-/** Most UTF-16 units in all ids of one connection. A single auth packet may have a megabyte. */
+/**
+ * Maximum total length of a connection's IDs, in UTF-16 code units. A single auth packet can be as large as a
+ * megabyte.
+ */
 export const authIdUnitsMax = 4 * 1024 * 1024;
 
-/** Tells whether a connection may have these identities. */
+/** Returns true if these identities are within the per-connection limits. */
 export function authIdsFit(ids: readonly AuthId[]): boolean {
   if (ids.length > authIdsMax) return false;
   let units = 0;
@@ -38,9 +41,9 @@ export function authIdsFit(ids: readonly AuthId[]): boolean {
 }
 
 /**
- * Returns `ids` with those of `add` that it lacks, or `ids` itself if it lacks none. So no connection has an
- * identity twice. The order is that of the set in which Apache keeps them: whoAmI and the expansion of `auth`
- * in ACLs show it.
+ * Returns the union of `ids` and `add`, or `ids` itself if there is nothing new, so a connection never has
+ * duplicate identities. The order matches that of the set in which ZooKeeper stores them, because it is
+ * visible in whoAmI and in the expansion of `auth` in ACLs.
  */
 export function withAuthIds(ids: readonly AuthId[], add: readonly AuthId[]): readonly AuthId[] {
   let result: AuthId[] | null = null;
@@ -52,9 +55,9 @@ export function withAuthIds(ids: readonly AuthId[], add: readonly AuthId[]): rea
 }
 
 /**
- * Sorts identities into the order of java.util.concurrent.ConcurrentHashMap: bucket by bucket, and within a
- * bucket in the order of arrival. The table has 16 buckets and doubles when it is three quarters full. Java
- * turns buckets of more than seven into trees, whose order is not imitated here.
+ * Sorts identities into the iteration order of java.util.concurrent.ConcurrentHashMap: by bucket, then by
+ * insertion order. The table starts with 16 buckets and doubles when it is three quarters full. Java converts
+ * buckets with more than seven entries to trees, whose order is not reproduced here.
  */
 function inJavaOrder(ids: readonly AuthId[]): AuthId[] {
   let capacity = 16;
@@ -64,7 +67,7 @@ function inJavaOrder(ids: readonly AuthId[]): AuthId[] {
   return placed.sort(([a], [b]) => a - b).map(([, id]) => id);
 }
 
-/** Returns Id.hashCode of Apache's generated record. */
+/** Computes Id.hashCode as ZooKeeper's generated record class does. */
 function idHashCode({ scheme, id }: AuthId): number {
   const hash = Math.imul(37, 17) + javaHashCode(scheme);
   return (Math.imul(37, hash) + javaHashCode(id)) | 0;

@@ -1,40 +1,42 @@
 import type { JvmCharset } from "../java/jvmCharset.ts";
 
-/** A class that a property `zookeeper.authProvider.*` names. */
+/** A provider class named by a `zookeeper.authProvider.*` property. */
 export interface RegisteredProvider {
-  /** The property or the zoo.cfg key that names the class; only used in messages. */
+  /** The property or zoo.cfg setting that names the class. Used only in messages. */
   readonly key: string;
   readonly className: string;
 }
 
 /**
- * All settings that decide who may do what. Their comments name the keys of zoo.cfg. As properties of the
- * JVM, these keys begin with `zookeeper.`.
+ * All authentication and authorization settings. Each field's comment gives its name in zoo.cfg. The
+ * equivalent JVM system properties are prefixed with `zookeeper.`.
  */
 export interface AuthSettings {
-  /** skipACL=yes: every check passes. The ACLs that clients send are still cleaned. */
+  /** skipACL=yes: all permission checks pass. The ACLs that clients send are still normalized. */
   readonly skipAcl: boolean;
   /** DigestAuthenticationProvider.enabled; false removes the scheme. */
   readonly digestEnabled: boolean;
-  /** DigestAuthenticationProvider.digestAlg, a name of Java's MessageDigest. */
+  /** DigestAuthenticationProvider.digestAlg, a Java MessageDigest algorithm name. */
   readonly digestAlg: string;
-  /** DigestAuthenticationProvider.superDigest, `<user>:<base64>`; null if there is no such user. */
+  /** DigestAuthenticationProvider.superDigest, as `<user>:<base64>`; null if no super user is configured. */
   readonly superDigest: string | null;
-  /** X509AuthenticationProvider.superUser, a subject in RFC 2253 form. */
+  /** X509AuthenticationProvider.superUser, a subject in RFC 2253 format. */
   readonly x509SuperUser: string | null;
   /** Values of superUser and of every superUser.<x>. */
   readonly saslSuperUsers: readonly string[];
-  /** letAnySaslUserDoX: the sasl id that stands for every sasl user in an ACL. */
+  /** letAnySaslUserDoX: the sasl ID that matches every SASL user in an ACL. */
   readonly letAnySaslUserDoX: string | null;
-  /** authProvider.*: the providers that are registered. The shell adds x509 for a secure client port. */
+  /** authProvider.*: the registered providers. The server adds x509 if it has a secure client port. */
   readonly registeredProviders: readonly RegisteredProvider[];
-  /** ensembleAuthName, split by `splitAtCommas`. Null if it is not set, which accepts every name. */
+  /** ensembleAuthName, split by `splitAtCommas`. Null if unset, in which case every name is accepted. */
   readonly ensembleAuthNames: readonly string[] | null;
-  /** True if a JAAS section gives this server users, so that clients can log in by SASL. */
+  /** True if a JAAS section defines users for this server, so that clients can authenticate with SASL. */
   readonly saslEnabled: boolean;
-  /** allowSaslFailedClients: keeps clients whose SASL exchange has failed, unless SASL is required. */
+  /**
+   * allowSaslFailedClients: keeps clients connected after a failed SASL exchange, unless SASL is required.
+   */
   readonly allowSaslFailedClients: boolean;
-  /** sessionRequireClientSASLAuth: enforces only the scheme sasl, whatever the next two settings say. */
+  /** sessionRequireClientSASLAuth: enforces only the sasl scheme, overriding the next two settings. */
   readonly sessionRequireClientSASLAuth: boolean;
   /** enforce.auth.enabled */
   readonly enforceAuthEnabled: boolean;
@@ -42,11 +44,13 @@ export interface AuthSettings {
   readonly enforceAuthSchemes: readonly string[];
   /** file.encoding: the charset in which digest credentials are decoded; UTF-8 if absent. */
   readonly jvmCharset?: JvmCharset | undefined;
-  /** Returns the charsets besides UTF-8 and US-ASCII in which a JVM may have decoded them. */
+  /**
+   * Returns the charsets other than UTF-8 and US-ASCII that a JVM may have used to decode digest credentials.
+   */
   readonly legacyCharsets?: () => readonly JvmCharset[];
 }
 
-/** Apache's defaults: ip and digest, nothing enforced, no super user. */
+/** ZooKeeper's defaults: the ip and digest schemes, no enforced authentication, and no super user. */
 export const defaultAuthSettings: AuthSettings = {
   skipAcl: false,
   digestEnabled: true,
@@ -65,9 +69,9 @@ export const defaultAuthSettings: AuthSettings = {
 };
 
 /**
- * Splits a list at its commas as Java's String.split does, and trims the parts. Empty parts at the end are
- * dropped. So `,` has no part, but an empty text has one empty part. This is for enforce.auth.schemes and
- * ensembleAuthName.
+ * Splits a comma-separated list like Java's String.split, and trims the parts. Trailing empty parts are
+ * dropped, so `,` yields no parts, but an empty string yields one empty part. Used for enforce.auth.schemes
+ * and ensembleAuthName.
  */
 export function splitAtCommas(text: string): string[] {
   const parts = text.split(",");

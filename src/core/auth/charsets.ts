@@ -1,13 +1,13 @@
 import { asBytes, decodeString } from "../../../protocol/jute/strings.ts";
 
-/** Decodes UTF-8 by the JVM's rules: each ill-formed piece becomes U+FFFD. */
+/** Decodes UTF-8 using the JVM's rules: each ill-formed sequence becomes U+FFFD. */
 export function decodeUtf8(bytes: Uint8Array): string {
   return decodeString(asBytes(bytes), 0, bytes.length);
 }
 
 /**
- * Encodes text as Java's String.getBytes(UTF_8) does: real UTF-8, with `?` for half a surrogate pair. The
- * writer of the wire encodes each half on its own, so a hash of its bytes would differ.
+ * Encodes a string like Java's String.getBytes(UTF_8): standard UTF-8, with `?` for an unpaired surrogate.
+ * The wire encoder writes each surrogate separately, so hashing its output would give a different result.
  */
 export function encodeUtf8(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length * 3);
@@ -34,7 +34,9 @@ export function encodeUtf8(text: string): Uint8Array {
   return bytes.subarray(0, at);
 }
 
-/** Encodes each character up to U+00FF as one byte. Returns null if the text has others. */
+/**
+ * Encodes each character up to U+00FF as one byte. Returns null if the string contains any other character.
+ */
 export function encodeLatin1(text: string): Uint8Array | null {
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) {

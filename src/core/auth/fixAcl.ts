@@ -4,9 +4,9 @@ import { withoutAliases, type AuthId } from "./authId.ts";
 import type { AuthProvider } from "./providers/authProvider.ts";
 
 /**
- * Cleans an ACL for storing. The first bad entry decides about the error. Good entries stay unchanged and in
- * their order. `auth` becomes one entry for each proved identity of the connection, in the connection's
- * order.
+ * Normalizes an ACL for storage. The first invalid entry determines the error. Valid entries are kept
+ * unchanged and in order. `auth` expands to one entry for each authenticated identity of the connection, in
+ * the connection's order.
  */
 export function fixAcl(
   acl: readonly ACL[] | null,
@@ -54,9 +54,10 @@ function checkId(entry: ACL, providers: ReadonlyMap<string, AuthProvider>): Erro
 }
 
 /**
- * Returns the list without repeated entries, or null where Apache's comparison fails on a null. It compares
- * perms, then scheme, then id, so it fails if an earlier entry is equal up to the null. A request may have
- * 80,000 entries. So they are found by keys, not compared in pairs.
+ * Returns the list without duplicates, or null if ZooKeeper's comparison would fail on a null value.
+ * ZooKeeper compares perms, then scheme, then id, so it fails if an earlier entry is equal in all fields
+ * before the null one. A request can have 80,000 entries, so duplicates are found with a set rather than by
+ * pairwise comparison.
  */
 function removeDuplicates(acl: readonly ACL[]): ACL[] | null {
   if (acl.length === 1) return [acl[0]];
@@ -79,7 +80,10 @@ function removeDuplicates(acl: readonly ACL[]): ACL[] | null {
   return unique;
 }
 
-/** Tells whether an entry is world:anyone. It needs no provider, because nobody authenticates by `world`. */
+/**
+ * Returns true if an entry is world:anyone. It needs no provider, because clients never authenticate with
+ * `world`.
+ */
 export function isWorldAnyone(entry: ACL): boolean {
   return entry.id.id === "anyone" && entry.id.scheme === "world";
 }

@@ -1,8 +1,8 @@
-/** Hash functions, which the shell provides. */
+/** Hash functions provided by the server's I/O layer. */
 export interface HashFunctions {
   /**
-   * Returns the hash of `bytes` in an array that the caller owns. `algorithm` is a name of Java's
-   * MessageDigest in its usual spelling: MD5, SHA1, SHA-1, SHA-256, SHA-512/256, SHA3-256. Throws if it is
+   * Returns the hash of `bytes` in a new array owned by the caller. `algorithm` is a Java MessageDigest name
+   * in its standard spelling: MD5, SHA1, SHA-1, SHA-256, SHA-512/256, SHA3-256. Throws if the algorithm is
    * not available.
    */
   digest(algorithm: string, bytes: Uint8Array): Uint8Array;
@@ -10,7 +10,7 @@ export interface HashFunctions {
 
 const base64Letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/** Encodes bytes in base64 with padding and without line breaks, as in ids of the scheme digest. */
+/** Encodes bytes as padded base64 without line breaks, the format used in digest IDs. */
 export function base64(bytes: Uint8Array): string {
   let text = "";
   for (let i = 0; i < bytes.length; i += 3) {
@@ -25,7 +25,7 @@ export function base64(bytes: Uint8Array): string {
 
 const hexDigits = "0123456789abcdef";
 
-/** Formats bytes as lower-case hexadecimal text. */
+/** Formats bytes as a lowercase hexadecimal string. */
 export function hex(bytes: Uint8Array): string {
   let text = "";
   for (const byte of bytes) text += hexDigits[byte >> 4] + hexDigits[byte & 0xf];

@@ -3,16 +3,19 @@ import { ZabraError } from "../zabraError.ts";
 import type { AuthId } from "./authId.ts";
 import type { AuthSettings } from "./authSettings.ts";
 
-/** Refuses requests of connections that have none of the listed schemes (AuthenticationHelper of Apache). */
+/**
+ * Rejects requests from connections that have not authenticated with any of the required schemes (ZooKeeper's
+ * AuthenticationHelper).
+ */
 export class RequiredLogin {
-  /** True if a failed SASL exchange ends the connection, whatever allowSaslFailedClients says. */
+  /** True if a failed SASL exchange closes the connection regardless of allowSaslFailedClients. */
   readonly saslRequired: boolean;
   readonly #schemes: readonly string[] | null;
 
   /**
-   * `hasScheme` tells whether a provider is there (AccessControl.hasScheme). Throws an Error that names the
-   * key if enforcement is on without a scheme, or with one that has no provider. Apache does not start then
-   * either.
+   * `hasScheme` reports whether a scheme has a provider (AccessControl.hasScheme). Throws an Error that names
+   * the setting if enforcement is enabled with no schemes, or with a scheme that has no provider. ZooKeeper
+   * also fails to start in these cases.
    */
   constructor(settings: AuthSettings, hasScheme: (scheme: string) => boolean) {
     this.#schemes = enforcedSchemes(settings, hasScheme);
@@ -20,9 +23,9 @@ export class RequiredLogin {
   }
 
   /**
-   * Tells whether a request must be answered with SESSIONCLOSEDREQUIRESASLAUTH and zxid 0, and its connection
-   * closed. Ping and closeSession are no exceptions. The address of the connection is enough if `ip` is
-   * listed. Allocates nothing.
+   * Returns true if the server must respond to a request with SESSIONCLOSEDREQUIRESASLAUTH and zxid 0, and
+   * close the connection. Ping and closeSession are not exempt. If `ip` is listed, the connection's address
+   * is sufficient. Does not allocate.
    */
   refuses(opcode: number, ids: readonly AuthId[]): boolean {
     if (this.#schemes === null || opcode === OpCode.auth || opcode === OpCode.sasl) return false;
@@ -31,7 +34,9 @@ export class RequiredLogin {
   }
 }
 
-/** Returns the schemes of which a connection needs one, or null if nothing is enforced. */
+/**
+ * Returns the schemes of which a connection needs at least one, or null if authentication is not enforced.
+ */
 function enforcedSchemes(
   settings: AuthSettings,
   hasScheme: (scheme: string) => boolean,

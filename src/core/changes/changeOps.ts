@@ -4,7 +4,7 @@ import type { ACL } from "../../../protocol/records/client.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
 import type { Znode } from "./znodeWalk.ts";
 
-/** Everybody may do everything, as on the znodes that most clients create. */
+/** Grants all permissions to anyone. Most clients create znodes with this ACL. */
 export const openAcl: ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 
 const anyVersion = -1;
@@ -21,7 +21,9 @@ export function createOp(path: string, data: Uint8Array | null): MultiRequestOp 
   return { type: OpCode.create, record: { path, data, acl: openAcl, flags: CreateMode.PERSISTENT } };
 }
 
-/** Creates a znode of the same kind as another one, which belongs to no session. */
+/**
+ * Returns an operation that creates a znode of the same kind as the given one, which must not be ephemeral.
+ */
 export function createLikeOp(path: string, { data, acl, kind, ttlMs }: Znode): MultiRequestOp {
   const record = { path, data, acl: [...acl] };
   switch (kind) {

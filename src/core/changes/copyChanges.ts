@@ -4,44 +4,55 @@ import { quotaRoot } from "./ownPaths.ts";
 import type { Change } from "./treeChanges.ts";
 import { emptyZnode, nextAfterChild, parentPath, pathsAbove, walk, type Znodes } from "./znodeWalk.ts";
 
-/** One transaction may have as many bytes. Servers refuse requests of more than 1 MB by default. */
+/** Maximum size of one transaction in bytes. By default, servers reject requests larger than 1 MB. */
 export const transactionBytesMax = 700_000;
-/** Sequence numbers that a copy takes, each by a child that comes and goes. It takes up to a minute. */
+/**
+ * Maximum number of sequence numbers that a copy may skip. Skipping one creates and deletes a temporary
+ * child, so reaching the limit takes up to a minute.
+ */
 export const raisesMax = 1_000_000;
 
-/** A znode that is to have a copy at another path of the same server. */
+/** A znode to be copied to another path on the same server. */
 export interface CopySource {
   readonly from: string;
   readonly to: string;
-  /** The znode and all below it, with their quotas. */
+  /** The znode and all its descendants, with their quotas. */
   readonly tree: Znodes;
-  /** The quotas that there are for the new path and those above it. */
+  /** The existing quotas for the destination path and its ancestors. */
   readonly present: Znodes;
-  /** A znode above the new path that has a quota. Then the copy gets none: only the nearest one counts. */
+  /**
+   * An ancestor of the destination that has a quota. If there is one, quotas are not copied, because only the
+   * nearest quota applies.
+   */
   readonly limitedBy: string | undefined;
-  /** Sequence numbers that the parent of the new path skips, so that none of them collides with the copy. */
+  /** Number of sequence numbers that the destination's parent must skip to avoid colliding with the copy. */
   readonly skipped: number;
 }
 
-/** Returns the names below a znode of the quotas that a copy to `to` depends on. Null: all of them. */
+/**
+ * Returns the children of the quota znode at `path` that a copy to `to` depends on, or null for all of them.
+ */
 export function quotaNamesFor(to: string, path: string): readonly string[] | null {
   const quota = quotaRoot + to;
   if (`${path}/`.startsWith(`${quota}/`)) return null;
   return [quota.slice(path.length + 1).split("/")[0], limitNodeName];
 }
 
-/** Returns the first znode above a path that has a quota. */
+/** Returns the topmost ancestor of a path that has a quota. */
 export function limitAbove(present: Znodes, to: string): string | undefined {
   return pathsAbove(to).find((above) => present.has(limitsPath(above === "/" ? "" : above)));
 }
 
-/** Returns how many sequence numbers a parent skips for a copy, if its next one is `next`. */
+/**
+ * Returns how many sequence numbers a parent must skip for a copy, given that its next sequence number is
+ * `next`.
+ */
 export function skippedFor(to: string, next: number): number {
-  // The copy itself takes a number, too.
+  // Creating the copy also consumes a sequence number.
   return Math.max(0, nextAfterChild(to, next) - next - 1);
 }
 
-/** Yields what makes the copy, in the order in which servers accept it. */
+/** Yields the changes that create the copy, in an order that servers accept. */
 export function* copyChanges({
   from,
   to,
@@ -74,13 +85,13 @@ export function* copyChanges({
   }
 }
 
-/** Whether a znode or one below it has a quota. */
+/** Returns true if a znode or any of its descendants has a quota. */
 export function hasQuota(tree: Znodes, path: string): boolean {
   for (const [each] of walk(tree, quotaRoot + path)) if (each.endsWith(`/${limitNodeName}`)) return true;
   return false;
 }
 
-/** Returns the deletions that make a move of a copy: what was copied, and its quotas, children first. */
+/** Returns the deletions that turn a copy into a move: the source znodes and their quotas, children first. */
 export function moveDeletions({ tree, from }: CopySource): Change[] {
   const ofZnodes = Array.from(walk(tree, from), ([path, { version }]) => ({ path, version }));
   const ofQuotas = Array.from(walk(tree, quotaRoot + from), ([path]) => ({ path, version: -1 }));

@@ -1,26 +1,30 @@
 import { decodeUtf8, encodeUtf8 } from "../auth/charsets.ts";
 
-/** Numbers in binary form are often valid UTF-8, too. */
+/** Binary-encoded numbers are often valid UTF-8, so control characters are taken as a sign of binary data. */
 // oxlint-disable-next-line no-control-regex
 const controls = /[\0-\x08\x0b\x0c\x0e-\x1f]/;
 const replacement = "\ufffd";
 
-/** Most data that are no text show it within this length. */
+/** Most binary data can be recognized within this many bytes. */
 const lookBytes = 1024;
 
 function beginsAsText(data: Uint8Array): boolean {
   let end = lookBytes;
-  // A character has up to three bytes after its first one.
+  // Back up to a character boundary. A character has at most three continuation bytes.
   while (end > lookBytes - 3 && data[end] >> 6 === 2) end--;
   return textOfData(data.subarray(0, end)) !== null;
 }
 
-/** Returns the text that data is in UTF-8. Null if it is none, or has characters that no text has. */
+/**
+ * Decodes data as UTF-8 text. Returns null if it is not valid UTF-8 or contains control characters that do
+ * not occur in text.
+ */
 export function textOfData(data: Uint8Array): string | null {
   if (data.length > lookBytes && !beginsAsText(data)) return null;
   const text = decodeUtf8(data);
   if (controls.test(text)) return null;
-  // The decoder puts this character in place of what is no UTF-8. But the data may have it itself.
+  // The decoder substitutes U+FFFD for invalid UTF-8, but the data may also contain that character
+  // legitimately.
   return text.includes(replacement) && !isSameData(encodeUtf8(text), data) ? null : text;
 }
 

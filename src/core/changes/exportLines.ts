@@ -2,14 +2,14 @@ import { isCount, isOwn, quotaRoot, withQuotas } from "./ownPaths.ts";
 import { walk, type Znodes } from "./znodeWalk.ts";
 import { lineOf, type ByteCodec } from "./lineForm.ts";
 
-/** Every server has them, and nobody writes to them. */
+/** These znodes exist on every server and are never written to. */
 const plainPaths: ReadonlySet<string> = new Set(["/zookeeper", quotaRoot]);
 
 /**
- * Yields the lines of a znode and all below it, and of their quotas, in an order that depends on the paths
- * alone. Parents come before their children.
+ * Yields the export lines for a znode, its descendants and their quotas. The order depends only on the paths,
+ * and parents precede their children.
  *
- * @param leftOut Called for each ephemeral znode, which has no line.
+ * @param leftOut Called for each ephemeral znode, which is not exported.
  */
 export function* exportLines(
   tree: Znodes,
@@ -25,7 +25,7 @@ export function* exportLines(
     }
 }
 
-/** Returns how many children of a znode belong to no session. */
+/** Returns the number of non-ephemeral children of a znode. */
 export function lastingChildren(tree: Znodes, path: string): number {
   const prefix = path === "/" ? "/" : `${path}/`;
   let count = 0;

@@ -7,34 +7,40 @@ import { validatePath } from "../paths/paths.ts";
 import { visibleText } from "../visibleText.ts";
 import { ttlMsMax } from "../znode/ephemeralOwner.ts";
 
-/** A znode as a line of an export has it. */
+/** A znode as described by a line of an export. */
 export interface DescribedZnode {
   readonly path: string;
   readonly data: Uint8Array | null;
   readonly acl: ACL[];
   readonly isContainer: boolean;
-  /** 0 for a znode that lasts. */
+  /** 0 if the znode has no TTL. */
   readonly ttlMs: number;
-  /** The number that the next sequential child gets. At least that of the children in the export. */
+  /**
+   * The sequence number of the next sequential child. The effective value is at least the number of children
+   * in the export.
+   */
   readonly next: number;
-  /** What stays as it is if the znode is there: a line without data changes only what it names. */
+  /**
+   * The fields to preserve if the znode already exists. A line without data changes only the fields that it
+   * specifies.
+   */
   readonly kept: readonly KeptField[];
 }
 
 export type KeptField = "data" | "acl";
 
-/** How Node or a browser turns bytes into text, and text into bytes. */
+/** Conversions between bytes and strings, implemented for Node and for browsers. */
 export interface ByteCodec {
   utf8(text: string): Uint8Array;
   toBase64(bytes: Uint8Array): string;
-  /** May return any bytes for a text that is no base64. */
+  /** May return arbitrary bytes if the string is not valid base64. */
   fromBase64(text: string): Uint8Array;
 }
 
 /**
- * Returns the line of a znode, without its end. Fields that have their usual value are left out.
+ * Returns the export line for a znode, without a line terminator. Fields with default values are omitted.
  *
- * @param childCount Number of its children in the export. An import creates them, which counts.
+ * @param childCount Number of its children in the export. Importing them advances the sequence number.
  */
 export function lineOf(path: string, znode: Znode, childCount: number, codec: ByteCodec): string {
   const { data, acl, kind, ttlMs, created } = znode;
@@ -47,11 +53,11 @@ export function lineOf(path: string, znode: Znode, childCount: number, codec: By
     ...(kind === "ttl" ? { ttlMs } : {}),
     ...(created > childCount ? { next: created } : {}),
   };
-  // Characters that nobody sees are written as escapes, which mean the same in JSON.
+  // Write invisible characters as escapes, which are equivalent in JSON.
   return visibleText(JSON.stringify(fields));
 }
 
-/** Returns an entry of an ACL as `scheme:id:permissions`. */
+/** Formats an ACL entry as `scheme:id:permissions`. */
 export function aclEntryText({ perms, id }: ACL): string {
   return `${id.scheme}:${id.id}:${permsText(perms)}`;
 }
@@ -66,10 +72,10 @@ const fieldNames: ReadonlySet<string> = new Set([
   "next",
 ]);
 
-/** What is wrong with a line, and what to write instead. */
+/** An invalid line. The message describes the problem and how to fix it. */
 export class LineError extends Error {}
 
-/** Reads a line. Throws a `LineError`. */
+/** Parses a line. Throws a `LineError` if it is invalid. */
 export function znodeIn(line: string, codec: ByteCodec): DescribedZnode {
   let value: unknown;
   try {
@@ -135,7 +141,7 @@ function aclIn(acl: unknown): ACL[] {
   });
 }
 
-/** Reads `scheme:id:permissions`. Returns null for any other text. */
+/** Parses `scheme:id:permissions`. Returns null for any other input. */
 export function aclEntryIn(text: string): ACL | null {
   const found = /^([^:]+):([\s\S]*):([cdrwa]*)$/.exec(text);
   if (found === null) return null;
@@ -143,7 +149,7 @@ export function aclEntryIn(text: string): ACL | null {
   return { perms: Array.from(letters, permBit).reduce((sum, bit) => sum | bit, 0), id: { scheme, id } };
 }
 
-/** Returns the beginning of a value for a message. */
+/** Quotes and truncates a value for use in a message. */
 function quoted(value: unknown): string {
   const text = typeof value === "string" ? value : (JSON.stringify(value) ?? "missing");
   return visibleText(JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text));

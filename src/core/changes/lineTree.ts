@@ -4,18 +4,20 @@ import { isCount, isOwn, quotaRoot } from "./ownPaths.ts";
 import type { Wanted } from "./treeChanges.ts";
 import { emptyZnode, parentPath, type Znode } from "./znodeWalk.ts";
 
-/** Takes the znodes of a file, parents first. It has `/`, `/zookeeper` and the root of quotas beforehand. */
+/**
+ * Receives the znodes of a file, parents first. It initially contains `/`, `/zookeeper` and the quota root.
+ */
 export interface ZnodeSink {
   has(path: string): boolean;
-  /** Adds a znode, or replaces one of those three. */
+  /** Adds a znode, or replaces one of the three initial znodes. */
   put(path: string, znode: Znode): void;
 }
 
-/** Puts the lines of an export together, in the order of their file. */
+/** Builds a tree from the lines of an export, in file order. */
 export class LineTree {
   readonly #sink: ZnodeSink;
   readonly #codec: ByteCodec;
-  /** Znodes without a line that lead to others. */
+  /** Implicit ancestors: znodes that have no line of their own. */
   readonly #ways = new Set(["/", "/zookeeper", quotaRoot]);
   readonly #kept = new Map<string, readonly KeptField[]>();
 
@@ -24,7 +26,7 @@ export class LineTree {
     this.#codec = codec;
   }
 
-  /** Takes a line, which may be blank. Throws a `LineError`. */
+  /** Adds a line, which may be blank. Throws a `LineError` if it is invalid. */
   add(line: string): void {
     if (line.trim() === "") return;
     const { path, data, acl, isContainer, ttlMs, next, kept } = znodeIn(line, this.#codec);
@@ -41,7 +43,7 @@ export class LineTree {
     this.#ways.delete(path);
     const kind = isThere ? "void" : isContainer ? "container" : ttlMs === 0 ? "void" : "ttl";
     this.#sink.put(path, { ...emptyZnode, data, acl, kind, ttlMs, created: next });
-    // The server counts in a znode beside the limits, if there is one.
+    // The server tracks quota usage in a sibling of the limits znode, but only if that sibling exists.
     if (path.startsWith(`${quotaRoot}/`) && path.endsWith(`/${limitNodeName}`)) {
       const count = { ...emptyZnode, data: this.#codec.utf8("count=0,bytes=0") };
       this.#sink.put(`${parentPath(path)}/${statNodeName}`, count);
@@ -55,7 +57,9 @@ export class LineTree {
     this.#ways.add(path);
   }
 
-  /** Returns what the lines want of a server. `tree` has the znodes that the sink has taken. */
+  /**
+   * Returns the desired state that the lines describe. `tree` contains the znodes that the sink has received.
+   */
   wanted<Source>(tree: Source): Wanted<Source> {
     return {
       tree,

@@ -1,12 +1,15 @@
 import type { ACL } from "../../../protocol/records/client.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
 
-/** Most operations of one transaction. The server answers nobody else meanwhile, for some milliseconds. */
+/**
+ * Maximum number of operations per transaction. Applying one blocks the server's other clients for a few
+ * milliseconds.
+ */
 const opsMax = 5000;
-/** More than an operation has beside its path, data and ACL. */
+/** Upper bound on the size of an operation, excluding its path, data and ACL. */
 export const headBytes = 64;
 
-/** An operation that is longer than any request may be. */
+/** Thrown for an operation that exceeds the maximum request size. */
 export class TooLongOp extends Error {
   constructor(path: string, bytes: number, requestBytesMax: number) {
     super(`${path} has ${bytes} bytes; jute.maxbuffer allows ${requestBytesMax}`);
@@ -14,7 +17,7 @@ export class TooLongOp extends Error {
   }
 }
 
-/** Returns at least the length of an operation on the wire. */
+/** Returns an upper bound on the encoded size of an operation. */
 export function bytesOf({ record }: MultiRequestOp): number {
   const data = "data" in record ? (record.data?.length ?? 0) : 0;
   const acl: readonly ACL[] = "acl" in record ? (record.acl ?? []) : [];
@@ -22,7 +25,7 @@ export function bytesOf({ record }: MultiRequestOp): number {
   return headBytes + textBytes(record.path) + data + aclBytes;
 }
 
-/** Returns at least the length of a text on the wire. */
+/** Returns an upper bound on the encoded size of a string. */
 function textBytes(text: string | null): number {
   if (text === null) return 0;
   let bytes = text.length;
@@ -30,12 +33,13 @@ function textBytes(text: string | null): number {
   return bytes;
 }
 
-/** One operation, or several that belong into the same transaction. */
+/** One operation, or several that must be in the same transaction. */
 export type OpGroup = MultiRequestOp | readonly MultiRequestOp[];
 
 /**
- * Divides operations into as few transactions as the server's longest request allows, in their order. So a
- * small change is one transaction, which clients see as a whole or not at all. Throws `TooLongOp`.
+ * Splits operations, in order, into as few transactions as the server's request size limit allows. A small
+ * change is therefore a single transaction, which clients observe atomically. Throws `TooLongOp` if an
+ * operation exceeds the limit.
  *
  * @param requestBytesMax The server's jute.maxbuffer.
  */
@@ -51,7 +55,7 @@ export function* opBatches(
     for (const op of ops) bytes += bytesOf(op);
     if (bytes - headBytes * ops.length > requestBytesMax)
       throw new TooLongOp(ops[0].record.path ?? "", bytes, requestBytesMax);
-    // The transaction that the server makes of a request is a little longer than that.
+    // Leave headroom, because the server's transaction is slightly larger than the request.
     const isFull = batchBytes + bytes > requestBytesMax / 2 || batch.length + ops.length > opsMax;
     if (batch.length > 0 && isFull) {
       yield batch;

@@ -19,20 +19,25 @@ import { limitNodeName } from "../tree/quota/quotaPaths.ts";
 import { StatsTrack } from "../tree/quota/statsTrack.ts";
 import type { KeptField } from "./lineForm.ts";
 
-/** What is to become of the znodes on a server. */
+/** The desired state of the znodes on a server. */
 export interface Wanted<Source = Znodes> {
   readonly tree: Source;
-  /** This znode and all below it change, with their quotas. */
+  /** The root of the subtree to change. The subtree's quotas are included. */
   readonly path: string;
-  /** Whether znodes go that the tree does not have. */
+  /** Whether to delete znodes that are not in `tree`. */
   readonly deletes: boolean;
-  /** Tells of znodes above those that are wanted. They are created if they are missing, and never changed. */
+  /**
+   * Returns true for znodes that are only ancestors of the desired ones. They are created if missing, but
+   * never modified.
+   */
   readonly isOnlyWay: (path: string) => boolean;
-  /** What a znode that is there keeps, whatever the tree says. Nothing, if absent. */
+  /**
+   * Returns the fields that an existing znode keeps regardless of `tree`. If absent, no fields are preserved.
+   */
   readonly keptAt?: (path: string) => readonly KeptField[];
 }
 
-/** One step from the present state to the wanted one, or what stays out of it. */
+/** One step from the current state to the desired state, or a difference that is left unchanged. */
 export type Change =
   | { readonly kind: "create"; readonly path: string; readonly znode: Znode }
   | {
@@ -43,18 +48,24 @@ export type Change =
     }
   | { readonly kind: "acl"; readonly path: string; readonly acl: readonly ACL[]; readonly version: number }
   | { readonly kind: "delete"; readonly path: string; readonly version: number }
-  /** The next sequence number below the path rises by `count`, with the help of a child that is not there. */
+  /** Advances the path's next sequence number by `count`, using an unused child path as a temporary znode. */
   | { readonly kind: "raise"; readonly path: string; readonly count: number; readonly child: string }
-  /** An ephemeral znode that is wanted. Only its session could create it. */
+  /** A desired ephemeral znode, which is skipped because only its own session could create it. */
   | { readonly kind: "ephemeral"; readonly path: string }
-  /** An ephemeral znode of a living session, or one above it. It stays, although it is not wanted. */
+  /**
+   * An ephemeral znode of a live session, or one of its ancestors. It is retained even though it is not in
+   * the desired state.
+   */
   | { readonly kind: "kept"; readonly path: string }
-  /** A container or a znode with a TTL that is there. Servers do not show clients whether it is one there. */
+  /**
+   * A container or TTL znode that already exists. Servers do not tell clients whether the existing znode is
+   * of that kind.
+   */
   | { readonly kind: "unseen"; readonly path: string }
-  /** Nothing. Comes regularly, so that whoever compares large trees can do something else. */
+  /** A no-op, yielded periodically so that a caller comparing large trees can do other work. */
   | { readonly kind: "pause"; readonly path: string };
 
-/** How each kind of change is called, in the order of the lines. */
+/** The description of each kind of change, in display order. */
 export const lineByKind = {
   delete: "deletes",
   create: "creates",
@@ -72,8 +83,8 @@ const znodesPerPause = 1000;
 const fixedPaths: ReadonlySet<string> = new Set(["/", "/zookeeper", quotaRoot]);
 
 /**
- * Yields what leads from the present tree to the wanted one, in the order in which servers accept it. Neither
- * tree may change meanwhile.
+ * Yields the changes that transform the current tree into the desired one, in an order that servers accept.
+ * Neither tree may be modified during the iteration.
  */
 export function* changesTo(wanted: Wanted, present: Znodes): Generator<Change, undefined> {
   const { tree, path } = wanted;
@@ -86,7 +97,7 @@ export function* changesTo(wanted: Wanted, present: Znodes): Generator<Change, u
     yield* stepsAt(wanted, present, each, znode);
     if (++count % znodesPerPause === 0) yield pause;
   }
-  // A quota that is there first would refuse what it was set for later.
+  // Create quotas last. Otherwise, a quota could reject znodes that predate it.
   const quota = quotaOf(path);
   if (isQuota(path) || !tree.has(quota)) return;
   for (const above of pathsAbove(quota)) yield* wayAt(wanted, present, above, null);
@@ -99,8 +110,9 @@ function quotaOf(path: string): string {
 }
 
 /**
- * Yields the changes that come first, because quotas may have no room for the others: deletions and higher
- * quotas. A server looks at what is committed, not at what the same transaction has done before.
+ * Yields the changes that free up quota for the remaining ones: deletions and quota increases. They must come
+ * first, because a server checks quotas against the committed state and ignores earlier operations in the
+ * same transaction.
  */
 export function* roomFor(wanted: Wanted, present: Znodes): Generator<Change, undefined> {
   const { tree, path } = wanted;
@@ -110,7 +122,10 @@ export function* roomFor(wanted: Wanted, present: Znodes): Generator<Change, und
     if (isRaisedQuota(present, each, znode)) yield* stepsAt(wanted, present, each, znode);
 }
 
-/** Whether a quota lets more in than the present one, which would refuse some of the wanted znodes. */
+/**
+ * Returns true if a quota is more permissive than the current one, which could reject some of the desired
+ * znodes.
+ */
 function isRaisedQuota(present: Znodes, path: string, { data }: Znode): boolean {
   const found = path.endsWith(`/${limitNodeName}`) ? present.at(path) : undefined;
   if (found === undefined) return false;
@@ -140,15 +155,15 @@ function* deletions(wanted: Wanted, present: Znodes): Generator<Change, undefine
     } else yield { kind: "delete", path: each, version };
 }
 
-/** Whether a path belongs to the server, where sequence numbers do not matter. */
+/** Returns true for the server's internal paths, where sequence numbers do not matter. */
 function isServers(path: string): boolean {
   return path === "/zookeeper" || isOwn(path) || isQuota(path);
 }
 
 /**
- * Creates a znode that leads to wanted ones, if it is missing.
+ * Yields the changes that create an ancestor of the desired znodes if it is missing.
  *
- * @param child The next znode on that way. Null if sequence numbers do not matter.
+ * @param child The next znode on the path to them. Null if sequence numbers do not matter.
  */
 function* wayAt(
   { tree }: Wanted,
@@ -162,7 +177,7 @@ function* wayAt(
   if (found === undefined) yield { kind: "create", path, znode };
   if (child === null || isServers(path) || present.has(child)) return;
   const now = found?.created ?? 0;
-  // The child that is created takes a number, too.
+  // Creating the child also consumes a sequence number.
   const count = (found === undefined ? znode.created : nextAfterChild(child, now)) - now - 1;
   if (count > 0) yield raiseBy(tree, present, path, count);
 }
@@ -198,8 +213,9 @@ function aclOf({ acl }: Znode): readonly ACL[] {
 }
 
 /**
- * Yields how far the next sequence number has to rise beside the children that are created anyway. This comes
- * before those children, and before clients can create any: they would get numbers that others have had.
+ * Yields the change that advances the next sequence number, beyond what creating the desired children will
+ * add. It must be applied before those children are created and before clients can create any, or sequence
+ * numbers would be reused.
  */
 function* raiseOf(
   { tree, deletes }: Wanted,
@@ -208,7 +224,7 @@ function* raiseOf(
   next: number,
   now: number,
 ): Generator<Change, undefined> {
-  // The earlier state of a server has the right number. Lines that somebody has chosen or written may not.
+  // A server's earlier state has the correct number, but filtered or handwritten lines may not.
   if ((deletes && next <= now) || isServers(path)) return;
   const prefix = path === "/" ? "/" : `${path}/`;
   let created = 0;
@@ -229,27 +245,30 @@ function raiseBy(tree: Znodes, present: Znodes, path: string, count: number): Ch
   return { kind: "raise", path, count, child };
 }
 
-/** jute.maxbuffer of a server that nobody has configured. */
+/** The default value of jute.maxbuffer. */
 export const requestBytesMax = 0xfffff;
 
-/** Sequence numbers that are taken in the transaction that creates their znode, and bytes that this takes. */
+/**
+ * Maximum number of sequence numbers skipped in the transaction that creates their parent, and the size limit
+ * for those operations.
+ */
 const raisesAtOnce = 2000;
 const raiseBytesAtOnce = 400_000;
 
 /**
- * Takes a new znode whose numbers need several transactions, and the ACL that it has to get in the end. Until
- * then clients cannot create children there.
+ * Called with a new znode whose sequence number takes several transactions to advance, and the ACL that must
+ * be set on it afterward. Until then, clients cannot create children under it.
  */
 export type Lock = (path: string, acl: readonly ACL[]) => void;
 
 /**
- * Yields the operations of changes, those in one array for one transaction. An ACL needs a request of its
- * own, so it has none.
+ * Yields the operations for the given changes. Operations in the same array must share a transaction. ACL
+ * changes yield no operation, because they need a separate request.
  *
- * @param lock Null without the rights of a super user.
+ * @param lock Null if the client lacks super user privileges.
  */
 export function* opsOf(changes: Iterable<Change>, lock: Lock | null): Generator<OpGroup, undefined> {
-  // Waits for what comes next: its number may rise.
+  // Hold back each create until the next change, which may advance its sequence number.
   let created: Extract<Change, { kind: "create" }> | null = null;
   for (const change of changes) {
     if (created !== null && change.path !== created.path) {
@@ -276,7 +295,9 @@ function createOf(
   return createLikeOp(path, { ...znode, acl });
 }
 
-/** Yields a creation, and the data apart if a request has room for it only without the ACL. */
+/**
+ * Yields a create. If the data fits in a request only without the ACL, it is written by a separate setData.
+ */
 function* creation(
   change: Extract<Change, { kind: "create" }>,
   acl?: readonly ACL[],
@@ -289,7 +310,10 @@ function* creation(
   yield set;
 }
 
-/** Each child that comes and goes takes a number. Nobody sees it: both happen in one transaction. */
+/**
+ * Skips sequence numbers by repeatedly creating and deleting a child. The child is never visible, because
+ * both operations are in one transaction.
+ */
 function* raiseOps(
   { path, count, child }: Extract<Change, { kind: "raise" }>,
   created: Extract<Change, { kind: "create" }> | null,
@@ -303,11 +327,12 @@ function* raiseOps(
   if (created !== null) {
     const isLocked = atOnce < count && lock !== null;
     if (isLocked) lock(path, aclOf(created.znode));
-    // Only a superuser may create children, and only those may read who also may in the end.
+    // While the znode is locked, only a super user may create children, and only clients with read access in
+    // the final ACL may read.
     const acl = isLocked
       ? aclOf(created.znode).map(({ perms, id }) => ({ perms: perms & Perms.READ, id }))
       : undefined;
-    // Clients must not find the new znode before its number is right.
+    // Clients must not see the new znode before its sequence number is correct.
     if (atOnce === 0) yield* creation(created, acl);
     else yield [createOf(created, acl), ...Array.from({ length: atOnce }, () => pair).flat()];
   }

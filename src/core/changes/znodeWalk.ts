@@ -6,35 +6,35 @@ import type { Tree } from "../tree/tree.ts";
 import { ttlMsAt, type OwnerKind } from "../znode/ephemeralOwner.ts";
 import { StatOffset } from "../znode/statLayout.ts";
 
-/** A znode as it is stored. */
+/** A stored znode. */
 export interface Znode {
-  /** A view of the tree's memory, valid until its next change. */
+  /** A view of the tree's memory, valid until the tree is next modified. */
   readonly data: Uint8Array | null;
   readonly acl: readonly ACL[];
-  /** `void` is a plain one, and `normal` belongs to a session. */
+  /** `void` is a regular persistent znode, and `normal` is an ephemeral znode. */
   readonly kind: OwnerKind;
   /** The session that owns it, or 0. */
   readonly session: bigint;
-  /** Of a TTL node, in ms. */
+  /** The TTL of a TTL node, in ms. */
   readonly ttlMs: number;
   readonly version: number;
-  /** Number of changes of the ACL. */
+  /** Number of changes to the ACL. */
   readonly aversion: number;
-  /** Number of children that it ever had, which is the next sequence number. */
+  /** Number of children ever created, which is also the next sequence number. */
   readonly created: number;
 }
 
-/** Znodes by their paths: the tree of a server, or what a client has read of one. */
+/** Znodes by path: either a server's tree or the part of it that a client has read. */
 export interface Znodes {
   has(path: string): boolean;
   at(path: string): Znode | undefined;
-  /** Whether there is such a znode, and it belongs to no session. */
+  /** Returns true if the znode exists and is not ephemeral. */
   lasts(path: string): boolean;
-  /** Returns the names of the children in any order, in an array that the caller may change. */
+  /** Returns the names of the children in arbitrary order, in an array that the caller may modify. */
   namesAt(path: string): string[];
 }
 
-/** Returns a view of a tree, which shows its later changes, too. */
+/** Returns a live view of a tree. */
 export function znodesOf(tree: Tree): Znodes {
   return {
     has: (path) => tree.find(path) !== noNode,
@@ -53,7 +53,7 @@ export function znodesOf(tree: Tree): Znodes {
   };
 }
 
-/** A plain znode without data, which is open to everybody. */
+/** A regular znode with no data and an open ACL. */
 export const emptyZnode: Znode = {
   data: null,
   acl: [],
@@ -66,8 +66,8 @@ export const emptyZnode: Znode = {
 };
 
 /**
- * Returns the number of children that a znode ever had, which is the next sequence number. Clients see that
- * of created and deleted ones, which wraps around 32 bits after 2^30 children.
+ * Returns the number of children ever created under a znode, which is also the next sequence number. The
+ * cversion that clients see counts both creates and deletes, and overflows 32 bits after 2^30 children.
  */
 export function createdOf({ cversion, numChildren }: Stat): number {
   return (cversion + numChildren) >>> 1;
@@ -75,26 +75,30 @@ export function createdOf({ cversion, numChildren }: Stat): number {
 
 const namesBytesMax = 2 ** 31 - 1;
 
-/** Returns the path of the parent, which is "/" for the root itself, too. */
+/** Returns the parent's path. The parent of the root is "/". */
 export function parentPath(path: string): string {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 
-/** Returns the paths above a znode, from the root on. */
+/** Returns the ancestors of a path, starting with the root. */
 export function pathsAbove(path: string): string[] {
   const found: string[] = [];
   for (let above = path; above !== "/";) found.unshift((above = parentPath(above)));
   return found;
 }
 
-/** Numbers that a name may be ahead. Ten digits can also be an id or a time, and each number costs. */
+/**
+ * Maximum distance by which a name's number may be ahead of the parent's counter. A ten-digit suffix can also
+ * be an ID or a timestamp, and every skipped number has a cost.
+ */
 const aheadMax = 2000;
 
 /**
- * Returns the least next sequence number of a parent that gets this child, or 0 for a child without a number.
- * Once the parent reaches the number of a child that is there, no sequential child can be created any more.
+ * Returns the minimum next sequence number for a parent that receives this child, or 0 if the child has no
+ * sequence suffix. Once the parent's counter reaches the number of an existing child, no more sequential
+ * children can be created.
  *
- * @param next The next sequence number that the parent has.
+ * @param next The parent's current next sequence number.
  */
 export function nextAfterChild(child: string, next: number): number {
   const digits = /\d{10}$/.exec(child)?.[0];
@@ -104,8 +108,8 @@ export function nextAfterChild(child: string, next: number): number {
 }
 
 /**
- * Visits a znode and all below it, parents before their children. `isLeftOut` names paths that are left out
- * with all below them. The tree must not change before the last one.
+ * Visits a znode and all its descendants, parents first. Subtrees for which `isLeftOut` returns true are
+ * skipped. The tree must not be modified during the iteration.
  */
 export function* walk(
   znodes: Znodes,
@@ -122,7 +126,7 @@ export function* walk(
   }
 }
 
-/** As `walk`, in the tree of a server. */
+/** Like `walk`, but over a server's tree. */
 export function znodesFrom(
   tree: Tree,
   root: string,
@@ -131,7 +135,7 @@ export function znodesFrom(
   return walk(znodesOf(tree), root, isLeftOut);
 }
 
-/** Returns the znode as it is stored. */
+/** Returns the stored znode for a node reference. */
 export function znodeAt(tree: Tree, ref: NodeRef): Znode {
   const stats = tree.statBlock(ref);
   const at = tree.statAt(ref);
@@ -149,7 +153,7 @@ export function znodeAt(tree: Tree, ref: NodeRef): Znode {
   };
 }
 
-/** Returns the names of the children, in no order that anybody should rely on. */
+/** Returns the names of the children in unspecified order. */
 export function childrenOf(tree: Tree, ref: NodeRef): string[] {
   const writer = new JuteWriter();
   tree.writeChildren(ref, writer);
@@ -157,12 +161,15 @@ export function childrenOf(tree: Tree, ref: NodeRef): string[] {
   return Array.from({ length: reader.readVectorCount(4) }, () => reader.readString() ?? "");
 }
 
-/** Whether an ACL has an x in place of a password's hash, as servers show it to who may not change it. */
+/**
+ * Returns true if an ACL has its password hashes masked with x, as servers report it to clients that may not
+ * change it.
+ */
 export function isHiddenAcl(acl: readonly ACL[]): boolean {
   return acl.some(({ id }) => id.scheme === "digest" && id.id?.endsWith(":x") === true);
 }
 
-/** Tells whether two lists grant the same. */
+/** Returns true if two ACLs have the same entries in the same order. */
 export function isSameAcl(one: readonly ACL[], other: readonly ACL[]): boolean {
   if (one === other) return true;
   return (

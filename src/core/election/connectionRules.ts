@@ -1,34 +1,35 @@
 import { anonymousObserverSid, type InitialMessage } from "../../../protocol/records/election.ts";
 
-/** Treatment of an incoming connection, according to the server id in its initial message. */
+/** How to handle an incoming connection, based on the server ID in its initial message. */
 export type Admission =
-  /** Keep the connection, which replaces an older one of that server. */
+  /** Keep the connection, replacing any older connection to that server. */
   | { readonly kind: "keep"; readonly sid: bigint }
   /**
-   * Close the connection and any older one of that server. Then dial its configured address, because the
-   * larger id dials.
+   * Close the connection and any older connection to that server, then dial its configured address, because
+   * the server with the larger ID must initiate the connection.
    */
   | { readonly kind: "dialBack"; readonly sid: bigint }
-  /** Close the connection without an answer. */
+  /** Close the connection without responding. */
   | { readonly kind: "refuse"; readonly reason: string }
-  /** The caller has this server's own id. Leave the connection open and silent, as Apache does. */
+  /** The remote server has this server's own ID. Leave the connection open but idle, as ZooKeeper does. */
   | { readonly kind: "silent" };
 
 /**
- * Tells whether this server keeps a connection that it has dialled. Two servers keep the one that the larger
- * id has dialled.
+ * Returns true if this server keeps a connection that it dialed. Each pair of servers keeps the connection
+ * dialed by the server with the larger ID.
  */
 export function keepsDialled(ownSid: bigint, dialledSid: bigint): boolean {
   return ownSid > dialledSid;
 }
 
 /**
- * Decides about an incoming connection (spec/peer.md#election-connections). `isKnown` tells whether
- * the committed or the last seen configuration names a server.
- * - A larger id is accepted, even if it is unknown: a server that is about to join learns the configuration
- *   this way.
- * - A smaller unknown id is refused. Apache dials the address that its message names; this server does not.
- * - An old observer without an id cannot be called back. It gets no connection from Apache either.
+ * Decides how to handle an incoming connection (spec/peer.md#election-connections). `isKnown` reports whether
+ * a server is in the committed or last seen configuration.
+ * - A larger ID is accepted even if it is unknown. This is how a server that is about to join learns the
+ *   configuration.
+ * - A smaller unknown ID is rejected. ZooKeeper dials the address given in the message, but this server does
+ *   not.
+ * - A legacy observer without an ID cannot be dialed back. ZooKeeper does not connect to it either.
  */
 export function admit(ownSid: bigint, { sid }: InitialMessage, isKnown: (sid: bigint) => boolean): Admission {
   if (sid === anonymousObserverSid) return { kind: "refuse", reason: "an observer without a server id" };

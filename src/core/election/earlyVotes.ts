@@ -1,7 +1,8 @@
 /**
- * What voters that look for a leader say while this server does not. When a leader is gone, one follower
- * always notices it a little sooner than the other.
- * DIFFERS: Apache's slower follower drops such messages. Both then wait 200 ms until they are repeated.
+ * Buffers the votes that LOOKING voters send before this server has started its own election. When the leader
+ * fails, one follower always notices slightly earlier than the other.
+ * DIFFERS: in ZooKeeper, the slower follower drops these messages, and both wait 200 ms for them to be
+ * resent.
  */
 export class EarlyVotes<Vote> {
   readonly #lastBySid = new Map<bigint, { readonly vote: Vote; readonly atMs: number }>();
@@ -10,7 +11,7 @@ export class EarlyVotes<Vote> {
     this.#lastBySid.set(sid, { vote, atMs: nowMs });
   }
 
-  /** Removes all votes, and returns those that have come since the given time. */
+  /** Removes all votes and returns those received since the given time. */
   takeSince(sinceMs: number): readonly (readonly [sid: bigint, vote: Vote])[] {
     const all = Array.from(this.#lastBySid);
     this.#lastBySid.clear();

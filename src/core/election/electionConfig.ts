@@ -2,34 +2,37 @@ import type { Oracle } from "../quorum/oracle.ts";
 
 /** The part of an ensemble's configuration that an election needs. */
 export interface ElectionConfig {
-  /** zxid of the reconfiguration that made it; 0 if it comes from the config file. */
+  /** The zxid of the reconfiguration that created it, or 0 if it comes from the config file. */
   readonly version: bigint;
   readonly votingMembers: ReadonlySet<bigint>;
-  /** The configuration as text, as notifications carry it. */
+  /** The configuration in the text format that notifications carry. */
   readonly text: string;
   /** Returns the weight of a server: 1 with majority quorums, 0 if it must never lead. */
   weightOf(sid: bigint): number;
   containsQuorum(sids: ReadonlySet<bigint>): boolean;
-  /** Tells whether the members are the same, whatever the versions. */
+  /** Returns true if both configurations have the same members, regardless of their versions. */
   hasMembersOf(other: ElectionConfig): boolean;
 }
 
-/** The committed configuration, and the last one that was proposed. */
+/** The committed configuration and the most recently proposed one. */
 export interface ElectionConfigs {
   readonly committed: ElectionConfig;
-  /** Null if none was proposed. It counts if its version is above that of the committed one. */
+  /** Null if none was proposed. Applies only if its version is higher than the committed one. */
   readonly lastSeen: ElectionConfig | null;
-  /** Lets one of two voters decide alone. Null or absent if there is no oracle. */
+  /** Allows one of two voters to form a quorum alone. Null or absent if there is no oracle. */
   readonly oracle?: Oracle | null;
 }
 
-/** Returns the voters of both configurations: the servers that are asked, and whose votes count. */
+/** Returns the voters of both configurations. These servers are sent notifications, and their votes count. */
 export function votersOf({ committed, lastSeen }: ElectionConfigs): ReadonlySet<bigint> {
   if (lastSeen === null) return committed.votingMembers;
   return new Set([...committed.votingMembers, ...lastSeen.votingMembers]);
 }
 
-/** Tells whether these servers decide: in the committed configuration, and in a newer one if there is one. */
+/**
+ * Returns true if these servers form a quorum in the committed configuration and in the newer proposed one,
+ * if any.
+ */
 export function isQuorum(
   sids: ReadonlySet<bigint>,
   { committed, lastSeen, oracle = null }: ElectionConfigs,

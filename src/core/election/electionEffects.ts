@@ -2,70 +2,82 @@ import type { Notification, PeerState } from "../../../protocol/records/election
 import type { ElectionConfig } from "./electionConfig.ts";
 import type { Vote } from "./vote.ts";
 
-/** Everything that an election may ask of its surroundings. The calls must not call back. */
+/** The side effects that an election can trigger. Implementations must not call back into the election. */
 export interface ElectionEffects {
-  /** Sends to another server, and connects if necessary. Replaces a message that still waits for it. */
+  /**
+   * Sends a notification to another server, connecting if necessary. Replaces any message still queued for
+   * that server.
+   */
   send(sid: bigint, notification: Notification): void;
-  /** Reports the end of the election: this server takes the role `state`, and `vote` names the leader. */
+  /**
+   * Reports the result of the election: this server takes the role `state`, and `vote` identifies the leader.
+   */
   decided(state: PeerState, vote: Vote): void;
   /**
-   * Takes over a newer committed configuration that another server has sent. If its members differ, `restart`
-   * is true: the election has stopped and waits for `look`, and all election connections must be replaced.
+   * Adopts a newer committed configuration received from another server. `restart` is true if the membership
+   * differs. In that case, the election is stopped until `look` is called, and all election connections must
+   * be replaced.
    */
   adopt(config: ElectionConfig, restart: boolean): void;
   /**
-   * Reports that a voter is LOOKING while this server has a role. A leader that lacks followers may give up.
+   * Reports that a voter is LOOKING while this server has a role. A leader with too few followers may step
+   * down.
    */
   isLooking(sid: bigint): void;
-  /** Reports that this server stands for leader with a tree in doubt, because nobody else can lead. */
+  /**
+   * Reports that this server has become a candidate despite a suspect tree, because no other server can lead.
+   */
   standsInDoubt(): void;
 }
 
 /**
- * A notification with the configuration of its sender. It is null if the sender has none or if its text
- * cannot be read.
+ * A notification with its sender's parsed configuration, which is null if the sender included none or it
+ * cannot be parsed.
  */
 export interface Heard extends Notification {
   readonly senderConfig: ElectionConfig | null;
 }
 
-/** This server as a candidate: what it would bring if it were elected. */
+/** This server's state as a candidate in an election. */
 export interface Standing {
   readonly sid: bigint;
-  /** True for a voter. An observer only learns who leads. */
+  /** True for a voter. An observer only learns who the leader is. */
   readonly isParticipant: boolean;
   readonly lastLoggedZxid: bigint;
   readonly currentEpoch: bigint;
   /**
-   * True if this server stands for leader although it votes only in the proposed configuration. It does so if
-   * the last leader did not have everything that it has logged.
+   * True if this server is a candidate even though it is a voter only in the proposed configuration. This
+   * happens if the last leader was missing transactions that this server has logged.
    */
   readonly standsEarly?: boolean;
-  /** True if the tree differs from what the log says. Such a server leads only if no voter's tree is good. */
+  /**
+   * True if the tree is suspect because it may not match the log, for example after a digest mismatch. In
+   * that case, this server leads only if no voter has a healthy tree.
+   */
   readonly isInDoubt?: boolean;
   /**
-   * True if the operator accepts the risk of losing writes: this server votes although it is empty, and may
+   * True if the operator accepts the risk of losing writes: this server votes even if it is empty, and may
    * lead despite a digest mismatch without waiting for all voters.
    */
   readonly hasOverride?: boolean;
-  /** True if this server has lost its logs, and so knows that the ensemble has a history. */
+  /** True if this server has lost its logs, and therefore knows that the ensemble has prior history. */
   readonly hasLostLogs?: boolean;
 }
 
-/** Times of an election, and whether it may change the configuration. */
+/** Election timeouts, and whether an election may change the configuration. */
 export interface ElectionOptions {
-  /** Time for which a quorum must stay unchallenged, in ms (FastLeaderElection.finalizeWait). */
+  /** How long a quorum must remain unchallenged, in ms (FastLeaderElection.finalizeWait). */
   readonly finalizeWaitMs: number;
   /**
-   * Silence after which the votes are sent again, in ms. It doubles each time
+   * Initial idle time after which votes are resent, in ms. It doubles with each resend
    * (fastleader.minNotificationInterval).
    */
   readonly notificationIntervalMsMin: number;
-  /** Longest silence before the votes are sent again, in ms (fastleader.maxNotificationInterval). */
+  /** Maximum idle time before votes are resent, in ms (fastleader.maxNotificationInterval). */
   readonly notificationIntervalMsMax: number;
-  /** Time for which a server with a tree in doubt waits for another candidate, in ms. */
+  /** How long a server with a suspect tree waits for another candidate, in ms. */
   readonly doubtPatienceMs: number;
-  /** True if configurations of other servers are taken over. */
+  /** True if newer configurations from other servers are adopted. */
   readonly reconfigEnabled: boolean;
 }
 

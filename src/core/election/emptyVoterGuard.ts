@@ -6,27 +6,30 @@ import { noVote, type Candidate } from "./vote.ts";
 
 /**
  * Decides when a voter that has never synchronized with a leader must abstain. Its disk may have been
- * replaced, so it may have acknowledged writes that it no longer has. Once it knows that the ensemble has a
- * history, it votes only if one of these holds:
+ * replaced, so it may have acknowledged writes that it no longer has. Once it knows that the ensemble has
+ * prior history, it votes only if one of the following holds:
  *
- * - Every quorum contains a server that has data and takes part in this round.
- * - All other voters take part, so waiting cannot produce a better candidate. This does not apply to a server
- *   that has lost only its logs: their volume may just not be mounted.
+ * - Every quorum contains a server that has data and is participating in this round.
+ * - All other voters are participating, so waiting cannot produce a better candidate. This does not apply to
+ *   a server that has lost only its logs, because the log volume may simply not be mounted.
  *
- * While it abstains it keeps proposing itself, which shows the other servers that it is present and empty.
+ * While it abstains, it keeps proposing itself, which shows the other servers that it is present and empty.
  *
- * DIFFERS: an empty Apache server votes, unless db.autocreate is false.
+ * DIFFERS: an empty ZooKeeper server votes unless db.autocreate is false.
  */
 export class EmptyVoterGuard {
-  /** Whether some voter has been part of an epoch. */
+  /** Whether any voter has been part of an epoch. */
   #hasSeenEpoch = false;
-  /** The same, not counting voters with a digest mismatch, whose votes hide their epoch. */
+  /** Like `#hasSeenEpoch`, but excluding voters with a digest mismatch, whose votes hide their epoch. */
   #hasSeenEpochNumber = false;
-  /** Whether some voter has transactions, such as those of a standalone server. */
+  /** Whether any voter has transactions, such as those from a former standalone server. */
   #hasSeenData = false;
-  /** Whether this process took part in the ensemble's first election. It has then forgotten nothing. */
+  /**
+   * Whether this process took part in the ensemble's first election, in which case it cannot have lost any
+   * data.
+   */
   #hasBootstrapped = false;
-  /** Voters with db.autocreate=false and no database. They cast no vote, and have no data to wait for. */
+  /** Voters with db.autocreate=false and no database. They do not vote and have no data to wait for. */
   readonly #withoutDatabase = new Set<bigint>();
 
   /** Records what a voter's notification reveals about the ensemble. */
@@ -51,15 +54,15 @@ export class EmptyVoterGuard {
     if (!committed.votingMembers.has(sid)) return false;
     if (standing.hasLostLogs === true) return true;
     if (this.#hasBootstrapped) return false;
-    // Data of epoch 0 comes from a standalone server. It is complete only until the ensemble has had a
-    // leader. After that, it may be a snapshot whose logs are lost.
+    // Data from epoch 0 comes from a standalone server. It is known to be complete only until the ensemble
+    // has had a leader. After that, it may be a snapshot whose logs were lost.
     if (lastLoggedZxid > 0n && !isAfterEpochZero(lastLoggedZxid) && !this.#hasSeenEpochNumber) return false;
     return this.#hasSeenEpoch || this.#hasSeenData || lastLoggedZxid > 0n;
   }
 
   /**
-   * Returns the voters that this server waits for before it votes. The list is empty if it may vote, and
-   * has only this server if it waits for its own logs.
+   * Returns the voters that this server is waiting for before it votes. The list is empty if it may vote, and
+   * contains only this server if it is waiting for its own logs.
    */
   awaitedVoters(standing: Standing, configs: ElectionConfigs, round: ReceivedVotes): bigint[] {
     if (!this.isActive(standing, configs)) return [];

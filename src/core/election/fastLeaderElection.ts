@@ -18,12 +18,13 @@ import { showLeader } from "./settledVotes.ts";
 import { noVote, type Candidate, type Vote } from "./vote.ts";
 
 /**
- * Elects the leader. Each server first proposes itself. It adopts every better proposal that it hears, and
- * tells the others. A server is elected when a quorum supports it and no better proposal arrives for a
- * moment. A server that comes to a working ensemble hears from its leader and followers, and joins them.
+ * Elects the leader. Each server first proposes itself, then adopts and broadcasts every better proposal that
+ * it receives. A server is elected when a quorum supports it and no better proposal arrives within a short
+ * wait. A server that joins a running ensemble receives notifications from the leader and followers, and
+ * follows that leader.
  *
- * Inputs are `look`, `heard`, and `tick` at `deadlineMs`. Times are ms of a clock that never jumps. Source:
- * FastLeaderElection of Apache 3.9.6; spec/peer.md#election.
+ * The inputs are `look`, `heard`, and `tick` at `deadlineMs`. Times are monotonic, in ms. Source:
+ * FastLeaderElection in ZooKeeper 3.9.6; spec/peer.md#election.
  */
 export class FastLeaderElection {
   readonly #effects: ElectionEffects;
@@ -31,16 +32,19 @@ export class FastLeaderElection {
   #standing: Standing;
   #configs: ElectionConfigs;
   #state: PeerState = PeerState.LOOKING;
-  /** True from `look` until the decision. A new configuration may stop the election earlier. */
+  /** True from `look` until the election is decided. A new configuration may stop the election earlier. */
   #isRunning = false;
-  /** Number of the round. It starts at 0, rises with each `look`, and follows the rounds of other servers. */
+  /**
+   * The election round. It starts at 0, is incremented by each `look`, and follows the rounds of other
+   * servers.
+   */
   #logicalClock = 0n;
   #proposal: Candidate;
-  /** Null if this server stands for leader like any other. */
+  /** Null unless this server is deferring its candidacy. */
   #reluctance: ReluctantCandidate | null = null;
   /**
-   * True if this server has already stood for leader with a tree that is still in doubt. It then waits only
-   * briefly for others.
+   * True if this server has already been a candidate and its tree is still suspect. If so, it waits only
+   * briefly for other candidates.
    */
   #hasStood = false;
   readonly #emptyGuard = new EmptyVoterGuard();
@@ -51,11 +55,11 @@ export class FastLeaderElection {
   readonly #settled = new ReceivedVotes();
   readonly #repeats: VoteRepeats;
   #isFinalizing = false;
-  /** True if a vote of this round has been counted. */
+  /** True if a vote has been counted in this round. */
   #hasCounted = false;
   #deadlineMs = Number.POSITIVE_INFINITY;
   readonly #early = new EarlyVotes<Heard>();
-  /** Messages of this server to itself. They are heard at the end of the current input. */
+  /** Notifications that this server sent to itself. They are processed at the end of the current input. */
   #own: Notification[] = [];
 
   constructor(
@@ -89,17 +93,17 @@ export class FastLeaderElection {
     return this.#logicalClock;
   }
 
-  /** Time at which `tick` is due; Infinity if it is not. */
+  /** Time at which `tick` is next due, or Infinity if nothing is scheduled. */
   get deadlineMs(): number {
     return Math.min(this.#deadlineMs, this.#reluctance?.standsMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** True while this server leaves it to others to lead, because its tree is in doubt. */
+  /** True while this server defers to other candidates because its tree is suspect. */
   get isReluctant(): boolean {
     return this.#reluctance !== null;
   }
 
-  /** The voters that this server waits for before it votes, because it is empty. */
+  /** The voters that this server is waiting for before it votes, because it is empty. */
   get awaitedVoters(): readonly bigint[] {
     return this.#emptyGuard.awaitedVoters(this.#standing, this.#configs, this.#round);
   }
@@ -109,7 +113,7 @@ export class FastLeaderElection {
     return this.#hasAbstained;
   }
 
-  /** Begins a new round with this server's current data. */
+  /** Starts a new election round with this server's current data. */
   look(standing: Standing, configs: ElectionConfigs, nowMs: number): void {
     this.#standing = standing;
     this.#configs = configs;
@@ -118,8 +122,8 @@ export class FastLeaderElection {
     this.#round.clear();
     this.#settled.clear();
     this.#hasCounted = false;
-    // A notification may have brought the highest possible round. Then the count continues from the lowest,
-    // as in Java. The server soon returns to the round of those that are still at the highest.
+    // A notification may have advanced the round to the maximum value. The counter then wraps around, as in
+    // Java. This server soon rejoins the round of the servers that are still at the maximum.
     this.#logicalClock = BigInt.asIntN(64, this.#logicalClock + 1n);
     this.#hasStood &&= standing.isInDoubt === true;
     const { doubtPatienceMs, finalizeWaitMs } = this.#options;
@@ -134,19 +138,19 @@ export class FastLeaderElection {
     this.#hearEarly(nowMs);
   }
 
-  /** This server has no role, and takes no part in elections until the next `look`. */
+  /** Clears this server's role and stops participating in elections until the next `look`. */
   pause(): void {
     this.#state = PeerState.LOOKING;
     this.#proposal = nobody;
     this.#rest();
   }
 
-  /** Takes over configurations that have changed while this server has a role. */
+  /** Updates the configurations after they change while this server has a role. */
   configured(configs: ElectionConfigs): void {
     this.#configs = configs;
   }
 
-  /** Takes over the leader that a reconfiguration has named, without an election (QuorumPeer.updateVote). */
+  /** Adopts the leader designated by a reconfiguration, without an election (QuorumPeer.updateVote). */
   appoint(leader: bigint, zxid: bigint, isParticipant: boolean): void {
     this.#standing = { ...this.#standing, isParticipant };
     if (leader !== this.#currentVote.leader)
@@ -156,13 +160,16 @@ export class FastLeaderElection {
     this.#rest();
   }
 
-  /** Notes the epoch in which this server leads or follows, for its answers to others. */
+  /** Records the epoch in which this server leads or follows, for use in its responses to other servers. */
   established(epoch: bigint): void {
     assert(this.#state !== PeerState.LOOKING, "an epoch began while this server looks for a leader");
     this.#currentVote = { ...this.#currentVote, peerEpoch: epoch };
   }
 
-  /** Handles a notification from server `sid`. This server's messages to itself do not pass through here. */
+  /**
+   * Handles a notification from server `sid`. Notifications that this server sends to itself bypass this
+   * method.
+   */
   heard(sid: bigint, notification: Heard, nowMs: number): void {
     if (this.#isVoter(sid)) this.#emptyGuard.observe(sid, notification);
     if (this.#takesConfig(notification)) return;
@@ -178,7 +185,7 @@ export class FastLeaderElection {
     this.#hearOwn(nowMs);
   }
 
-  /** Handles the end of a wait in which nothing was heard until `deadlineMs`. */
+  /** Handles a timeout, when no notification has arrived by `deadlineMs`. */
   tick(nowMs: number): void {
     if (nowMs < this.deadlineMs || !this.#isLooking()) return;
     if (this.#reluctance !== null && nowMs >= this.#reluctance.standsMs) this.#stand();
@@ -190,7 +197,7 @@ export class FastLeaderElection {
       this.#decide(this.#asVote(this.#proposal));
       return;
     }
-    // Each send also connects if there is no connection, so nobody has to be dialled separately.
+    // Each send connects if necessary, so no separate dial is needed.
     this.#tellAll(nowMs);
     this.#repeats.slowDown();
     this.#wait(nowMs);
@@ -205,7 +212,7 @@ export class FastLeaderElection {
     return this.awaitedVoters.length > 0;
   }
 
-  /** Takes back a vote that this server cast before it learned that it must abstain. */
+  /** Withdraws a vote that this server cast before it learned that it must abstain. */
   #withdrawVote(nowMs: number): void {
     if (this.#isFinalizing) this.#wait(nowMs);
     if (this.#proposal === nobody || this.#proposal.leader === this.#standing.sid) return;
@@ -245,8 +252,8 @@ export class FastLeaderElection {
   #tell(sid: bigint, candidate: Candidate, electionEpoch: bigint): void {
     const { text: config } = this.#configs.committed;
     const { zxid, peerEpoch } = candidate;
-    // Apache's voters fail on a voter that names no server. So this vote names its receiver, with the lowest
-    // zxid, which changes nobody's mind.
+    // ZooKeeper voters fail on a vote that names no server. Name the recipient instead, with the lowest zxid,
+    // so that the vote cannot affect any proposal.
     const leader = candidate === nobody ? sid : candidate.leader;
     const vote = { state: this.#state, leader, zxid, electionEpoch, peerEpoch };
     const notification = { ...vote, version: notificationVersion, config };
@@ -263,13 +270,13 @@ export class FastLeaderElection {
     this.#reluctance?.wait(this.#proposal !== nobody, this.#configs, nowMs);
   }
 
-  /** Counts what voters said shortly before this server began to look. */
+  /** Counts the votes that arrived shortly before this server started its election. */
   #hearEarly(nowMs: number): void {
     for (const [sid, notification] of this.#early.takeSince(nowMs - this.#options.finalizeWaitMs))
       if (notification.electionEpoch >= this.#logicalClock) this.heard(sid, notification, nowMs);
   }
 
-  /** Takes over a newer configuration; returns true if that has ended this election. */
+  /** Adopts a newer configuration. Returns true if that stopped this election. */
   #takesConfig({ senderConfig }: Heard): boolean {
     const { committed } = this.#configs;
     if (senderConfig === null || senderConfig.version <= committed.version) return false;
@@ -281,7 +288,10 @@ export class FastLeaderElection {
     return restart;
   }
 
-  /** Tells the sender what it cannot know yet; returns true if the sender's vote does not count here. */
+  /**
+   * Replies with this server's vote if the sender needs it. Returns true if the sender's vote does not count
+   * here.
+   */
   #answer(sid: bigint, { state, electionEpoch }: Notification): boolean {
     if (!this.#isVoter(sid)) {
       this.#tell(sid, this.#answerToNonVoter(), this.#logicalClock);
@@ -292,16 +302,17 @@ export class FastLeaderElection {
       this.#effects.isLooking(sid);
       this.#tell(sid, this.#currentVote, this.#currentVote.electionEpoch);
     } else if (electionEpoch < this.#logicalClock && this.#isVoter(this.#standing.sid)) {
-      // A server without a vote stays silent. Its answer would not count, but be answered, without end.
+      // A non-voter does not reply. Its reply would not count, but would trigger an endless exchange of
+      // replies.
       this.#tell(sid, this.#proposal, this.#logicalClock);
     }
     return false;
   }
 
   /**
-   * Returns the answer to a server without a vote.
-   * DIFFERS: before its first election, Apache's server names itself, even if it cannot be elected. Servers
-   * that know it as a voter of the proposed configuration then take it for a candidate. They wait for a
+   * Returns the vote to send to a non-voter.
+   * DIFFERS: before its first election, a ZooKeeper server names itself even if it cannot be elected. Servers
+   * that know it as a voter in the proposed configuration then mistake it for a candidate, and wait for a
    * leader that never leads.
    */
   #answerToNonVoter(): Candidate {
@@ -312,7 +323,7 @@ export class FastLeaderElection {
 
   #count(sid: bigint, notification: Notification, nowMs: number): void {
     if (this.#isFinalizing) {
-      // In this short wait, Apache too only checks whether a better proposal arrives.
+      // Like ZooKeeper, only check for a better proposal during the finalize wait.
       if (!this.#isPreferred(notification, this.#proposal)) {
         this.#deadlineMs = nowMs + this.#options.finalizeWaitMs;
         return;
@@ -363,15 +374,18 @@ export class FastLeaderElection {
   }
 
   /**
-   * Tells whether this server takes over the round of any server that it hears, even an older round.
-   * DIFFERS: in Apache, a server that cannot be elected keeps its own round, where nobody follows it. But the
-   * proposed configuration may need its vote.
+   * Returns true if this server adopts the round of any notification that it receives, even an older round.
+   * DIFFERS: in ZooKeeper, a server that cannot be elected stays in its own round, which no other server
+   * joins, even though the proposed configuration may need its vote.
    */
   #followsRounds(): boolean {
     return this.#reluctance === null && this.#proposal.leader === noVote;
   }
 
-  /** Tells whether the votes decide after all: the oracle may have changed its mind since the last one. */
+  /**
+   * Returns true if the existing votes now form a quorum, because the oracle may have changed since the last
+   * vote.
+   */
   #isDecidedByNow(): boolean {
     const { oracle = null } = this.#configs;
     if (oracle === null || !this.#hasCounted || this.#mustAbstain()) return false;
@@ -379,7 +393,8 @@ export class FastLeaderElection {
   }
 
   /**
-   * Counts the vote of a settled server. Its leader is joined if a quorum and the leader itself say the same.
+   * Counts the vote of a FOLLOWING or LEADING server. This server joins that leader if a quorum and the
+   * leader itself agree.
    */
   #countSettled(sid: bigint, notification: Notification, state: PeerState): void {
     const { leader, zxid, electionEpoch, peerEpoch, version } = notification;
@@ -423,7 +438,7 @@ export class FastLeaderElection {
     this.#effects.decided(this.#state, this.#currentVote);
   }
 
-  /** Stops all waits until the next `look`. */
+  /** Stops the election and cancels all timeouts until the next `look`. */
   #rest(): void {
     this.#isRunning = false;
     this.#reluctance = null;
@@ -431,7 +446,7 @@ export class FastLeaderElection {
   }
 }
 
-/** Tells whether a notification's state is valid. A notification with any other state is ignored. */
+/** Returns true if a notification's state is valid. Notifications with an invalid state are ignored. */
 function isPeerState(state: number): boolean {
   return state >= PeerState.LOOKING && state <= PeerState.OBSERVING;
 }

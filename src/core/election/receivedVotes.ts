@@ -3,8 +3,8 @@ import { isQuorum, type ElectionConfigs } from "./electionConfig.ts";
 import { isSameVote, type Vote } from "./vote.ts";
 
 /**
- * The last vote of each server. One box holds the votes of a round. A second box holds those of settled
- * servers, whatever their round.
+ * The latest vote from each server. One instance holds the votes of the current round. A second instance
+ * holds the votes of FOLLOWING and LEADING servers, regardless of their round.
  */
 export class ReceivedVotes {
   readonly #voteBySid = new Map<bigint, Vote>();
@@ -26,7 +26,7 @@ export class ReceivedVotes {
     this.#voteBySid.clear();
   }
 
-  /** Tells whether a quorum has cast the same vote as `vote`. */
+  /** Returns true if a quorum has cast the same vote as `vote`. */
   hasQuorumFor(vote: Vote, configs: ElectionConfigs): boolean {
     const sids = new Set<bigint>();
     for (const [sid, cast] of this.#voteBySid) if (isSameVote(vote, cast)) sids.add(sid);
@@ -34,7 +34,8 @@ export class ReceivedVotes {
   }
 
   /**
-   * Tells whether the server itself has said that it leads. What its followers say may be older than its end.
+   * Returns true if the server itself has reported that it is LEADING. Its followers' votes may be stale if
+   * it has since failed.
    */
   saysItLeads(sid: bigint): boolean {
     return this.#voteBySid.get(sid)?.state === PeerState.LEADING;

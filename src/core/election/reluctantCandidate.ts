@@ -3,18 +3,19 @@ import type { Standing } from "./electionEffects.ts";
 import { noVote, type Candidate } from "./vote.ts";
 
 /**
- * The behaviour of a voter whose tree is in doubt. Its log is good, so its vote counts. But if it led, the
- * others would take over its tree. So it supports any server that has everything that it has logged itself.
- * It stands for leader only if every other voter has reported a digest mismatch or no data, as after a wrong
- * digest from Apache, and no acceptable candidate appears for a while. It waits for a voter that is down or
- * has a good tree, unless the operator overrides that.
+ * The behavior of a voter whose tree is suspect, for example after a digest mismatch. Its log is intact, so
+ * its vote counts, but if it became the leader, the other servers would copy its tree. It therefore supports
+ * any server whose log is at least as recent as its own. It becomes a candidate only if every other voter has
+ * reported a digest mismatch or no data (as happens after an incorrect digest from ZooKeeper) and no
+ * acceptable candidate appears within a timeout. It waits for any voter that is down or has a healthy tree,
+ * unless the operator overrides this.
  */
 export class ReluctantCandidate {
   readonly #standing: Standing;
   readonly #patienceMs: number;
-  /** The servers that look for a leader, including this one. */
+  /** The servers that are LOOKING, including this one. */
   readonly #looking: Set<bigint>;
-  /** The servers that have reported that they have no good tree, including this one. */
+  /** The servers that have reported that they have no healthy tree, including this one. */
   readonly #withoutGoodTree: Set<bigint>;
   #standsMs = Number.POSITIVE_INFINITY;
 
@@ -25,12 +26,12 @@ export class ReluctantCandidate {
     this.#withoutGoodTree = new Set([standing.sid]);
   }
 
-  /** Time at which this server stands for leader after all; Infinity if it has no reason to. */
+  /** Time at which this server becomes a candidate, or Infinity if it has no reason to. */
   get standsMs(): number {
     return this.#standsMs;
   }
 
-  /** Notes that another voter looks for a leader, too. */
+  /** Records that another voter is also LOOKING. */
   heard(sid: bigint, { zxid, peerEpoch }: Candidate): void {
     // A server without a database does not count toward a quorum.
     if (zxid !== -1n) this.#looking.add(sid);
@@ -39,8 +40,8 @@ export class ReluctantCandidate {
   }
 
   /**
-   * Tells whether the candidate may lead this server. One with less than its log would lose committed
-   * transactions that only this server has.
+   * Returns true if this server may follow the candidate. A candidate whose log is behind would lose
+   * committed transactions that only this server has.
    */
   accepts({ leader, peerEpoch, zxid }: Candidate): boolean {
     const { sid, currentEpoch, lastLoggedZxid } = this.#standing;
@@ -49,8 +50,8 @@ export class ReluctantCandidate {
   }
 
   /**
-   * Starts or stops the wait, at the end of each input. There is nothing to wait for if there is a candidate,
-   * or if too few servers look for one.
+   * Starts or cancels the timeout at the end of each input. The timeout does not start while there is a
+   * candidate or too few servers are LOOKING.
    */
   wait(hasCandidate: boolean, configs: ElectionConfigs, nowMs: number): void {
     if (hasCandidate) this.#standsMs = Number.POSITIVE_INFINITY;

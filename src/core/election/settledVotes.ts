@@ -5,13 +5,15 @@ import type { Standing } from "./electionEffects.ts";
 import { isBetter, type Vote } from "./vote.ts";
 
 /**
- * Tells whether the votes in the box show that another server leads, so that this server may join it.
- * DIFFERS: Apache also requires a quorum of the last seen configuration. But that one may never have been
- * committed, and may need this server's own vote. The server could then never come back. Joining is safe:
- * had that configuration been committed, a leader with a quorum of the committed one would know of it.
+ * Returns true if the votes in `box` show an established leader that this server may join.
+ * DIFFERS: ZooKeeper also requires a quorum of the last seen configuration. However, that configuration may
+ * never have been committed and may need this server's own vote, in which case the server could never rejoin.
+ * Joining is safe: if that configuration had been committed, a leader with a quorum of the committed
+ * configuration would know about it.
  *
- * @param isOwnRound Whether this server may lead itself and the vote is from its own round. It gets no report
- * that it leads. Only its round tells whether the votes for it are current.
+ * @param isOwnRound Whether this server is allowed to lead and the vote is from its current round. A server
+ *   receives no LEADING notification from itself, so only the round shows whether the votes for it are
+ *   current.
  */
 export function showLeader(
   box: ReceivedVotes,
@@ -22,7 +24,8 @@ export function showLeader(
 ): boolean {
   const { committed, oracle = null } = configs;
   const { sid, standsEarly = false, currentEpoch, lastLoggedZxid: zxid } = standing;
-  // A leader with less than this server's log has already turned it away, and waits for it in vain.
+  // A leader whose log is behind this server's has already rejected this server, and would wait for it
+  // indefinitely.
   if (
     standsEarly &&
     isBetter({ leader: 0n, peerEpoch: currentEpoch, zxid }, { ...vote, leader: 0n }, () => 1)
@@ -30,13 +33,13 @@ export function showLeader(
     return false;
   if (!isTrusted(vote, sid, configs) && !box.hasQuorumFor(vote, { committed, lastSeen: null, oracle }))
     return false;
-  // A server without data must not lead, although its followers from before a restart may still name it.
+  // A server without data must not lead, even if its followers from before a restart still vote for it.
   return vote.leader === sid ? isOwnRound && zxid !== -1n : box.saysItLeads(vote.leader);
 }
 
 /**
- * Tells whether a leader's own word is enough. With an oracle it is: the leader may lead alone, and then
- * there is nobody else to ask.
+ * Returns true if the leader's own notification is sufficient. This is the case with an oracle, because the
+ * leader may be leading alone, with no other server to confirm it.
  */
 function isTrusted({ leader, state }: Vote, ownSid: bigint, configs: ElectionConfigs): boolean {
   const { committed, oracle = null } = configs;

@@ -1,13 +1,14 @@
 /**
- * The message that waits for each server's election connection. There is at most one, because a newer message
- * makes the older ones void. A new connection begins with the last message sent, unless a newer one waits: it
- * may have been lost with the old connection. Duplicates are therefore normal (QuorumCnxManager).
+ * The pending message for each server's election connection. There is at most one, because a newer message
+ * supersedes older ones. Unless a newer message is pending, a new connection starts by resending the last
+ * message, which may have been lost with the old connection. Duplicates are therefore normal
+ * (QuorumCnxManager).
  */
 export class UnsentVotes<M> {
   readonly #waiting = new Map<bigint, M>();
   readonly #last = new Map<bigint, M>();
 
-  /** Servers for which a message waits. */
+  /** The servers that have a pending message. */
   get waitingFor(): readonly bigint[] {
     return [...this.#waiting.keys()];
   }
@@ -16,7 +17,7 @@ export class UnsentVotes<M> {
     this.#waiting.set(sid, message);
   }
 
-  /** Returns the message to write next, or null. The message then counts as sent. */
+  /** Returns the next message to write, or null. The message is then considered sent. */
   take(sid: bigint): M | null {
     const message = this.#waiting.get(sid);
     if (message === undefined) return null;
@@ -25,13 +26,13 @@ export class UnsentVotes<M> {
     return message;
   }
 
-  /** Notes a new connection to the server. */
+  /** Handles a new connection to the server. */
   connected(sid: bigint): void {
     const last = this.#last.get(sid);
     if (last !== undefined && !this.#waiting.has(sid)) this.#waiting.set(sid, last);
   }
 
-  /** Drops everything that is kept for the server. */
+  /** Discards all state for the server. */
   forget(sid: bigint): void {
     this.#waiting.delete(sid);
     this.#last.delete(sid);

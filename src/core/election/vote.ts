@@ -1,29 +1,32 @@
 import { PeerState } from "../../../protocol/records/election.ts";
 
-/** A server's vote for a leader: a proposal while it is LOOKING, later the result of its election. */
+/**
+ * A server's vote for a leader: a proposal while the server is LOOKING, and the election result afterward.
+ */
 export interface Vote {
   readonly leader: bigint;
   /** Last zxid of the proposed leader at the time of the proposal. */
   readonly zxid: bigint;
-  /** The round: the logical clock of the voting server, or that of the election that it has finished. */
+  /** The round: the voter's logical clock, or the logical clock of the election that it has completed. */
   readonly electionEpoch: bigint;
-  /** currentEpoch of the proposed leader. After a server has synchronised, the epoch in which it serves. */
+  /**
+   * currentEpoch of the proposed leader. Once a server has synchronized, this is the epoch in which it
+   * serves.
+   */
   readonly peerEpoch: bigint;
   readonly state: PeerState;
-  /**
-   * Version of the notification. It is 0 for the two forms without a version, and for a server's own votes.
-   */
+  /** Version of the notification. It is 0 for the two unversioned formats and for a server's own votes. */
   readonly version: number;
 }
 
-/** Value of the fields in the vote of a server that may not be elected (Long.MIN_VALUE). */
+/** The value of each field in the vote of a server that cannot be elected (Long.MIN_VALUE). */
 export const noVote = -(2n ** 63n);
 
-/** The fields that decide between two proposals. */
+/** The fields that are used to compare proposals. */
 export type Candidate = Pick<Vote, "leader" | "zxid" | "peerEpoch">;
 
 /**
- * Tells whether `next` is the better proposal: by epoch, then by zxid, then by server id. A server with
+ * Returns true if `next` is the better proposal, comparing by epoch, then zxid, then server ID. A server with
  * weight 0 is never better (FastLeaderElection.totalOrderPredicate).
  */
 export function isBetter(next: Candidate, current: Candidate, weightOf: (sid: bigint) => number): boolean {
@@ -34,10 +37,10 @@ export function isBetter(next: Candidate, current: Candidate, weightOf: (sid: bi
 }
 
 /**
- * Tells whether two votes count as one (Vote.equals).
- * - If one of the two servers is LOOKING, all fields must be equal.
- * - Settled servers agree if they follow the same leader in the same epoch. The other fields are older than
- *   that.
+ * Returns true if two votes are equivalent (Vote.equals).
+ * - If either server is LOOKING, all fields must be equal.
+ * - Servers that have finished their election agree if they follow the same leader in the same epoch. The
+ *   other fields predate that epoch.
  * - If only one of the votes has a version, only the leaders can be compared.
  */
 export function isSameVote(one: Vote, other: Vote): boolean {

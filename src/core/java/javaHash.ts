@@ -1,11 +1,13 @@
-/** Returns Java's String.hashCode: 31 times the hash so far plus the next UTF-16 unit, in 32 bits. */
+/**
+ * Computes Java's String.hashCode: for each UTF-16 code unit, hash = 31 * hash + unit, in 32-bit arithmetic.
+ */
 export function javaHashCode(text: string): number {
   let hash = 0;
   for (let i = 0; i < text.length; i++) hash = (Math.imul(hash, 31) + text.charCodeAt(i)) | 0;
   return hash;
 }
 
-/** Returns Java's Long.hashCode: the two halves combined by xor. `value` is a Java long, signed or not. */
+/** Computes Java's Long.hashCode, the XOR of the two halves. `value` may be signed or unsigned. */
 export function javaLongHash(value: bigint): number {
   return Number(BigInt.asIntN(32, value ^ (value >> 32n)));
 }

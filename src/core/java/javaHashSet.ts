@@ -2,17 +2,19 @@ import { javaHashCode, javaSpread } from "./javaHash.ts";
 import { treeifyAt } from "./javaHashTable.ts";
 import { TextTable } from "./textTable.ts";
 
-/** Longest table that is a plain array: for its 12 names at most, a real table would cost more. */
+/**
+ * Maximum capacity that is stored as a plain array. With at most 12 names, a real hash table would cost more.
+ */
 const smallCapacityMax = 16;
 
 /**
  * A set of strings with the iteration order of java.util.HashSet. Clients see this order in getEphemerals
  * (spec/client.md#child-order).
- * - It goes bucket by bucket, and within a bucket in the order of insertion. Buckets with many colliding
- *   names are trees.
+ * - Iteration is by bucket, and in insertion order within a bucket. Buckets with many collisions become
+ *   trees.
  * - The table doubles when it is more than three quarters full. It never shrinks.
  *
- * Until the first doubling, the names are in an array in their final order. An empty set has no array.
+ * Until the first resize, the names are stored in an array in iteration order. An empty set has no array.
  */
 export class JavaHashSet {
   #names: string[] | null = null;
@@ -36,7 +38,7 @@ export class JavaHashSet {
     return this.#names !== null && this.#names.includes(name);
   }
 
-  /** Adds a name; returns false if it was already there. */
+  /** Adds a name. Returns false if it was already present. */
   add(name: string): boolean {
     if (this.#table !== null) return this.#table.add(name);
     const names = this.#names ?? noNames;
@@ -44,7 +46,7 @@ export class JavaHashSet {
     const bucket = this.#bucketOf(name);
     let at = names.length;
     while (at > 0 && this.#bucketOf(names[at - 1]) > bucket) at--;
-    // A new array of this length: `splice` would leave room for 16 more in each of a million sets.
+    // Allocate an exactly sized array. `splice` would reserve 16 extra slots in each of a million sets.
     const grown = names.toSpliced(at, 0, name);
     const crowded = at >= treeifyAt && this.#bucketOf(names[at - treeifyAt]) === bucket;
     if (crowded || grown.length > this.#capacity * 0.75) this.#outgrow(grown);
@@ -52,7 +54,7 @@ export class JavaHashSet {
     return true;
   }
 
-  /** Removes a name; returns false if it was not there. */
+  /** Removes a name. Returns false if it was not present. */
   delete(name: string): boolean {
     if (this.#table !== null) return this.#table.delete(name);
     const at = this.#names?.indexOf(name) ?? -1;
@@ -61,23 +63,25 @@ export class JavaHashSet {
     return true;
   }
 
-  /** Calls `visit` with each name in Java's order. The set must not change meanwhile. */
+  /** Calls `visit` for each name in Java's order. The set must not be modified during the iteration. */
   forEach(visit: (name: string) => void): void {
     if (this.#table !== null) this.#table.forEach(visit);
     else if (this.#names !== null) for (const name of this.#names) visit(name);
   }
 
-  /** Returns the first names in Java's order, at most `countMax`. */
+  /** Returns up to the first `countMax` names in Java's order. */
   first(countMax: number): string[] {
     return this.#table?.first(countMax) ?? this.#names?.slice(0, countMax) ?? [];
   }
 
-  /** Returns the names in Java's order, some hundreds at a time. The set may change between two portions. */
+  /**
+   * Returns the names in Java's order, in batches of a few hundred. The set may be modified between batches.
+   */
   portions(): Iterable<readonly string[]> {
     return this.#table?.portions() ?? [this.toArray()];
   }
 
-  /** Iterates in Java's order over the names that are in the set at this moment. */
+  /** Iterates over a snapshot of the names in Java's order. */
   [Symbol.iterator](): IterableIterator<string> {
     return this.toArray()[Symbol.iterator]();
   }
@@ -90,9 +94,8 @@ export class JavaHashSet {
   }
 
   /**
-   * Returns a copy like that of HashSet.clone. The size decides the length of the copy's table, so its order
-   * may differ. This is the clone of Java 8 to 18. Later versions take half the table for some sizes, such as
-   * 3 and 6.
+   * Returns a copy like HashSet.clone. The copy's capacity is derived from the size, so its order may differ.
+   * This matches Java 8 to 18. Later versions use half the capacity for some sizes, such as 3 and 6.
    */
   clone(): JavaHashSet {
     const copy = new JavaHashSet(this.#cloneCapacity);
@@ -104,7 +107,7 @@ export class JavaHashSet {
     return this.size === 0 ? 16 : Math.trunc(this.size / 0.75 + 1);
   }
 
-  /** Returns the names in the order of a clone. The clone is made only if its order may differ. */
+  /** Returns the names in the order that a clone would have. Clones the set only if that order may differ. */
   toArrayOfClone(): string[] {
     const capacity = 2 ** Math.ceil(Math.log2(this.#cloneCapacity));
     return this.#table?.isOrderedAs(capacity) === true ? this.toArray() : this.clone().toArray();
@@ -114,7 +117,7 @@ export class JavaHashSet {
     return javaSpread(javaHashCode(name)) & (this.#capacity - 1);
   }
 
-  /** Moves the names to a table of twice the length. This keeps the order within each bucket. */
+  /** Moves the names to a table with twice the capacity, preserving the order within each bucket. */
   #outgrow(names: readonly string[]): void {
     this.#table = TextTable.of(names, this.#capacity * 2);
     this.#names = null;

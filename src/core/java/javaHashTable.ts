@@ -1,33 +1,38 @@
 import { TreeBin, TreeEntry } from "./treeBin.ts";
 
-/** A list of this many entries becomes a tree when another entry is added, if the table is long enough. */
+/**
+ * A list with this many entries is converted to a tree when another entry is added, if the table is large
+ * enough.
+ */
 export const treeifyAt = 8;
-/** Shortest table that may have trees. A shorter one doubles instead. */
+/** Minimum capacity at which buckets are converted to trees. A smaller table doubles instead. */
 const treeifyCapacityMin = 64;
-/** A tree becomes a list again if a doubling leaves it with this many entries or fewer. */
+/** A tree is converted back to a list if a resize leaves it with this many entries or fewer. */
 const untreeifyAt = 6;
-/** A portion ends with the bucket that fills it to this many entries, or after this many buckets. */
+/**
+ * A batch ends at the bucket that brings it to `portionEntries` entries, or after `portionBuckets` buckets.
+ */
 const portionEntries = 512;
 const portionBuckets = 16_384;
 
-/** Values in `#heads` that are no entry: an empty bucket, and a tree. `noEntry` also ends a list. */
+/** Sentinel values in `#heads` for an empty bucket and for a tree. `noEntry` also terminates a list. */
 export const noEntry = 0;
 const treeHead = -1;
 
-/** The store of a table's entries. Entries are numbers from 1 upwards, each in one table at most. */
+/** Storage for a table's entries. Entries are numbered from 1, and each belongs to at most one table. */
 export interface HashEntries {
   keyOf(entry: number): string;
   /** Returns the spread hash of the entry's key. */
   hashOf(entry: number): number;
-  /** Returns the next entry of the same list. */
+  /** Returns the next entry in the same list. */
   nextOf(entry: number): number;
   /** Makes `next` the entry after `entry`. */
   link(entry: number, next: number): void;
 }
 
 /**
- * The table of java.util.HashMap, which decides the bucket of an entry and the order of an iteration. Entries
- * are numbers, not objects. Their owner knows what they hold.
+ * The hash table of java.util.HashMap, which determines each entry's bucket and the iteration order. Entries
+ * are numbers rather than objects, and their owner stores their contents.
  *
  *     heads[hash & (capacity - 1)] -> entry -> nextOf(entry) -> …     heads[…] = treeHead -> bins.get(bucket)
  */
@@ -50,8 +55,8 @@ export class JavaHashTable {
   }
 
   /**
-   * Tells whether a HashMap with `capacity` buckets, filled in the order of this one, would have the same
-   * order. A bucket that is a tree may get another order.
+   * Returns true if a HashMap with `capacity` buckets, filled in this table's iteration order, would have the
+   * same order. The order within a tree bucket may differ.
    */
   isOrderedAs(capacity: number): boolean {
     return this.#heads.length === capacity && (this.#bins === null || this.#bins.size === 0);
@@ -77,13 +82,16 @@ export class JavaHashTable {
     if (++this.#size > this.#heads.length * 0.75) this.#double();
   }
 
-  /** Adds an entry from a shorter table that this one replaces. Neither a tree nor a doubling is due then. */
+  /**
+   * Adds an entry from a smaller table that this table replaces. Never converts a bucket to a tree or
+   * resizes.
+   */
   takeOver(entry: number): void {
     this.#append(this.#entries.hashOf(entry) & (this.#heads.length - 1), entry);
     this.#size++;
   }
 
-  /** Removes an entry; returns false if it was not there. */
+  /** Removes an entry. Returns false if it was not present. */
   delete(entry: number): boolean {
     const bucket = this.#entries.hashOf(entry) & (this.#heads.length - 1);
     const found =
@@ -100,8 +108,8 @@ export class JavaHashTable {
   }
 
   /**
-   * Calls `visit` with each entry in Java's order, or with those of the buckets [from, to). It allocates
-   * nothing. The table must not change meanwhile.
+   * Calls `visit` in Java's order for each entry, or only for those in buckets [from, to). Does not allocate.
+   * The table must not be modified during the iteration.
    */
   forEach(visit: (entry: number) => void, from = 0, to = this.#heads.length): void {
     const entries = this.#entries;
@@ -117,15 +125,16 @@ export class JavaHashTable {
   }
 
   /**
-   * Yields the entries in Java's order, some hundreds at a time. The table may change between two portions,
-   * which makes the numbers of earlier portions invalid. Entries that stay are given once.
+   * Yields the entries in Java's order, in batches of a few hundred. The table may be modified between
+   * batches, which invalidates the entry numbers from earlier batches. Entries that remain in the table are
+   * yielded exactly once.
    */
   *portions(): Generator<number[]> {
     const buckets = this.#heads.length;
     let portion: number[] = [];
     const add = (entry: number): void => void portion.push(entry);
     for (let bucket = 0; bucket < buckets; bucket++) {
-      // If the table has doubled meanwhile, entries of this bucket are also in others, at this distance.
+      // If the table has grown in the meantime, this bucket's entries are spread over buckets at this stride.
       for (let at = bucket; at < this.#heads.length; at += buckets) this.forEach(add, at, at + 1);
       if (portion.length < portionEntries && bucket % portionBuckets !== portionBuckets - 1) continue;
       yield portion;
@@ -135,8 +144,8 @@ export class JavaHashTable {
   }
 
   /**
-   * Returns the first entries in Java's order, at most `countMax`. A caller may delete them and ask again.
-   * The empty buckets are then skipped, however many there are.
+   * Returns up to the first `countMax` entries in Java's order. If the caller deletes them and calls again,
+   * the leading empty buckets are not rescanned.
    */
   first(countMax: number): number[] {
     const found: number[] = [];
@@ -164,7 +173,7 @@ export class JavaHashTable {
     return new TreeEntry(this.#entries.keyOf(entry), this.#entries.hashOf(entry), entry);
   }
 
-  /** Appends an entry to the bucket's list; returns the number of entries that the list had before. */
+  /** Appends an entry to the bucket's list and returns the list's previous length. */
   #append(bucket: number, entry: number): number {
     const entries = this.#entries;
     if (bucket < this.#firstUsed) this.#firstUsed = bucket;
@@ -206,7 +215,7 @@ export class JavaHashTable {
     return true;
   }
 
-  /** Makes a tree of the bucket. A short table doubles instead, and `add` may then double it once more. */
+  /** Converts the bucket to a tree. A small table doubles instead, and `add` may then double it again. */
   #treeify(bucket: number): void {
     if (this.#heads.length < treeifyCapacityMin) {
       this.#double();
@@ -223,14 +232,16 @@ export class JavaHashTable {
     (this.#bins ??= new Map()).set(bucket, bin);
   }
 
-  /** Makes a list of these entries, which were in the bucket's tree. */
+  /** Replaces the bucket's tree with a list of the given entries. */
   #placeList(bucket: number, left: readonly number[]): void {
     this.#bins?.delete(bucket);
     this.#heads[bucket] = noEntry;
     for (const entry of left) this.#append(bucket, entry);
   }
 
-  /** Doubles the table. The next bit of the hash splits each bucket. Lists and trees keep their order. */
+  /**
+   * Doubles the table, splitting each bucket on the next bit of the hash. Lists and trees keep their order.
+   */
   #double(): void {
     const entries = this.#entries;
     const old = this.#heads;
@@ -271,7 +282,10 @@ export class JavaHashTable {
     this.#placeHalf(bucket + capacity, high, low.length === 0 ? bin : null);
   }
 
-  /** Puts half of a tree into a bucket. If it has all entries, `whole` is the tree, which moves unchanged. */
+  /**
+   * Puts one half of a split tree into a bucket. If that half has all the entries, `whole` is the original
+   * tree, which is moved unchanged.
+   */
   #placeHalf(bucket: number, half: readonly TreeEntry[], whole: TreeBin | null): void {
     if (half.length === 0) return;
     if (half.length > untreeifyAt) return this.#placeTree(bucket, whole ?? TreeBin.of(half));

@@ -1,18 +1,19 @@
 import { javaHashCode, javaLongHash, javaSpread } from "./javaHash.ts";
 
 /**
- * Java's map that held the keys. With 16 bins, HashMap grows at the 13th key, ConcurrentHashMap at the 12th.
+ * The Java map class to emulate. With 16 bins, HashMap grows at the 13th key and ConcurrentHashMap at the
+ * 12th.
  */
 export type JavaMapKind = "HashMap" | "ConcurrentHashMap";
 
 /**
- * Sorts keys, given in the order of their insertion, as a Java map of strings or longs iterates over them: by
- * bin. `peakSize` is the largest size that the map has had, because bins never become fewer. `firstBins` is
- * the number of bins that it was made with. A copy of a small map may start with fewer than 16.
+ * Sorts keys, given in insertion order, into the iteration order of a Java map of strings or longs, that is,
+ * by bin. `peakSize` is the largest size that the map has reached, which matters because the table never
+ * shrinks. `firstBins` is its initial number of bins. A copy of a small map may start with fewer than 16.
  *
- * Operators compare the texts of `mntr`, `wchp` and `dump` between servers, and Apache prints them in the
- * order of such maps. This is a counting sort, which keeps the order of insertion within a bin. It does so
- * also for bins of 8 and more keys, which Java turns into trees.
+ * Operators compare the output of `mntr`, `wchp` and `dump` across servers, and ZooKeeper prints it in the
+ * iteration order of these maps. This is a counting sort, so it preserves insertion order within a bin, even
+ * for bins with 8 or more keys, which Java converts to trees.
  */
 export function inJavaMapOrder<K extends string | bigint | null>(
   keys: Iterable<K>,
@@ -34,29 +35,29 @@ export function inJavaMapOrder<K extends string | bigint | null>(
   return ordered;
 }
 
-/** A map or a set that is put in order while it changes. */
+/** A map or set that may be modified while its keys are being ordered. */
 export interface Keys<K> {
   readonly size: number;
   keys(): Iterable<K>;
 }
 
-/** Most keys that are sorted at once. */
+/** Maximum number of keys that are sorted in a single step. */
 const keysAtOnceMax = 512;
-/** Most walks through all keys. Each walk finds the keys of a part of the bins. */
+/** Maximum number of passes over the keys. Each pass collects the keys for one range of bins. */
 const walksMax = 4;
-/** Fewest bins that a walk covers. */
+/** Minimum number of bins per pass. */
 const binsPerWalkMin = 65_536;
-/** Work between two pauses. A unit is a character to hash, or a bin to look at. */
+/** Amount of work between pauses. One unit is one character hashed or one bin inspected. */
 const workPerStep = 50_000;
-/** Work for each key in addition to its characters. */
+/** Fixed cost per key, in addition to its characters. */
 const workPerKey = 20;
 
 /**
- * Yields the keys in the order of `inJavaMapOrder`, with pauses (see `Steps`). It walks through the keys
- * several times instead of sorting a copy, so it needs little memory.
+ * Yields the keys in the order of `inJavaMapOrder`, with pauses (see `Steps`). It makes several passes over
+ * the keys instead of sorting a copy, so it uses little memory.
  *
- * The keys may change at a pause. A key that is added or removed meanwhile may be given or left out. Every
- * other key is given once.
+ * The keys may be modified during a pause. A key that is added or removed during the iteration may or may not
+ * be yielded. Every other key is yielded exactly once.
  */
 export function* stepsInJavaMapOrder<K extends string | bigint | null>(
   keys: Keys<K>,
@@ -77,7 +78,8 @@ export function* stepsInJavaMapOrder<K extends string | bigint | null>(
     let left = size;
     let work = 0;
     for (const key of keys.keys()) {
-      // Keys added since the start come last and are left out: a busy client cannot make the walk endless.
+      // Keys added since the start come last. Skip them so that a busy client cannot prolong the pass
+      // forever.
       if (left-- === 0) break;
       const bin = (spreadHash(key) & (bins - 1)) - first;
       if (bin >= 0 && bin < binsPerWalk) found.add(key, bin);
@@ -90,10 +92,10 @@ export function* stepsInJavaMapOrder<K extends string | bigint | null>(
   }
 }
 
-/** Keys in lists, one list for each bin. */
+/** Keys grouped into one linked list per bin. */
 class BinnedKeys<K> {
   readonly #keys: K[] = [];
-  /** For each key, the number of the next key in its bin. Numbers begin at 1, and 0 means none. */
+  /** For each key, the 1-based index of the next key in its bin, or 0 if there is none. */
   readonly #next: number[] = [];
   readonly #heads: Uint32Array;
   readonly #tails: Uint32Array;
@@ -111,7 +113,7 @@ class BinnedKeys<K> {
     this.#tails[bin] = number;
   }
 
-  /** Yields the keys by bin. A key that was deleted and added again during the walk is given once. */
+  /** Yields the keys by bin. A key that was deleted and re-added during the pass is yielded only once. */
   *inOrder(): Generator<K | undefined> {
     const given = new Set<K>();
     for (let bin = 0; bin < this.#heads.length; bin++) {
@@ -140,7 +142,7 @@ function binCount(size: number, kind: JavaMapKind, firstBins: number): number {
   return bins;
 }
 
-/** Returns the number of bins of a HashMap that is made as a copy of one of this size. */
+/** Returns the number of bins in a HashMap created as a copy of a map of this size. */
 export function binsOfCopy(size: number): number {
   let bins = 1;
   while (bins < Math.floor(size / 0.75 + 1)) bins *= 2;

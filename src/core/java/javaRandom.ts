@@ -1,5 +1,5 @@
-// The 48-bit generator of java.util.Random: s = s * 0x5DEECE66D + 0xB mod 2^48. The state is in two 24-bit
-// halves, so that all arithmetic is exact in doubles.
+// The 48-bit generator of java.util.Random: s = s * 0x5DEECE66D + 0xB mod 2^48. The state is stored as two
+// 24-bit halves, so that all arithmetic is exact in doubles.
 const multiplierHigh = 0x5de;
 const multiplierLow = 0xece66d;
 
@@ -14,7 +14,7 @@ export function javaRandomBytes(seed: bigint, count: number): Uint8Array {
     const carry = Math.floor(product / 0x1000000);
     high = (high * multiplierLow + low * multiplierHigh + carry) % 0x1000000;
     low = product % 0x1000000;
-    // The word is the upper 32 of the 48 bits. Its lowest byte comes first.
+    // The word is the upper 32 of the 48 bits. Its least significant byte is emitted first.
     let word = high * 0x100 + Math.floor(low / 0x10000);
     for (let n = 0; n < 4 && i < count; n++) {
       bytes[i++] = word & 0xff;
@@ -25,7 +25,7 @@ export function javaRandomBytes(seed: bigint, count: number): Uint8Array {
 }
 
 /**
- * Returns the password of a session: 16 bytes that are computed from its id and equal on all servers
+ * Returns a session's password: 16 bytes derived from the session ID, and therefore the same on all servers
  * (spec/client.md#session-password).
  */
 export function sessionPassword(sessionId: bigint): Uint8Array {

@@ -1,6 +1,6 @@
 /**
- * Does the same as Java's String.trim: removes all characters up to U+0020 at both ends. It is a loop,
- * because a pattern that is anchored at the end takes quadratic time over spaces in the middle.
+ * Equivalent to Java's String.trim: removes all characters up to U+0020 from both ends. Uses a loop because
+ * an end-anchored regular expression takes quadratic time on interior spaces.
  */
 export function javaTrim(text: string): string {
   let start = 0;

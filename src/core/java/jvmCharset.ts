@@ -1,8 +1,11 @@
-/** A default charset of a JVM. ZooKeeper uses it for the paths in tree digests and for digest credentials. */
+/** A JVM default charset. ZooKeeper uses it for the paths in tree digests and for digest credentials. */
 export interface JvmCharset {
   /** Java's canonical name. */
   readonly name: string;
-  /** Returns the bytes of a non-ASCII UTF-16 unit as a big-endian number, or undefined if it has none. */
+  /**
+   * Returns the encoding of a non-ASCII UTF-16 code unit as a big-endian number, or undefined if it is
+   * unmappable.
+   */
   encodeUnit(unit: number): number | undefined;
   /** Decodes like `new String(bytes)`. */
   decode(bytes: Uint8Array): string;
@@ -15,7 +18,7 @@ export const usAscii: JvmCharset = {
   decode: (bytes) => Array.from(bytes, (byte) => String.fromCharCode(byte < 0x80 ? byte : 0xfffd)).join(""),
 };
 
-/** The most bytes that a charset needs for one UTF-16 unit. */
+/** Maximum number of bytes that any charset needs for one UTF-16 code unit. */
 export const bytesPerUnitMax = 4;
 
 /** Encodes like `String.getBytes()`, with `?` for an unmappable character. Returns the number of bytes. */
@@ -32,6 +35,6 @@ export function encodeInto(charset: JvmCharset, text: string, target: Uint8Array
   return length;
 }
 
-/** Part of every message about a digest mismatch, because such data may be healthy. */
+/** Included in every digest mismatch message, because the data may in fact be healthy. */
 export const charsetHint =
   'with non-ASCII paths, the charset of a ZooKeeper JVM can cause this (see "JVM charsets" in docs/operating.md)';

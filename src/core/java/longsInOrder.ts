@@ -1,9 +1,9 @@
-/** Most longs that are sorted at once. */
+/** Maximum number of longs that are sorted in a single step. */
 const runLength = 8192;
 
 /**
- * Yields Java longs in ascending order, with pauses (see `Steps`). Parts are sorted one by one, and merged
- * while they are read.
+ * Yields Java longs in ascending order, with pauses (see `Steps`). Runs are sorted one at a time and merged
+ * lazily.
  */
 export function* longsInOrder(longs: Iterable<bigint>): Generator<bigint | undefined> {
   const runs: BigInt64Array[] = [];

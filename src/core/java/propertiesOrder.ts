@@ -3,9 +3,9 @@ import { javaHashCode, javaSpread } from "./javaHash.ts";
 const firstBins = 16;
 
 /**
- * Sorts keys, given in the order of their insertion, as java.util.Properties iterates over them: by bin of
- * its ConcurrentHashMap. Unlike `inJavaMapOrder`, this also follows the order within each bin, which changes
- * with every doubling of the table (ConcurrentHashMap.transfer). Keys must differ.
+ * Sorts keys, given in insertion order, into the iteration order of java.util.Properties, that is, by bin of
+ * its ConcurrentHashMap. Unlike `inJavaMapOrder`, this also reproduces the order within each bin, which
+ * changes on every resize (ConcurrentHashMap.transfer). Keys must be distinct.
  */
 export function inPropertiesOrder(keys: Iterable<string>): string[] {
   let bins: string[][] = Array.from({ length: firstBins }, () => []);
@@ -22,8 +22,8 @@ function hashOf(key: string): number {
 }
 
 /**
- * Splits each bin in two. The longest part at its end that stays together keeps its order. The keys before
- * that part are put in front of it, in reverse.
+ * Splits each bin in two. The longest trailing run of keys that map to the same new bin keeps its order. The
+ * keys before that run are prepended to their new bins, which reverses their order.
  */
 function doubled(bins: readonly (readonly string[])[]): string[][] {
   const halves: [string[][], string[][]] = [[], []];

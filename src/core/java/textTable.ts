@@ -4,7 +4,7 @@ import { type HashEntries, JavaHashTable, noEntry } from "./javaHashTable.ts";
 const noLinks = new Int32Array(0);
 
 /**
- * A hash table that stores its own texts. Each slot takes about 20 bytes, and the text.
+ * A hash table that stores its own string keys. Each slot takes about 20 bytes in addition to the string.
  *
  *     keys[entry - 1]      links[2 entry - 2] = hash, links[2 entry - 1] = next entry
  */
@@ -12,7 +12,7 @@ export class TextTable implements HashEntries {
   readonly #table: JavaHashTable;
   #keys: string[] = [];
   #links = noLinks;
-  /** The first free entry. Free entries are linked like those of a bucket. */
+  /** Head of the free list. Free entries are linked the same way as the entries in a bucket. */
   #free = noEntry;
 
   /** @param capacity A power of two. */
@@ -20,7 +20,7 @@ export class TextTable implements HashEntries {
     this.#table = new JavaHashTable(this, capacity);
   }
 
-  /** Makes a table of these texts, which must differ. Each bucket keeps their order, as after a doubling. */
+  /** Creates a table from distinct strings. Each bucket preserves their order, as after a resize. */
   static of(texts: readonly string[], capacity: number): TextTable {
     const made = new TextTable(capacity);
     for (const text of texts) made.#table.takeOver(made.#take(text, hashOf(text)));
@@ -31,7 +31,7 @@ export class TextTable implements HashEntries {
     return this.#table.size;
   }
 
-  /** Does the same as `JavaHashTable.isOrderedAs`. */
+  /** See `JavaHashTable.isOrderedAs`. */
   isOrderedAs(capacity: number): boolean {
     return this.#table.isOrderedAs(capacity);
   }
@@ -40,7 +40,7 @@ export class TextTable implements HashEntries {
     return this.#table.find(text, hashOf(text)) !== noEntry;
   }
 
-  /** Adds a text; returns false if it was already there. */
+  /** Adds a string. Returns false if it was already present. */
   add(text: string): boolean {
     const hash = hashOf(text);
     if (this.#table.find(text, hash) !== noEntry) return false;
@@ -48,13 +48,13 @@ export class TextTable implements HashEntries {
     return true;
   }
 
-  /** Removes a text; returns false if it was not there. */
+  /** Removes a string. Returns false if it was not present. */
   delete(text: string): boolean {
     const entry = this.#table.find(text, hashOf(text));
     if (entry === noEntry) return false;
     this.#table.delete(entry);
     if (this.#table.size === 0) {
-      // The table keeps its length as in Java, but the slots are released.
+      // The table keeps its capacity, as in Java, but the slots are released.
       this.#keys = [];
       this.#links = noLinks;
       this.#free = noEntry;
@@ -66,17 +66,20 @@ export class TextTable implements HashEntries {
     return true;
   }
 
-  /** Calls `visit` with each text in Java's order. The table must not change meanwhile. */
+  /** Calls `visit` for each string in Java's order. The table must not be modified during the iteration. */
   forEach(visit: (text: string) => void): void {
     this.#table.forEach((entry) => visit(this.#keys[entry - 1]));
   }
 
-  /** Returns the first texts in Java's order, at most `countMax`. */
+  /** Returns up to the first `countMax` strings in Java's order. */
   first(countMax: number): string[] {
     return this.#table.first(countMax).map((entry) => this.#keys[entry - 1]);
   }
 
-  /** Yields the texts in Java's order, some hundreds at a time. The table may change between two portions. */
+  /**
+   * Yields the strings in Java's order, in batches of a few hundred. The table may be modified between
+   * batches.
+   */
   *portions(): Generator<string[]> {
     for (const entries of this.#table.portions()) yield entries.map((entry) => this.#keys[entry - 1]);
   }
@@ -98,8 +101,7 @@ export class TextTable implements HashEntries {
     return entry;
   }
 
-  // ---- HashEntries, for the table
-  // ------------------------------------------------------------------------------
+  // ---- HashEntries implementation, used by the table ----
 
   keyOf(entry: number): string {
     return this.#keys[entry - 1];

@@ -1,10 +1,10 @@
 /**
- * A bucket of java.util.HashMap that Java keeps as a red-black tree, because many of its keys collide. The
- * tree is that of CLRS, ordered by hash, then by text. The entries are also linked in a list, which an
- * iteration follows. A new entry comes after its parent in the tree, and the root always comes first. So the
- * shape of the tree decides the order.
+ * A java.util.HashMap bucket that Java stores as a red-black tree because many of its keys collide. The tree
+ * follows CLRS and is ordered by hash, then by key. The entries also form a linked list, which defines the
+ * iteration order. A new entry is linked after its parent in the tree, and the root is always first, so the
+ * shape of the tree determines the order.
  *
- *        m            iteration: the root first, then in the order of the links
+ *        m            iteration: the root first, then in linked-list order
  *       / \           m -> d -> f -> t
  *      d   t
  *       \
@@ -15,7 +15,7 @@ export class TreeBin {
   #root: TreeEntry | null = null;
   size = 0;
 
-  /** Makes a bin of entries. They keep their order, except that the root moves to the front. */
+  /** Creates a bin from entries. They keep their order, except that the root moves to the front. */
   static of(entries: readonly TreeEntry[]): TreeBin {
     const bin = new TreeBin();
     let last: TreeEntry | null = null;
@@ -55,7 +55,10 @@ export class TreeBin {
     this.size++;
   }
 
-  /** Removes the entry. Returns false if the tree's shape is so small that Java makes a list of the bin. */
+  /**
+   * Removes the entry. Returns false if the tree has become so small that Java would convert the bin to a
+   * list.
+   */
   remove(entry: TreeEntry): boolean {
     this.#unlink(entry);
     this.size--;
@@ -127,13 +130,17 @@ export class TreeBin {
     }
   }
 
-  /** Removes the entry from the tree. With two children, its successor first takes its place and colour. */
+  /**
+   * Removes the entry from the tree. If it has two children, it first swaps position and color with its
+   * successor.
+   */
   #cut(entry: TreeEntry): void {
     if (entry.left !== null && entry.right !== null) this.#swapWithSuccessor(entry, entry.right);
     const child = entry.left ?? entry.right;
     if (child !== null) {
       this.#replaceAtParent(entry, child);
-      // An entry with one child is black, and its child red. A black child restores every count.
+      // An entry with one child is black and its child is red. Recoloring the child restores the black
+      // height.
       child.red = false;
       return;
     }
@@ -175,7 +182,7 @@ export class TreeBin {
     if (by !== null) by.parent = parent;
   }
 
-  /** Restores the balance before `missing` is cut out, which leaves its side with one black entry less. */
+  /** Rebalances the tree before `missing` is removed, which would leave its side one black entry short. */
   #balanceMissing(missing: TreeEntry): void {
     let at = missing;
     for (let parent = at.parent; parent !== null && !at.red; parent = at.parent) {
@@ -213,7 +220,7 @@ export class TreeBin {
     at.red = false;
   }
 
-  /** Rotates the edge between `top` and its right (`toLeft`) or left child, which then stands above it. */
+  /** Rotates `top` with its right child (if `toLeft`) or left child, which then becomes its parent. */
   #rotate(top: TreeEntry, toLeft: boolean): void {
     const riser = toLeft ? top.right : top.left;
     if (riser === null) return;
@@ -231,11 +238,11 @@ export class TreeBin {
   }
 }
 
-/** An entry of a TreeBin. `next` gives the order of an iteration; the other links belong to the bin. */
+/** An entry in a TreeBin. `next` defines the iteration order. The other links are internal to the bin. */
 export class TreeEntry {
   readonly key: string;
   readonly hash: number;
-  /** Number of the entry in the table. */
+  /** The entry's number in the table. */
   readonly entry: number;
   next: TreeEntry | null = null;
   prev: TreeEntry | null = null;

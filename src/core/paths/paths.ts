@@ -1,13 +1,13 @@
 import { readText, writeText } from "../../../protocol/jute/textCache.ts";
 import { allocateBytes } from "../../../protocol/jute/strings.ts";
 
-/** The znode in which each server keeps the configuration of its ensemble for clients to read. */
+/** The znode in which each server publishes the ensemble configuration to clients. */
 export const configPath = "/zookeeper/config";
 
 /**
- * Tells whether a path is valid (PathUtils.validatePath; spec/client.md#paths). It must begin with
- * `/` and must not end with one, unless it is the root. No component may be empty, `.` or `..`. Some UTF-16
- * units are refused, see `isRefusedUnit`.
+ * Returns true if a path is valid (PathUtils.validatePath; spec/client.md#paths). It must start with `/` and,
+ * unless it is the root, must not end with one. No component may be empty, `.` or `..`. Some UTF-16 code
+ * units are not allowed (see `isRefusedUnit`).
  */
 export function validatePath(path: string | null): boolean {
   if (path === null) return false;
@@ -32,7 +32,7 @@ export function validatePath(path: string | null): boolean {
   return true;
 }
 
-/** Tells whether a unit is a control character, a surrogate, for private use, or one of the specials. */
+/** Returns true for control characters, surrogates, private-use characters and the Specials block. */
 function isRefusedUnit(unit: number): boolean {
   return (
     unit <= 0x1f ||
@@ -43,22 +43,26 @@ function isRefusedUnit(unit: number): boolean {
 }
 
 /**
- * Formats the parent's cversion as Java's `%010d`: ten places, with the sign of a counter that has wrapped.
+ * Formats the parent's cversion like Java's `%010d`: ten characters, including the sign if the counter has
+ * overflowed.
  */
 export function sequenceSuffix(cversion: number): string {
   return cversion < 0 ? `-${String(-cversion).padStart(9, "0")}` : String(cversion).padStart(10, "0");
 }
 
 const suffixLength = 10;
-/** Longest requested path whose sequential path is written out, in UTF-16 units. */
+/**
+ * Maximum length of a requested path for which the sequential path is built as a flat string, in UTF-16 code
+ * units.
+ */
 const spelledMax = 256;
 const spelled = allocateBytes(spelledMax * 3 + suffixLength);
 const spelledView = new DataView(spelled.buffer);
 
 /**
- * Returns the path of a sequential node: the requested path and the parent's counter. The text is written out
- * as a whole. A string that V8 has joined from two others is slow to read and to write, and this one is
- * checked, looked up, logged and sent.
+ * Returns the path of a sequential node: the requested path followed by the parent's counter. The result is
+ * built as a flat string, because V8's concatenated strings are slow to read and write, and this path is
+ * validated, looked up, logged and sent.
  */
 export function sequentialPath(path: string, cversion: number): string {
   const length = path.length <= spelledMax && cversion >= 0 ? writeText(spelled, spelledView, path, 0) : -1;

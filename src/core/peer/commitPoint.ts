@@ -7,15 +7,16 @@ type AppliedData = Pick<PeerData, "lastZxid" | "apply">;
 type CommittedZxidStore = Pick<PeerDisk, "readCommittedZxid" | "writeCommittedZxid">;
 type EstablishedServer = Pick<ZooKeeperServer, "lastProcessedZxid">;
 
-/** Interval, in ms, at which a serving member checks whether to store its last committed zxid. */
+/** Interval, in ms, at which a serving member checks whether to persist its last committed zxid. */
 const checkIntervalMs = 250;
 
 /**
- * Tracks whether the tree holds only committed transactions, which read-only mode requires. When a role ends,
- * the uncommitted end of the log stays out of the tree until the next role begins.
+ * Tracks whether the tree contains only committed transactions, which read-only mode requires. When a role
+ * ends, the uncommitted tail of the log is not applied to the tree until the next role starts.
  *
- * A restart replays the whole log, which does not record commits. So the last committed zxid is stored in a
- * file whenever writes pause, and at shutdown. The replayed tree is committed if it ends at that zxid.
+ * A restart replays the entire log, which does not record commits. The last committed zxid is therefore
+ * persisted to a file whenever writes pause, and at shutdown. The replayed tree is committed if it ends at
+ * that zxid.
  *
  * DIFFERS: ZooKeeper's read-only mode serves everything in the log.
  */
@@ -43,7 +44,10 @@ export class CommitPoint {
     return lastZxid === 0n || lastZxid === this.#committedZxid;
   }
 
-  /** The end of the log between two roles. An election compares this zxid, not that of the tree. */
+  /**
+   * The last zxid in the log while this server has no role. Elections compare this zxid rather than the
+   * tree's.
+   */
   get lastLoggedZxid(): bigint {
     const { lastZxid } = this.#data;
     const deferredZxid = this.#uncommitted.at(-1)?.zxid ?? lastZxid;
@@ -54,7 +58,7 @@ export class CommitPoint {
     return this.#nextCheckMs;
   }
 
-  /** Reads the zxid that was stored before this start. */
+  /** Loads the zxid that a previous run persisted. */
   load(): void {
     if (!this.#isEnabled) return;
     this.#disk.readCommittedZxid((zxid) => {
@@ -63,7 +67,7 @@ export class CommitPoint {
     });
   }
 
-  /** A role is established. Until it ends, only committed transactions are applied. */
+  /** Called when a role is established. Until it ends, only committed transactions are applied. */
   onEstablished(server: EstablishedServer, nowMs: number): void {
     if (!this.#isEnabled) return;
     this.#server = server;
@@ -76,11 +80,11 @@ export class CommitPoint {
     this.#nextCheckMs = nowMs + checkIntervalMs;
     const before = this.#committedZxid;
     this.#update();
-    // While writes continue, the stored zxid would be out of date at once.
+    // Skip the store while writes continue, because the zxid would immediately be stale.
     if (this.#committedZxid === before) this.#store();
   }
 
-  /** The role has ended, or the server stops. */
+  /** Called when the role ends or the server stops. */
   onRoleOver(): void {
     this.#update();
     this.#store();
@@ -88,13 +92,13 @@ export class CommitPoint {
     this.#nextCheckMs = Number.POSITIVE_INFINITY;
   }
 
-  /** Takes the logged transactions that the last role left uncommitted. */
+  /** Defers the logged transactions that the previous role left uncommitted. */
   defer(uncommitted: readonly Proposed[]): void {
     this.#uncommitted = uncommitted;
     if (!this.#isEnabled) this.applyDeferred();
   }
 
-  /** Brings the tree to the end of the log, where the next role begins. */
+  /** Applies the deferred transactions, so that the next role starts with the tree at the end of the log. */
   applyDeferred(): void {
     for (const proposed of this.#uncommitted) this.#data.apply(proposed);
     this.#uncommitted = [];

@@ -6,13 +6,13 @@ import type { StoredConfigs } from "./storedConfigs.ts";
 import type { PeerHistory } from "./peerHistory.ts";
 import type { PeerPorts } from "./peerPorts.ts";
 
-/** The next leader of this server, and the zxid of the reconfiguration that has named it. */
+/** This server's next leader, and the zxid of the reconfiguration that designated it. */
 export interface Appointed {
   readonly leader: bigint;
   readonly zxid: bigint;
 }
 
-/** Puts configurations in force that come from a leader or from another member. */
+/** Activates configurations received from the leader or from another member. */
 export class ConfigChanges {
   readonly #config: StoredConfigs;
   readonly #history: PeerHistory;
@@ -36,8 +36,8 @@ export class ConfigChanges {
   }
 
   /**
-   * Returns the next role if a reconfiguration has assigned it, so that no election is needed. It does so
-   * once.
+   * Returns and clears the leader designated by a reconfiguration, if any. No election is needed in that
+   * case.
    */
   takeAppointed(): Appointed | null {
     const appointed = this.#appointed;
@@ -45,7 +45,7 @@ export class ConfigChanges {
     return appointed;
   }
 
-  /** Records a configuration that was proposed or that the leader has. */
+  /** Records a proposed configuration, or the leader's current one. */
   see(config: QuorumConfig): void {
     const { guest } = this.#history.data;
     if (guest !== null) this.#config.replace(guest.membersBy(config));
@@ -55,9 +55,9 @@ export class ConfigChanges {
   }
 
   /**
-   * Puts a configuration in force (QuorumPeer.processReconfig). Returns whether this server has to leave its
-   * role, for another role or another leader. With a designated leader the next role is known. Without one it
-   * takes an election.
+   * Activates a configuration (QuorumPeer.processReconfig). Returns true if this server must leave its role
+   * because its role or its leader has changed. If there is a designated leader, the next role is already
+   * known. Otherwise, an election is needed.
    */
   activate(config: QuorumConfig, designatedLeader: bigint | null, zxid: bigint): boolean {
     if (!this.#config.isChangeable) return false;
@@ -81,8 +81,8 @@ export class ConfigChanges {
   }
 
   /**
-   * Takes over a newer configuration from a notification while this server looks for a leader. Returns
-   * whether its members differ.
+   * Adopts a newer configuration from a notification while this server is LOOKING. Returns true if the
+   * membership has changed.
    */
   adopt(config: QuorumConfig): boolean {
     const isOther = this.#config.commit(config);

@@ -3,8 +3,8 @@ import { PeerState } from "../../../protocol/records/election.ts";
 import type { ServerMetrics } from "../stats/serverMetrics.ts";
 
 /**
- * Measures elections, and how long clients are not served (QuorumPeer.run and setZabState of Apache). A
- * member is unavailable from its start, or from the end of a role, until it serves clients again.
+ * Measures election time and unavailable time (ZooKeeper's QuorumPeer.run and setZabState). A member is
+ * unavailable from startup, or from the end of a role, until it serves clients again.
  */
 export class ElectionTimes {
   /** Duration of the last election in which this server voted. */
@@ -14,7 +14,7 @@ export class ElectionTimes {
   #unavailableMs: number;
   #lookingMs = 0;
 
-  /** @param metrics If absent, nothing is counted. */
+  /** @param metrics If absent, no metrics are recorded. */
   constructor(metrics: ServerMetrics | undefined, clock: Clock) {
     this.#metrics = metrics;
     this.#clock = clock;
@@ -26,7 +26,9 @@ export class ElectionTimes {
     this.#metrics?.counters.lookingCount.add(1);
   }
 
-  /** An election has ended. As in Apache, it does not count for an observer, which only watches it. */
+  /**
+   * Records the end of an election. As in ZooKeeper, it is not counted for an observer, which does not vote.
+   */
   decided(state: PeerState): void {
     if (state === PeerState.OBSERVING) return;
     this.lastElectionMs = this.#clock.monotonicMs - this.#lookingMs;
@@ -40,7 +42,8 @@ export class ElectionTimes {
   }
 
   /**
-   * A role is over. It may have ended before clients were served, which prolongs the time without service.
+   * Records the end of a role. If the role never served clients, the current period of unavailability
+   * continues.
    */
   ended(hasServed: boolean): void {
     if (hasServed) this.#unavailableMs = this.#clock.monotonicMs;

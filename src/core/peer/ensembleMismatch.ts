@@ -1,14 +1,14 @@
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 
 /**
- * Number of connections in a row that a leader closes without an answer before this is reported. A leader
- * without a quorum may close one or two.
+ * Number of consecutive connections that the leader must close without responding before a warning is logged.
+ * A leader that has no quorum may legitimately close one or two.
  */
 const unansweredMax = 3;
 
 /**
- * Detects that this server does not fit into its ensemble: its list of servers differs, or another server has
- * the same id. Each finding is logged once.
+ * Detects that this server's configuration conflicts with the rest of the ensemble: its server list differs,
+ * or another server has the same ID. Each problem is logged once.
  */
 export class EnsembleMismatch {
   readonly #sid: bigint;
@@ -21,7 +21,10 @@ export class EnsembleMismatch {
     this.#warn = warn;
   }
 
-  /** Compares this server's configuration with the leader's. Only called if configurations cannot change. */
+  /**
+   * Compares this server's configuration with the leader's. Only called when dynamic reconfiguration is
+   * disabled.
+   */
   leaderHas(leaders: QuorumConfig, own: QuorumConfig): void {
     const [there, here] = [membersOf(leaders), membersOf(own)];
     if (there === here || there === this.#lists) return;
@@ -33,7 +36,10 @@ export class EnsembleMismatch {
     );
   }
 
-  /** The leader has closed the connection. `hasSpoken`: it had answered before. */
+  /**
+   * Records that the leader closed the connection.
+   * @param hasSpoken Whether the leader responded before closing it.
+   */
   leftBy(leader: bigint, own: QuorumConfig, hasSpoken: boolean): void {
     this.#unanswered = hasSpoken ? 0 : this.#unanswered + 1;
     if (this.#unanswered !== unansweredMax) return;

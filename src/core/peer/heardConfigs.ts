@@ -2,7 +2,8 @@ import { QuorumConfig } from "../quorum/quorumConfig.ts";
 import { ZabraError } from "../zabraError.ts";
 
 /**
- * Decodes the configurations in notifications. Most notifications repeat the last one, so it is remembered.
+ * Parses the configurations carried by election notifications. Caches the last result because most
+ * notifications repeat the same configuration.
  */
 export class HeardConfigs {
   #text = "";

@@ -1,11 +1,14 @@
-/** Remembers since when a member has served no clients, and which servers it has heard meanwhile. */
+/**
+ * Tracks how long this peer has not been serving clients, and which servers have sent it votes during that
+ * time.
+ */
 export class LeaderSearch {
   #sinceMs: number | null = null;
   readonly #heard = new Map<bigint, number>();
-  /** Servers whose last vote has said that their data is damaged or missing. */
+  /** Servers whose latest vote reported that their data is corrupt or missing. */
   readonly withoutData = new Set<bigint>();
 
-  /** The member serves no clients. Further calls change nothing until `served`. */
+  /** Records that the peer is not serving clients. Further calls have no effect until `served` is called. */
   begin(nowMs: number): void {
     this.#sinceMs ??= nowMs;
   }
@@ -14,7 +17,7 @@ export class LeaderSearch {
     this.#sinceMs = null;
   }
 
-  /** A vote of another server has arrived. */
+  /** Records a vote received from another server. */
   heard(sid: bigint, nowMs: number, hasData = true): void {
     this.#heard.set(sid, nowMs);
     if (hasData) this.withoutData.delete(sid);
@@ -26,8 +29,8 @@ export class LeaderSearch {
   }
 
   /**
-   * Returns the servers among `sids` that were not heard since the search began. Votes count that came up to
-   * `graceMs` earlier, because the others may have noticed the loss of the leader first.
+   * Returns the servers in `sids` that have not sent a vote since the leader search began. Votes received up
+   * to `graceMs` earlier also count, because other servers may have detected the loss of the leader first.
    */
   silent(sids: Iterable<bigint>, graceMs: number): readonly bigint[] {
     const fromMs = (this.#sinceMs ?? 0) - graceMs;

@@ -1,15 +1,13 @@
 import { assert } from "../assert.ts";
 
-/**
- * The progress of a member's log: the last transaction that was appended, and the last one that is on disk.
- */
+/** Tracks the last transaction appended to a peer's log and the last transaction synced to disk. */
 export class LogProgress {
   readonly #whenIdle: (run: () => void) => void;
   #lastAppended = -1n;
   #lastSynced = -1n;
   #waiting: { readonly zxid: bigint; readonly run: () => void }[] = [];
 
-  /** @param whenIdle Runs a callback when the disk has finished all operations. */
+  /** @param whenIdle Runs a callback once all pending disk operations have completed. */
   constructor(whenIdle: (run: () => void) => void) {
     this.#whenIdle = whenIdle;
   }
@@ -18,7 +16,7 @@ export class LogProgress {
     this.#lastAppended = zxid;
   }
 
-  /** Every transaction up to `zxid` is on disk. */
+  /** Records that all transactions up to `zxid` are on disk. */
   logged(zxid: bigint): void {
     assert(zxid <= this.#lastAppended, "the disk has confirmed a transaction that was never appended");
     this.#lastSynced = zxid;
@@ -28,7 +26,7 @@ export class LogProgress {
     for (const { run } of due) run();
   }
 
-  /** The log was truncated or replaced by a snapshot. It continues from `zxid`. */
+  /** Resets the log position to `zxid` after the log is truncated or replaced by a snapshot. */
   moved(zxid: bigint): void {
     this.#lastAppended = zxid;
     this.#lastSynced = zxid;

@@ -18,7 +18,7 @@ import { ReadOnlyService } from "./readOnly.ts";
 import { RepairWait } from "./repairWait.ts";
 import type { ElectionTimes } from "./electionTimes.ts";
 
-/** Logged for the operator, who may know better than the ensemble which tree is right. */
+/** Logged so that the operator, who may know which tree is correct, can intervene. */
 const standsInDoubtText =
   "its tree is not what the digests say, and no other member can lead: it stands for leader all the same, and " +
   "the others take its tree. This is harmless after a move from Apache, whose last digest may be wrong. " +
@@ -26,28 +26,36 @@ const standsInDoubtText =
 
 const overrideText = "create the file initialize in this server's dataDir and restart the server";
 
-/** Time after which a server logs why it keeps an election from completing. Most elections end sooner. */
+/** Delay before a server logs why it is blocking an election. Most elections finish sooner. */
 const explainAfterMs = 1000;
 
 /**
- * Extra time, in ticks, for a server that stands for leader and votes only in the proposed configuration. It
+ * Extra wait, in ticks, for a candidate that is a voter only in the proposed configuration. The candidate
  * waits this much longer than a leader waits for its quorum.
  */
 const standsEarlyTicks = 2;
 
-/** The member that looks for a leader. */
+/** The peer on whose behalf leader election runs. */
 export interface LookingMember {
-  /** Whether it leads or learns. It looks for a leader only when that is over. */
+  /**
+   * Whether the peer is currently a leader or a learner. An election starts only after that role has ended.
+   */
   readonly hasRole: boolean;
-  /** The election is over: this server leads, or learns from the leader of the vote. */
+  /**
+   * Called when the election ends. This server either becomes the leader or learns from the leader named in
+   * the vote.
+   */
   elected(state: PeerState, vote: Vote): void;
-  /** A newer committed configuration was heard of. Returns whether its members differ. */
+  /**
+   * Adopts a newer committed configuration received from another server. Returns whether the membership
+   * changed.
+   */
   adopt(config: QuorumConfig): boolean;
-  /** Another voter looks for a leader while this server has a role. */
+  /** Called when another voter is in the LOOKING state while this server is a leader or a learner. */
   voterLooks(sid: bigint): void;
 }
 
-/** The parts of a member that its search for a leader uses. */
+/** The peer components that leader election depends on. */
 export interface LookingParts {
   readonly setup: PeerOptions;
   readonly config: StoredConfigs;
@@ -60,8 +68,8 @@ export interface LookingParts {
 }
 
 /**
- * A member's search for a leader: when an election begins, what the member stands for, and the reads that it
- * serves meanwhile.
+ * Manages a peer's LOOKING state: when an election starts, which zxid and epoch the peer proposes, and
+ * read-only mode while there is no leader.
  */
 export class Looking {
   readonly election: FastLeaderElection;
@@ -72,12 +80,15 @@ export class Looking {
   readonly #member: LookingMember;
   readonly #readOnly: ReadOnlyService;
   readonly #heardConfigs = new HeardConfigs();
-  /** The election was stopped because of another configuration. It starts again at the end of the input. */
+  /**
+   * Set when a configuration change stopped the election. The election restarts after the current input is
+   * handled.
+   */
   #mustLook = false;
-  /** The result of an election during this input. It is carried out at the end of the input. */
+  /** The election result reached during the current input. It is applied after the input is handled. */
   #decision: { readonly state: PeerState; readonly vote: Vote } | null = null;
   #lookMs = Number.POSITIVE_INFINITY;
-  /** From this time on, `waitReason` is logged once. */
+  /** Earliest time at which `waitReason` is logged. It is logged only once. */
   #explainMs = Number.POSITIVE_INFINITY;
 
   constructor(parts: LookingParts, random: () => number, member: LookingMember) {
@@ -100,7 +111,10 @@ export class Looking {
     return Math.min(this.election.deadlineMs, this.#lookMs, this.#readOnly.nextDueMs, this.votes.nextDueMs);
   }
 
-  /** Why this server withholds its vote or candidacy, and what an operator can do; null if it does not. */
+  /**
+   * Explains why this server is withholding its vote or candidacy and what an operator can do about it. Null
+   * if it is withholding neither.
+   */
   get waitReason(): string | null {
     const { awaitedVoters, isReluctant } = this.election;
     if (awaitedVoters.includes(this.#parts.setup.sid))
@@ -121,21 +135,21 @@ export class Looking {
     );
   }
 
-  /** An established role has ended. */
+  /** Called when an established role ends. */
   onRoleOver(server: ZooKeeperServer): void {
     this.#readOnly.onRoleOver(server);
   }
 
-  /** A notification from `sid` has arrived. `act` must follow. */
+  /** Handles a notification from `sid`. The caller must call `act` afterward. */
   heard(sid: bigint, notification: Notification): void {
     const { setup, clock } = this.#parts;
     this.votes.onReceived(clock.monotonicMs);
-    // A configuration of another server only counts if reconfigurations are enabled.
+    // Ignore the sender's configuration unless dynamic reconfiguration is enabled.
     const senderConfig = setup.reconfigEnabled ? this.#heardConfigs.read(notification.config) : null;
     this.election.heard(sid, { ...notification, senderConfig }, clock.monotonicMs);
   }
 
-  /** `act` must follow. */
+  /** Runs the timers that are due. The caller must call `act` afterward. */
   tick(): void {
     const now = this.#parts.clock.monotonicMs;
     this.votes.tick(now);
@@ -152,7 +166,7 @@ export class Looking {
     this.#parts.ports.report("warn", waitReason);
   }
 
-  /** Carries out the result of an election, after the election's own call has returned. */
+  /** Applies the election result. This is deferred until the call into the election has returned. */
   act(): void {
     if (this.#mustLook) {
       this.#mustLook = false;
@@ -169,7 +183,7 @@ export class Looking {
     this.#member.elected(decision.state, decision.vote);
   }
 
-  /** Begins an election, for an observer after a while. */
+  /** Starts an election, after a random delay if this server is an observer. */
   lookSoon(): void {
     const { setup, config, clock } = this.#parts;
     const delayMs = config.isParticipant ? 0 : Math.floor(this.#random() * setup.observerDelayMs);
@@ -179,7 +193,7 @@ export class Looking {
     this.act();
   }
 
-  /** Begins an election. `act` must follow. */
+  /** Starts an election. The caller must call `act` afterward. */
   look(): void {
     const { setup, config, history, ports, clock, learning, times } = this.#parts;
     assert(!this.#member.hasRole, "a search for a leader began before the last role was over");
@@ -189,12 +203,12 @@ export class Looking {
     ports.report("info", "LOOKING: for a leader");
     times.looks();
     this.#explainMs = clock.monotonicMs + explainAfterMs;
-    // A tree that differs from those of the other members must not be read by clients.
+    // Do not serve reads from a tree that has diverged from the rest of the ensemble.
     if (!history.needsSnapshot) this.#readOnly.looking(clock.monotonicMs);
     const standing = this.#standing();
     if (standing.standsEarly === true) {
-      // The other members may not know the proposed configuration. They only elect voters of the committed
-      // one.
+      // The other peers may not have seen the proposed configuration, in which case they only elect voters
+      // from the committed configuration.
       this.#lookMs = clock.monotonicMs + (setup.initLimit + standsEarlyTicks) * setup.tickTimeMs;
       learning.standsNow();
     }
@@ -209,14 +223,14 @@ export class Looking {
   #standing(): Standing {
     const { setup, config, history, learning, commitPoint } = this.#parts;
     const { data, needsSnapshot } = history;
-    // The lowest zxid and epoch say that this server has no data. Its vote does not count.
+    // The lowest possible zxid and epoch signal that this server has no data, so its vote does not count.
     if (data.damage !== null)
       return { sid: setup.sid, isParticipant: config.isParticipant, lastLoggedZxid: -1n, currentEpoch: 0n };
     return {
       sid: setup.sid,
       isParticipant: config.isParticipant,
       lastLoggedZxid: commitPoint.lastLoggedZxid,
-      // As in Apache, a server without a database reports epoch -1.
+      // As in ZooKeeper, a server without a database reports epoch -1.
       currentEpoch: data.lastZxid === -1n ? -1n : BigInt(data.epochs.current),
       isInDoubt: needsSnapshot,
       hasOverride: data.hasOverride,
@@ -237,13 +251,14 @@ export class Looking {
       isLooking: (sid) => this.#member.voterLooks(sid),
       standsInDoubt: () => {
         ports.report("error", standsInDoubtText);
-        // A voter that restarts now takes this tree for a good one. A new round reports the mismatch again.
+        // A voter that restarts at this point would assume that this tree is valid. Schedule a new election
+        // round, which reports the mismatch again.
         this.#lookMs = clock.monotonicMs + setup.initLimit * setup.tickTimeMs;
       },
     };
   }
 
-  /** The server stops. No election follows. */
+  /** Called on server shutdown. No further election is started. */
   stop(): void {
     this.#readOnly.end();
     this.#mustLook = false;

@@ -14,17 +14,17 @@ import type { PeerPorts } from "./peerPorts.ts";
 import type { PeerOptions } from "./peerOptions.ts";
 
 /**
- * After this many failed attempts in a row the server waits before the next one. A lasting obstacle would
- * otherwise cause many attempts a second, and as many log lines.
+ * Number of consecutive failed connection attempts after which the server backs off. Without backoff, a
+ * persistent failure would cause many attempts per second, each with its own log line.
  */
 const vainCallsMax = 3;
 
-/** The server to learn from, and the time to wait before connecting. */
+/** The server to sync from and the delay before connecting to it. */
 interface Choice extends Master {
   readonly delayMs: number;
 }
 
-/** The parts of a member that a learner gets. */
+/** The peer components that a learner depends on. */
 export interface MasterFinderParts {
   readonly setup: PeerOptions;
   readonly config: StoredConfigs;
@@ -35,8 +35,8 @@ export interface MasterFinderParts {
 }
 
 /**
- * Finds the server to learn from, makes the learner, and remembers what became of it. One object serves all
- * terms of a member as a learner.
+ * Selects the server to sync from, creates the learner, and tracks the outcome of each attempt. A single
+ * instance is reused every time the peer becomes a learner.
  */
 export class MasterFinder {
   readonly #parts: MasterFinderParts;
@@ -45,17 +45,19 @@ export class MasterFinder {
   readonly #masters: ObserverMasterList;
   readonly #mastering: ObserverMasterRole;
   #learner: Learner | null = null;
-  /** The state of the leader at its election. */
+  /** The leader's epoch and last zxid at the time it was elected. */
   #votedFor: StateSummary = { currentEpoch: -1, lastZxid: 0n };
   #isAhead = false;
-  /** The version of the last uncommitted configuration that came in a NEWLEADER; 0 if none did. */
+  /**
+   * Version of the last uncommitted configuration received in a NEWLEADER packet, or 0 if none was received.
+   */
   #proposedConfigVersion = 0n;
   /**
-   * Number of connections to a leader, since this server last served clients, that ended before it could
-   * serve.
+   * Number of connections to a leader that ended before this server could serve clients. Reset whenever the
+   * server starts serving.
    */
   #vainCalls = 0;
-  /** How many of those connections cost the leader a snapshot. */
+  /** Number of those failed connections on which the leader started sending a snapshot. */
   #failedSnapshots = 0;
 
   constructor(parts: MasterFinderParts, random: () => number, misfits: EnsembleMismatch) {
@@ -67,37 +69,41 @@ export class MasterFinder {
     this.#mastering = new ObserverMasterRole(setup, history, config, ports, clock);
   }
 
-  /** Null while this server learns from no other. */
+  /** The current learner, or null if this server is not following or observing. */
   get learner(): Learner | null {
     return this.#learner;
   }
 
-  /** The server that this one learns from: the leader, or an observer master. Null if it learns from none. */
+  /** ID of the learner master (the leader or an observer master), or null if this server is not a learner. */
   get masterSid(): bigint | null {
     return this.#learner?.master.sid ?? null;
   }
 
   /**
-   * Whether this server has logged more than the last leader it connected to. Only true if that leader was
-   * not established, and if this server votes in the proposed configuration but not in the committed one.
+   * Whether this server's log is ahead of the last leader it connected to. Only true if that leader was not
+   * established and this server is a voter in the proposed configuration but not in the committed
+   * configuration.
    */
   get isAhead(): boolean {
     return this.#isAhead;
   }
 
-  /** Called when this server stands for leader. In the next election it supports other servers again. */
+  /**
+   * Called when this server becomes a candidate. In the following election it votes for other servers again.
+   */
   standsNow(): void {
     this.#isAhead = false;
   }
 
-  /** Null while this server does not follow or accepts no observers. */
+  /** The observer master, or null if this server is not a follower or does not accept observers. */
   get observerMaster(): ObserverMaster | null {
     return this.#mastering.master;
   }
 
   /**
-   * @param vote The vote that has elected the leader.
-   * @param hasAbstained Whether this server is empty and did not vote for the leader.
+   * Starts following or observing the elected leader.
+   * @param vote The vote that elected the leader.
+   * @param hasAbstained Whether this server has no data and did not vote for the leader.
    */
   begin(leaderSid: bigint, vote: Vote, hasAbstained: boolean): void {
     const { setup, ports, config, history, clock, owner } = this.#parts;
@@ -109,7 +115,8 @@ export class MasterFinder {
     const via = master.port === "quorum" ? "" : `, its master server ${master.sid}`;
     ports.report("info", `${role}: the leader is server ${leaderSid}${via}`);
     // DIFFERS: Apache ZooKeeper always waits for initLimit. A server that can send but not receive may win an
-    // election, and no write commits until its followers give up. Later attempts allow for a slow leader.
+    // election, and no write commits until its followers time out. Only the first attempt uses the shorter
+    // timeout, so that a slow leader can still succeed.
     const discoveryLimit =
       isParticipant && this.#vainCalls === 0 ? Math.min(syncLimit, initLimit) : initLimit;
     const learner = new Learner(
@@ -143,8 +150,9 @@ export class MasterFinder {
   }
 
   /**
-   * Returns the delay after failed attempts. It doubles while snapshots keep failing, because each one loads
-   * the leader. A new leader waits initLimit for its quorum, so the delay stays well below that.
+   * Returns the backoff delay after failed attempts. The delay doubles while snapshot transfers keep failing,
+   * because each transfer puts load on the leader. It stays well below initLimit, which is how long a new
+   * leader waits for its quorum.
    */
   #backoffMs(): number {
     if (this.#vainCalls < vainCallsMax) return 0;
@@ -153,13 +161,13 @@ export class MasterFinder {
   }
 
   /**
-   * Chooses the server to learn from, and the time to wait before. It is the leader or, for an observer with
-   * observer masters, the next of those (QuorumPeer.findLearnerMaster). With masters the observer waits only
-   * after all have been tried.
+   * Selects the server to sync from and the delay before connecting. This is the leader or, for an observer
+   * with observer masters configured, the next observer master (QuorumPeer.findLearnerMaster). In that case
+   * the observer waits only after it has tried every master.
    *
-   * DIFFERS: after all masters have been tried in vain, every second attempt goes to the leader. Followers
-   * accept no observers before the leader has its quorum, and a proposed configuration may need this server
-   * for that quorum. If this server knows that it is needed, it does not try the masters.
+   * DIFFERS: after every master has failed, every second attempt goes to the leader. Followers do not accept
+   * observers until the leader has a quorum, and a proposed configuration may need this server for that
+   * quorum. If this server knows that it is needed, it skips the masters.
    */
   #findMaster(leaderSid: bigint): Choice {
     const { sid, hasObserverMasters = false, observerReconnectDelayMs = 0 } = this.#parts.setup;
@@ -168,7 +176,7 @@ export class MasterFinder {
     const delayMs = Math.floor(this.#random() * observerReconnectDelayMs);
     const leader: Choice = { sid: leaderSid, port: "quorum", delayMs };
     const callsSinceRound = this.#vainCalls - committed.votingMembers.size;
-    // No quorum ever needs a guest.
+    // An unlisted observer is never needed for a quorum.
     const isGuest = this.#parts.history.data.guest !== null;
     const isLeadersTurn = !isGuest && callsSinceRound >= 0 && callsSinceRound % 2 === 0;
     if (!hasObserverMasters || lastSeen.votingMembers.has(sid) || isLeadersTurn) return leader;
@@ -177,18 +185,18 @@ export class MasterFinder {
     return { sid: master.sid, port: "observerMaster", delayMs: master.isRound ? delayMs : 0 };
   }
 
-  /** This server serves clients, in any role, so the count of failed attempts starts again. */
+  /** Resets the failure counters. Called when this server starts serving clients in any role. */
   served(): void {
     this.#vainCalls = 0;
     this.#failedSnapshots = 0;
   }
 
-  /** This server follows, and may take observers. */
+  /** Called when this server is established as a follower and can start accepting observers. */
   follows(server: ZooKeeperServer, epoch: number): void {
     if (this.#learner !== null) this.#mastering.begin(server, epoch, this.#learner);
   }
 
-  /** The learner has ended by itself. */
+  /** Cleans up after the learner terminates on its own. */
   ended(reason: string): void {
     const learner = this.#learner;
     if (learner === null) return;
@@ -204,7 +212,7 @@ export class MasterFinder {
     ports.master.hangUp();
   }
 
-  /** @param epoch The epoch that the leader has sent; 0 if none. */
+  /** @param epoch The epoch sent by the leader, or 0 if none was received. */
   #wasAheadOf(epoch: number): boolean {
     const { setup, config, history } = this.#parts;
     const { currentEpoch } = this.#votedFor;
@@ -215,7 +223,7 @@ export class MasterFinder {
     return isMoreRecent({ currentEpoch: epochs.current, lastZxid }, this.#votedFor);
   }
 
-  /** Ends the role because the server stops. No election follows. */
+  /** Ends the role on server shutdown. No further election is started. */
   stop(): void {
     this.#mastering.end("the server is stopping");
     if (this.#learner !== null) this.#parts.ports.master.hangUp();

@@ -1,10 +1,10 @@
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 
 /**
- * Chooses the server that an observer learns from if observer masters are configured. It takes each voter in
- * turn, in a random order that is drawn for each configuration (QuorumPeer.updateObserverMasterList of Apache
- * 3.9.6). The leader is among them. It accepts no observers on that port, so the observer then tries the next
- * server.
+ * Selects the server that an observer syncs from when observer masters are configured. Iterates over the
+ * voters round-robin, in an order that is shuffled for each configuration
+ * (QuorumPeer.updateObserverMasterList in ZooKeeper 3.9.6). The list includes the leader, which does not
+ * accept observers on that port, so the observer moves on to the next server.
  */
 export class ObserverMasterList {
   readonly #random: () => number;
@@ -16,7 +16,10 @@ export class ObserverMasterList {
     this.#random = random;
   }
 
-  /** Returns the next server, or null if the configuration has no voters. `isRound`: all have been tried. */
+  /**
+   * Returns the next server, or null if the configuration has no voters. `isRound` is true when every voter
+   * has been tried and the list wraps around.
+   */
   next(config: QuorumConfig): { readonly sid: bigint; readonly isRound: boolean } | null {
     if (config !== this.#config) {
       this.#config = config;

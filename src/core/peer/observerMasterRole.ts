@@ -8,7 +8,7 @@ import type { PeerHistory } from "./peerHistory.ts";
 import type { PeerPorts } from "./peerPorts.ts";
 import type { PeerOptions } from "./peerOptions.ts";
 
-/** Accepts observers while this member follows, if that is configured. */
+/** Acts as an observer master while this peer is a follower, if observerMasterPort is configured. */
 export class ObserverMasterRole {
   readonly #setup: PeerOptions;
   readonly #history: PeerHistory;
@@ -31,12 +31,12 @@ export class ObserverMasterRole {
     this.#clock = clock;
   }
 
-  /** Null while this server accepts no observers. */
+  /** The observer master, or null while this server is not accepting observers. */
   get master(): ObserverMaster | null {
     return this.#master;
   }
 
-  /** Opens the port for observers if observerMasterPort is configured. */
+  /** Starts listening for observers if observerMasterPort is configured. */
   begin(server: ZooKeeperServer, epoch: number, learner: Learner): void {
     const { sid, tickTimeMs, initLimit, syncLimit, forceSnapshot, outboundBytesMax } = this.#setup;
     const { concurrentSyncsMax, metrics } = this.#setup;

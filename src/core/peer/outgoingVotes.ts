@@ -1,18 +1,19 @@
 import type { Notification } from "../../../protocol/records/election.ts";
 
-/** Minimum time for which votes are withheld: enough for the other servers to complete an election. */
+/** Minimum time to withhold votes. This is long enough for the other servers to complete an election. */
 const withholdMsMin = 1000;
 
 /**
- * Sends a member's votes. A leader that has lost its followers may be able to send but not to receive. It has
- * the newest log, so its vote would win the election, and the other servers would wait for it in vain. It
- * therefore withholds its votes until it receives one, for at most a tick or a second, whichever is longer.
+ * Sends a peer's votes. A leader that lost its followers may be able to send but not receive. Because it has
+ * the most recent log, it would win the election, and the other servers would wait for a leader that never
+ * responds. It therefore withholds its votes until it receives a vote, for at most one tick or one second,
+ * whichever is longer.
  * DIFFERS: Apache ZooKeeper votes immediately.
  */
 export class OutgoingVotes {
   readonly #withholdMs: number;
   readonly #notify: (sid: bigint, notification: Notification) => void;
-  /** The newest withheld vote for each server. */
+  /** The latest withheld vote for each destination server. */
   readonly #withheld = new Map<bigint, Notification>();
   #receivedMs = -Infinity;
   #releaseMs = Infinity;
@@ -22,12 +23,12 @@ export class OutgoingVotes {
     this.#notify = notify;
   }
 
-  /** When `tick` is due. */
+  /** Time at which `tick` must next be called. */
   get nextDueMs(): number {
     return this.#releaseMs;
   }
 
-  /** Begins to withhold votes, unless a recent notification shows that this server can receive. */
+  /** Starts withholding votes, unless a recent notification shows that this server can receive messages. */
   withhold(nowMs: number): void {
     if (nowMs - this.#receivedMs > this.#withholdMs) this.#releaseMs = nowMs + this.#withholdMs;
   }

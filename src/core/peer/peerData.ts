@@ -9,17 +9,20 @@ import type { ZabraError } from "../zabraError.ts";
 import type { Proposed } from "../zab/roleOwner.ts";
 
 /**
- * Two numbers that a member stores beside its log and snapshots. They keep the leader of an old epoch from
- * coming back.
+ * The two epochs that a peer persists alongside its log and snapshots. They prevent the leader of an earlier
+ * epoch from regaining leadership.
  */
 export interface Epochs {
-  /** The newest epoch that this member has promised to follow (acceptedEpoch). */
+  /** The highest epoch that this peer has promised to follow (acceptedEpoch). */
   accepted: number;
-  /** The epoch of the leader from which this member has its history (currentEpoch). */
+  /** The epoch of the leader that this peer last synced its history with (currentEpoch). */
   current: number;
 }
 
-/** Adds the transactions that a start replays to the committed log, because a learner may need them. */
+/**
+ * Returns a callback that adds the transactions replayed at startup to the committed log, because a learner
+ * may need them.
+ */
 export function keepCommitted(
   committedLog: CommittedLog,
 ): (zxid: bigint, bytes: Uint8Array, start: number, end: number) => void {
@@ -27,41 +30,54 @@ export function keepCommitted(
 }
 
 /**
- * Makes a server a guest of its ensemble: an observer that no list of members names. A guest judges digests
- * by itself, so a tree in doubt costs no snapshot.
+ * Hooks that make a server an unlisted observer, that is, an observer that does not appear in the ensemble's
+ * configuration. An unlisted observer checks digests itself, so a digest mismatch does not trigger a snapshot
+ * sync.
  */
 export interface GuestWitness {
-  /** A transaction is applied to the tree. `isExact`: the tree has no part of a later one. */
+  /**
+   * Called when a transaction is applied to the tree. `isExact` is true if the tree contains no changes from
+   * later transactions.
+   */
   applied(proposed: Proposed, isExact: boolean): void;
-  /** Returns the list to go by, given one of the ensemble. Its version is 0, so no voter adopts it. */
+  /**
+   * Derives the configuration to use locally from the ensemble's configuration. The result has version 0, so
+   * no voter adopts it.
+   */
   membersBy(config: QuorumConfig): QuorumConfig;
 }
 
-/** The data of a member that outlives its roles and elections. */
+/** Peer state that is retained across roles and elections. */
 export class PeerData {
   tree: Tree;
   timeouts: SessionTimeouts;
   readonly committedLog: CommittedLog;
   readonly epochs: Epochs;
-  /** The zxid of the newest transaction that is applied to the tree. */
+  /** The zxid of the last transaction applied to the tree. */
   lastZxid: bigint;
-  /** Loads into `tree` and `timeouts`. */
+  /** Loads snapshots and transactions into `tree` and `timeouts`. */
   loader: TreeLoader;
-  /** What is wrong with the logs or snapshots, until they are repaired. Null if they are whole. */
+  /** The corruption found in the logs or snapshots. Null if they are intact or have been repaired. */
   damage: ZabraError | null = null;
-  /** When this member has repaired itself so far (`readRepairs`). */
+  /** Timestamps of this peer's previous automatic repairs (`readRepairs`). */
   repairsMs: readonly number[] = [];
   /**
-   * Whether the operator has vouched for this member's data with the file `initialize`. It applies until the
-   * member first serves clients.
+   * Whether the operator has marked this peer's data as trusted by creating the `initialize` file. The
+   * override applies until the peer first serves clients.
    */
   hasOverride = false;
-  /** Whether this process has found its logs lost. That matters until it has synchronized. */
+  /**
+   * Whether this process found its transaction logs missing. Only relevant until the peer has synced with a
+   * leader.
+   */
   hasLostLogs = false;
-  /** Null unless this server is a guest. */
+  /** Null unless this server is an unlisted observer. */
   guest: GuestWitness | null = null;
 
-  /** @param loader Already adds what it loads to `committedLog` (`keepCommitted`). */
+  /**
+   * @param loader Must already be set up to add the transactions it loads to `committedLog` (see
+   *   `keepCommitted`).
+   */
   constructor(
     tree: Tree,
     timeouts: SessionTimeouts,
@@ -78,7 +94,7 @@ export class PeerData {
     this.loader = loader;
   }
 
-  /** Takes over a restored state in place of everything that this member had. */
+  /** Replaces all of this peer's data with a restored state. */
   replace({ tree, timeouts, loader, zxid }: RestoredState): void {
     this.tree = tree;
     this.timeouts = timeouts;
@@ -89,8 +105,8 @@ export class PeerData {
   }
 
   /**
-   * Gives up what was read from damaged files. The member has an empty tree and the zxid -1, with which it
-   * has no vote, until a leader has sent it a snapshot. `admitDamage` must have allowed that.
+   * Discards the data loaded from corrupt files. Until a leader sends it a snapshot, the peer has an empty
+   * tree and zxid -1, so its vote does not count. Call this only after `admitDamage` has succeeded.
    */
   lose(damage: ZabraError): void {
     this.damage = damage;
@@ -100,21 +116,24 @@ export class PeerData {
     this.loader.snapshotLoaded(0n);
   }
 
-  /** The member votes with epoch 0 from now on. The file currentEpoch stays, because the logs may return. */
+  /**
+   * Makes the peer vote with epoch 0. The currentEpoch file is left unchanged because the logs may become
+   * available again.
+   */
   loseLogs(): void {
     this.hasLostLogs = true;
     this.epochs.current = 0;
   }
 
-  /** Whether the tree is lost, or had a digest mismatch or a possible gap when it was last read. */
+  /** Whether the tree was discarded, or had a digest mismatch or a possible gap when it was last loaded. */
   get isInDoubt(): boolean {
     const { fitsDigest, hasPossibleGap } = this.loader;
     return this.damage !== null || (this.guest === null && (!fitsDigest || hasPossibleGap));
   }
 
   /**
-   * Applies a logged transaction while no client is served. `isExact`: the tree must fit the digest in the
-   * transaction.
+   * Applies a logged transaction while the peer is not serving clients.
+   * @param isExact Whether the tree must match the digest in the transaction.
    */
   apply(proposed: Proposed, isExact = true): void {
     const { zxid, data } = proposed;

@@ -10,58 +10,62 @@ import { errorText } from "../thrown.ts";
 import type { HistoryDone } from "../storage/diskHistories.ts";
 import type { PeerData } from "./peerData.ts";
 
-/** The text that follows a snapshot on the wire. */
+/** The signature that follows a snapshot on the wire. */
 const signature = "BenWasHere";
 
 export interface PeerDiskOptions {
-  /** The folder of snapshots and epoch files. */
+  /** The directory that contains the snapshots and epoch files. */
   readonly folder: string;
   readonly juteLengthMax: number;
   readonly snapshotSizeFactor: number;
 }
 
-/** What a member's disk reports to the member. */
+/** Callbacks from the disk layer to its peer. */
 export interface PeerDiskHost {
-  /** Runs `run` as an input of the member, because an operation has ended. */
+  /** Runs `run` as an input to the peer. Used to deliver the completion of a disk operation. */
   input(run: () => void): void;
-  /** The disk has failed, or the data on it cannot be used. */
+  /** Called when the disk fails or its data is unusable. */
   failed(error: unknown): void;
   warn(message: string): void;
-  /** Resolves after other work has had its turn. */
+  /** Yields to other pending work, then resolves. */
   nextSlice(): Promise<void>;
-  /** Measures how long a snapshot takes. If absent, nothing is measured. */
+  /** Measures how long a snapshot takes. If omitted, snapshots are not timed. */
   timed?(snapshot: Promise<unknown>): Promise<unknown>;
 }
 
-/** A snapshot that a leader sends. */
+/** A snapshot being received from the leader. */
 export interface SnapshotStream {
-  /** Resolves to null at the end of the connection. */
+  /** Returns the next chunk, or null when the connection has ended. */
   next(): Promise<Uint8Array | null>;
-  /** The snapshot is complete. `rest` was read beyond its end: packets follow in it. */
+  /**
+   * Called when the snapshot is complete. `rest` holds the bytes read past its end, which belong to
+   * subsequent packets.
+   */
   end(rest: Uint8Array): void;
   /**
-   * The snapshot is invalid or ends too early. The tree is incomplete then and must be read from disk again.
+   * Called when the snapshot is invalid or truncated. The tree is then incomplete and must be reloaded from
+   * disk.
    */
   fail(reason: string): void;
 }
 
 /** The connection that carries transactions or a snapshot to a learner. */
 export interface LearnerStream {
-  /** Resolves when there is room for more. */
+  /** Resolves when the connection can accept more data. */
   write(bytes: Uint8Array): Promise<void>;
-  /** The stream is complete, so packets may follow. */
+  /** Ends the stream, so that regular packets can be sent again. */
   end(): void;
   fail(error: unknown): void;
 }
 
-/** The disk operations of a member besides the log. They run one after another, in the order of the calls. */
+/** A peer's disk operations other than log writes. Operations run sequentially, in call order. */
 export class PeerDisk {
   readonly #options: PeerDiskOptions;
   readonly #data: PeerData;
   readonly #storage: Storage;
   readonly #fileSystem: FileSystem;
   readonly #host: PeerDiskHost;
-  /** Resolves when the last operation has ended. */
+  /** Resolves when the last queued operation has completed. */
   #work: Promise<void> = Promise.resolve();
 
   constructor(
@@ -89,14 +93,14 @@ export class PeerDisk {
 
   writeEpoch(which: EpochKind, epoch: number, done: () => void): void {
     this.#ask(async () => {
-      // currentEpoch is written once the history of the epoch's leader is on disk.
+      // currentEpoch is written only after the history from that epoch's leader is on disk.
       if (which === "current") await this.#storage.logDirectory.accept();
       await writeEpoch(this.#fileSystem, this.#options.folder, which, epoch);
       this.#host.input(done);
     });
   }
 
-  /** `done` gets null if no zxid can be read. */
+  /** Calls `done` with the stored zxid, or with null if it cannot be read. */
   readCommittedZxid(done: (zxid: bigint | null) => void): void {
     this.#ask(async () => {
       const zxid = await readCommittedZxid(this.#fileSystem, this.#options.folder).catch(() => null);
@@ -135,13 +139,16 @@ export class PeerDisk {
       const { tree, timeouts } = this.#data;
       const snapshot = this.#storage.takeSnapshot(tree.snapshot(zxid, timeouts));
       await (this.#host.timed?.(snapshot) ?? snapshot);
-      // Transactions that this server has logged after `zxid` were never committed.
+      // Any transactions that this server logged after `zxid` were never committed.
       await this.#storage.cutBehind(zxid);
       this.#host.input(done);
     });
   }
 
-  /** Saves the tree in place of damaged data. `done` gets the folders that keep the old files. */
+  /**
+   * Replaces the corrupt files with a snapshot of the tree. Calls `done` with the directories in which the
+   * old files are preserved.
+   */
   repair(zxid: bigint, wallMs: number, done: (kept: readonly string[]) => void): void {
     this.#ask(async () => {
       const { tree, timeouts } = this.#data;
@@ -161,13 +168,13 @@ export class PeerDisk {
 
   whenIdle(done: () => void): void {
     this.#ask(async () => {
-      // A snapshot being written would include transactions that the next leader may truncate.
+      // A snapshot that is still being written would include transactions that the next leader may truncate.
       await this.#storage.rest();
       this.#host.input(done);
     });
   }
 
-  /** Installs a restored state in place of everything that is on disk. */
+  /** Installs a restored state, replacing all data on disk. */
   install(state: PreparedState, done: () => void): void {
     this.#ask(async () => {
       await state.install();
@@ -175,7 +182,7 @@ export class PeerDisk {
     });
   }
 
-  /** Deletes the logs that a restored state has replaced. */
+  /** Deletes the logs that were superseded by a restored state. */
   dropLogs(zxid: bigint): void {
     this.#ask(async () => {
       await this.#storage
@@ -186,7 +193,7 @@ export class PeerDisk {
     });
   }
 
-  /** Replaces the tree by the snapshot that a leader sends after SNAP. */
+  /** Replaces the tree with the snapshot that the leader sends after a SNAP packet. */
   receiveSnapshot(zxid: bigint, stream: SnapshotStream, done: () => void): void {
     this.#ask(async () => {
       await this.#storage.rest();
@@ -210,7 +217,8 @@ export class PeerDisk {
   }
 
   /**
-   * Sends `pieces`, or a snapshot of the present state if that is null. `taken` is called after each piece.
+   * Sends the chunks in `pieces`, or a snapshot of the current state if `pieces` is null. Calls `taken` after
+   * each chunk.
    */
   stream(
     stream: LearnerStream,
@@ -246,9 +254,7 @@ export class PeerDisk {
     await streamSnapshot(tree.snapshot(0n, timeouts), signature, write, () => this.#host.nextSlice());
   }
 
-  /**
-   * Reads the tree from disk. Returns its last zxid, or -1 if the files are damaged and wait for a repair.
-   */
+  /** Loads the tree from disk. Returns its last zxid, or -1 if the files are corrupt and awaiting repair. */
   async #recover(): Promise<bigint> {
     const { loader } = this.#data;
     let { damage } = this.#data;

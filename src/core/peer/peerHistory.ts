@@ -16,20 +16,20 @@ import type { PeerPorts } from "./peerPorts.ts";
 import { LogProgress } from "./logProgress.ts";
 
 /**
- * The history of a member, on disk and in memory. Every change that affects both passes through this class.
- * A leader or learner has it from the beginning of its role to the end.
+ * A peer's history, on disk and in memory. Every change that affects both goes through this class. A leader
+ * or learner holds it for the duration of its role.
  */
 export class PeerHistory implements LearnerHistory, LeaderHistory {
   readonly data: PeerData;
-  /** Whether the tree differs from the leader's, or from the digests in the log. */
+  /** Whether the tree has diverged from the leader's tree or from the digests in the log. */
   needsSnapshot: boolean;
   readonly digestRecovery = new DigestRecovery();
   /**
-   * False after a leader asked for a truncation that was impossible, because the transactions are in a
-   * snapshot and not in the log. The next leader is then asked for a whole snapshot.
+   * False after a leader requested a truncation that was impossible because the transactions are in a
+   * snapshot rather than in the log. The peer then requests a full snapshot from the next leader.
    */
   canBeCut = true;
-  /** Whether the data still comes from the last restore, and not from a leader. */
+  /** Whether the current data came from the last restore rather than from a leader. */
   isRestored = false;
   /**
    * The version of the configuration under which this process last served clients. Null if it has not, or if
@@ -58,7 +58,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
     this.#ports.disk.append(zxid, data);
   }
 
-  /** Every transaction up to `zxid` is on disk. */
+  /** Records that all transactions up to `zxid` are on disk. */
   logged(zxid: bigint): void {
     this.#log.logged(zxid);
   }
@@ -67,7 +67,10 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
     this.#log.whenAllLogged(done);
   }
 
-  /** Appends committed transactions, and applies them when they are on disk, even after the role is over. */
+  /**
+   * Appends committed transactions and applies them once they are on disk, even if the role has ended by
+   * then.
+   */
   logAndApply(committed: readonly Proposed[], done: () => void): void {
     for (const proposed of committed) this.append(proposed);
     this.whenAllLogged(() => {
@@ -105,7 +108,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
     });
   }
 
-  // ---- for learners of this server ------------------------------------------------------------------
+  // ---- syncing learners -----------------------------------------------------------------------------
 
   readHistory(zxid: bigint, untilZxid: bigint, bytesMax: number, done: HistoryDone): void {
     this.#ports.disk.readHistory(zxid, untilZxid, bytesMax, done);
@@ -123,7 +126,9 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
 
   // ---- replacing the history ------------------------------------------------------------------------
 
-  /** Truncates log and tree to `zxid`. `done(false)`: that was impossible, and nothing has changed. */
+  /**
+   * Truncates the log and the tree to `zxid`. If that is impossible, changes nothing and calls `done(false)`.
+   */
   truncate(zxid: bigint, done: (isCut: boolean) => void): void {
     this.servedConfigVersion = null;
     assert(this.#log.isAllLogged, "the log was truncated while transactions were on their way to the disk");
@@ -147,8 +152,8 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
   }
 
   saveSnapshot(zxid: bigint, committed: readonly Proposed[], done: () => void): void {
-    // The snapshot is fuzzy and may already contain some of them. The digest is only meaningful after the
-    // last one.
+    // The snapshot is fuzzy and may already contain some of these transactions, so the digest is only
+    // meaningful after the last one.
     for (const proposed of committed) this.data.apply(proposed, proposed.zxid === zxid);
     assert(
       this.#log.isAllLogged,
@@ -180,7 +185,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
     });
   }
 
-  /** Reads the tree from disk again, because the one in memory differs from it. */
+  /** Reloads the tree from disk. Used when the in-memory tree has diverged from the data on disk. */
   reload(done: () => void): void {
     assert(this.#log.isAllLogged, "the tree was read again while transactions were on their way to the disk");
     this.data.committedLog.clear();
@@ -190,7 +195,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
     });
   }
 
-  /** Replaces everything by a restored state, which then is on disk, too. */
+  /** Replaces all data, in memory and on disk, with a restored state. */
   restore(state: RestoredState, prepared: PreparedState, done: () => void): void {
     assert(this.#log.isAllLogged, "a state was restored while transactions were on their way to the disk");
     assert(state.zxid > this.data.lastZxid, "a restored state is older than the one that it replaces");
@@ -203,7 +208,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
     });
   }
 
-  /** The tree was replaced. Log and memory continue from `zxid`. */
+  /** Resets the log position and the in-memory state to `zxid` after the tree is replaced. */
   #moved(zxid: bigint, done: () => void): void {
     this.data.lastZxid = zxid;
     this.#log.moved(zxid);
@@ -212,8 +217,9 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
   }
 
   /**
-   * Writes /zookeeper/config. Each server does that by itself, outside the log
-   * (ZKDatabase.initConfigInZKDatabase). A guest keeps the leader's, which does not name it.
+   * Writes /zookeeper/config. Each server does this locally, without a logged transaction
+   * (ZKDatabase.initConfigInZKDatabase). An unlisted observer keeps the leader's value, which does not
+   * include the observer.
    */
   writeConfigNode(): void {
     if (this.data.guest !== null) return;

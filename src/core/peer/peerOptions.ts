@@ -2,12 +2,15 @@ import type { ElectionOptions } from "../election/electionEffects.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { LearnersOptions } from "../zab/leader/learnersOptions.ts";
 
-/** The settings of a member. */
+/** Settings for a quorum peer. */
 export interface PeerOptions {
   readonly sid: bigint;
-  /** The role of this server. An observer never votes. */
+  /** True for a participant, false for an observer. An observer never votes. */
   readonly isParticipant: boolean;
-  /** The committed configuration. `lastSeenConfig` is a newer proposed one, or null. */
+  /**
+   * The committed configuration. `lastSeenConfig` is a newer proposed configuration, or null if there is
+   * none.
+   */
   readonly config: QuorumConfig;
   readonly lastSeenConfig: QuorumConfig | null;
   readonly reconfigEnabled: boolean;
@@ -17,7 +20,7 @@ export interface PeerOptions {
   /** In ticks. */
   readonly initLimit: number;
   readonly syncLimit: number;
-  /** How a learner connects to its leader; see `LearnerTimes`. */
+  /** Controls how a learner connects to its leader. See `LearnerTimes`. */
   readonly connectLimit?: number;
   readonly connectDelayMs?: number;
   readonly election: Partial<ElectionOptions>;
@@ -28,39 +31,40 @@ export interface PeerOptions {
   readonly metrics?: LearnersOptions["metrics"];
   readonly juteLengthMax: number;
   /**
-   * Maximum time that an observer waits before it looks for a leader again, ms
+   * Maximum time, in ms, that an observer waits before starting a new election
    * (zookeeper.observer.election.DelayMs).
    */
   readonly observerDelayMs: number;
   /**
-   * Maximum time that an observer waits before it connects, ms (zookeeper.observer.reconnectDelayMs); 0 if
-   * absent.
+   * Maximum time, in ms, that an observer waits before connecting (zookeeper.observer.reconnectDelayMs).
+   * Defaults to 0.
    */
   readonly observerReconnectDelayMs?: number;
-  /** leader.maxTimeToWaitForEpoch. Negative or absent: not set. */
+  /** leader.maxTimeToWaitForEpoch. A negative or omitted value means that it is not set. */
   readonly maxTimeToWaitForEpochMs?: number;
   /**
-   * Whether followers accept observers, and observers learn from them (observerMasterPort); false if absent.
+   * Whether followers accept observers and observers sync from followers (observerMasterPort). Defaults to
+   * false.
    */
   readonly hasObserverMasters?: boolean;
   /**
-   * Whether one of two voters may decide alone when the other one has failed (oraclePath). Null or absent:
-   * never.
+   * Returns whether this server may form a quorum on its own when the other of two voters has failed
+   * (oraclePath). If null or omitted, it never may.
    */
   readonly askOracle?: (() => boolean) | null;
-  /** readonlymode.enabled; false if absent. */
+  /** readonlymode.enabled. Defaults to false. */
   readonly readOnlyModeEnabled?: boolean;
 }
 
 /**
- * Minimum time, in ticks, that a leader waits for followers to connect. A server that has elected a leader
- * connects to it at once.
+ * Minimum time, in ticks, that a leader waits for followers to connect. A server connects to the leader
+ * immediately after electing it.
  */
 const callsTicksMin = 2;
 
 /** Returns the minimum time, in ms, that a leader waits for followers to connect. */
 export function callsMsMin({ tickTimeMs, maxTimeToWaitForEpochMs = -1 }: PeerOptions): number {
-  // DIFFERS: if the option is not set, Apache waits for initLimit, even if the followers look for another
-  // leader.
+  // DIFFERS: if the option is not set, ZooKeeper waits for initLimit, even if the followers have started a
+  // new election.
   return maxTimeToWaitForEpochMs < 0 ? callsTicksMin * tickTimeMs : maxTimeToWaitForEpochMs;
 }

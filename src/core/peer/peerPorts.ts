@@ -9,11 +9,11 @@ import type { ConfigFiles } from "./storedConfigs.ts";
 import type { LearnerStream, PeerDisk, SnapshotStream } from "./peerDisk.ts";
 
 /**
- * The interface of a member to the outside world. These calls must not call back: results come as a later
- * input, through the methods of `QuorumPeer` or a `done`.
+ * A peer's interface to the outside world. Implementations must not call back synchronously: results are
+ * delivered as a later input, through a `QuorumPeer` method or a `done` callback.
  */
 export interface PeerPorts {
-  /** Its operations run in the order of the calls. */
+  /** Disk operations run in call order. */
   readonly disk: PeerDisk;
   readonly network: ElectionNetwork;
   readonly master: MasterLink;
@@ -23,40 +23,44 @@ export interface PeerPorts {
   report(level: "debug" | "info" | "warn" | "error", message: string): void;
 }
 
-/** The connections for elections. */
+/** The connections used for leader election. */
 export interface ElectionNetwork {
   /**
-   * Sends a vote to another server, and connects to it if necessary. It replaces a vote that was not sent
-   * yet.
+   * Sends a vote to another server, connecting first if necessary. Replaces any unsent vote for that server.
    */
   notify(sid: bigint, notification: Notification): void;
-  /** A new configuration is in force, with other addresses. All connections for elections are made again. */
+  /**
+   * Called when a new configuration with different addresses takes effect. Reopens all election connections.
+   */
   reconfigured(config: QuorumConfig): void;
 }
 
-/** The connection to the leader, or to a master of observers. The learner uses it directly. */
+/** The connection to the leader or to an observer master. Used directly by the learner. */
 export interface MasterLink extends LearnerNetwork {
-  /** Closes the connection, or stops connecting. After that it delivers nothing more. */
+  /** Closes the connection or aborts the connection attempt. No further data is delivered afterward. */
   hangUp(): void;
-  /** The next bytes are a snapshot. Returns null if the connection is gone. */
+  /** Starts reading the incoming bytes as a snapshot. Returns null if the connection is closed. */
   beginSnapshot(): SnapshotStream | null;
 }
 
-/** The port for learners, and their connections. The leader uses it directly. */
+/** The listener for learners and the connections it has accepted. Used directly by the leader. */
 export interface LearnerLinks extends LeaderNetwork {
-  /** Opens the given port. `QuorumPeer.accept` follows for each learner, or `portFailed`. */
+  /**
+   * Starts listening on the given port. Calls `QuorumPeer.accept` for each learner, or `portFailed` if the
+   * port cannot be opened.
+   */
   listen(port: LearnerPort): void;
   /**
-   * Begins a stream of other bytes after `handler.out`. Packets wait until the stream ends. Returns null if
-   * the connection is gone.
+   * Starts a raw byte stream after the data already in `handler.out`. Packets are queued until the stream
+   * ends. Returns null if the connection is closed.
    */
   beginStream(handler: ConnectedLearner): LearnerStream | null;
 }
 
-/** The port and the server for clients. */
+/** Controls the client listener and the server behind it. */
 export interface RoleDoor {
-  /** Makes a server for the role, with the present tree, and lets clients in. */
+  /** Creates a server for the role, backed by the current tree, and starts accepting clients. */
   openDoor(role: Role, mode: "leader" | "follower" | "observer" | "read-only"): ZooKeeperServer;
-  /** The role is over. Its client connections are already closed. */
+  /** Stops accepting clients when the role ends. The role's client connections are already closed. */
   closeDoor(): void;
 }

@@ -31,9 +31,9 @@ import { Restoring } from "./restoring.ts";
 import { ElectionTimes } from "./electionTimes.ts";
 
 /**
- * A member of an ensemble (QuorumPeer of Apache 3.9.6). It looks for a leader, leads or learns, and looks
- * again when that role ends. Each role serves clients with a `ZooKeeperServer` of its own; all roles share
- * one tree.
+ * A member of an ensemble (QuorumPeer in ZooKeeper 3.9.6). It runs a leader election, acts as a leader or
+ * learner, and starts a new election when that role ends. Each role serves clients through its own
+ * `ZooKeeperServer`; all roles share one tree.
  *
  *     looking -> leading | learning -> established -> roleOver (disk idle, tree = log) -> looking
  */
@@ -49,12 +49,13 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   readonly #changes: ConfigChanges;
   readonly #search = new LeaderSearch();
   readonly times: ElectionTimes;
-  /** What the I/O layer may read of the history. */
+  /** A read-only view of the history for the I/O layer. */
   readonly dataState: Readonly<Pick<PeerHistory, "servedConfigVersion" | "needsSnapshot">>;
   readonly #restoring: Restoring;
   readonly #commitPoint: CommitPoint;
   /**
-   * True while a role ends with an idle disk and everything applied. The next election then begins at once.
+   * True while ending a role with the disk idle and all transactions applied. In that case the next election
+   * starts immediately.
    */
   #isAtRest = false;
   #isStopped = false;
@@ -92,23 +93,26 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#changes = new ConfigChanges(this.#config, this.#history, ports, election, misfits);
   }
 
-  /** The committed configuration, as far as this server knows. */
+  /** The latest committed configuration known to this server. */
   get config(): QuorumConfig {
     return this.#config.committed;
   }
 
-  /** True for a server that votes or at least follows, false for an observer. */
+  /** True for a voter or a non-voting follower, false for an observer. */
   get isParticipant(): boolean {
     return this.#config.isParticipant;
   }
 
-  /** The addresses of a server in the committed configuration or a newer one. Null if it is in neither. */
+  /**
+   * Returns a server's addresses from the committed or the proposed configuration, or null if it is in
+   * neither.
+   */
   addressesOf(sid: bigint): readonly ServerAddress[] | null {
     const { committed, lastSeen } = this.#config;
     return (committed.servers.get(sid) ?? lastSeen.servers.get(sid))?.addresses ?? null;
   }
 
-  /** The addresses of a server in the proposed configuration. */
+  /** Returns a server's addresses from the proposed configuration. */
   proposedAddressesOf(sid: bigint): readonly ServerAddress[] {
     return this.#config.lastSeen.servers.get(sid)?.addresses ?? [];
   }
@@ -118,37 +122,37 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     return this.#looking.election.state;
   }
 
-  /** Null while this server does not lead. */
+  /** The leader role, or null if this server is not the leader. */
   get leader(): Leader | null {
     return this.#leader;
   }
 
-  /** Null while this server does not follow or accepts no observers. */
+  /** The observer master, or null if this server is not a follower or does not accept observers. */
   get observerMaster(): ObserverMaster | null {
     return this.#learning.observerMaster;
   }
 
-  /** The epoch of the leader from which this member has its history. */
+  /** The epoch of the leader that this peer last synced its history with. */
   get currentEpoch(): number {
     return this.#history.data.epochs.current;
   }
 
-  /** The zxid of the newest transaction that this member has applied, also while it has no role. */
+  /** The zxid of the last transaction that this peer applied. Also valid between roles. */
   get lastZxid(): bigint {
     return this.#history.data.lastZxid;
   }
 
-  /** How often this member has repaired its damaged data, over all its starts. */
+  /** Number of times this peer has repaired corrupt data, counted across restarts. */
   get repairCount(): number {
     return this.#history.data.repairsMs.length;
   }
 
-  /** The server that this one learns from: the leader, or an observer master. Null if it learns from none. */
+  /** ID of the learner master (the leader or an observer master), or null if this server is not a learner. */
   get masterSid(): bigint | null {
     return this.#learning.masterSid;
   }
 
-  /** Returns how this server is in touch with the others at this moment. */
+  /** Returns the current state of this server's connectivity to the rest of the ensemble. */
   contact(): Contact {
     const { leader, masterSid } = this;
     const { learner } = this.#learning;
@@ -173,7 +177,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     return { state: "looking", forMs, silent, withoutData, damage: repair.text, waitReason };
   }
 
-  /** The vote for the present leader, as far as this server knows. */
+  /** The vote for the current leader, as known to this server. */
   get currentVote(): Vote {
     return this.#looking.election.currentVote;
   }
@@ -198,7 +202,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#act();
   }
 
-  /** A notification from `sid` has arrived. */
+  /** Handles an election notification from `sid`. */
   heard(sid: bigint, notification: Notification): void {
     if (this.addressesOf(sid) !== null)
       this.#search.heard(sid, this.#clock.monotonicMs, notification.zxid !== -1n);
@@ -206,12 +210,12 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#act();
   }
 
-  /** A learner has connected to the open port. Returns null if this server accepts no learners at present. */
+  /** Handles a new learner connection. Returns null if this server is not currently accepting learners. */
   accept(remote: string): ConnectedLearner | null {
     return (this.leader ?? this.observerMaster)?.learners.accept(remote) ?? null;
   }
 
-  /** The port for learners cannot be opened. A server that needs the port gives up its role. */
+  /** Called when the learner port cannot be opened. A server that needs the port gives up its role. */
   portFailed(reason: string): void {
     this.#leader?.giveUp(reason);
     this.#learning.learner?.fail(reason);
@@ -237,7 +241,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     if (learner === this.#learning.learner) learner.lost(reason);
   }
 
-  /** Every transaction up to `zxid` is on disk. */
+  /** Called when all transactions up to `zxid` are on disk. */
   logged(zxid: bigint): void {
     this.#leader?.server?.logged(zxid);
     this.#learning.learner?.logged(zxid);
@@ -256,16 +260,17 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   }
 
   /**
-   * Replaces the data of the whole ensemble by a restored state. Only the leader of an established ensemble
-   * can do that; otherwise this returns false and nothing happens.
+   * Replaces the data of the entire ensemble with a restored state. Only an established leader can do this;
+   * on any other server the method returns false and does nothing.
    *
-   * The leader accepts no more writes and takes over the state, on disk first. Then its role ends, and it
-   * stands in the next election. Its zxid exceeds that of all other members, so they elect this server and
-   * get the state as a snapshot. The others begin to look at the same moment and decide after 200 ms, so
-   * nothing slow may come between the end of the role and the election.
+   * The leader stops accepting writes and installs the state, on disk first. It then steps down and becomes a
+   * candidate in the next election. Its zxid is higher than that of every other peer, so they elect it and
+   * receive the state as a snapshot. The other peers start the election as soon as the leader steps down and
+   * decide after 200 ms, so no slow operation may run between stepping down and the election.
    *
-   * `ended` is called with true when the members that are in touch now serve the restored state. It is called
-   * with false if this server got its data from another leader. The restored state is then given up.
+   * `ended` is called with true once the peers that were reachable at the start serve the restored state. It
+   * is called with false if this server synced from another leader instead, which discards the restored
+   * state.
    */
   restore(state: RestoredState, prepared: PreparedState, ended: (isRestored: boolean) => void): boolean {
     const { leader } = this;
@@ -276,7 +281,8 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#history.whenAllLogged(() => {
       if (this.#isStopped) return;
       this.#history.restore(state, prepared, () => {
-        // If the role has ended meanwhile, its end waits for the disk and continues with the restored state.
+        // If the role has already ended, its cleanup is waiting for the disk and will continue with the
+        // restored state.
         this.#isAtRest = true;
         this.leader?.giveUp("a restored state has taken the place of its data");
         this.#isAtRest = false;
@@ -285,7 +291,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     return true;
   }
 
-  /** Ends the role at once because the server stops. */
+  /** Ends the role immediately on server shutdown. */
   stop(): void {
     this.#restoring.end(this.#restoring.isSafe);
     this.#isStopped = true;
@@ -296,9 +302,9 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#learning.stop();
   }
 
-  // ---- from the election ------------------------------------------------------------------------------
+  // ---- election callbacks -----------------------------------------------------------------------------
 
-  /** Carries out the result of an election at the end of an input. */
+  /** Applies the election result after an input is handled. */
   #act(): void {
     if (!this.#isStopped) this.#looking.act();
   }
@@ -325,7 +331,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   #lead(): void {
     const { epochs, lastZxid, committedLog } = this.#history.data;
     this.report("info", `LEADING: server ${this.#setup.sid} was elected`);
-    // Followers give up after a few refused connections, so the port has to be open first.
+    // Open the port first, because followers give up after a few refused connections.
     this.#ports.learners.listen("quorum");
     this.#leader = new Leader(
       {
@@ -345,7 +351,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     );
   }
 
-  // ---- from the role ----------------------------------------------------------------------------------
+  // ---- role callbacks ---------------------------------------------------------------------------------
 
   established(role: LeaderRole | LearnerRole, epoch: number): ZooKeeperServer {
     assert(epoch === this.#history.data.epochs.current, "clients were let in before the epoch was on disk");
@@ -374,8 +380,8 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   }
 
   /**
-   * A role is over. The next election waits until the disk is idle. As after a restart, a server stands
-   * in an election for everything that it has logged.
+   * Handles the end of a role. The next election waits until the disk is idle. As it would after a restart,
+   * the server enters the election with every transaction it has logged.
    */
   roleOver({ server, uncommitted, reason, isDirty, hasLostQuorum }: RoleEnd): void {
     if (hasLostQuorum === true) this.#looking.votes.withhold(this.#clock.monotonicMs);
@@ -403,7 +409,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     );
   }
 
-  /** Begins the role that a reconfiguration has assigned, or an election. */
+  /** Starts the role assigned by a reconfiguration or, if there is none, an election. */
   #next(): void {
     const appointed = this.#changes.takeAppointed();
     const { needsSnapshot, data } = this.#history;

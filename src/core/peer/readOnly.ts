@@ -2,13 +2,13 @@ import { assert } from "../assert.ts";
 import type { PeerPorts } from "./peerPorts.ts";
 import type { ZooKeeperServer } from "../server/zooKeeperServer.ts";
 
-/** Minimum time, in ms, that a server looks for a leader before it serves reads. */
+/** Minimum time, in ms, that a server spends in the LOOKING state before it enters read-only mode. */
 const graceMsMin = 2000;
 
 /**
- * Serves reads after a member has looked for a leader in vain for a while (readonlymode.enabled). It matches
- * the LOOKING branch of QuorumPeer.run and ReadOnlyZooKeeperServer of Apache 3.9.6. Nothing is written, so
- * the next role finds the tree as the last one has left it.
+ * Serves reads after a peer has failed to find a leader for a grace period (readonlymode.enabled).
+ * Corresponds to the LOOKING branch of QuorumPeer.run and to ReadOnlyZooKeeperServer in ZooKeeper 3.9.6.
+ * Nothing is written, so the next role starts with the tree exactly as the previous role left it.
  */
 export class ReadOnlyService {
   readonly #graceMs: number;
@@ -16,35 +16,35 @@ export class ReadOnlyService {
   #beginMs = Number.POSITIVE_INFINITY;
   #server: ZooKeeperServer | null = null;
   #hasWarned = false;
-  /** The local sessions of the last established role, and of the read-only servers since then. */
+  /** IDs of the local sessions from the last established role and from any read-only servers since then. */
   readonly #endedSessionIds = new Set<bigint>();
 
-  /** @param isEnabled If false, the service never begins. */
+  /** @param isEnabled If false, the service never starts. */
   constructor(isEnabled: boolean, tickTimeMs: number, ports: Pick<PeerPorts, "door" | "report">) {
     this.#graceMs = isEnabled ? Math.max(graceMsMin, tickTimeMs) : Number.POSITIVE_INFINITY;
     this.#ports = ports;
   }
 
-  /** When `tick` has something to do, on the monotonic clock. */
+  /** Monotonic time at which `tick` must next be called. */
   get nextDueMs(): number {
     return this.#beginMs;
   }
 
-  /** An established role has ended, and its local sessions with it. */
+  /** Called when an established role ends, which also ends its local sessions. */
   onRoleOver(server: ZooKeeperServer): void {
     if (this.#graceMs === Number.POSITIVE_INFINITY) return;
     this.#endedSessionIds.clear();
     this.#recordLocalSessions(server);
   }
 
-  /** A search for a leader begins. It may replace one in progress. */
+  /** Called when an election starts, possibly replacing an election in progress. */
   looking(nowMs: number): void {
     this.end();
     this.#hasWarned = false;
     this.#beginMs = nowMs + this.#graceMs;
   }
 
-  /** @param isTreeCommitted See `CommitPoint`. The service does not begin while this is false. */
+  /** @param isTreeCommitted See `CommitPoint`. The service does not start while this is false. */
   tick(nowMs: number, isTreeCommitted = true): void {
     if (nowMs < this.#beginMs) return;
     if (!isTreeCommitted) {
@@ -69,7 +69,7 @@ export class ReadOnlyService {
     this.#server = this.#ports.door.openDoor(role, "read-only");
   }
 
-  /** The search is over, or the server stops. Clients have to look for a server again. */
+  /** Leaves read-only mode when the election ends or the server stops. Clients must reconnect. */
   end(): void {
     this.#beginMs = Number.POSITIVE_INFINITY;
     if (this.#server === null) return;

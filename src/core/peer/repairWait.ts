@@ -8,14 +8,17 @@ const forLeaderText =
   "it waits until a majority without it has a leader, and then takes that leader's data. Its own vote could " +
   "cost acknowledged writes";
 
-/** What a member with damaged data waits for before its repair, and how it tells its operator. */
+/**
+ * Determines how long a peer with corrupt data must wait before repairing it, and reports the reason to the
+ * operator.
+ */
 export class RepairWait {
   readonly #data: PeerData;
   readonly #ports: Pick<PeerPorts, "report">;
   readonly #clock: Clock;
-  /** The damage that the operator has been told of. */
+  /** The corruption error that has already been logged. */
   #told: ZabraError | null = null;
-  /** The end of the pause after the last repair, on the monotonic clock. */
+  /** Monotonic time at which the cooldown after the last repair ends. */
   #untilMs = 0;
 
   constructor(data: PeerData, ports: Pick<PeerPorts, "report">, clock: Clock) {
@@ -24,7 +27,7 @@ export class RepairWait {
     this.#clock = clock;
   }
 
-  /** Why the member waits; null if its data is whole. */
+  /** The reason the peer is waiting, or null if its data is intact. */
   get text(): string | null {
     if (this.#data.damage === null) return null;
     const minutes = Math.ceil((this.#untilMs - this.#clock.monotonicMs) / 60_000);
@@ -35,7 +38,7 @@ export class RepairWait {
     return `the data of this member is damaged, so it does not vote: ${why}`;
   }
 
-  /** The member is about to look for a leader. Returns when it may, on the monotonic clock. */
+  /** Called before the peer starts an election. Returns the earliest monotonic time at which it may do so. */
   looks(): number {
     const { damage, repairsMs } = this.#data;
     if (damage === null) return 0;
@@ -43,7 +46,7 @@ export class RepairWait {
     this.#told = damage;
     const { wallMs, monotonicMs } = this.#clock;
     const lastMs = repairsMs.at(-1) ?? Number.NEGATIVE_INFINITY;
-    // If a clock was wrong, or the record cannot be read, the pause begins now.
+    // If the clock was wrong or the repair record is unreadable, start the cooldown from the current time.
     const sinceMs = lastMs <= wallMs ? wallMs - lastMs : 0;
     this.#untilMs = monotonicMs + Math.max(0, repairPauseMs - sinceMs);
     this.#ports.report("error", `${this.text}. The damage: ${damage.message}`);

@@ -6,22 +6,25 @@ import type { PeerOptions } from "./peerOptions.ts";
 interface Restore {
   /** The zxid of the restored state. */
   readonly zxid: bigint;
-  /** The members that were in touch when it began. */
+  /** The peers that were reachable when the restore started. */
   readonly members: readonly bigint[];
   readonly ended: (isRestored: boolean) => void;
-  /** Members that have not come back until then are not awaited. Null before a quorum has the state. */
+  /**
+   * Deadline after which the restore stops waiting for peers that have not reconnected. Null until a quorum
+   * has the state.
+   */
   absentUntilMs: number | null;
 }
 
 /**
- * A restore of the whole ensemble. It begins when the leader gives up its data, and ends when the members
- * that were in touch before serve the restored state.
+ * Tracks a restore of the entire ensemble. The restore starts when the leader replaces its data and ends when
+ * all previously reachable peers serve the restored state.
  */
 export class Restoring {
   readonly #setup: PeerOptions;
   readonly #ports: PeerPorts;
   readonly #clock: Clock;
-  /** Null if none has begun on this server, or if it is over. */
+  /** Null if no restore is in progress on this server. */
   #restore: Restore | null = null;
 
   constructor(setup: PeerOptions, ports: PeerPorts, clock: Clock) {
@@ -34,12 +37,14 @@ export class Restoring {
     return this.#restore !== null;
   }
 
-  /** Whether a quorum has the restored state, so that it will not be lost. */
+  /** Whether a quorum has the restored state, so that it cannot be lost. */
   get isSafe(): boolean {
     return this.#restore !== null && this.#restore.absentUntilMs !== null;
   }
 
-  /** @param ended Called once, with false if another leader has brought this server back to its old data. */
+  /**
+   * @param ended Called once. The argument is false if another leader reverted this server to its old data.
+   */
   begin(zxid: bigint, { learners }: Leader, ended: (isRestored: boolean) => void): void {
     const members = Array.from(learners)
       .filter(({ phase }) => phase === "serving")
@@ -48,22 +53,23 @@ export class Restoring {
   }
 
   /**
-   * The first role since the restore is established, so a quorum has the data of this server. `isRestored`:
-   * that data still comes from the restore.
+   * Called when the first role after the restore is established, which means that a quorum has this server's
+   * data.
+   * @param isRestored Whether that data is still the restored state.
    */
   established(isRestored: boolean): void {
     const restore = this.#restore;
     if (restore === null) return;
     if (!isRestored) return this.end(false);
-    // Before this moment, another leader could have brought this server back to its old state.
+    // Until this point, another leader could have reverted this server to its old state.
     this.#ports.disk.dropLogs(restore.zxid);
     const { initLimit, tickTimeMs } = this.#setup;
     restore.absentUntilMs = this.#clock.monotonicMs + initLimit * tickTimeMs;
   }
 
   /**
-   * Ends the restore if no member has to be awaited. One that is being brought up to date takes the time that
-   * it needs. `leader` is null if this server does not lead.
+   * Ends the restore if there are no more peers to wait for. The deadline does not apply to a peer that is
+   * still syncing. `leader` is null if this server is not the leader.
    */
   awaitMembers(leader: Leader | null): void {
     const restore = this.#restore;

@@ -3,24 +3,26 @@ import type { Oracle } from "../quorum/oracle.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 
 /**
- * Stores the configurations of a member, so that they survive a restart. They are on disk when the call
- * returns: a configuration counts in elections as soon as a server has acknowledged it.
+ * Persists a peer's configurations across restarts. Each method returns only after the configuration is on
+ * disk, because a configuration counts in elections as soon as a server acknowledges it.
  */
 export interface ConfigFiles {
   saveProposed(config: QuorumConfig): void;
-  /** `isLastSeen`: the stored proposed configuration is not newer than this one and may be deleted. */
+  /**
+   * @param isLastSeen Whether the stored proposed configuration is no newer than `config` and can be deleted.
+   */
   saveCommitted(config: QuorumConfig, isLastSeen: boolean): void;
 }
 
 /**
- * The two configurations of a member: the committed one and the last proposed one. The proposed one may
- * already be in force without this member knowing it. Without reconfigurations both are the one in the config
- * file (QuorumPeer.setQuorumVerifier, setLastSeenQuorumVerifier of Apache 3.9.6;
- * spec/peer.md#config-version).
+ * A peer's two configurations: the committed one and the last proposed one. The proposed configuration may
+ * already be in effect without this peer knowing it. If dynamic reconfiguration is disabled, both are the
+ * configuration from the config file. See QuorumPeer.setQuorumVerifier and setLastSeenQuorumVerifier in
+ * ZooKeeper 3.9.6, and spec/peer.md#config-version.
  */
 export class StoredConfigs {
   readonly isChangeable: boolean;
-  /** Null if none is configured. */
+  /** Null if no oracle is configured. */
   readonly oracle: Oracle | null;
   readonly #sid: bigint;
   readonly #files: ConfigFiles;
@@ -54,14 +56,17 @@ export class StoredConfigs {
     return this.#lastSeen;
   }
 
-  /** Whether this server is a participant. One that is in no configuration follows without a vote. */
+  /**
+   * Whether this server is a participant. A server that is not in any configuration is a non-voting follower.
+   */
   get isParticipant(): boolean {
     return this.#isParticipant;
   }
 
   /**
-   * Whether a zxid may stand for different transactions on different servers, so that learners need a
-   * snapshot. With an oracle, each of two voters can lead the same epoch alone, one after the other.
+   * Whether the same zxid may identify different transactions on different servers, in which case learners
+   * need a snapshot. With an oracle, two voters can each lead the same epoch on their own, one after the
+   * other.
    * DIFFERS: Apache ZooKeeper sends a DIFF, and the trees diverge.
    */
   get mayReuseZxids(): boolean {
@@ -73,19 +78,24 @@ export class StoredConfigs {
     return { committed, lastSeen: lastSeen.version > committed.version ? lastSeen : null, oracle };
   }
 
-  /** Stores a proposed configuration. Two configurations with the same version are the same. */
+  /** Stores a proposed configuration. Configurations with the same version are considered identical. */
   see(config: QuorumConfig): void {
     if (!this.isChangeable || config.version === this.#lastSeen.version) return;
     this.#lastSeen = config;
     this.#files.saveProposed(config);
   }
 
-  /** Takes another list of members, without storing it. Only a guest does so: its vote never counts. */
+  /**
+   * Replaces the configuration without persisting it. Only used by an unlisted observer, whose vote never
+   * counts.
+   */
   replace(config: QuorumConfig): void {
     this.#committed = this.#lastSeen = config;
   }
 
-  /** Stores a committed configuration. Returns whether its members differ from those of the last one. */
+  /**
+   * Stores a committed configuration. Returns whether its membership differs from the previous configuration.
+   */
   commit(config: QuorumConfig): boolean {
     const before = this.#committed;
     if (!this.isChangeable || before.version >= config.version) return false;
@@ -96,7 +106,8 @@ export class StoredConfigs {
   }
 
   /**
-   * Takes over the role that the committed configuration gives this server. Returns whether it has changed.
+   * Adopts the role that the committed configuration assigns to this server. Returns whether the role
+   * changed.
    */
   takeRole(): boolean {
     const isParticipant = this.#committed.servers.get(this.#sid)?.isParticipant ?? true;

@@ -4,13 +4,13 @@ import { ZabraError } from "../zabraError.ts";
 /** Groups of servers, and the weight of each server's vote. */
 export interface Hierarchy {
   readonly groupBySid: ReadonlyMap<bigint, bigint>;
-  /** Weights of all voters, and of other servers that a line weight.N names. */
+  /** Weights of all voters and of any other server that has a weight.N entry. */
   readonly weightBySid: ReadonlyMap<bigint, bigint>;
 }
 
 /**
- * Quorums with groups and weights: more than half of the weight in more than half of the groups that have
- * any. Halves are rounded down as in Apache (QuorumHierarchical): more than half of 3 is 2.
+ * Hierarchical quorums: a quorum needs more than half of the weight in more than half of the groups with
+ * nonzero weight. As in ZooKeeper (QuorumHierarchical), halves are rounded down, so more than half of 3 is 2.
  */
 export class HierarchicalQuorum implements QuorumVerifier {
   readonly votingMembers: ReadonlySet<bigint>;

@@ -1,29 +1,31 @@
 import type { QuorumVerifier } from "./quorumVerifier.ts";
 
 /**
- * An outside program that lets one of two voters decide alone when the other is gone (QuorumOracleMaj of
- * Apache 3.9.6, oraclePath). It is asked only if there are two voters, and by a leader only while nobody
- * follows it. It must never allow both servers. The one that it allows continues with its own data.
+ * An external arbiter that lets one of two voters form a quorum on its own when the other is down
+ * (QuorumOracleMaj in ZooKeeper 3.9.6, oraclePath). The oracle is consulted only when there are exactly two
+ * voters, and a leader consults it only while it has no follower. It must never authorize both servers. The
+ * authorized server continues with its own data.
  *
- * DIFFERS: if a leader's role ends while its follower is still in touch, Apache stops asking until that
- * server leads again. Until then, the server could neither lead alone nor join another leader.
+ * DIFFERS: if a leader steps down while its follower is still connected, ZooKeeper stops consulting the
+ * oracle until that server becomes leader again. In that state, the server could neither lead on its own nor
+ * join another leader.
  */
 export class Oracle {
   readonly #ask: () => boolean;
-  /** False while this server leads and is followed. */
+  /** False while this server is the leader and has a follower. */
   isNeeded = true;
 
-  /** @param ask Returns whether this server may continue alone at this moment. */
+  /** @param ask Returns whether this server is currently allowed to continue on its own. */
   constructor(ask: () => boolean) {
     this.#ask = ask;
   }
 
-  /** Tells whether the oracle may decide among these voters at present. */
+  /** Returns whether the oracle currently applies to this set of voters. */
   hasSay(votingMembers: ReadonlySet<bigint>): boolean {
     return this.isNeeded && votingMembers.size === 2;
   }
 
-  /** Tells whether one of these servers is a voter that may decide alone. */
+  /** Returns whether `sids` contains a voter that the oracle allows to form a quorum on its own. */
   allows(sids: ReadonlySet<bigint>, votingMembers: ReadonlySet<bigint>): boolean {
     if (!this.hasSay(votingMembers)) return false;
     for (const sid of sids) if (votingMembers.has(sid)) return this.#ask();
@@ -31,7 +33,7 @@ export class Oracle {
   }
 }
 
-/** Quorums of a configuration, and single servers that the oracle lets decide alone. */
+/** Accepts the configuration's regular quorums, as well as a single server authorized by the oracle. */
 export class OracleQuorum implements QuorumVerifier {
   readonly votingMembers: ReadonlySet<bigint>;
   readonly #config: QuorumVerifier;

@@ -5,8 +5,8 @@ import { parseQuorumServer, quorumServerText, type QuorumServer } from "./quorum
 import { MajorityQuorum, type QuorumVerifier } from "./quorumVerifier.ts";
 
 /**
- * A configuration of the ensemble: its members, its voters and its quorums. It travels as a text, in
- * notifications, in NEWLEADER, in the data of /zookeeper/config and in transactions of reconfigurations
+ * An ensemble configuration: its members, voters and quorums. It is serialized as text in election
+ * notifications, NEWLEADER packets, the data of /zookeeper/config and reconfig transactions
  * (spec/peer.md#config-text):
  *
  *     server.1=host:2888:3888:participant;0.0.0.0:2181
@@ -15,20 +15,22 @@ import { MajorityQuorum, type QuorumVerifier } from "./quorumVerifier.ts";
 export class QuorumConfig implements QuorumVerifier {
   readonly servers: ReadonlyMap<bigint, QuorumServer>;
   readonly votingMembers: ReadonlySet<bigint>;
-  /** zxid of the reconfiguration that made it; 0 if it comes from the config file. */
+  /**
+   * The zxid of the reconfiguration that created this configuration, or 0 if it came from the config file.
+   */
   readonly version: bigint;
   /** Groups and weights; null with majority quorums. */
   readonly hierarchy: Hierarchy | null;
-  /** The text that Apache writes for this configuration, with lines in the order of its maps. */
+  /** The configuration as ZooKeeper serializes it, with lines in the iteration order of its Java maps. */
   readonly text: string;
   readonly #verifier: QuorumVerifier;
 
   readonly #bins: number;
 
   /**
-   * Throws a ZabraError if the hierarchy does not fit the servers.
-   * @param bins Number of bins in the map that Apache would hold the servers in. It gives the order of the
-   * text.
+   * Throws a ZabraError if the hierarchy is inconsistent with the servers.
+   * @param bins Number of buckets in the HashMap that ZooKeeper would store the servers in. Determines the
+   *   order of the lines in `text`.
    */
   constructor(
     servers: Iterable<QuorumServer>,
@@ -48,7 +50,7 @@ export class QuorumConfig implements QuorumVerifier {
     this.text = [...this.#lines(), `version=${BigInt.asUintN(64, version).toString(16)}`].join("\n");
   }
 
-  /** Reads a text that Apache or Zabra has written. Throws a ZabraError. */
+  /** Parses a configuration serialized by ZooKeeper or Zabra. Throws a ZabraError if it is invalid. */
   static fromText(text: string): QuorumConfig {
     const lines = text.split("\n").map((line) => line.trim());
     return QuorumConfig.fromEntries(
@@ -57,7 +59,8 @@ export class QuorumConfig implements QuorumVerifier {
   }
 
   /**
-   * Reads the entries server.N, group.N, weight.N and version of a file or a text, and ignores all others.
+   * Builds a configuration from the server.N, group.N, weight.N and version entries of a config file or a
+   * serialized configuration. Other entries are ignored.
    */
   static fromEntries(entries: Iterable<readonly [key: string, value: string]>): QuorumConfig {
     const servers: QuorumServer[] = [];
@@ -74,12 +77,15 @@ export class QuorumConfig implements QuorumVerifier {
     return new QuorumConfig(servers, version, isHierarchical ? { groupBySid, weightBySid } : null);
   }
 
-  /** Returns a configuration with the same members and another version. */
+  /** Returns a configuration with the same members and the given version. */
   withVersion(version: bigint): QuorumConfig {
     return new QuorumConfig(this.servers.values(), version, this.hierarchy);
   }
 
-  /** Returns the weight of a server: 1 with majority quorums. A server without weight never leads. */
+  /**
+   * Returns a server's weight, which is always 1 with majority quorums. A server with weight 0 never becomes
+   * leader.
+   */
   weightOf(sid: bigint): number {
     return this.hierarchy === null ? 1 : Number(this.hierarchy.weightBySid.get(sid) ?? 0n);
   }
@@ -89,13 +95,17 @@ export class QuorumConfig implements QuorumVerifier {
   }
 
   /**
-   * Tells whether Apache's verifiers are equal: the version is the same, or members, roles and quorums are.
+   * Returns whether ZooKeeper would consider the two quorum verifiers equal: they have either the same
+   * version, or the same members, roles and quorums.
    */
   hasMembersOf(other: QuorumConfig): boolean {
     return this.version === other.version || this.fileText === other.fileText;
   }
 
-  /** Content of a dynamic config file: sorted, and without the version, which is part of the file's name. */
+  /**
+   * The contents of a dynamic config file. Lines are sorted, and the version is omitted because it is part of
+   * the file name.
+   */
   get fileText(): string {
     return this.#lines().sort().join("\n");
   }
@@ -125,8 +135,9 @@ export class QuorumConfig implements QuorumVerifier {
 }
 
 /**
- * Returns an operator's configuration, or throws a ZabraError if its weights allow two disjoint quorums, or
- * none. DIFFERS: Apache ZooKeeper accepts both.
+ * Validates and returns an operator-supplied configuration. Throws a ZabraError if its weights allow two
+ * disjoint quorums or no quorum at all.
+ * DIFFERS: Apache ZooKeeper accepts both cases.
  */
 export function checkWeights(config: QuorumConfig): QuorumConfig {
   for (const [sid, weight] of config.hierarchy?.weightBySid ?? [])
@@ -184,14 +195,14 @@ function versionOf(text: string): bigint {
   return BigInt.asIntN(64, BigInt(`0x${text}`));
 }
 
-/** What a reconfiguration is checked against. */
+/** The ensemble state that a reconfiguration is validated against. */
 export interface Ensemble {
   readonly committed: QuorumConfig;
-  /** The newest proposed configuration. It equals `committed` if no reconfiguration is in flight. */
+  /** The latest proposed configuration. Equal to `committed` if no reconfiguration is in flight. */
   readonly lastSeen: QuorumConfig;
   /** Minimum number of voters in a configuration: 2, or 1 with standaloneEnabled=false. */
   readonly votersMin: number;
-  /** Whether enough voters of the configuration are connected and up to date to form a quorum at once. */
+  /** Returns whether enough voters in `config` are connected and synced to form a quorum immediately. */
   isSynced(config: QuorumConfig): boolean;
 }
 

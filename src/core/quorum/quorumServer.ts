@@ -1,31 +1,34 @@
 import { ZabraError } from "../zabraError.ts";
 
-/** An address at which other members reach a server: a host with its ports for learners and elections. */
+/** The address that other peers use to reach a server: a host, a quorum port and an election port. */
 export interface ServerAddress {
   readonly host: string;
   readonly quorumPort: number;
   readonly electionPort: number;
 }
 
-/** An address at which clients reach a server. */
+/** The address that clients use to reach a server. */
 export interface ClientAddress {
   readonly host: string;
   readonly port: number;
 }
 
-/** A member of the ensemble, as a line server.N describes it. */
+/** An ensemble member, as described by a server.N entry. */
 export interface QuorumServer {
   readonly sid: bigint;
-  /** One or more, sorted by host as in Apache's texts. */
+  /** At least one address, sorted by host as in ZooKeeper's serialized configurations. */
   readonly addresses: readonly ServerAddress[];
   readonly isParticipant: boolean;
-  /** Null if only the server's own config file has the address. */
+  /** Null if the address is specified only in the server's own config file. */
   readonly clientAddress: ClientAddress | null;
-  /** The TLS port, if the line names it. Only ZooKeeper 3.10 and later can read such a line. */
+  /**
+   * The TLS client address, if the entry specifies one. Only ZooKeeper 3.10 and later can parse such an
+   * entry.
+   */
   readonly secureClientAddress?: ClientAddress;
 }
 
-/** The client addresses of a line server.N. */
+/** The client addresses in a server.N entry. */
 export type ClientAddresses = Pick<QuorumServer, "clientAddress" | "secureClientAddress">;
 
 const shape =
@@ -33,8 +36,8 @@ const shape =
 const portMax = 65535;
 
 /**
- * Reads the value of a line server.N (QuorumPeer.QuorumServer of Apache 3.10.0). `|` separates several
- * addresses, and an IPv6 host stands in brackets. Throws a ZabraError.
+ * Parses the value of a server.N entry (QuorumPeer.QuorumServer in ZooKeeper 3.10.0). Multiple addresses are
+ * separated by `|`, and IPv6 hosts are enclosed in brackets. Throws a ZabraError if the value is invalid.
  */
 export function parseQuorumServer(sid: bigint, text: string): QuorumServer {
   const fail = (what: string): never => {
@@ -44,7 +47,7 @@ export function parseQuorumServer(sid: bigint, text: string): QuorumServer {
     });
   };
   const [servers, client = "", secureClient, ...more] = javaSplit(text, ";");
-  // DIFFERS: ZooKeeper 3.10 accepts further parts, and then silently ignores the secure address.
+  // DIFFERS: ZooKeeper 3.10 accepts extra parts and then silently ignores the secure address.
   if (more.length > 0) return fail("more than two ';'");
   const addresses: ServerAddress[] = [];
   let role: boolean | null = null;
@@ -71,7 +74,7 @@ export function parseQuorumServer(sid: bigint, text: string): QuorumServer {
   };
 }
 
-/** Returns the text that Apache writes after `server.N=`. */
+/** Returns the text that ZooKeeper writes after `server.N=`. */
 export function quorumServerText(server: QuorumServer): string {
   const { addresses, isParticipant, clientAddress, secureClientAddress } = server;
   const places = addresses.map(
@@ -84,7 +87,7 @@ export function quorumServerText(server: QuorumServer): string {
   return `${places.join("|")}:${isParticipant ? "participant" : "observer"}${client}`;
 }
 
-/** Tells whether other members reach both servers at the same hosts and quorum ports. */
+/** Returns whether the two servers have the same hosts and quorum ports. */
 export function hasQuorumAddressesOf(one: QuorumServer, other: QuorumServer): boolean {
   const placesOf = ({ addresses }: QuorumServer): string =>
     addresses.map(({ host, quorumPort }) => `${host}:${quorumPort}`).join("|");
@@ -92,8 +95,9 @@ export function hasQuorumAddressesOf(one: QuorumServer, other: QuorumServer): bo
 }
 
 /**
- * Returns an address that both servers would listen on, for a message, or null if there is none. Loopback and
- * wildcard addresses exist on every machine and do not count (QuorumServer.checkAddressDuplicate).
+ * Returns an address that both servers would listen on, formatted for an error message, or null if there is
+ * none. Loopback and wildcard addresses exist on every machine and are ignored
+ * (QuorumServer.checkAddressDuplicate).
  */
 export function sharedAddress(one: QuorumServer, other: QuorumServer): string | null {
   const taken = new Set(placesOf(other));
@@ -124,15 +128,16 @@ function clientOf(text: string, fail: (what: string) => never): ClientAddress {
 }
 
 /**
- * Sorts by host, as the texts of all versions since 3.6 do. Addresses with the same host keep their order.
+ * Sorts by host, as ZooKeeper 3.6 and later do when serializing a configuration. Addresses with the same host
+ * keep their order.
  */
 function sortedByHost(addresses: readonly ServerAddress[]): ServerAddress[] {
   return [...addresses].sort((a, b) => (a.host < b.host ? -1 : a.host > b.host ? 1 : 0));
 }
 
 /**
- * Splits an address into its host and the parts after it. Returns null if a bracket is not closed, or if
- * anything but `:` follows it.
+ * Splits an address into its host and the remaining parts. Returns null if the closing bracket is missing or
+ * is followed by anything other than `:`.
  */
 function hostAndPorts(text: string): string[] | null {
   if (!text.startsWith("[")) return javaSplit(text, ":");
@@ -144,7 +149,7 @@ function hostAndPorts(text: string): string[] | null {
   return rest.startsWith(":") ? [host, ...javaSplit(rest.slice(1), ":")] : null;
 }
 
-/** Splits a text as Java's String.split does, which leaves out empty parts at the end. */
+/** Splits a string like Java's String.split, which drops trailing empty strings. */
 function javaSplit(text: string, separator: string): string[] {
   const parts = text.split(separator);
   while (parts.length > 1 && parts[parts.length - 1] === "") parts.pop();

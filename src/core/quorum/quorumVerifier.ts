@@ -4,7 +4,7 @@ export interface QuorumVerifier {
   containsQuorum(sids: ReadonlySet<bigint>): boolean;
 }
 
-/** Quorums of more than half of the voters. For a lone server, its own vote and its own ack are a quorum. */
+/** Majority quorums: more than half of the voters. A standalone server's own vote or ack forms a quorum. */
 export class MajorityQuorum implements QuorumVerifier {
   readonly votingMembers: ReadonlySet<bigint>;
   readonly #half: number;
@@ -22,7 +22,7 @@ export class MajorityQuorum implements QuorumVerifier {
 }
 
 /**
- * Quorums that two configurations share, for the time in which the ensemble changes from one to the other.
+ * Requires a quorum in both the old and the new configuration. Used while a reconfiguration is in progress.
  */
 export class JointQuorum implements QuorumVerifier {
   readonly votingMembers: ReadonlySet<bigint>;

@@ -3,20 +3,27 @@ import type { Report } from "../report.ts";
 import type { ClientConnection } from "./clients/clientConnection.ts";
 
 /**
- * All that the core may ask of the outside world, beside its log. The core calls these methods while it
- * handles an input. They must not call back into the core: their results come later, as separate inputs.
+ * All side effects that the core can request, other than transaction log operations. The core calls these
+ * methods while handling an input. They must not call back into the core; results are delivered later as
+ * separate inputs.
  */
 export interface Effects {
-  /** `connection.out` was empty and is not any more: write it out before the turn ends. */
+  /**
+   * Writes `connection.out` before the current event-loop iteration ends. Called when the buffer becomes
+   * nonempty.
+   */
   flush(connection: ClientConnection): void;
-  /** Write out `connection.out`, then close. The core has already forgotten the connection. */
+  /**
+   * Flushes `connection.out`, then closes the socket. The core has already removed the connection from its
+   * state.
+   */
   close(connection: ClientConnection, reason: string): void;
-  /** Pass on no more frames of this connection until `resume`. */
+  /** Stops delivering frames from this connection until `resume` is called. */
   pause(connection: ClientConnection): void;
   resume(connection: ClientConnection): void;
   /**
-   * Make a call for a login by Kerberos, whose result comes back through `ZooKeeperServer.loginStep`. The
-   * bytes of the step are only valid during this call.
+   * Makes a GSSAPI call for Kerberos authentication. The result is delivered through
+   * `ZooKeeperServer.loginStep`. The bytes in `step` are only valid for the duration of this call.
    */
   login(connection: ClientConnection, step: GssStep): void;
   report(report: Report): void;

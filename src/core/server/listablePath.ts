@@ -4,9 +4,9 @@ import type { Tree } from "../tree/tree.ts";
 import type { ServerOptions } from "./serverOptions.ts";
 
 /**
- * Returns the path if every client can find its znode by getChildren from the root on, without a login.
- * Otherwise returns the nearest znode above it of that kind. A znode that is gone is found by nobody: its
- * name may have been a secret of the one above.
+ * Returns `path` if an unauthenticated client can discover the znode by calling getChildren from the root
+ * down. Otherwise returns the nearest ancestor that such a client can discover. A deleted znode is never
+ * discoverable, because its parent's ACL may have kept its name secret.
  */
 export function listablePath(
   path: string,

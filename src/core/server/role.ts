@@ -9,57 +9,70 @@ export interface AloneRole {
   readonly kind: "alone";
 }
 
-/** A leader. Writes of its own clients and of the learners become proposals here. */
+/** The leader role. The leader turns writes from its own clients and from learners into proposals. */
 export interface LeaderRole {
   readonly kind: "leader";
   readonly sid: bigint;
   readonly quorum: QuorumVerifier;
-  /** The zxid with which the epoch begins. The first proposal has the next one. */
+  /** The first zxid of the epoch. The first proposal uses the next zxid. */
   readonly epochZxid: bigint;
   readonly learners: BroadcastListener;
   readonly ensemble: Ensemble;
-  /** The leader calls `FreshReads.proved` and `SessionValidator.advance` when more is proven. */
+  /**
+   * The leader calls `FreshReads.proved` and `SessionValidator.advance` whenever a read barrier completes.
+   */
   readonly proofs: Proofs;
 }
 
-/** Finds out that this server's tree has every write that was acknowledged before some moment. */
+/**
+ * A read barrier. Confirms that this server's tree contains every write acknowledged before a given point in
+ * time.
+ */
 export interface Proofs {
-  /** Returns a ticket for the present moment. Tickets count from 1. */
+  /** Requests a barrier for the current point in time and returns its ticket. Tickets start at 1. */
   ask(): number;
-  /** The newest ticket that is proven, like all before it; 0 at first. It may grow during `ask`. */
+  /**
+   * The latest completed ticket, initially 0. All earlier tickets are also complete. May advance during
+   * `ask`.
+   */
   readonly proven: number;
 }
 
 /**
- * Passes proposals and commits on to the learners. `data` is the content of PROPOSAL and INFORM: header,
- * record and digest. The listener may keep it.
+ * Relays proposals and commits to the learners. `data` is the payload of PROPOSAL and INFORM packets: header,
+ * record and digest. The listener may retain it.
  */
 export interface BroadcastListener {
-  /** The next proposal changes the configuration to the given text. */
+  /** Called before a proposal that changes the configuration to `configText`. */
   reconfiguring(zxid: bigint, configText: Uint8Array): void;
   proposed(zxid: bigint, data: Uint8Array): void;
   committed(zxid: bigint, data: Uint8Array): void;
-  /** The epoch has no zxid left, so a new epoch has to begin. */
+  /** Called when the epoch has run out of zxids, so a new epoch must start. */
   exhausted(): void;
 }
 
-/** A follower or an observer. It sends the writes of its clients to the leader. */
+/** The follower or observer role. A learner forwards its clients' writes to the leader. */
 export interface LearnerRole {
   readonly kind: "learner";
   readonly leader: LeaderLink;
 }
 
-/** A member that finds no leader. It serves reads to clients that accept a read-only server. */
+/**
+ * The role of a peer that cannot find a leader. It serves reads to clients that accept a read-only server.
+ */
 export interface ReadOnlyRole {
   readonly kind: "readOnly";
-  /** The local sessions that ended with this server's previous role. No other server can know them. */
+  /**
+   * IDs of the local sessions that ended with this server's previous role. No other server knows about them.
+   */
   readonly endedSessionIds?: ReadonlySet<bigint>;
 }
 
 /** The connection to the leader. */
 export interface LeaderLink {
   /**
-   * Sends a request. `body` is valid during the call only. `authIds` is null for the server's own requests.
+   * Forwards a request. `body` is only valid for the duration of the call. `authIds` is null for internal
+   * requests.
    */
   request(
     sessionId: bigint,
@@ -68,6 +81,9 @@ export interface LeaderLink {
     body: Uint8Array,
     authIds: readonly AuthId[] | null,
   ): void;
-  /** Asks whether the session is alive. The answer goes to `Revalidations.onResponse`. */
+  /**
+   * Sends a request to check whether the session is alive. The response is delivered to
+   * `Revalidations.onResponse`.
+   */
   revalidate(sessionId: bigint, timeoutMs: number): void;
 }

@@ -8,9 +8,9 @@ import type { ConnectionThrottleSettings } from "../throttle/connectionThrottle.
 import type { ConnectionWeights } from "../throttle/connectionWeights.ts";
 import type { RequestThrottleSettings } from "../throttle/requestThrottle.ts";
 
-/** Everything that decides how a server treats its clients. The shell fills it in from the configuration. */
+/** Options that control how a server handles clients. The I/O layer builds them from the configuration. */
 export interface ServerOptions {
-  /** Top byte of new session ids: myid, or 1 on a standalone server. */
+  /** The high byte of new session IDs: myid, or 1 on a standalone server. */
   readonly sessionServerId: number;
   readonly tickTimeMs: number;
   /** Whether new sessions are local. Has no effect on a standalone server. */
@@ -28,46 +28,51 @@ export interface ServerOptions {
   readonly globalOutstandingLimit: number;
   readonly largeRequestThresholdBytes: number;
   readonly largeRequestMaxBytes: number;
-  /** Limits of one multiRead request. Missing, 0 or less means no limit. */
+  /** Limits for a single multiRead request. An omitted, zero or negative value means no limit. */
   readonly multiReadMaxOps?: number;
   readonly multiReadMaxResponseBytes?: number;
   readonly requestThrottle: RequestThrottleSettings;
   readonly connectionThrottle: ConnectionThrottleSettings;
-  /** Null if all connects cost the same. */
+  /** Null if all connection attempts have the same weight. */
   readonly connectionWeights: ConnectionWeights | null;
   readonly containerCheckIntervalMs: number;
   readonly containersPerMinuteMax: number;
   readonly containerMaxNeverUsedMs: number;
-  /** Maximum number of unsent bytes for a client that does not read. Beyond it the connection is closed. */
+  /**
+   * Maximum number of unsent bytes buffered for a client that is not reading. The connection is closed if
+   * this is exceeded.
+   */
   readonly outboundBytesMax: number;
-  /** A leader measures the ACKs of every n-th zxid. It measures none if this is absent or 0. */
+  /** The leader measures ACK latency for every nth zxid. Disabled if omitted or 0. */
   readonly ackLoggingFrequency?: number;
   readonly prep: PrepSettings;
   readonly access: AccessControl;
   readonly enforcement: RequiredLogin;
   readonly sasl: SaslNegotiation;
   /**
-   * Returns which requests have a line in the log, as bits of `TraceBit`; 0 if the log is not at the level
-   * trace. If it is missing, none has.
+   * Returns a mask of `TraceBit` values that selects the requests to log, or 0 if the log level is not trace.
+   * If omitted, no requests are logged.
    */
   readonly traceMask?: () => bigint;
-  /** Duration from which a request is logged as slow, in ms. Infinity or missing if none is. */
+  /** Threshold, in ms, at which a request is logged as slow. Disabled if omitted or Infinity. */
   readonly slowRequestMs?: number;
-  /** Whether members of an ensemble check ACLs before the leader gets a write. Missing means no. */
+  /** Whether ensemble members check ACLs before passing a write to the leader. Defaults to false. */
   readonly enableEagerAclCheck?: boolean;
-  /** Whether members of an ensemble answer each read as if a sync came before it. Missing means no. */
+  /** Whether ensemble members serve every read as if it were preceded by a sync. Defaults to false. */
   readonly linearizableReads?: boolean;
   /**
-   * Whether this observer is a guest, which takes nothing of its clients to the ensemble but syncs. It needs
-   * local sessions. Missing means no.
+   * Whether this server is an unlisted observer, which forwards no client requests to the ensemble except
+   * syncs. Requires local sessions. Defaults to false.
    */
   readonly isGuest?: boolean;
-  /** How many ended sessions a leader remembers (`SessionValidator`). Missing means 100,000. */
+  /** Maximum number of ended sessions that a leader remembers (`SessionValidator`). Defaults to 100,000. */
   readonly endedSessionsMax?: number;
-  /** Whether `SessionLeases` apply. They need a clock that advances by itself. Missing means yes. */
+  /**
+   * Whether `SessionLeases` are enforced. They require a clock that advances on its own. Defaults to true.
+   */
   readonly sessionLeases?: boolean;
-  /** The audit log. Null or missing if it is off. */
+  /** The audit log. Null or omitted if audit logging is disabled. */
   readonly auditLog?: AuditLog | null;
-  /** Who listens to the server. Missing if nobody ever does. */
+  /** Hooks for observing server activity. May be omitted if there will never be any listeners. */
   readonly taps?: Taps;
 }

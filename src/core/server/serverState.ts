@@ -20,23 +20,23 @@ import type { Role } from "./role.ts";
 import { Taps } from "./telemetry/taps.ts";
 import type { ServerOptions } from "./serverOptions.ts";
 
-/** The state that a new server starts from, as recovery has found it. */
+/** The recovered state that a new server starts from. */
 export interface RecoveredState {
   readonly tree: Tree;
   readonly timeouts: SessionTimeouts;
   readonly lastZxid: bigint;
   /**
-   * The log, which continues with the transactions of a leader or a standalone server.
-   * `ZooKeeperServer.logged` tells what is on disk.
+   * The transaction log that a leader or standalone server appends to. Synced transactions are reported
+   * through `ZooKeeperServer.logged`.
    */
   readonly log: TxnLog;
-  /** The metrics of the process if it has already served in another role; absent for new ones. */
+  /** The existing metrics if the process has already served in another role. Omit to create new metrics. */
   readonly metrics?: ServerMetrics;
 }
 
 /**
- * The data that all parts of a server share. `ZooKeeperServer` adds the parts, each of which knows this and
- * the parts before it.
+ * The state shared by all server components. `ZooKeeperServer` adds the components, each of which has access
+ * to this state and to the components constructed before it.
  */
 export class ServerState {
   readonly options: ServerOptions;
@@ -56,15 +56,18 @@ export class ServerState {
   readonly waiting: WaitingRequests;
   readonly largeRequests: LargeRequestLimit;
   readonly sessions: Sessions<ClientConnection>;
-  /** The global sessions that have clients here. Null where this server tracks all sessions. */
+  /** The global sessions with clients connected to this server. Null if this server tracks all sessions. */
   readonly learnerSessions: LearnerSessions<ClientConnection> | null;
-  /** Null if the server has no local sessions. */
+  /** Null if local sessions are disabled. */
   readonly localSessions: UpgradeableSessions<ClientConnection> | null;
-  /** The zxid of the newest transaction that is applied to the tree. */
+  /** The zxid of the last transaction applied to the tree. */
   lastProcessedZxid: bigint;
-  /** The server accepts no more requests: it is stopping, its role is over, or its disk has failed. */
+  /**
+   * Whether the server has stopped accepting requests because it is shutting down, its role has ended, or its
+   * disk has failed.
+   */
   stopped = false;
-  /** Another server already leads, while this one still serves as a leader. */
+  /** Whether another server has become the leader while this server is still serving in the leader role. */
   isSuperseded = false;
 
   constructor(

@@ -31,39 +31,39 @@ import { SharedSyncs } from "./pipeline/sharedSyncs.ts";
 import { WritePath } from "./pipeline/writePath.ts";
 import { LeaderWrites } from "./pipeline/leaderWrites.ts";
 
-/** Maximum number of sessions that one tick expires, so that other work gets its turn. */
+/** Maximum number of sessions expired per tick, so that other work is not starved. */
 const expiriesPerTickMax = 250;
 
 /**
- * A server as a deterministic machine. Its inputs are the methods of this class: frames, disconnects, disk
- * completions and ticks. Its outputs go through `Effects`. The time comes from `clock`, which the shell sets
- * before each input.
+ * The server as a deterministic state machine. Its inputs are the methods of this class: frames, disconnects,
+ * disk completions and ticks. Its outputs go through `Effects`. Time comes from `clock`, which the I/O layer
+ * sets before each input.
  *
  *     frame -> dispatch -> reads:  answered from the applied tree, after the session's own earlier writes
  *                       -> writes: prep -> log -> ack -> commits: apply -> reply, watch events before replies
  *
- * The constructor builds the parts in this order: state, clients, request pipeline, periodic work.
+ * The constructor builds the components in this order: state, clients, request pipeline, periodic tasks.
  */
 export class ZooKeeperServer extends ServedClients {
   readonly connects: Connects;
   readonly reads: ReadRequests;
-  /** Null unless this server leads or learns. */
+  /** Null unless this server is a leader or a learner. */
   readonly freshReads: FreshReads | null;
   readonly writePath: WritePath;
-  /** Null on a learner, and on a read-only server. */
+  /** Null on a learner or a read-only server. */
   readonly leaderWrites: LeaderWrites | null;
   /** Null unless this server is a learner. */
   readonly learnerWrites: LearnerWrites | null;
-  /** Null on a learner, and on a read-only server. */
+  /** Null on a learner or a read-only server. */
   readonly sessionValidator: SessionValidator | null;
   /** Null unless this server is a learner. */
   readonly revalidations: Revalidations | null;
   readonly #dispatch: RequestDispatch;
   readonly #samples: SampledRequests;
-  /** Null if this server expires no sessions. */
+  /** Null if this server does not expire sessions. */
   readonly #expiries: ExpirySink<ClientConnection> | null;
   readonly #unknownSessions: UnknownSessions;
-  /** Null unless this server is a leader or standalone: only those remove containers. */
+  /** Null unless this server is a leader or standalone, because other roles do not remove containers. */
   readonly #containers: ContainerCleaner | null;
   readonly #digestCheck: DigestCheck;
   readonly #reader = new JuteReader(new Uint8Array(0));
@@ -122,16 +122,16 @@ export class ZooKeeperServer extends ServedClients {
   // ---- inputs ----------------------------------------------------------------------------------------
 
   /**
-   * Accepts a client. Returns null if it is refused; the shell then closes the connection without writing a
-   * byte.
+   * Accepts a client connection. Returns null if it is rejected, in which case the I/O layer closes it
+   * without writing anything.
    */
   accept(origin: ConnectionOrigin): ClientConnection | null {
     return this.connections.accept(origin);
   }
 
   /**
-   * Handles one frame in bytes[start, end) and does not keep the bytes. Returns false if the shell must pass
-   * on no more frames: until `Effects.resume`, or ever if the connection was closed.
+   * Handles the frame in bytes[start, end) without retaining the buffer. Returns false if the I/O layer must
+   * stop delivering frames, either until `Effects.resume` or permanently if the connection was closed.
    */
   frame(connection: ClientConnection, bytes: Uint8Array, start: number, end: number): boolean {
     this.metrics.counters.bytesReceivedCount.add(end - start + 4);
@@ -141,8 +141,8 @@ export class ZooKeeperServer extends ServedClients {
     }
     this.#reader.reset(bytes, start, end);
     if (connection.phase === "open") {
-      // A stopping server only finishes the requests in flight. Otherwise a client that never pauses would
-      // keep the log open.
+      // During shutdown, only finish in-flight requests. Otherwise a client that keeps sending would prevent
+      // the log from closing.
       if (this.stopped) return false;
       this.stats.received(connection.stats);
       if (--this.traffic.untilSample === 0) this.#samples.request(connection, this.#reader, bytes, end);
@@ -156,56 +156,56 @@ export class ZooKeeperServer extends ServedClients {
     return false;
   }
 
-  /** A call that `Effects.login` has asked for is done. */
+  /** Handles the result of a GSSAPI call requested through `Effects.login`. */
   loginStep(connection: ClientConnection, result: GssResult): void {
     this.#dispatch.loginStep(connection, result);
   }
 
-  /** Counts a four-letter word as a packet of four bytes. */
+  /** Counts a four-letter command as a four-byte packet. */
   countWord(connection: ClientConnection): void {
     this.metrics.counters.bytesReceivedCount.add(4);
     this.stats.received(connection.stats);
   }
 
-  /** Counts the answer to a four-letter word. The shell passes one packet for every 8192 characters. */
+  /** Counts the response to a four-letter command. The I/O layer reports one packet per 8192 characters. */
   countWordAnswer(connection: ClientConnection, packets: number): void {
     this.stats.sent(connection.stats, packets);
   }
 
-  /** The client has disconnected or sent invalid bytes. Its session lives on until it times out. */
+  /** Called when the client disconnects or sends invalid data. Its session stays alive until it times out. */
   disconnected(connection: ClientConnection): void {
     this.connections.gone(connection);
   }
 
-  /** Writes out the outbox and closes the connection. Its session lives on until it times out. */
+  /** Flushes pending output and closes the connection. Its session stays alive until it times out. */
   close(connection: ClientConnection, reason: string): void {
     this.connections.close(connection, reason);
   }
 
-  /** Every transaction up to `zxid` is on disk. */
+  /** Called when all transactions up to `zxid` are on disk. */
   logged(zxid: bigint): void {
     this.writePath.logged(zxid);
     if (this.stopped) this.#catchUp();
   }
 
-  /** Commits everything that has a quorum, because a stopped server gets no more ticks. */
+  /** Commits every proposal that has a quorum, because a stopped server receives no more ticks. */
   #catchUp(): void {
     while (this.writePath.isBehind) this.writePath.decideAnew();
   }
 
-  /** Whether work is left that did not fit into one turn. */
+  /** Whether any work was deferred to a later event-loop iteration. */
   get hasWorkLeft(): boolean {
     return this.writePath.isBehind || this.watches.isRemoving || this.reads.long.isWaiting;
   }
 
-  /** Continues the work that is left. It expires nothing, so it can run before the next `tick`. */
+  /** Continues deferred work. This never expires anything, so it is safe to call before the next `tick`. */
   goOn(): void {
     if (this.writePath.isBehind) this.writePath.decideAnew();
     if (this.watches.isRemoving) this.deadWatchers.removeSome();
     this.reads.tick();
   }
 
-  /** Does the work that is due at the time of `clock`. */
+  /** Runs the tasks that are due according to `clock`. */
   tick(): void {
     const now = this.clock.monotonicMs;
     this.goOn();
@@ -219,7 +219,7 @@ export class ZooKeeperServer extends ServedClients {
     this.#digestCheck.tick();
   }
 
-  /** When `tick` has work again, on the monotonic clock. */
+  /** Monotonic time at which `tick` must next be called. */
   get nextDueMs(): number {
     if (this.#unknownSessions.areLeft || this.hasWorkLeft) return this.clock.monotonicMs;
     return Math.min(
@@ -233,13 +233,13 @@ export class ZooKeeperServer extends ServedClients {
     );
   }
 
-  /** Accepts no new connections and requests, and finishes those in flight. */
+  /** Stops accepting new connections and requests, and finishes the in-flight requests. */
   stop(): void {
     this.stopped = true;
     this.#catchUp();
   }
 
-  /** Ends the role of the server. All connections are closed, and their clients look for a server again. */
+  /** Ends the server's role and closes all connections, which forces clients to reconnect. */
   endRole(): void {
     this.stopped = true;
     for (const connection of Array.from(this.connections))
@@ -247,13 +247,13 @@ export class ZooKeeperServer extends ServedClients {
   }
 
   /**
-   * Takes the result of the shell's memory check. If memory is short, requests that need more of it are
-   * refused.
+   * Applies the result of the I/O layer's memory check. While memory is low, requests that need more memory
+   * are rejected.
    */
   memoryIs(state: MemoryState): void {
     this.memory.is(state);
     this.prep.memoryShort = state.level !== "enough";
-    // Half of the room, because other things grow, too.
+    // Allow snapshots only half of the headroom, because other data grows as well.
     this.tree.snapshotsMayKeep((state.growthBytes ?? Infinity) / 2);
   }
 
@@ -262,14 +262,15 @@ export class ZooKeeperServer extends ServedClients {
     return [this.connections.size, this.watches.watchCount, this.tree.nodeCount];
   }
 
-  // ---- for the parts and the shell ---------------------------------------------------------------------
+  // ---- accessors for components and the I/O layer ------------------------------------------------------
 
   get outstandingProposals(): number {
     return this.writePath.outstandingCount;
   }
 
   /**
-   * Time for which the oldest write has waited for its commit, in ms; 0 if there is none, and on a learner.
+   * How long the oldest in-flight write has been waiting to commit, in ms. 0 if there is none or if this
+   * server is a learner.
    */
   get uncommittedMs(): number {
     for (const { receivedMs } of this.writePath.outstanding()) return this.clock.monotonicMs - receivedMs;
@@ -277,8 +278,8 @@ export class ZooKeeperServer extends ServedClients {
   }
 
   /**
-   * Returns the present state as a source for a snapshot, which is named by the last applied zxid. If memory
-   * gets short, it is given up. It can be written later.
+   * Returns a snapshot source for the current state, identified by the last applied zxid. The snapshot is
+   * abandoned if memory runs low, and can be retried later.
    */
   snapshotSource(): SnapshotSource {
     return this.tree.snapshot(this.lastProcessedZxid, this.timeouts, true);

@@ -2,26 +2,29 @@ import { assert } from "../assert.ts";
 
 /** An element of an `ExpiryQueue`. The queue owns the field, so an element can be in only one queue. */
 export interface Expiring {
-  /** End of the element's bucket, in ms of the monotonic clock; `notQueued` outside the queue. */
+  /**
+   * End time of the element's bucket, in ms on the monotonic clock, or `notQueued` if it is not in a queue.
+   */
   expiryMs: number;
 }
 
-/** Value of `Expiring.expiryMs` outside a queue. */
+/** The value of `Expiring.expiryMs` for an element that is not in a queue. */
 export const notQueued = -1;
 
-/** A bucket as the word `dump` shows it. It may be empty. */
+/** A bucket as shown by the `dump` command. It may be empty. */
 export interface ExpiryBucket<T> {
   readonly expiryMs: number;
   readonly elements: ReadonlySet<T>;
 }
 
 /**
- * Elements in buckets by their time of expiry, which is rounded up to whole intervals (ExpiryQueue). All
- * times are ms of one monotonic clock. Its zero does not matter, but buckets end at multiples of the
- * interval.
+ * Groups elements into buckets by expiry time, rounded up to a multiple of the interval (ExpiryQueue). All
+ * times are in ms on the same monotonic clock. The clock's origin does not matter, but buckets end at
+ * multiples of the interval.
  *
- * A touch within the same bucket costs a division and a comparison. An element changes its bucket once per
- * interval. A polled element still counts until it is removed, and an update puts it back.
+ * A touch that stays within the same bucket costs one division and one comparison. An element moves to
+ * another bucket once per interval. A polled element is still counted until it is removed, and updating it
+ * puts it back in the queue.
  */
 export class ExpiryQueue<T extends Expiring> {
   readonly #intervalMs: number;
@@ -29,7 +32,8 @@ export class ExpiryQueue<T extends Expiring> {
   #nextExpiryMs: number;
   #count = 0;
   /**
-   * The time that was rounded last, and the result. Hundreds of requests may arrive in the same millisecond.
+   * Caches the last rounded time and its result, because hundreds of requests may arrive in the same
+   * millisecond.
    */
   #timeMs = -1;
   #roundedMs = 0;
@@ -45,12 +49,14 @@ export class ExpiryQueue<T extends Expiring> {
     return this.#count;
   }
 
-  /** Time at which the next `poll` may find something. */
+  /** Earliest time at which `poll` may return a bucket. */
   get nextDueMs(): number {
     return this.#nextExpiryMs;
   }
 
-  /** Puts the element into the bucket of `nowMs + timeoutMs`; returns false if it is there already. */
+  /**
+   * Moves the element to the bucket for `nowMs + timeoutMs`. Returns false if it is already in that bucket.
+   */
   update(element: T, timeoutMs: number, nowMs: number): boolean {
     const expiryMs = this.#roundToNextInterval(nowMs + timeoutMs);
     const previousMs = element.expiryMs;
@@ -62,7 +68,7 @@ export class ExpiryQueue<T extends Expiring> {
     }
     elements.add(element);
     element.expiryMs = expiryMs;
-    // A bucket left empty stays until it is due, because `dump` shows it: "0 expire at".
+    // Keep an empty bucket until it is due, because `dump` lists it as "0 expire at".
     if (previousMs === notQueued) this.#count++;
     else this.#elementsByExpiryMs.get(previousMs)?.delete(element);
     return true;
@@ -82,7 +88,7 @@ export class ExpiryQueue<T extends Expiring> {
   poll(nowMs: number): ReadonlySet<T> | null {
     while (nowMs >= this.#nextExpiryMs) {
       if (this.#elementsByExpiryMs.size === 0) {
-        // There is nothing to walk through. After a long sleep, this saves a step for each interval.
+        // There are no buckets, so skip ahead. After a long sleep, this avoids one iteration per interval.
         this.#nextExpiryMs = this.#roundToNextInterval(nowMs);
         return null;
       }
@@ -96,7 +102,7 @@ export class ExpiryQueue<T extends Expiring> {
     return null;
   }
 
-  /** Returns all buckets in the order of time, including empty ones. */
+  /** Returns all buckets in chronological order, including empty ones. */
   buckets(): ExpiryBucket<T>[] {
     const buckets: ExpiryBucket<T>[] = [];
     for (const [expiryMs, elements] of this.#elementsByExpiryMs) buckets.push({ expiryMs, elements });

@@ -3,18 +3,18 @@ import type { Touch } from "../../../protocol/records/quorum.ts";
 import type { ExpiryBucket } from "./expiryQueue.ts";
 import { Session, type GlobalSessions } from "./session.ts";
 
-/** Takes the place of a time of expiry, which only the leader knows. */
+/** Placeholder for the expiry time, which only the leader knows. */
 const notExpiredHere = 0;
 
 /**
- * The sessions whose clients are connected to a learner. A learner expires none. With each ping, it tells its
- * leader which sessions were active (LearnerSessionTracker of Apache).
+ * Tracks the sessions of clients connected to a learner. A learner never expires sessions. Instead, it
+ * reports the active sessions to its leader with each ping (LearnerSessionTracker in ZooKeeper).
  */
 export class LearnerSessions<Connection extends object = object> implements GlobalSessions<Connection> {
   readonly #sessionById = new Map<bigint, Session<Connection>>();
   /** Sessions that were active since the last ping. */
   readonly #touched = new Set<Session<Connection>>();
-  /** Active sessions of this server's observers, with timeouts in ms. */
+  /** Sessions that were active on this server's observers, with their timeouts in ms. */
   readonly #touchedElsewhere = new Map<bigint, number>();
   readonly nextDueMs = Number.POSITIVE_INFINITY;
   readonly localCount = 0;
@@ -64,12 +64,12 @@ export class LearnerSessions<Connection extends object = object> implements Glob
     return false;
   }
 
-  /** Notes that a session was active on an observer that learns from this server. */
+  /** Records activity for a session on an observer attached to this server. */
   touchElsewhere(sessionId: bigint, timeoutMs: number): void {
     this.#touchedElsewhere.set(sessionId, timeoutMs);
   }
 
-  /** Returns the active sessions, for the answer to the leader's ping, and forgets them. */
+  /** Returns and clears the active sessions, for the reply to the leader's ping. */
   takeTouched(): Touch[] {
     const touches: Touch[] = [];
     for (const { id, timeoutMs } of this.#touched) touches.push({ sessionId: id, timeout: timeoutMs });
@@ -79,7 +79,7 @@ export class LearnerSessions<Connection extends object = object> implements Glob
     return touches;
   }
 
-  /** Returns OK. The leader checks the owner, by the server through which a request arrives. */
+  /** Always returns OK. The leader checks ownership based on the server that forwarded the request. */
   checkOwner(): ErrorCode {
     return ErrorCode.OK;
   }

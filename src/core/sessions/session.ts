@@ -4,24 +4,24 @@ import type { ErrorCode } from "../../../protocol/errors.ts";
 /** A session that this server tracks. Its connection refers to it directly, so a touch needs no lookup. */
 export class Session<Connection extends object = object> implements Expiring {
   readonly id: bigint;
-  /** The timeout that the current connection has negotiated. `SessionTimeouts` has the logged one. */
+  /** The timeout negotiated by the current connection. The logged timeout is stored in `SessionTimeouts`. */
   timeoutMs: number;
-  /** The timeout at the session's creation, which an upgrade logs. */
+  /** The timeout that the session was created with. This is the value logged when the session is upgraded. */
   readonly createdTimeoutMs: number;
-  /** True after a closeSession is on its way. Touches and new requests are then refused. */
+  /** True once a closeSession is pending. Touches and new requests are then rejected. */
   closing = false;
   /**
-   * True if the session lives on this server only, without a transaction. An upgrade ends that, see
-   * `UpgradeableSessions`.
+   * True if the session exists only on this server and has no transaction. Becomes false when the session is
+   * upgraded; see `UpgradeableSessions`.
    */
   local: boolean;
-  /** The server or learner handler that has the session; null until the first owner check claims it. */
+  /** The server or learner handler that owns the session, or null until the first owner check claims it. */
   owner: object | null = null;
-  /** The session's connection to this server, if there is one. The server sets it, not the tracker. */
+  /** The session's connection to this server, if any. Set by the server rather than the tracker. */
   connection: Connection | null = null;
-  /** Belongs to the tracker's queue. */
+  /** Owned by the tracker's expiry queue. */
   expiryMs: number = notQueued;
-  /** On a learner: the time of the last touch, and of the last one that the leader has confirmed. */
+  /** On a learner, the time of the last touch and of the last touch confirmed by the leader. */
   touchedMs = 0;
   confirmedMs = 0;
   /** Whether the session owned ephemeral znodes when this server last sent it anything. */
@@ -35,20 +35,20 @@ export class Session<Connection extends object = object> implements Expiring {
   }
 }
 
-/** The receiver of expired sessions, which proposes a closeSession for each. */
+/** Receives expired sessions and proposes a closeSession for each. */
 export interface ExpirySink<Connection extends object> {
   /**
-   * Takes a session that is marked as closing. It stays tracked until its closeSession is applied and
-   * `remove` is called.
+   * Handles a session that has been marked as closing. The session remains tracked until its closeSession is
+   * applied and `remove` is called.
    */
   expire(session: Session<Connection>): void;
 }
 
 /**
- * The sessions that a server knows, as the rest of the server uses them.
- * - `SessionTracker` has all sessions of the ensemble and expires them, on a leader or a lone server.
- * - `LearnerSessions` has those of a learner's own clients.
- * - `UpgradeableSessions` adds local sessions to either of the two.
+ * The session tracker interface used by the rest of the server.
+ * - `SessionTracker` tracks and expires all sessions in the ensemble, on a leader or standalone server.
+ * - `LearnerSessions` tracks the sessions of a learner's own clients.
+ * - `UpgradeableSessions` adds local sessions to either of them.
  */
 export interface Sessions<Connection extends object> {
   readonly count: number;
@@ -58,19 +58,25 @@ export interface Sessions<Connection extends object> {
   create(id: bigint, timeoutMs: number, nowMs: number): Session<Connection>;
   get(id: bigint): Session<Connection> | undefined;
   touch(session: Session<Connection>, nowMs: number): boolean;
-  /** Keeps the session alive for at least `timeoutMs`. Returns false if it is closing or not expired here. */
+  /**
+   * Keeps the session alive for at least `timeoutMs`. Returns false if the session is closing or this server
+   * does not manage its expiry.
+   */
   extend(session: Session<Connection>, timeoutMs: number, nowMs: number): boolean;
   checkOwner(session: Session<Connection> | undefined, owner: object): ErrorCode;
   setOwner(session: Session<Connection> | undefined, owner: object): ErrorCode;
-  /** Notes that the session's connection is gone. The session lives on. */
+  /** Records that the session lost its connection. The session stays alive. */
   detached(session: Session<Connection>): void;
   remove(session: Session<Connection>): boolean;
   expireDue(nowMs: number, sink: ExpirySink<Connection>, countMax?: number): number;
   buckets(): ExpiryBucket<Session<Connection>>[];
 }
 
-/** Global sessions: those that the whole ensemble knows. A local session may join them. */
+/**
+ * Tracks global sessions, which are known to the entire ensemble. A local session can be upgraded to a global
+ * session.
+ */
 export interface GlobalSessions<Connection extends object> extends Sessions<Connection> {
-  /** Tracks a session that was local before, with its whole timeout from now. */
+  /** Starts tracking a formerly local session, with a full timeout starting at `nowMs`. */
   track(session: Session<Connection>, nowMs: number): void;
 }

@@ -1,12 +1,12 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 
 /**
- * The replicated part of the sessions: the timeout in ms by id, as createSession has logged it. Snapshots
- * contain it. A reconnect with another timeout does not change it.
+ * The replicated session state: a map from session ID to the timeout, in ms, that createSession logged. It is
+ * included in snapshots. Reconnecting with a different timeout does not change it.
  */
 export type SessionTimeouts = Map<bigint, number>;
 
-/** Applies a logged createSession or closeSession to the map. Other types do nothing. */
+/** Applies a logged createSession or closeSession to the map. Other transaction types are ignored. */
 export function applySessionTxn(
   timeouts: SessionTimeouts,
   type: number,
@@ -18,8 +18,8 @@ export function applySessionTxn(
 }
 
 /**
- * Returns the timeout of a session in ms: the client's wish, raised to the minimum, then cut to the maximum,
- * and not rounded. If the minimum exceeds the maximum, the maximum wins
+ * Returns the negotiated session timeout in ms: the requested value, clamped first to the minimum and then to
+ * the maximum, without rounding. If the minimum exceeds the maximum, the maximum wins
  * (ZooKeeperServer.processConnectRequest).
  */
 export function negotiateTimeout(

@@ -5,19 +5,19 @@ import type { SessionTimeouts } from "./sessionTimeouts.ts";
 import { Session, type ExpirySink, type GlobalSessions } from "./session.ts";
 
 /**
- * The sessions that this server expires (SessionTrackerImpl). Times are ms of the monotonic clock. A session
- * ends 0 to 1 tick after its timeout.
+ * Tracks the sessions that this server is responsible for expiring (SessionTrackerImpl). Times are in ms on
+ * the monotonic clock. A session expires at most one tick after its timeout.
  */
 export class SessionTracker<Connection extends object = object> implements GlobalSessions<Connection> {
   readonly #sessionById = new Map<bigint, Session<Connection>>();
   readonly #queue: ExpiryQueue<Session<Connection>>;
   readonly #isLocal: boolean;
-  /** Sessions of the bucket being expired that the sink has not received yet, in reverse order. */
+  /** Sessions in the bucket being expired that have not been passed to the sink yet, in reverse order. */
   #expiring: Session<Connection>[] = [];
 
   /**
-   * @param isLocal True if the sessions live on this server only.
-   * @param timeouts The sessions after a start. Each gets its whole timeout.
+   * @param isLocal True if the sessions exist only on this server.
+   * @param timeouts The sessions recovered at startup. Each starts with its full timeout.
    */
   constructor(tickTimeMs: number, nowMs: number, isLocal = false, timeouts: SessionTimeouts = new Map()) {
     this.#isLocal = isLocal;
@@ -37,7 +37,10 @@ export class SessionTracker<Connection extends object = object> implements Globa
     return this.#isLocal ? 0 : this.count;
   }
 
-  /** Tracks a session and starts its time. One that is already tracked only gets this time again. */
+  /**
+   * Starts tracking a session and starts its timeout. If the session is already tracked, only restarts the
+   * timeout.
+   */
   create(id: bigint, timeoutMs: number, nowMs: number): Session<Connection> {
     let session = this.#sessionById.get(id);
     if (session === undefined) {
@@ -57,14 +60,16 @@ export class SessionTracker<Connection extends object = object> implements Globa
     return this.#sessionById.get(id);
   }
 
-  /** Gives the session its whole timeout again. Does nothing and returns false if it is closing or gone. */
+  /**
+   * Restarts the session's timeout. Does nothing and returns false if the session is closing or not tracked.
+   */
   touch(session: Session<Connection>, nowMs: number): boolean {
     if (session.closing || session.expiryMs === notQueued) return false;
     this.#queue.update(session, session.timeoutMs, nowMs);
     return true;
   }
 
-  /** Unlike `touch`, this never brings the expiry forward, which would cut short a lease. */
+  /** Unlike `touch`, this never moves the expiry earlier, which would shorten a lease. */
   extend(session: Session<Connection>, timeoutMs: number, nowMs: number): boolean {
     if (session.closing || session.expiryMs === notQueued) return false;
     if (nowMs + timeoutMs >= session.expiryMs) this.#queue.update(session, timeoutMs, nowMs);
@@ -72,9 +77,9 @@ export class SessionTracker<Connection extends object = object> implements Globa
   }
 
   /**
-   * Tells whether a request that arrived through `owner` may act for the session. Returns OK, UNKNOWNSESSION,
-   * SESSIONEXPIRED if it is closing, or SESSIONMOVED if it is attached elsewhere. A session without an owner
-   * gets this one.
+   * Checks whether a request that arrived through `owner` may act on behalf of the session. Returns OK,
+   * UNKNOWNSESSION, SESSIONEXPIRED if the session is closing, or SESSIONMOVED if it has a different owner. A
+   * session without an owner is assigned to `owner`.
    */
   checkOwner(session: Session<Connection> | undefined, owner: object): ErrorCode {
     if (session === undefined || session.expiryMs === notQueued) return ErrorCode.UNKNOWNSESSION;
@@ -83,7 +88,10 @@ export class SessionTracker<Connection extends object = object> implements Globa
     return session.owner === owner ? ErrorCode.OK : ErrorCode.SESSIONMOVED;
   }
 
-  /** Attaches the session to another owner. Returns OK, or SESSIONEXPIRED if it is closing or gone. */
+  /**
+   * Transfers the session to a new owner. Returns OK, or SESSIONEXPIRED if the session is closing or not
+   * tracked.
+   */
   setOwner(session: Session<Connection> | undefined, owner: object): ErrorCode {
     if (session === undefined || session.closing || session.expiryMs === notQueued)
       return ErrorCode.SESSIONEXPIRED;
@@ -91,24 +99,25 @@ export class SessionTracker<Connection extends object = object> implements Globa
     return ErrorCode.OK;
   }
 
-  /** Does nothing: without its connection, the session keeps its time. */
+  /** Does nothing, because losing its connection does not change a session's expiry time. */
   detached(): void {}
 
-  /** Forgets a closed session; returns false if it is not tracked. */
+  /** Stops tracking a closed session. Returns false if it was not tracked. */
   remove(session: Session<Connection>): boolean {
     if (!this.#queue.remove(session)) return false;
     this.#sessionById.delete(session.id);
     return true;
   }
 
-  /** Time at which `expireDue` next has something to do; 0 if it already has. */
+  /** Time at which `expireDue` must next be called, or 0 if it already has sessions to expire. */
   get nextDueMs(): number {
     return this.#expiring.length > 0 ? 0 : this.#queue.nextDueMs;
   }
 
   /**
-   * Hands at most `countMax` sessions whose bucket is due to the sink, and returns their number. The whole
-   * bucket is marked as closing at once. So no touch can revive a session that waits for its turn.
+   * Passes up to `countMax` expired sessions to the sink and returns their number. All sessions in a bucket
+   * are marked as closing together, so that a touch cannot revive a session that is still waiting to be
+   * processed.
    */
   expireDue(nowMs: number, sink: ExpirySink<Connection>, countMax = Infinity): number {
     let count = 0;
@@ -123,8 +132,8 @@ export class SessionTracker<Connection extends object = object> implements Globa
   }
 
   /**
-   * Returns the "Session Sets" of the word `dump`: buckets in the order of time, including empty ones. The
-   * number beside them is `count`.
+   * Returns the "Session Sets" for the `dump` command: all buckets in chronological order, including empty
+   * ones. The total shown with them is `count`.
    */
   buckets(): ExpiryBucket<Session<Connection>>[] {
     return this.#queue.buckets();

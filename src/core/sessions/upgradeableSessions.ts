@@ -4,14 +4,15 @@ import type { ExpirySink, Session, GlobalSessions, Sessions } from "./session.ts
 import { SessionTracker } from "./sessionTracker.ts";
 
 /**
- * Sessions with localSessionsEnabled (UpgradeableSessionTracker of Apache). A new session is local: it lives
- * and expires on this server, and is in no log. If it needs an ephemeral node, it becomes a global session.
+ * The session tracker used with localSessionsEnabled (UpgradeableSessionTracker in ZooKeeper). A new session
+ * is local: it exists and expires only on this server and is never logged. It is upgraded to a global session
+ * when it creates an ephemeral node.
  */
 export class UpgradeableSessions<Connection extends object = object> implements Sessions<Connection> {
   readonly #global: GlobalSessions<Connection>;
   readonly #local: SessionTracker<Connection>;
 
-  /** @param global The sessions of a server without localSessionsEnabled. */
+  /** @param global The tracker for global sessions, which is the one used without localSessionsEnabled. */
   constructor(global: GlobalSessions<Connection>, tickTimeMs: number, nowMs: number) {
     this.#global = global;
     this.#local = new SessionTracker(tickTimeMs, nowMs, true);
@@ -43,13 +44,11 @@ export class UpgradeableSessions<Connection extends object = object> implements 
     return this.#local.create(id, timeoutMs, nowMs);
   }
 
-  /**
-   * Turns a local session into a global one, whose createSession must be proposed. The object stays the same.
-   */
+  /** Upgrades a local session to a global session in place. The caller must propose its createSession. */
   upgrade(session: Session<Connection>, nowMs: number): void {
     this.#local.remove(session);
     session.local = false;
-    // The leader starts the timeout when it receives the createSession, with the timeout that is logged.
+    // The leader starts the session's timer when it receives the createSession, using the logged timeout.
     session.confirmedMs = nowMs - Math.max(0, session.timeoutMs - session.createdTimeoutMs);
     this.#global.track(session, nowMs);
   }

@@ -1,9 +1,9 @@
 import { OpCodeTable } from "../opCodeTable.ts";
 import { SimpleCounter } from "./metric.ts";
 
-/** A kind of request, as `cons` and `mntr` show it. Several opcodes may share a counter. */
+/** A request type as reported by `cons` and `mntr`. Several opcodes may share a counter. */
 export class AnsweredOp {
-  /** Short name of the kind, which `cons` shows as `lop`. */
+  /** Short name of the request type, shown by `cons` as `lop`. */
   readonly lastOp: string;
   readonly counter: SimpleCounter;
 
@@ -13,10 +13,10 @@ export class AnsweredOp {
   }
 }
 
-/** The kinds of requests that a server answers (FinalRequestProcessor). */
+/** The request types that a server answers (FinalRequestProcessor). */
 export class AnsweredOps {
   /**
-   * Stands for requests that were refused before they ran: throttled, or turned into an error transaction.
+   * Represents requests that were rejected before execution, either by throttling or as an error transaction.
    */
   readonly refused = new AnsweredOp("NA", new SimpleCounter("refused"));
   readonly #ops: OpCodeTable<AnsweredOp>;
@@ -36,12 +36,14 @@ export class AnsweredOps {
     return counter;
   }
 
-  /** The counters of all kinds, in the order of their names, in which Apache makes them. */
+  /**
+   * The counters for all request types, sorted by name, which is the order in which ZooKeeper creates them.
+   */
   get counters(): SimpleCounter[] {
     return [...this.#counters.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Number of requests of all kinds that were carried out. */
+  /** Total number of executed requests across all types. */
   get total(): number {
     let total = 0;
     for (const counter of this.#counters.values()) total += counter.value;

@@ -1,8 +1,8 @@
-/** The release of Apache ZooKeeper that this server reports as its own. */
+/** The Apache ZooKeeper version that this server reports. */
 export const ZOOKEEPER_VERSION = "3.9.6";
 
 /**
- * The full version that this server reports, in Apache's words (Version.getFullVersion). Monitoring tools and
- * client recipes parse it.
+ * The full version string that this server reports, in ZooKeeper's format (Version.getFullVersion).
+ * Monitoring tools and client recipes parse it.
  */
 export const FULL_VERSION = `${ZOOKEEPER_VERSION}-a355171b081b5b60749db8f19cca1528b0df936f, built on 2026-09-03 19:29 UTC`;

@@ -2,14 +2,17 @@ import { roundedMean } from "./javaNumber.ts";
 import type { Metric, MonitorSink } from "./metric.ts";
 import { RecentValues } from "./recentQuantiles.ts";
 
-/** Count, sum, minimum and maximum of some values (AvgMinMaxCounter). Without values, all are 0. */
+/**
+ * Tracks the count, sum, minimum and maximum of a series of values (AvgMinMaxCounter). All are 0 until a
+ * value is added.
+ */
 export class AvgMinMaxCounter implements Metric {
   readonly name: string;
   count = 0;
   sum = 0;
   min = 0;
   max = 0;
-  /** For the quantiles of the Prometheus exporter. Null unless it is on. */
+  /** Recent values for the Prometheus exporter's quantiles. Null unless the exporter is enabled. */
   recent: RecentValues | null = null;
 
   constructor(name: string) {
@@ -51,7 +54,7 @@ export class AvgMinMaxCounter implements Metric {
     this.sum += value * (times - 1);
   }
 
-  /** Adds each whole number in [start, end). */
+  /** Adds each integer in [start, end). */
   addRange(start: number, end: number): void {
     if (start === end) return;
     this.add(start);
@@ -63,12 +66,12 @@ export class AvgMinMaxCounter implements Metric {
     this.sum += ((start + end - 1) / 2) * between;
   }
 
-  /** Mean of the values, rounded to 4 decimals; 0 without values. */
+  /** The mean, rounded to 4 decimal places, or 0 if there are no values. */
   get avg(): number {
     return roundedMean(this.sum, this.count);
   }
 
-  /** Forgets only the maximum, which then equals the minimum (AvgMinMaxCounter.resetMax). */
+  /** Resets only the maximum, by setting it to the minimum (AvgMinMaxCounter.resetMax). */
   resetMax(): void {
     this.max = this.min;
   }

@@ -1,32 +1,32 @@
 /**
- * What passes between the console and the stage of `zabra ensemble` or `zabra dev`, as JSON texts over the
- * WebSocket that `PagePlace.breaking` names. The page sends `BreakOrder`s. The stage sends a `StageState` at
- * first and after each change.
+ * The protocol between the console and the fault controller of `zabra ensemble` or `zabra dev`. Messages are
+ * sent as JSON over the WebSocket at `PagePlace.breaking`. The console sends `BreakOrder`s. The controller
+ * sends a `StageState` on connect and after each change.
  */
 export type BreakOrder =
   | { readonly do: MemberAct; readonly id: number }
-  /** The line between two members, in both directions. */
+  /** Partitions or restores the link between two members, in both directions. */
   | { readonly do: "cut" | "mend"; readonly id: number; readonly other: number };
 
 export const memberActs = ["stop", "start", "pause", "resume", "slow", "quicken"] as const;
 export type MemberAct = (typeof memberActs)[number];
 
-/** How long a slow disk takes for each sync of the log, in ms. */
+/** Duration of each log sync on a simulated slow disk, in ms. */
 export const slowDiskMs = 400;
 
-/** A member as the stage knows it. Ids begin with 1, also that of a lone server. */
+/** The fault controller's view of a member. IDs start at 1, even for a standalone server. */
 export interface StagedMember {
   readonly id: number;
   readonly state: "running" | "paused" | "stopped";
-  /** What it tells its clients. Null while it serves none. */
+  /** The role that the member reports to clients, or null while it is not serving. */
   readonly role: "leader" | "follower" | "standalone" | null;
   readonly isSlow: boolean;
-  /** The members to which its lines are cut. */
+  /** IDs of the members that this member is partitioned from. */
   readonly cutFrom: readonly number[];
 }
 
 export interface StageState {
   readonly members: readonly StagedMember[];
-  /** Why the last order of this page has failed. */
+  /** The reason that this console's last command failed. */
   readonly error?: string;
 }

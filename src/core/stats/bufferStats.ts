@@ -1,5 +1,5 @@
 /**
- * Sizes in bytes of the last, smallest and largest buffer of a kind (BufferStats); -1 before the first one.
+ * Tracks the last, minimum and maximum buffer size in bytes (BufferStats). All are -1 until a size is added.
  */
 export class BufferStats {
   last = -1;
@@ -18,7 +18,7 @@ export class BufferStats {
     this.max = -1;
   }
 
-  /** Returns `last/min/max`, as srvr prints the proposal sizes of a leader. */
+  /** Returns `last/min/max`, the format that srvr uses for a leader's proposal sizes. */
   text(): string {
     return `${this.last}/${this.min}/${this.max}`;
   }

@@ -1,29 +1,33 @@
 /**
- * Counters of one client connection (ServerCnxn), which `cons` shows. Times are ms of the monotonic clock.
- * Until the first request is answered, `lastOp` is `SESS` on a connection that has created its session. On
- * one that has renewed it, `lastOp` is null, which Apache prints as `lop=null`. After `crst` it is `NA`.
+ * Per-connection statistics shown by `cons` (ServerCnxn). Times are in ms on the monotonic clock. Until the
+ * first request is answered, `lastOp` is `SESS` if the connection created its session, and null if it resumed
+ * one, which ZooKeeper prints as `lop=null`. After `crst`, it is `NA`.
  */
 export class ConnectionStats {
   packetsReceived = 0;
   packetsSent = 0;
   lastOp: string | null = null;
-  /** Xid of the last real request. It is -1 after a reset, which is not shown. */
+  /** The xid of the last application request. After a reset it is -1, which is not displayed. */
   lastCxid = 0;
   lastZxid = 0n;
   lastResponseTimeMs = 0;
   lastLatencyMs = 0;
-  /** Stays 0 until the first `crst`, as in Apache, which starts it at 0 but resets it to "none yet". */
+  /**
+   * Stays 0 until the first `crst`. This matches ZooKeeper, which initializes it to 0 but resets it to a "no
+   * value" sentinel.
+   */
   #minLatencyMs = 0;
   maxLatencyMs = 0;
   #count = 0;
   #totalLatencyMs = 0;
 
   /**
-   * Counts an answered request: its xid, the server's zxid, its name in `AnsweredOp`, and its times of
-   * arrival and answer.
+   * Records an answered request, given its xid, the server's zxid, its `AnsweredOp` name, and its arrival and
+   * reply times.
    */
   updateForResponse(cxid: number, zxid: bigint, op: string, startMs: number, endMs: number): void {
-    // Pings and similar requests have negative xids. Operators look for the last request of the application.
+    // Pings and similar requests have negative xids. Skip them, because operators want the application's last
+    // request.
     if (cxid >= 0) this.lastCxid = cxid;
     this.lastZxid = zxid;
     this.lastOp = op;
@@ -40,12 +44,12 @@ export class ConnectionStats {
     return this.#minLatencyMs === Number.MAX_SAFE_INTEGER ? 0 : this.#minLatencyMs;
   }
 
-  /** Mean latency, cut to an integer as in Java's division of longs; 0 before the first request. */
+  /** Mean latency, truncated to an integer as by Java's long division, or 0 before the first request. */
   get avgLatencyMs(): number {
     return this.#count === 0 ? 0 : Math.trunc(this.#totalLatencyMs / this.#count);
   }
 
-  /** Does what `crst` does to every connection (ServerCnxn.resetStats). */
+  /** Resets the statistics, as `crst` does for every connection (ServerCnxn.resetStats). */
   reset(): void {
     this.packetsReceived = 0;
     this.packetsSent = 0;

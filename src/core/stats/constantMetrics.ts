@@ -2,29 +2,29 @@ import type { AvgMinMaxCounter } from "./avgMinMaxCounter.ts";
 import type { AvgMinMaxPercentileCounter } from "./percentileCounter.ts";
 import type { ServerMetrics } from "./serverMetrics.ts";
 
-/** What `constantMetrics` count, since somebody has last asked for the metrics. */
+/** Event counts for `constantMetrics`, accumulated since the metrics were last read. */
 export class StageCounts {
-  /** Requests on a learner, and on every other server. */
+  /** Requests handled by a learner (`forwarded`) and by any other server (`prepared`). */
   forwarded = 0;
   prepared = 0;
   endedSessions = 0;
   /** Transactions that were appended to the log. */
   logged = 0;
-  /** Reads on a member of an ensemble. */
+  /** Reads served by an ensemble member. */
   reads = 0;
-  /** Moments in which a member has applied commits. */
+  /** Commit rounds on an ensemble member. A round consists of all commits applied at the same timestamp. */
   rounds = 0;
-  /** Commits on a member: of writes that came through it, and of others. */
+  /** Commits on an ensemble member, split into local writes and writes from other servers. */
   ownCommits = 0;
   otherCommits = 0;
-  /** Packets that a follower has passed on to observers. */
+  /** Packets that a follower relayed to observers. */
   observedProposals = 0;
   observedCommits = 0;
 }
 
 /**
- * Returns the metrics of queues and stages that only Apache has, each with what it counts. All their values
- * are 0, and only the number of the values grows. spec/metrics.md#constants gives the reasons.
+ * Returns the metrics for queues and stages that exist only in ZooKeeper, each paired with the events it
+ * counts. Every sample is 0, so only the sample count grows. See spec/metrics.md#constants for the rationale.
  */
 export function constantMetrics({
   summaries,

@@ -1,7 +1,7 @@
 import { counterOf } from "../../../protocol/longs.ts";
 
 /**
- * Digest of the whole tree after the transaction `zxid`. The digest has 64 bits, which `hash` prints as a
+ * The digest of the entire tree after transaction `zxid`. The `hash` command prints the 64-bit digest as a
  * signed number.
  */
 export interface ZxidDigest {
@@ -10,15 +10,15 @@ export interface ZxidDigest {
   readonly digestVersion: number;
 }
 
-/** Most entries of the log (DataTree.DIGEST_LOG_LIMIT). */
+/** Maximum number of entries in the digest log (DataTree.DIGEST_LOG_LIMIT). */
 export const DIGEST_LOG_ENTRIES_MAX = 1024;
 /**
- * Zxids between two entries (DataTree.DIGEST_LOG_INTERVAL). All servers log the same zxids, so that their
- * logs can be compared.
+ * Number of zxids between entries (DataTree.DIGEST_LOG_INTERVAL). All servers log the same zxids so that
+ * their digest logs can be compared.
  */
 const intervalZxids = 128;
 
-/** Tells whether the digest after this transaction belongs into the log. */
+/** Returns whether the digest after this transaction should be added to the digest log. */
 export function isDigestDue(zxid: bigint): boolean {
   return counterOf(zxid) % intervalZxids === 0;
 }
@@ -27,7 +27,7 @@ export function isDigestDue(zxid: bigint): boolean {
 export class DigestLog {
   readonly #entries: ZxidDigest[] = [];
 
-  /** Takes the digest after a transaction, and keeps it if it is due. */
+  /** Records the digest after a transaction if an entry is due at that zxid. */
   offer(zxid: bigint, digest: bigint, digestVersion: number): void {
     if (!isDigestDue(zxid)) return;
     this.#entries.push({ zxid, digest, digestVersion });

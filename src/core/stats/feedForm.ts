@@ -11,103 +11,107 @@ import type {
 export type * from "./happeningForm.ts";
 
 /**
- * What passes between the console and its server over the WebSocket `/console/feed`, as JSON texts. The page
- * sends one `PageMessage` in each. The server sends an `Answer`, or, at most four times a second, a
- * `FeedEvent[]`.
+ * The protocol between the console and its server, sent as JSON over the `/console/feed` WebSocket. Each
+ * message from the console is one `PageMessage`. The server sends either an `Answer` or, at most four times
+ * per second, a `FeedEvent[]`.
  *
- * Times are milliseconds since 1970, zxids are written `0x100000002`, and session ids as `cons` writes them.
- * A member of an ensemble is named by its server id, a lone server by 0.
+ * Times are in milliseconds since 1970, zxids are formatted like `0x100000002`, and session IDs are formatted
+ * as in `cons`. An ensemble member is identified by its server ID, and a standalone server by 0.
  */
 export type PageMessage = FeedLogin | FeedVisit | AdminLogin | Ask;
 
 /**
- * The first message. It names the page's own ZooKeeper session on this server, with the password in hex. The
- * feed then shows paths that this session may read. The server closes the feed with code 1008 and a reason if
- * there is no such session, or once it has ended.
+ * The first message from the console. Identifies the console's ZooKeeper session on this server, with the
+ * session password in hex. The feed then includes the paths that this session may read. If the session does
+ * not exist, or when it ends, the server closes the feed with code 1008 and a reason.
  */
 export interface FeedLogin {
   readonly session: string;
   readonly password: string;
-  /** As in `AdminLogin`, if the page has one already. */
+  /** Admin credentials as in `AdminLogin`, if the console already has them. */
   readonly login?: string;
 }
 
 /**
- * The first message of a page without a session, since a server without a leader gives none. The feed shows
- * what a session without a login would see.
+ * The first message from a console that has no session, because a server without a leader cannot create one.
+ * The feed includes what an unauthenticated session could see.
  */
 export interface FeedVisit {
   readonly visit: true;
-  /** As in `AdminLogin`, if the page has one already. */
+  /** Admin credentials as in `AdminLogin`, if the console already has them. */
   readonly login?: string;
 }
 
 /**
- * The AdminServer's login, in the form of the header `Authorization`: `digest super:secret`. An `AccessEvent`
- * says whether it holds. The page may send it again.
+ * AdminServer credentials in the format of the `Authorization` header, for example `digest super:secret`. The
+ * server replies with an `AccessEvent` that reports whether they were accepted. The console may send this
+ * message more than once.
  */
 export interface AdminLogin {
   readonly login: string;
 }
 
-/** Questions. `ask` is a number that the page chooses and the answer repeats. */
+/** A query from the console. `ask` is a request ID that the console chooses and the response echoes. */
 export type Ask = AskSessions | AskSession | AskWatchers | AskConfiguration | AskFigures | AskTransactions;
 
-/** Open sessions by id: those from number `from` on (0 is the first), `count` of them and never above 200. */
+/**
+ * Lists open sessions, ordered by ID. Returns `count` sessions (at most 200), starting at the zero-based
+ * index `from`.
+ */
 export interface AskSessions {
   readonly ask: number;
   readonly what: "sessions";
   readonly from: number;
   readonly count: number;
-  /** A part of the id or of the address. Empty for all. */
+  /** A substring of the session ID or address. An empty string matches all sessions. */
   readonly filter: string;
-  /** Whether only those count that are connected to this server. */
+  /** Whether to include only sessions connected to this server. */
   readonly isHere?: boolean;
 }
 
-/** One session with its timeline. Also one of the last that have ended here. */
+/** Requests one session and its timeline. Also works for sessions that recently ended on this server. */
 export interface AskSession {
   readonly ask: number;
   readonly what: "session";
   readonly id: string;
 }
 
-/** Who watches a path on this server. */
+/** Lists the watchers of a path on this server. */
 export interface AskWatchers {
   readonly ask: number;
   readonly what: "watchers";
   readonly path: string;
 }
 
-/** The configuration in effect. */
+/** Requests the effective configuration. */
 export interface AskConfiguration {
   readonly ask: number;
   readonly what: "configuration";
 }
 
-/** The figures of the last hour. A page may ask for them once a second. */
+/** Requests the metrics for the last hour. A console may send this query once per second. */
 export interface AskFigures {
   readonly ask: number;
   readonly what: "figures";
 }
 
 /**
- * Transactions in a row, `count` of them and never above 100. They are the newest ones, unless one of
- * `until`, `after` and `at` is there. A page has at most four such questions open.
+ * Requests `count` consecutive transactions (at most 100). Returns the most recent transactions unless
+ * `until`, `after` or `at` is set. A console may have at most four of these queries outstanding.
  */
 export interface AskTransactions {
   readonly ask: number;
   readonly what: "transactions";
   readonly count: number;
-  /** The last ones up to this zxid. */
+  /** Return the last transactions up to this zxid. */
   readonly until?: string;
-  /** The first ones after this zxid. */
+  /** Return the first transactions after this zxid. */
   readonly after?: string;
-  /** The last ones up to this time. */
+  /** Return the last transactions up to this time. */
   readonly at?: number;
 }
 
-/** The answer to a question. `error` is a sentence for the reader. */
+/** The response to a query. `error` is a human-readable message. */
 export type Answer =
   | SessionsAnswer
   | SessionAnswer
@@ -119,7 +123,7 @@ export type Answer =
 
 export interface FiguresAnswer {
   readonly answer: number;
-  /** Oldest first. `agoMs` is the time since the end of each, which no change of a clock alters. */
+  /** Oldest first. `agoMs` is the time since the end of each sample and is not affected by clock changes. */
   readonly figures: readonly (FiguresEvent & { readonly agoMs: number })[];
 }
 
@@ -127,15 +131,15 @@ export interface TransactionsAnswer {
   readonly answer: number;
   /** Oldest first. */
   readonly txns: readonly TxnEvent[];
-  /** False if the server has no log on disk. The transactions are then the sample that it keeps in memory. */
+  /** False if the server has no log on disk. In that case the transactions come from its in-memory sample. */
   readonly hasLog: boolean;
-  /** False on a member that has had no leader since its start. It tells no paths then. */
+  /** False if the member has not had a leader since startup. In that case paths are omitted. */
   readonly knowsAcls: boolean;
 }
 
 export interface SessionsAnswer {
   readonly answer: number;
-  /** Sessions that match the filter; `total` counts all. */
+  /** Number of sessions that match the filter. `total` is the number of all sessions. */
   readonly matching: number;
   readonly total: number;
   readonly sessions: readonly SessionRow[];
@@ -144,27 +148,35 @@ export interface SessionsAnswer {
 export interface SessionAnswer {
   readonly answer: number;
   readonly session: SessionRow;
-  /** Oldest first. Only the last entries are kept. */
+  /** Oldest first. Only the most recent entries are retained. */
   readonly timeline: readonly SessionMoment[];
-  /** Since when this server notes what happens to sessions. It does so while a console is open. */
+  /**
+   * Time at which this server started recording session events. It records them only while a console is open.
+   */
   readonly notedSince: number;
-  /** Paths of its ephemeral nodes, as far as the page may read them; at most 100. `ephemerals` counts all. */
+  /**
+   * Up to 100 paths of the session's ephemeral nodes that the console may read. `ephemerals` is the total
+   * count.
+   */
   readonly ephemeralPaths: readonly string[];
 }
 
-/** A session as this server knows it. What only the member with its connection knows is missing elsewhere. */
+/**
+ * This server's view of a session. Connection details are only present on the member that the client is
+ * connected to.
+ */
 export interface SessionRow {
   readonly id: string;
-  /** `connected` to this server, `away` (on another member, or between two connections), or `ended`. */
+  /** `connected` to this server, `away` (connected to another member, or between connections), or `ended`. */
   readonly state: "connected" | "away" | "ended";
-  /** The other member through which it has spoken last. Only the leader knows it. */
+  /** ID of the other member through which the session was last active. Only known to the leader. */
   readonly via?: number;
   /** Address and port of the client, as in `cons`. */
   readonly address?: string;
-  /** 0 if nobody knows it any more. */
+  /** 0 if the timeout is no longer known. */
   readonly timeoutMs: number;
   readonly connectedAt?: number;
-  /** When this server last heard from it. */
+  /** Time at which this server last received data from the client. */
   readonly heardAt?: number;
   readonly received?: number;
   readonly sent?: number;
@@ -173,16 +185,16 @@ export interface SessionRow {
   readonly maxLatencyMs?: number;
   readonly ephemerals: number;
   readonly watches?: number;
-  /** Whether it is the page's own. */
+  /** Whether this is the console's own session. */
   readonly isOwn: boolean;
 }
 
-/** Something that happened to a session. */
+/** An event in a session's timeline. */
 export interface SessionMoment {
   readonly at: number;
   /**
-   * `silent`: nothing was heard for half of its timeout. `expired`: nothing was heard for all of it.
-   * `moved`: it has gone on to another member.
+   * `silent`: no activity for half of the session timeout. `expired`: no activity for the entire timeout.
+   * `moved`: the session moved to another member.
    */
   readonly event:
     | "created"
@@ -195,9 +207,9 @@ export interface SessionMoment {
     | "watchFired"
     | "closed"
     | "expired";
-  /** Of a watch, if the page may read it. */
+  /** The path of a watch event, if the console may read it. */
   readonly path?: string;
-  /** The reason, in words. */
+  /** A human-readable reason. */
   readonly why?: string;
 }
 
@@ -205,21 +217,22 @@ export interface WatchersAnswer {
   readonly answer: number;
   readonly path: string;
   /**
-   * At most 200, and only the page's own session if a login is needed. One session may wait in several ways.
+   * At most 200 entries. If admin credentials are required but missing, only the console's own session is
+   * listed. A session may have several kinds of watch on the path.
    */
   readonly watchers: readonly {
     readonly session: string;
     readonly address?: string;
-    /** What it waits for. `all` is a persistent watch, `below` one that is recursive. */
+    /** The kind of watch. `all` is a persistent watch, and `below` is a persistent recursive watch. */
     readonly waitsFor: "data" | "children" | "all" | "below";
   }[];
-  /** Number of sessions that watch, on this server. Nobody tells it those of the other members. */
+  /** Number of watching sessions on this server. Watches on other members are not visible to it. */
   readonly total: number;
 }
 
 export interface ConfigurationAnswer {
   readonly answer: number;
-  /** Secrets have the value `***`. */
+  /** Secret values are redacted as `***`. */
   readonly settings: readonly {
     readonly key: string;
     readonly value: string;
@@ -232,91 +245,111 @@ export interface ConfigurationAnswer {
 export type FeedEvent =
   AccessEvent | ServerEvent | VoteEvent | RoleEvent | TxnEvent | CountedEvent | FiguresEvent | MissedEvent;
 
-/** The first event, and the answer to each `AdminLogin`. */
+/** The first event on the feed. Also sent in response to each `AdminLogin`. */
 export interface AccessEvent {
   readonly kind: "access";
   /**
-   * Whether the feed shows sessions, transactions and configuration. `needed`: not without a login. `free`:
-   * the server is on the loopback alone, so that none is needed.
+   * Whether the feed includes sessions, transactions and configuration. `needed` means that they require
+   * admin credentials. `free` means that no credentials are required because the server only listens on
+   * loopback.
    */
   readonly login: "free" | "given" | "needed";
-  /** Why the last login does not hold. */
+  /** The reason that the last credentials were rejected. */
   readonly error?: string;
 }
 
-/** What a server is, and what it knows of the others. It comes first, after changes, and once a second. */
+/**
+ * The server's status and its view of the other members. Sent initially, after each change, and once per
+ * second.
+ */
 export interface ServerEvent {
   readonly kind: "server";
-  /** When the server said so. */
+  /** Time at which the server sent this event. */
   readonly at: number;
   readonly id: number;
   readonly role: MemberRole | "standalone" | "read-only";
   readonly version: string;
-  /** Null without a plain client port. */
+  /** Null if the server has no plaintext client port. */
   readonly clientPort: number | null;
-  /** Missing while the data are being loaded, as `zxid` is. */
+  /** Omitted, along with `zxid`, while data is being loaded. */
   readonly epoch?: number;
-  /** The last transaction that it has applied, with or without a leader. */
+  /** The last transaction that the server applied, whether or not it has a leader. */
   readonly zxid?: string;
-  /** By id. A lone server is its only member. */
+  /** Ordered by ID. A standalone server lists only itself. */
   readonly members: readonly Member[];
-  /** Missing while this server has a leader, and on a lone one. */
+  /** Omitted while this server has a leader, and on a standalone server. */
   readonly search?: LeaderSearch;
-  /** What else is not as it should be, in words for people. */
+  /** Human-readable descriptions of any other health problems. */
   readonly concerns: readonly string[];
-  /** Since when it keeps figures, votes and the steps of transactions: its start. */
+  /**
+   * Time since which the server has recorded metrics, votes and transaction steps, which is its start time.
+   */
   readonly keptSince?: number;
-  /** Present if `zabra observe` runs this server. */
+  /** Present if this server is run by `zabra observe`. */
   readonly guest?: GuestProof;
 }
 
-/** What an observer beside an ensemble has compared. */
+/** Verification results from an unlisted observer attached to an ensemble. */
 export interface GuestProof {
   readonly by: "digests" | "reads";
-  /** Transactions after which its tree had the leader's digest, and znodes that were equal to a voter's. */
+  /**
+   * Number of transactions after which its tree matched the leader's digest, and of znodes that matched a
+   * voter's copy.
+   */
   readonly compared: number;
-  /** Ids of the voters, one list for each tree that they have. Empty unless they differ among themselves. */
+  /** Voter IDs, grouped by identical trees. Empty unless the voters' trees have diverged. */
   readonly voterGroups: readonly (readonly number[])[];
 }
 
-/** How a member without a leader is in touch with the others. */
+/** Connectivity of a member that has no leader. */
 export interface LeaderSearch {
-  /** For how long it has served no writes. */
+  /** How long the member has been unable to serve writes. */
   readonly forMs: number;
-  /** Number of members that vote, this one included. */
+  /** Number of voters, including this member. */
   readonly voters: number;
-  /** Whether those that answer could elect a leader. */
+  /** Whether the reachable voters could elect a leader. */
   readonly isQuorum: boolean;
-  /** How many have to answer. Missing if groups or weights decide. */
+  /** Number of voters needed for a quorum. Omitted if the quorum is based on groups or weights. */
   readonly needed?: number;
-  /** Those that answer and do not vote, because their data is damaged or missing. Missing if none is. */
+  /**
+   * Reachable voters that cannot vote because their data is corrupt or missing. Omitted if there are none.
+   */
   readonly withoutData?: readonly number[];
-  /** The voters that do not answer, and for how long. */
+  /** The unresponsive voters, and how long each has been unresponsive. */
   readonly silent: readonly { readonly id: number; readonly forMs: number }[];
 }
 
-/** A member as one of them sees it. The leader sees the whole, the others only themselves and the leader. */
+/**
+ * One member's view of a member. The leader sees the entire ensemble; other members see only themselves and
+ * the leader.
+ */
 export interface Member {
   readonly id: number;
-  /** Where it speaks to the other members: `host:port`. Empty for a guest, which has no such port. */
+  /**
+   * The `host:port` used to communicate with other members. Empty for an unlisted observer, which has no such
+   * port.
+   */
   readonly address: string;
   readonly clientAddress?: string;
   readonly consoleUrl?: string;
   /**
-   * `gone`: the leader has no connection to it, or it does not answer in an election. `unknown`: this server
-   * cannot tell.
+   * `gone` means that the member is not connected to the leader or is not responding in an election.
+   * `unknown` means that this server cannot determine the role.
    */
   readonly role: MemberRole | "standalone" | "read-only" | "gone" | "unknown";
-  /** Present if it has no vote, also while nobody knows its role. */
+  /** Present if the member is not a voter, even while its role is unknown. */
   readonly isObserver?: true;
-  /** For how long nothing has come from it. Missing if it answers, or if this server does not know. */
+  /** How long the member has been unresponsive. Omitted if it is responsive or this server does not know. */
   readonly silentMs?: number;
-  /** Only in a member's own entry: its health check says that writes through it do not commit. */
+  /**
+   * Present if the member's health check reports that its writes are not committing. Only set in the server's
+   * own entry.
+   */
   readonly isStalled?: true;
   readonly epoch?: number;
-  /** The last transaction that is on its disk. */
+  /** The last transaction on the member's disk. */
   readonly zxid?: string;
-  /** How far it is behind the leader, in transactions and in time. */
+  /** How far the member lags behind the leader, in transactions and in time. */
   readonly behindTxns?: number;
   readonly behindMs?: number;
 }

@@ -1,71 +1,74 @@
-/* The events of `feedForm.ts` that tell what has happened, and that a server keeps for an hour. */
+/* The history events of the protocol in `feedForm.ts`. A server retains them for an hour. */
 
 export type MemberRole = "leader" | "follower" | "observer" | "looking";
 
-/** A vote that this server has sent or heard. */
+/** A vote that this server sent or received. */
 export interface VoteEvent {
   readonly kind: "vote";
   readonly at: number;
-  /** Who votes, and for whom. `for` is null if the voter supports nobody yet. */
+  /** The voter and its candidate. `for` is null if the voter has no candidate yet. */
   readonly from: number;
   readonly for: number | null;
   readonly round: number;
   /** Epoch and last zxid of the candidate. */
   readonly epoch: number;
   readonly zxid: string;
-  /** What the voter is. One that is not `looking` tells the result of the last election. */
+  /** The voter's state. A voter that is not `looking` reports the result of the last election. */
   readonly state: MemberRole;
-  /** Present if it happened before the page began to look. */
+  /** Present if the event occurred before the console connected. */
   readonly isPast?: true;
 }
 
-/** This server has a new role. */
+/** Reports that this server changed roles. */
 export interface RoleEvent {
   readonly kind: "role";
   readonly at: number;
   readonly id: number;
   readonly role: MemberRole | "standalone" | "read-only";
-  /** As it was then. */
+  /** The epoch at the time of the event. */
   readonly epoch: number;
-  /** Who led then. Missing if nobody did. */
+  /** The leader at the time of the event. Omitted if there was none. */
   readonly leader?: number;
-  /** Present if it happened before the page began to look. */
+  /** Present if the event occurred before the console connected. */
   readonly isPast?: true;
 }
 
 /**
- * A transaction, once it is committed. If that takes over a second, it comes before, and again with the same
- * zxid when it is committed. At most 20 a second are shown.
+ * Sent when a transaction commits. If committing takes more than a second, the event is sent early, and again
+ * with the same zxid on commit. At most 20 transactions per second are reported.
  */
 export interface TxnEvent {
   readonly kind: "txn";
-  /** When this server proposed it, or heard of it. */
+  /** Time at which this server proposed or received the transaction. */
   readonly at: number;
   readonly zxid: string;
   readonly type: TxnType;
-  /** Missing if the page may not read it, or if there is none. */
+  /** Omitted if the transaction has no path or the console may not read it. */
   readonly path?: string;
   /** The operations of a `multi`, at most 10. */
   readonly parts?: readonly { readonly type: TxnType; readonly path?: string }[];
   readonly session: string;
-  /** The member whose client has asked for it. It knows that itself, and so does the leader. */
+  /** The member whose client sent the request. Only known to that member and to the leader. */
   readonly via?: number;
   /** Size of the transaction. */
   readonly bytes: number;
-  /** Empty if this server is an observer, which hears of a transaction when all its steps are over. */
+  /** Empty on an observer, which learns about a transaction only after all of its steps are complete. */
   readonly steps: readonly TxnStep[];
-  /** Present if only the log on disk knows it. The log has no steps, and `at` is by the leader's clock. */
+  /**
+   * Present if the transaction was read from the log on disk. The log does not record steps, and `at` is
+   * based on the leader's clock.
+   */
   readonly isLogged?: true;
   /**
-   * The log does not tell who could read a znode that is gone. So such a path is missing, and this is the
-   * nearest znode above it, if the page may read that.
+   * The nearest ancestor of a deleted znode, if the console may read it. `path` is omitted in this case,
+   * because the log does not record who was allowed to read the znode.
    */
   readonly below?: string;
 }
 
 /**
- * As in Apache's transaction log. `error` is a refused write, which has a zxid, too. `unknown` is one that is
- * not committed yet.
+ * Transaction types as in ZooKeeper's transaction log. `error` is a rejected write, which also has a zxid.
+ * `unknown` is a transaction that is not committed yet.
  */
 export type TxnType =
   | "unknown"
@@ -83,35 +86,38 @@ export type TxnType =
   | "error";
 
 /**
- * A step of a transaction, in the order of time. `proposal`: the leader `id` sends it to all. `ack`: member
- * `id` has it on its disk. `commit`: the leader `id` has a quorum of acks and lets all apply it.
- * A member hears only its own ack; the leader hears all.
+ * One step of a transaction; steps are listed in chronological order. `proposal`: leader `id` broadcasts the
+ * transaction. `ack`: member `id` has it on disk. `commit`: leader `id` has a quorum of acks and instructs
+ * all members to apply it. The leader sees all acks; any other member sees only its own.
  */
 export interface TxnStep {
   readonly step: "proposal" | "ack" | "commit";
   readonly id: number;
-  /** Since `at`, with fractions. */
+  /** Fractional milliseconds since `at`. */
   readonly afterMs: number;
 }
 
-/** Transactions of the last second beyond those shown. */
+/** The number of transactions in the last second that were not reported individually. */
 export interface CountedEvent {
   readonly kind: "counted";
   readonly at: number;
   readonly txns: number;
 }
 
-/** Once a second. Rates and times are those of the last second; times are null if nothing was measured. */
+/**
+ * Metrics, sent once per second. Rates and latencies cover the last second. Latencies are null if nothing was
+ * measured.
+ */
 export interface FiguresEvent {
   readonly kind: "figures";
   readonly at: number;
-  /** The time before `at` that it tells of, if that is longer than a second. */
+  /** Length of the period ending at `at` that this event covers, if it is longer than a second. */
   readonly forMs?: number;
   readonly requestsPerSecond: number;
   readonly readsPerSecond: number;
   readonly writesPerSecond: number;
   readonly latencyMs: Quantiles | null;
-  /** How long the log takes to become durable. */
+  /** Time taken to sync the log to disk. */
   readonly fsyncMs: Quantiles | null;
   readonly sessions: number;
   readonly connections: number;
@@ -128,7 +134,7 @@ export interface Quantiles {
   readonly max: number;
 }
 
-/** The page has read too slowly, so the server has left out events. */
+/** Reports that the server dropped events because the console read them too slowly. */
 export interface MissedEvent {
   readonly kind: "missed";
   readonly at: number;

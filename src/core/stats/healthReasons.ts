@@ -1,9 +1,12 @@
 import type { Contact, LeadingContact, LearningContact, LookingContact } from "./quorumContact.ts";
 
-/** Ticks without an answer, or without progress, after which a server does not count as ready. */
+/** Number of ticks without a response or progress after which a server is considered not ready. */
 export const silentTicksMax = 2;
 
-/** Stable names of everything that operators should know of a server. Monitoring may depend on them. */
+/**
+ * Stable identifiers for the health conditions that a server reports to operators. Monitoring may depend on
+ * them.
+ */
 export type HealthCode =
   | "starting"
   | "loading"
@@ -22,11 +25,12 @@ export type HealthCode =
   | "ended";
 
 /**
- * What a code means for others:
- * - `out`: another server does better, so balancers and Kubernetes should take this one out of service.
- * - `stays`: a write may fail, but no other server is known to do better. Often all members have the same
- *   trouble at once. If all were out of service, nobody could even read, or delete something.
- * - `writes`: writes succeed. Only operators need to know.
+ * How each code affects readiness:
+ * - `out`: another server can serve clients better, so load balancers and Kubernetes should take this one out
+ *   of service.
+ * - `stays`: writes may fail, but no other server is known to be healthier. These problems often affect all
+ *   members at the same time, and taking them all out of service would also prevent reads and deletes.
+ * - `writes`: writes succeed, and the condition is only of interest to operators.
  */
 const effectByCode: Readonly<Record<HealthCode, "out" | "stays" | "writes">> = {
   starting: "out",
@@ -34,19 +38,21 @@ const effectByCode: Readonly<Record<HealthCode, "out" | "stays" | "writes">> = {
   damaged: "out",
   no_leader: "out",
   synchronising: "out",
-  // The leader may be cut off from others, who elect a new one.
+  // The leader may be partitioned from the other members, which then elect a new leader.
   no_quorum: "out",
-  // This server may be cut off. If the leader hangs instead, all look for a new one soon.
+  // This server may be partitioned. If the leader is hung instead, all members soon start an election.
   leader_silent: "out",
-  // The server is in touch with its leader and a quorum, so the whole ensemble is slow.
+  // The server can reach its leader and a quorum, so the entire ensemble is slow.
   not_committed: "stays",
-  // Writes are committed by the disks of the others. A standalone server has no others.
+  // Writes still commit through the other members' disks. A standalone server has no other members to fail
+  // over to.
   slow_disk: "stays",
   memory_short: "stays",
   read_only: "stays",
-  // A leader with leaderServes=no is like this for as long as it leads.
+  // A leader with leaderServes=no reports this for as long as it is the leader.
   clients_not_served: "writes",
-  // Clients with TLS get the same answer from members whose certificates are as old. Others are served.
+  // TLS clients would fail in the same way on members with equally old certificates. Other clients are still
+  // served.
   certificate_expired: "writes",
   stopping: "out",
   ended: "out",
@@ -55,36 +61,36 @@ const effectByCode: Readonly<Record<HealthCode, "out" | "stays" | "writes">> = {
 /** All codes. */
 export const healthCodes = Object.keys(effectByCode);
 
-/** Whether a server should serve clients, although there are these reasons for concern. */
+/** Returns whether a server with these health conditions should serve clients. */
 export function isReady(codes: readonly HealthCode[]): boolean {
-  // In read-only mode there is no leader. This mode exists to serve clients all the same.
+  // Read-only mode implies that there is no leader, but its purpose is to keep serving clients in that state.
   return codes.includes("read_only") || codes.every((code) => effectByCode[code] !== "out");
 }
 
-/** Whether a write would succeed now. */
+/** Returns whether a write would currently succeed. */
 export function takesWrites(codes: readonly HealthCode[]): boolean {
   return codes.every((code) => effectByCode[code] === "writes");
 }
 
-/** A reason for programs and for people. */
+/** A health condition, with a machine-readable code and a human-readable description. */
 export interface HealthReason {
   readonly code: HealthCode;
   readonly text: string;
 }
 
-/** State of a server from start to end. */
+/** The lifecycle state of a server. */
 export type LifeState = "starting" | "serving" | "stopping" | "failed" | "stopped";
 
-/** How far the data of a starting server is loaded. */
+/** Progress of loading data at startup. */
 export interface LoadProgress {
   readonly nodes: number;
-  /** About how many nodes the snapshot has; 0 if unknown. */
+  /** Estimated number of nodes in the snapshot, or 0 if unknown. */
   readonly expectedNodes: number;
   /** Number of transactions replayed after the snapshot. Null while the snapshot is being loaded. */
   readonly transactions: number | null;
 }
 
-/** Everything that health depends on. Times are ages in ms. */
+/** The inputs to the health check. Times are durations in ms. */
 export interface HealthFacts {
   readonly life: LifeState;
   readonly tickTimeMs: number;
@@ -92,9 +98,9 @@ export interface HealthFacts {
   readonly loading: LoadProgress | null;
   /** Null on a standalone server. */
   readonly contact: Contact | null;
-  /** Time for which the oldest write has waited for its commit; 0 if there is none. */
+  /** How long the oldest in-flight write has been waiting to commit, or 0 if there is none. */
   readonly uncommittedMs: number;
-  /** Duration so far of the oldest sync of the log that is not finished; 0 if there is none. */
+  /** How long the oldest pending log sync has been running, or 0 if there is none. */
   readonly syncingMs: number;
   /** See `MemoryLevel`. */
   readonly memory: "enough" | "short" | "full";
@@ -102,22 +108,22 @@ export interface HealthFacts {
   readonly isReadOnly: boolean;
   /** False for a leader with leaderServes=no. */
   readonly servesClients: boolean;
-  /** To whom this server shows a certificate that has expired. */
+  /** The parties to which this server presents an expired certificate. */
   readonly expiredFor: readonly CertificateUser[];
 }
 
 export const certificateUsers = ["clients", "other servers"] as const;
 
-/** Who checks a certificate of this server. */
+/** A party that verifies one of this server's certificates. */
 export type CertificateUser = (typeof certificateUsers)[number];
 
-/** Returns why the server does not work at all. Null if it works, with or without a leader. */
+/** Returns the reason that the server is not live, or null if it is running, with or without a leader. */
 export function whyNotLive(life: LifeState): HealthReason | null {
   if (life === "failed") return { code: "ended", text: "the server has failed and is exiting; see its log" };
   return life === "stopped" ? { code: "ended", text: "the server has ended" } : null;
 }
 
-/** Returns what is not as it should be, the most important reason first. */
+/** Returns the server's current health problems, most important first. */
 export function healthReasons(facts: HealthFacts): readonly HealthReason[] {
   const { life, loading, contact, tickTimeMs } = facts;
   const ended = whyNotLive(life);
@@ -174,7 +180,7 @@ function whyLeaderAlone(contact: LeadingContact, patienceMs: number): readonly H
 
 function whyLearnerAlone(contact: LearningContact, patienceMs: number): readonly HealthReason[] {
   const { state, isEstablished, forMs, masterSid, masterSilentMs, uncommittedMs } = contact;
-  // An observer may learn from a follower.
+  // An observer may be attached to a follower rather than to the leader.
   const master = `the ${state === "following" ? "leader" : "master"} (server ${masterSid})`;
   if (!isEstablished)
     return [{ code: "synchronising", text: `synchronizing with ${master} for ${seconds(forMs)}` }];
@@ -230,7 +236,7 @@ function named(sids: readonly bigint[]): string {
   return sids.length === 1 ? `server ${last}` : `servers ${sids.slice(0, -1).join(", ")} and ${last}`;
 }
 
-/** Returns a time for people: whole seconds from 10 s on, tenths below. */
+/** Formats a duration in seconds, with one decimal place below 10 s and as a whole number otherwise. */
 function seconds(ms: number): string {
   return `${ms < 10_000 ? Math.round(ms / 100) / 10 : Math.round(ms / 1000)} s`;
 }

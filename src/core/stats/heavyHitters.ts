@@ -1,15 +1,15 @@
-/** Bytes that count as much as one request when entries are compared by the load that they cause. */
+/** Number of bytes that are weighted the same as one request when ranking entries by load. */
 const bytesPerRequest = 4096;
 
-/** What a path or a client has caused: requests and bytes, as estimated from samples. */
+/** Request and byte counts for a path or a client, estimated from samples. */
 export class Tally {
   reads = 0;
   writes = 0;
-  /** Bytes of the replies to reads. */
+  /** Total size of read replies. */
   readBytes = 0;
-  /** Bytes of the requests of writes. */
+  /** Total size of write requests. */
   writtenBytes = 0;
-  /** Address of the client, in tallies by session. */
+  /** The client's address. Only set in per-session counts. */
   address: string | null = null;
 
   add(isWrite: boolean, requests: number, bytes: number): void {
@@ -28,21 +28,21 @@ export class Tally {
     this.address ??= other.address;
   }
 
-  /** Number by which entries are ranked: requests, and bytes in units of 4 KiB. */
+  /** The score used to rank entries: the number of requests plus the number of bytes in units of 4 KiB. */
   get load(): number {
     return this.reads + this.writes + (this.readBytes + this.writtenBytes) / bytesPerRequest;
   }
 }
 
 /**
- * Tallies of the keys that cause the most load, in bounded memory. If there are too many keys, the half with
- * the least load is forgotten. A key that begins again at 0 later is shown with less than it has caused.
+ * Tracks the keys that cause the most load, in bounded memory. When there are too many keys, the half with
+ * the lowest load is evicted. An evicted key that reappears restarts at 0, so its load is underreported.
  */
 export class HeavyHitters<Key> {
   readonly #keptMax: number;
   readonly #tallies = new Map<Key, Tally>();
 
-  /** @param keptMax Number of keys that a clean-up keeps. Up to twice as many are in memory. */
+  /** @param keptMax Number of keys retained after an eviction. Up to twice as many are held in memory. */
   constructor(keptMax: number) {
     this.#keptMax = keptMax;
   }
@@ -60,7 +60,7 @@ export class HeavyHitters<Key> {
     return tally;
   }
 
-  /** Returns the `count` entries with the most load, the first of them with the highest. */
+  /** Returns the `count` entries with the highest load, in descending order. */
   top(count: number): [key: Key, tally: Tally][] {
     return [...this.#tallies].sort(([, a], [, b]) => b.load - a.load).slice(0, count);
   }

@@ -1,13 +1,13 @@
 import type { FiguresEvent, Quantiles } from "./feedForm.ts";
 
-/** Returns the time before `at` that figures tell of, in ms. */
+/** Returns the length, in ms, of the period ending at `at` that a metrics sample covers. */
 export function spanOf({ forMs = 1000 }: Pick<FiguresEvent, "forMs">): number {
   return forMs;
 }
 
 /**
- * Joins figures with those that follow them. Rates are means. Times and waiting requests are those of the
- * worst second, so that a stall stays in sight. All else is as it was at the end.
+ * Merges two consecutive metrics samples. Rates are averaged. Latencies and outstanding requests take the
+ * value of the worst second, so that a stall remains visible. All other values come from the later sample.
  */
 export function joinFigures<Later extends FiguresEvent>(first: FiguresEvent, later: Later): Later {
   const forMs = spanOf(first) + spanOf(later);

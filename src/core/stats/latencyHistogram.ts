@@ -1,18 +1,18 @@
 import type { Clock } from "../clock.ts";
 
-/** Number of ticks in a millisecond. A tick of 10 µs is a whole number for the shortest bucket. */
+/** Number of ticks per millisecond. With a 10 µs tick, the smallest bucket bound is an integer. */
 export const ticksPerMs = 100;
 
-/** Ticks are counted up to this number, a power of two, and then from 0. It stands for three hours. */
+/** The tick counter wraps to 0 at this power of two, which corresponds to about three hours. */
 const ticksMax = 2 ** 30;
 
-/** Returns the present moment in ticks. */
+/** Returns the current time in ticks. */
 export function ticksOf({ exactMs, monotonicMs }: Clock): number {
-  // The operator truncates, and takes a tenth of the time of `%`.
+  // `&` truncates to an integer and is ten times as fast as `%`.
   return ((exactMs ?? monotonicMs) * ticksPerMs) & (ticksMax - 1);
 }
 
-/** Returns the time between two moments in ticks. */
+/** Returns the number of ticks between two timestamps. */
 export function ticksBetween(start: number, end: number): number {
   return (end - start) & (ticksMax - 1);
 }
@@ -24,12 +24,13 @@ const bounds: readonly number[] = [
 ];
 
 /**
- * Values up to this one have their bucket in a table of single ticks, and longer ones in one of coarse steps.
+ * Values up to `fineMax` are looked up in a table with one entry per tick. Larger values use a table with one
+ * entry per `coarseStep`.
  */
 const fineMax = 1000;
 const coarseStep = 500;
 
-/** The bucket of each latency. It is only made if latencies are measured. */
+/** Lookup table from latency to bucket. Only built if latencies are measured. */
 class BucketTable {
   readonly #fine = bucketsOf(fineMax + 1, 1);
   readonly #coarse = bucketsOf(1_000_000 / coarseStep + 1, coarseStep);
@@ -40,7 +41,7 @@ class BucketTable {
   }
 }
 
-/** Returns the buckets of 0, one step, two steps and so on. */
+/** Returns the bucket index for each of the first `count` multiples of `step`, starting at 0. */
 function bucketsOf(count: number, step: number): Uint8Array {
   const buckets = new Uint8Array(count);
   let bucket = 0;
@@ -51,7 +52,7 @@ function bucketsOf(count: number, step: number): Uint8Array {
   return buckets;
 }
 
-/** Latencies by bucket. Adding one costs a look into a table and an increment. */
+/** A latency histogram. Adding a value costs one table lookup and an increment. */
 export class LatencyHistogram {
   readonly #table: BucketTable;
   readonly #counts = new Float64Array(bounds.length + 1);
@@ -70,7 +71,9 @@ export class LatencyHistogram {
     return this.#ticks / ticksPerMs / 1000;
   }
 
-  /** The number of latencies up to each bound, and at last of all, for which the bound is Infinity. */
+  /**
+   * Cumulative counts for each upper bound. The last bucket has a bound of Infinity and counts all values.
+   */
   get buckets(): readonly (readonly [boundSeconds: number, count: number])[] {
     let total = 0;
     return Array.from(this.#counts, (count, i) => {
@@ -80,19 +83,20 @@ export class LatencyHistogram {
   }
 }
 
-/** Latencies that the Prometheus exporter shows under names of Zabra's own. */
+/** Latency histograms that the Prometheus exporter publishes under Zabra-specific names. */
 export class Latencies {
   readonly #table = new BucketTable();
-  /** From the arrival of a read to its reply. */
+  /** Time from the arrival of a read to its reply. */
   readonly read = new LatencyHistogram(this.#table);
-  /** The same for writes of this server's clients. */
+  /** Time from the arrival of a write from a local client to its reply. */
   readonly write = new LatencyHistogram(this.#table);
-  /** From a leader's proposal to the ACKs of a quorum. */
+  /** Time from a leader's proposal until a quorum has ACKed it. */
   readonly quorumAck = new LatencyHistogram(this.#table);
-  /** Syncs of the log. */
+  /** Duration of log syncs. */
   readonly fsync = new LatencyHistogram(this.#table);
   /**
-   * Number of reads that were answered in the input in which they came. The shell adds their times to `read`.
+   * Number of reads answered during the input in which they arrived. The I/O layer adds their latencies to
+   * `read`.
    */
   promptReadCount = 0;
 }

@@ -1,6 +1,6 @@
 /**
- * Takes the values of `mntr` one by one, in the order of its lines. The names have no prefix `zk_`. Integers
- * and doubles are separate, because Java prints a whole double as `1.0` and a long as `1`.
+ * Receives the `mntr` values one at a time, in output order. Names do not include the `zk_` prefix. Integers
+ * and doubles have separate methods because Java prints an integral double as `1.0` and a long as `1`.
  */
 export interface MonitorSink {
   text(name: string, value: string): void;
@@ -8,19 +8,22 @@ export interface MonitorSink {
   double(name: string, value: number): void;
 }
 
-/** Methods that all metrics share. None adds a value, because its arguments differ. */
+/**
+ * Methods common to all metrics. There is no method for adding a value, because its arguments differ by
+ * metric type.
+ */
 export interface Metric {
-  /** Passes the values to the sink, in the order of Apache's `values()`. */
+  /** Writes the values to the sink, in the same order as `values()` in ZooKeeper. */
   dump(sink: MonitorSink): void;
-  /** Returns to the state before the first value (`srst`). */
+  /** Resets the metric to its initial state (`srst`). */
   reset(): void;
-  /** Keeps recent values from now on, for the quantiles of the Prometheus exporter. Counters have none. */
+  /** Starts retaining recent values for the Prometheus exporter's quantiles. Has no effect on counters. */
   keepRecent(): void;
   /** See `RecentValues.age`. */
   age(): void;
 }
 
-/** A sum that only grows (SimpleCounter). Its value is a safe integer. */
+/** A monotonically increasing counter (SimpleCounter). Its value is a safe integer. */
 export class SimpleCounter implements Metric {
   readonly name: string;
   value = 0;

@@ -1,32 +1,34 @@
 import { inJavaMapOrder, stepsInJavaMapOrder } from "../java/javaMapOrder.ts";
 import type { Metric, MonitorSink } from "./metric.ts";
 
-/** A metric to which single numbers are added. */
+/** A metric that accepts one number at a time. */
 interface AddingMetric extends Metric {
   add(value: number): void;
 }
 
 /**
- * Most keys of one set. Values of further keys are not counted. A key is usually the name of a znode below
- * the root, and a client can create and delete any number of these.
+ * Maximum number of keys per set. Values for additional keys are dropped. A key is usually the name of a
+ * top-level znode, and a client can create and delete any number of those.
  */
 export const METRIC_KEYS_MAX = 100_000;
 
-/** Most keys of one set that have quantiles in the Prometheus exporter. They take some kilobytes each. */
+/**
+ * Maximum number of keys per set that have quantiles in the Prometheus exporter. Each takes a few kilobytes.
+ */
 export const recentKeysMax = 1000;
 
 /**
- * One metric for each key (SimpleCounterSet, AvgMinMaxCounterSet, AvgMinMaxPercentileCounterSet). The metric
- * of the key `rec` is named `rec_<name>`. As in Apache, a key stays for the life of the server, and `srst`
- * only sets its values to 0.
+ * A set of metrics, one per key (SimpleCounterSet, AvgMinMaxCounterSet, AvgMinMaxPercentileCounterSet). The
+ * metric for the key `rec` is named `rec_<name>`. As in ZooKeeper, keys are kept for the lifetime of the
+ * server, and `srst` only resets their values to 0.
  */
 export class MetricSet<M extends AddingMetric> implements Metric {
   readonly name: string;
-  /** A metric of the same kind, which stands for no key. */
+  /** A prototype metric of the same type that is not associated with any key. */
   readonly sample: M;
   readonly #create: (name: string) => M;
   readonly #metricByKey = new Map<string, M>();
-  /** Number of further keys whose recent values are kept. */
+  /** Number of additional keys that can still retain recent values. */
   #recentLeft = 0;
 
   constructor(name: string, create: (name: string) => M) {
@@ -43,7 +45,7 @@ export class MetricSet<M extends AddingMetric> implements Metric {
     this.of(key)?.add(value);
   }
 
-  /** Returns the metric of a key, or null if there are too many keys. */
+  /** Returns the metric for a key, creating it if necessary. Returns null if there are too many keys. */
   of(key: string): M | null {
     let metric = this.#metricByKey.get(key);
     if (metric === undefined) {
@@ -59,7 +61,7 @@ export class MetricSet<M extends AddingMetric> implements Metric {
     for (const metric of this.#metricByKey.values()) metric.reset();
   }
 
-  /** Must be called before the first key comes. */
+  /** Must be called before the first key is added. */
   keepRecent(): void {
     this.#recentLeft = recentKeysMax;
   }
@@ -68,12 +70,12 @@ export class MetricSet<M extends AddingMetric> implements Metric {
     for (const metric of this.#metricByKey.values()) metric.age();
   }
 
-  /** Yields each key with its metric. Keys that come meanwhile may be left out. */
+  /** Yields each key with its metric. Keys added during iteration may be skipped. */
   entries(): Iterable<readonly [key: string, metric: M]> {
     return this.#metricByKey;
   }
 
-  /** Yields the metrics in the order of their lines, with pauses. */
+  /** Yields the metrics in output order, interspersed with `undefined` where the caller may pause. */
   *inOrder(): Generator<M | undefined> {
     for (const key of stepsInJavaMapOrder(this.#metricByKey, "ConcurrentHashMap"))
       yield key === undefined ? undefined : this.#metricByKey.get(key);

@@ -3,12 +3,12 @@ import type { MonitorSink } from "./metric.ts";
 import type { QuotaGauges, ServerGauges, ServerView } from "./serverView.ts";
 import { FULL_VERSION } from "./apacheVersion.ts";
 
-/** Number of quota lines between two pauses. */
+/** Number of quota lines written between yield points. */
 const namespacesPerStep = 64;
 
 /**
- * Passes everything that `mntr` and the AdminServer's monitor command show to the sink. The order is that of
- * `mntr`. There are pauses, see `Steps`.
+ * Writes all values shown by `mntr` and the AdminServer's monitor command to the sink, in `mntr` order.
+ * Yields periodically so that the caller can pause; see `Steps`.
  */
 export function* dumpMonitor(view: ServerView, sink: MonitorSink): Generator<undefined> {
   sink.text("version", FULL_VERSION);
@@ -24,8 +24,8 @@ export function* dumpMonitor(view: ServerView, sink: MonitorSink): Generator<und
 }
 
 /**
- * Passes on the gauges, without those of quotas. Their order is that of Apache's hash map on a leader, which
- * has all of them. Other roles have only some.
+ * Writes the gauges, excluding quota gauges, to the sink. The order is that of ZooKeeper's hash map on a
+ * leader, which has every gauge. Other roles have a subset.
  */
 export function* dumpGauges(view: ServerView, sink: MonitorSink): Generator<undefined> {
   for (const gauges of view.gauges()) {

@@ -1,23 +1,24 @@
 import { AvgMinMaxCounter } from "./avgMinMaxCounter.ts";
 import type { Metric, MonitorSink } from "./metric.ts";
 
-/** Most values that percentiles are taken from (AvgMinMaxPercentileCounter's DEFAULT_SIZE). */
+/** Maximum number of samples used to compute percentiles (AvgMinMaxPercentileCounter's DEFAULT_SIZE). */
 export const RESERVOIR_VALUES_MAX = 4096;
 
 /**
- * Returns a random number in [0, 1), uniformly distributed. The shell provides it, because the core has no
- * random source.
+ * Returns a uniformly distributed random number in [0, 1). Provided by the I/O layer, because the core has no
+ * source of randomness.
  */
 export type RandomSource = () => number;
 
 /**
- * An AvgMinMaxCounter with percentiles. They come from a uniform sample of all values since the last reset.
+ * An AvgMinMaxCounter with percentiles, which are computed from a uniform sample of all values since the last
+ * reset.
  */
 export class AvgMinMaxPercentileCounter implements Metric {
   readonly name: string;
   readonly summary: AvgMinMaxCounter;
   #values: number[] = [];
-  /** Number of the next value that enters the sample, counted from 1. The values before it are skipped. */
+  /** One-based index of the next value to be sampled. Values before it are skipped. */
   #nextCount = 0;
   readonly #random: RandomSource;
 
@@ -44,7 +45,7 @@ export class AvgMinMaxPercentileCounter implements Metric {
     if (this.summary.count >= this.#nextCount) this.#sample(value, before);
   }
 
-  /** Updates the sample. All values after the first `before` are equal to `value`. */
+  /** Updates the reservoir for the newly added values. All values after the first `before` equal `value`. */
   #sample(value: number, before: number): void {
     const { count } = this.summary;
     for (let n = before; n < count && this.#values.length < RESERVOIR_VALUES_MAX; n++) {
@@ -59,9 +60,9 @@ export class AvgMinMaxPercentileCounter implements Metric {
   }
 
   /**
-   * Draws the number of the next value that enters the sample, after the first `count` values. The n-th value
-   * enters with the probability size / n, so that all values are equally likely. One random number gives the
-   * number of values to skip, so most values need none.
+   * Randomly chooses the index of the next value to sample after the first `count` values. The nth value is
+   * sampled with probability size / n, so all values are equally likely to be in the reservoir. A single
+   * random number determines how many values to skip, so most values do not need one.
    */
   #chooseBehind(count: number): void {
     const passedOver = Math.log(1 - this.#random()) / Math.log(1 - RESERVOIR_VALUES_MAX / (count + 1));
@@ -83,10 +84,11 @@ export class AvgMinMaxPercentileCounter implements Metric {
   }
 
   /**
-   * Returns the values at these quantiles, each in [0, 1], rounded to integers. Without values, all are 0.
+   * Returns the values at the given quantiles (each in [0, 1]), rounded to integers. Returns zeros if there
+   * are no values.
    */
   percentiles(quantiles: readonly number[]): number[] {
-    // An array that can hold only numbers is sorted ten times as fast.
+    // A typed array sorts ten times as fast as a regular array.
     const sorted = Float64Array.from(this.#values).sort();
     return quantiles.map((quantile) => Math.round(valueAt(sorted, quantile)));
   }
@@ -102,7 +104,8 @@ export class AvgMinMaxPercentileCounter implements Metric {
 }
 
 /**
- * Interpolates between the neighbours of rank quantile * (n + 1), as the metrics library's UniformSnapshot.
+ * Interpolates between the two values around rank quantile * (n + 1), like UniformSnapshot in the metrics
+ * library.
  */
 function valueAt(sorted: Float64Array, quantile: number): number {
   const last = sorted.length - 1;

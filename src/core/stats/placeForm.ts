@@ -1,23 +1,32 @@
-/** What the file `place.json` beside the console says: where the page runs. */
+/**
+ * The contents of `place.json`, which is served alongside the console and describes the environment it runs
+ * in.
+ */
 export interface PagePlace {
-  /** Whether all changes of znodes are refused. */
+  /** Whether all changes to znodes are rejected. */
   readonly isReadOnly: boolean;
-  /** Present if `zabra console` serves the page. There is no feed then. */
+  /** Present if the console is served by `zabra console`, in which case there is no feed. */
   readonly gateway?: GatewayPlace;
-  /** URL of the WebSocket that takes `BreakOrder`s. Only `zabra ensemble` and `zabra dev` have one. */
+  /**
+   * URL of the fault injection WebSocket, which accepts `BreakOrder`s. Only set by `zabra ensemble` and
+   * `zabra dev`.
+   */
   readonly breaking?: string;
 }
 
 /** The ensemble that `zabra console` shows at this address. */
 export interface GatewayPlace {
-  /** The connect strings of all ensembles. The page of the first one is `../1/`. */
+  /** The connect strings of all ensembles. The page for the first ensemble is at `../1/`. */
   readonly ensembles: readonly string[];
-  /** The connect string of this one. */
+  /** The connect string of this ensemble. */
   readonly name: string;
-  /** The znode that is shown as the root, or "" for the real one. */
+  /** The znode displayed as the root, or "" for the actual root. */
   readonly chroot: string;
-  /** Options of the page's session. */
+  /** Options for the console's session. */
   readonly session: { readonly sessionTimeoutMs: number; readonly readOnly: boolean };
-  /** Whom the command line logs each session in as, such as `digest:bob`. It has no passwords. */
+  /**
+   * The identities, such as `digest:bob`, that each session is authenticated as by the command-line options.
+   * Passwords are not included.
+   */
   readonly logins: readonly string[];
 }

@@ -1,44 +1,50 @@
 /**
- * How a member of an ensemble is in touch with the others at one moment. Times are ages in ms. `forMs` tells
- * for how long the member has served no clients.
+ * A member's current connectivity to the rest of the ensemble. Times are durations in ms. `forMs` is how long
+ * the member has not been serving clients.
  */
 export type Contact = LookingContact | LeadingContact | LearningContact;
 
-/** There is no leader, as far as this member knows. */
+/** Connectivity of a member that does not know of a leader. */
 export interface LookingContact {
   readonly state: "looking";
   readonly forMs: number;
-  /** Voters that have not been heard since then. */
+  /** Voters that have not responded since the member stopped serving clients. */
   readonly silent: readonly bigint[];
-  /** Other voters that answer and do not vote, because their data is damaged or missing. */
+  /** Other voters that are reachable but cannot vote because their data is corrupt or missing. */
   readonly withoutData?: readonly bigint[];
-  /** What this member waits for if its data is damaged. Null or absent if it is whole. */
+  /** What this member is waiting for if its data is corrupt. Null or omitted if its data is intact. */
   readonly damage?: string | null;
-  /** Why this member withholds its vote or its candidacy. Null or absent if it does not. */
+  /**
+   * The reason this member is withholding its vote or candidacy. Null or omitted if it is withholding
+   * neither.
+   */
   readonly waitReason?: string | null;
 }
 
-/** This member is elected. */
+/** Connectivity of the elected leader. */
 export interface LeadingContact {
   readonly state: "leading";
-  /** False until a quorum is up to date and clients are served. */
+  /** False until a quorum has synced and the leader is serving clients. */
   readonly isEstablished: boolean;
   readonly forMs: number;
-  /** Time since a quorum has answered, this member included. Infinity if too few followers are connected. */
+  /**
+   * Time since a quorum, including the leader itself, last responded. Infinity if too few followers are
+   * connected.
+   */
   readonly quorumSilentMs: number;
-  /** Voters that do not answer or, before the leader is established, are not up to date. */
+  /** Voters that are unresponsive or, before the leader is established, have not synced yet. */
   readonly silent: readonly bigint[];
 }
 
-/** This member learns from a leader, or from an observer master. */
+/** Connectivity of a learner that is attached to the leader or to an observer master. */
 export interface LearningContact {
   readonly state: "following" | "observing";
-  /** False until this member is up to date and serves clients. */
+  /** False until this member has synced and is serving clients. */
   readonly isEstablished: boolean;
   readonly forMs: number;
   readonly masterSid: bigint;
-  /** Time since anything has come from the master. */
+  /** Time since data was last received from the master. */
   readonly masterSilentMs: number;
-  /** Time for which the oldest proposal has waited for its commit; 0 if there is none. */
+  /** How long the oldest proposal has been waiting to commit, or 0 if there is none. */
   readonly uncommittedMs: number;
 }

@@ -1,26 +1,29 @@
-/** Values below this have a cell of their own. Above it, each cell covers at most a 32nd of its values. */
+/**
+ * Each value below this has its own bucket. Above it, a bucket's width is at most 1/32 of the values it
+ * holds.
+ */
 const exactMax = 128;
 const exactBits = 7;
 const cellBits = 5;
 const cellsPerOctave = 1 << cellBits;
 const valueMax = 0x7fffffff;
 
-/** Number of copies of the counts that are kept. The oldest one is taken off the present counts. */
+/** Number of past copies of the counts to retain. The oldest copy is subtracted from the current counts. */
 const copiesMax = 5;
 
 /**
- * Quantiles of recent values, as the Prometheus client for Java gives them (TimeWindowQuantiles): the oldest
- * values are forgotten by `age`, which is called at fixed intervals. Values are whole numbers from 0 on, in
- * ms or bytes. An added value costs one increment in an array.
+ * Computes quantiles over a sliding window, like the Prometheus Java client (TimeWindowQuantiles). `age` is
+ * called at fixed intervals to discard the oldest values. Values are nonnegative integers, in ms or bytes.
+ * Adding a value costs one array increment.
  */
 export class RecentValues {
-  /** Number of values since the beginning, by cell. It grows with the largest value. */
+  /** Cumulative number of values per bucket. The array grows to fit the largest value. */
   #counts = new Uint32Array(exactMax);
-  /** What `#counts` was at the last calls of `age`, oldest first. */
+  /** Copies of `#counts` from the most recent calls to `age`, oldest first. */
   readonly #copies: Uint32Array[] = [];
 
   add(value: number, times: number): void {
-    // Nearly all values are latencies of some milliseconds.
+    // Fast path: nearly all values are latencies of a few milliseconds.
     if (value >= 0 && value < exactMax) this.#counts[value | 0] += times;
     else this.#addLarge(value, times);
   }
@@ -37,13 +40,16 @@ export class RecentValues {
     this.#counts = counts;
   }
 
-  /** Forgets the values that were added before the fifth last call. */
+  /** Advances the window, discarding the values added before the fifth most recent call. */
   age(): void {
     this.#copies.push(this.#counts.slice());
     if (this.#copies.length > copiesMax) this.#copies.shift();
   }
 
-  /** Returns the values at these quantiles, which ascend. Without recent values all are NaN. */
+  /**
+   * Returns the values at the given quantiles, which must be in ascending order. Returns NaN for each if
+   * there are no recent values.
+   */
   quantiles(quantiles: readonly number[]): number[] {
     const past = this.#copies.length < copiesMax ? none : this.#copies[0];
     const recent = this.#counts.map((count, cell) => count - (past[cell] ?? 0));
@@ -68,7 +74,7 @@ function cellOf(value: number): number {
   return exactMax + (octave - exactBits) * cellsPerOctave + withinOctave;
 }
 
-/** Returns the middle of a cell's values. */
+/** Returns the midpoint of a bucket. */
 function valueOf(cell: number): number {
   if (cell < exactMax) return cell;
   const above = cell - exactMax;

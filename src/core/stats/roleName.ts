@@ -1,12 +1,12 @@
 import { PeerState } from "../../../protocol/records/election.ts";
 
-/** The state machines of a server, as far as they tell its role (`Machines`). */
+/** The subset of a server's state machines (`Machines`) needed to determine its role. */
 export interface Roles {
   readonly core: { readonly role: { readonly kind: string } } | null;
   readonly peer: { readonly state: PeerState } | null;
 }
 
-/** The role that operators read in logs, metrics and health checks. The words are those of `srvr`. */
+/** The role shown to operators in logs, metrics and health checks. The names match those used by `srvr`. */
 export type RoleName = "standalone" | "looking" | "leader" | "follower" | "observer" | "read-only";
 
 const names: Readonly<Record<PeerState, RoleName>> = {

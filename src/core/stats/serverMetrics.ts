@@ -6,10 +6,9 @@ import { Latencies } from "./latencyHistogram.ts";
 import { MetricSet } from "./metricSet.ts";
 import { AvgMinMaxPercentileCounter, type RandomSource } from "./percentileCounter.ts";
 
-// Each property is named as its metric, in camel case. The properties have the order of the lines of `mntr`.
-// The counters of `AnsweredOps` are put among them.
-// Apache keeps its metrics in hash maps, so this order depends only on the names
-// (golden/4lw/standalone/mntr.txt). Times are in ms.
+// Each property has the name of its metric in camel case. Properties are listed in `mntr` output order, and
+// the `AnsweredOps` counters are interleaved with them. ZooKeeper stores its metrics in hash maps, so this
+// order depends only on the names (golden/4lw/standalone/mntr.txt). Times are in ms.
 
 function createSummaries() {
   const summary = (name: string): AvgMinMaxCounter => new AvgMinMaxCounter(name);
@@ -64,8 +63,8 @@ function createSummaries() {
 }
 
 /**
- * Returns the counters of a server, with the names and in the order of `mntr`. `AnsweredOps` has those that
- * count requests by their kind.
+ * Creates a server's counters, with the names and order used by `mntr`. The counters for each request type
+ * are in `AnsweredOps`.
  */
 export function createCounters() {
   const counter = (name: string): SimpleCounter => new SimpleCounter(name);
@@ -160,8 +159,8 @@ function createPercentiles(random: RandomSource) {
 }
 
 /**
- * Returns the metrics that have a value for each key. The key is the name of a znode below the root, or a
- * server id in decimal for the metrics of learners.
+ * Creates the metrics that have one value per key. The key is the name of a top-level znode or, for learner
+ * metrics, a server ID in decimal.
  */
 function createSets(random: RandomSource) {
   const summarySet = (name: string) => new MetricSet(name, (each) => new AvgMinMaxCounter(each));
@@ -176,23 +175,23 @@ function createSets(random: RandomSource) {
   };
 }
 
-/** A metric with one value, or with one set of values. */
+/** A metric that is not split by key. */
 export type SingleMetric = SimpleCounter | AvgMinMaxCounter | AvgMinMaxPercentileCounter;
 
-/** Each metric that `ServerMetrics` has, alone or with one for each key. */
+/** Any metric in `ServerMetrics`: a single metric or a set with one metric per key. */
 export type AnyMetric = SingleMetric | MetricSet<SingleMetric>;
 
-/** Number of metrics without percentiles between two pauses. */
+/** Number of non-percentile metrics written between yield points. */
 const metricsPerStep = 64;
 
 /**
- * All metrics of a server except its gauges (ServerMetrics). They are properties, so that counting needs no
- * search by name: `metrics.counters.bytesReceivedCount.add(n)`. Each server has its own, because several may
- * run in one process.
+ * All of a server's metrics except the gauges (ServerMetrics). Metrics are plain properties, so updating one
+ * needs no lookup by name: `metrics.counters.bytesReceivedCount.add(n)`. Each server has its own instance,
+ * because several servers may run in one process.
  */
 export class ServerMetrics {
   readonly counters = createCounters();
-  /** Counts every answered request by its kind. */
+  /** Counts answered requests by type. */
   readonly ops = new AnsweredOps();
   readonly quotaExceededErrorPerNamespace = new MetricSet(
     "quota_exceeded_error_per_namespace",
@@ -202,8 +201,8 @@ export class ServerMetrics {
   readonly percentiles: ReturnType<typeof createPercentiles>;
   readonly sets: ReturnType<typeof createSets>;
   /**
-   * Called before the metrics are shown or reset. Some values are only passed to the metrics at this moment,
-   * which makes counting them cheap.
+   * Called before the metrics are read or reset. Some values are flushed to the metrics only at this point,
+   * which keeps counting them cheap.
    */
   beforeLook: (() => void) | null = null;
   readonly #inOrder: readonly AnyMetric[];
@@ -223,7 +222,7 @@ export class ServerMetrics {
     ];
   }
 
-  /** All metrics, after the values that were only counted have been passed to them. */
+  /** Flushes the accumulated counts and returns all metrics. */
   settled(): readonly AnyMetric[] {
     this.beforeLook?.();
     this.counters.opCountTotal.value = this.ops.total;
@@ -235,7 +234,7 @@ export class ServerMetrics {
     return this.#latencies;
   }
 
-  /** Prepares the metrics for the Prometheus exporter. Must be called before the first value comes. */
+  /** Prepares the metrics for the Prometheus exporter. Must be called before any value is recorded. */
   export(): void {
     this.#latencies = new Latencies();
     for (const metric of this.#inOrder) metric.keepRecent();
@@ -247,8 +246,8 @@ export class ServerMetrics {
   }
 
   /**
-   * Sets all values to 0 (`srst`). Does nothing if they are exported, since counters must not fall there
-   * (PrometheusMetricsProvider.resetAllValues).
+   * Resets all values to 0 (`srst`). Does nothing if the metrics are exported, because Prometheus counters
+   * must not decrease (PrometheusMetricsProvider.resetAllValues).
    */
   reset(): void {
     if (this.#latencies !== null) return;
@@ -256,14 +255,14 @@ export class ServerMetrics {
     for (const metric of this.#inOrder) metric.reset();
   }
 
-  /** Passes every value to the sink. The order is that of the lines of `mntr` after the gauges. */
+  /** Writes every value to the sink, in the order in which `mntr` prints them after the gauges. */
   dump(sink: MonitorSink): void {
     Array.from(this.dumpInSteps(sink));
   }
 
   /**
-   * Does the same with pauses. There may be a hundred thousand namespaces, and each percentile sorts
-   * thousands of values.
+   * Like `dump`, but yields periodically. There may be a hundred thousand namespaces, and each percentile
+   * metric sorts thousands of values.
    */
   *dumpInSteps(sink: MonitorSink): Generator<undefined> {
     let count = 0;

@@ -4,22 +4,24 @@ import { AvgMinMaxCounter } from "./avgMinMaxCounter.ts";
 import type { ServerMetrics } from "./serverMetrics.ts";
 
 /**
- * Request counters of one server (ServerStats). The fields are public, so that the code on a request's path
- * can change them directly. Values that other parts have, such as the zxid, connections and uptime, are in
- * `ServerView`.
+ * A server's request statistics (ServerStats). The fields are public so that the request path can update them
+ * directly. Values owned by other components, such as the zxid, connections and uptime, are in `ServerView`.
  */
 export class ServerStats {
   packetsReceived = 0;
   packetsSent = 0;
   /** Number of log syncs that took longer than `fsync.warningthresholdms`. */
   fsyncThresholdExceedCount = 0;
-  /** Connections without TLS so far, from other machines and from this one. */
+  /** Total number of non-TLS connections accepted from remote hosts and from the local host. */
   nonMtlsRemoteConnCount = 0;
   nonMtlsLocalConnCount = 0;
   authFailedCount = 0;
-  /** Time from the reading of a request to its reply in ms, over all connections. */
+  /** Time from reading a request to replying to it, in ms, across all connections. */
   readonly requestLatency = new AvgMinMaxCounter("request_latency");
-  /** Sizes of replies and events to clients, in bytes, without the length in front and ConnectResponses. */
+  /**
+   * Sizes of replies and events sent to clients, in bytes. Excludes the length prefix, and ignores
+   * ConnectResponses.
+   */
   readonly clientResponseStats = new BufferStats();
   readonly #metrics: ServerMetrics;
 
@@ -27,25 +29,28 @@ export class ServerStats {
     this.#metrics = metrics;
   }
 
-  /** Counts a packet that has arrived. */
+  /** Counts a received packet. */
   received(connection: ConnectionStats): void {
     this.packetsReceived++;
     connection.packetsReceived++;
   }
 
-  /** Counts packets that are sent. */
+  /** Counts sent packets. */
   sent(connection: ConnectionStats, packets = 1): void {
     this.packetsSent += packets;
     connection.packetsSent += packets;
   }
 
-  /** Counts a reply or an event of `bytes` bytes, without the length in front (ServerCnxn.serialize). */
+  /** Counts a reply or event of `bytes` bytes, excluding the length prefix (ServerCnxn.serialize). */
   sentRecord(connection: ConnectionStats, bytes: number): void {
     this.sent(connection);
     this.clientResponseStats.add(bytes);
   }
 
-  /** Counts an answered request. A negative latency, as after a change of the clock, is left out. */
+  /**
+   * Records the latency of an answered request. A negative latency, for example after a clock change, is
+   * ignored.
+   */
   updateLatency(latencyMs: number, isWrite: boolean): void {
     if (latencyMs < 0) return;
     this.requestLatency.add(latencyMs);
@@ -54,7 +59,8 @@ export class ServerStats {
   }
 
   /**
-   * Does what `srst` does. The counts of connections, failed logins and slow syncs stay (ServerStats.reset).
+   * Implements `srst`. The counts of connections, authentication failures and slow syncs are not reset
+   * (ServerStats.reset).
    */
   reset(): void {
     this.requestLatency.reset();

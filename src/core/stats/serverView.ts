@@ -7,45 +7,52 @@ import type { ServerMetrics } from "./serverMetrics.ts";
 import type { ServerStats } from "./serverStats.ts";
 import type { TrafficView } from "./trafficSampling.ts";
 
-/** Name of a serving server's mode (ServerStats.Provider.getState). */
+/** The mode of a server that is serving requests (ServerStats.Provider.getState). */
 export type ServerMode = "standalone" | "leader" | "follower" | "observer" | "read-only";
 
-/** An open client connection. One that has only sent a four-letter word counts, too. */
+/** An open client connection, including one that has only sent a four-letter command. */
 export interface ConnectionView {
   /**
-   * Address of the client as text, without `/`: IPv4, also if mapped to IPv6, or IPv6 in Java's eight groups.
+   * The client's address, without a leading `/`. IPv4 and IPv4-mapped addresses are formatted as IPv4, and
+   * IPv6 addresses in Java's eight-group format.
    */
   readonly remoteAddress: string;
   readonly remotePort: number;
-  /** Whether the client came in by secureClientPort. */
+  /** Whether the client connected through secureClientPort. */
   readonly onSecurePort: boolean;
-  /** Interest, as NIO counts it: 1 reads, 4 writes, 5 both, 0 neither. 0 for the connection that asks. */
+  /**
+   * The NIO interest set: 1 for read, 4 for write, 5 for both, 0 for neither. Always 0 for the connection
+   * that sent the command.
+   */
   readonly interestOps: number;
   /** Number of requests that were read and not yet answered. */
   readonly outstandingRequests: number;
   /** 0 before the handshake. */
   readonly sessionId: bigint;
   readonly sessionTimeoutMs: number;
-  /** Time of the connect, in ms since 1970. */
+  /** Time at which the connection was established, in ms since 1970. */
   readonly establishedMs: number;
   readonly stats: ConnectionStats;
 }
 
-/** A list that may make its elements while they are read. */
+/** A list whose elements may be generated lazily during iteration. */
 export interface Listed<T> extends Iterable<T> {
   readonly length: number;
 }
 
-/** Members that expire at the same tick. */
+/** A group of elements that expire on the same tick. */
 export interface ExpiryBucket<T> {
-  /** In ms since 1970. */
+  /** Expiry time in ms since 1970. */
   readonly timeMs: number;
-  /** The same time in ms of the monotonic clock, which is a multiple of the tick time. */
+  /** Expiry time in ms on the monotonic clock. Always a multiple of the tick time. */
   readonly dueMs: number;
   readonly members: Listed<T>;
 }
 
-/** An expiry queue: its buckets, soonest first and with empty ones, and the number of its members. */
+/**
+ * A view of an expiry queue: its buckets in expiry order, including empty ones, and its total number of
+ * elements.
+ */
 export interface ExpiryView<T> {
   readonly buckets: readonly ExpiryBucket<T>[];
   readonly memberCount: number;
@@ -53,40 +60,46 @@ export interface ExpiryView<T> {
 
 /** The sessions that this server tracks. */
 export interface SessionsView {
-  /** Local sessions; null if they are off. */
+  /** Local sessions, or null if they are disabled. */
   readonly local: ExpiryView<bigint> | null;
   /**
-   * Global sessions. A server that expires them (standalone, leader) has their expiry, and a learner their
+   * Global sessions. A leader or standalone server reports their expiry queue, and a learner reports their
    * timeouts in ms.
    */
   readonly global: ExpiryView<bigint> | { readonly timeoutMsBySession: ReadonlyMap<bigint, number> };
 }
 
-/** The watches on data and existence. Like Apache's words, this leaves out the watches on children. */
+/** Data and exist watches. Child watches are omitted, as in ZooKeeper's four-letter commands. */
 export interface WatchesView {
-  /** Watched paths in the order of Apache's map, each with the sessions that watch it. */
+  /** Watched paths in ZooKeeper's map iteration order, each with the sessions that watch it. */
   readonly sessionsByPath: Steps<readonly [path: string, sessionIds: Iterable<bigint>]>;
-  /** Watched paths of each connection, in the same order. Connections of one session have an entry each. */
+  /**
+   * The watched paths of each connection, in the same order. A session with several connections has one entry
+   * per connection.
+   */
   readonly pathsBySession: Iterable<{ readonly sessionId: bigint; readonly paths: Steps<string> }>;
 }
 
-/** Ephemeral nodes by the session that owns them. A session without any may be missing. */
+/** Ephemeral nodes grouped by owning session. Sessions without ephemeral nodes may be omitted. */
 export interface EphemeralsView {
-  /** Number of sessions that own at least one. */
+  /** Number of sessions that own at least one ephemeral node. */
   readonly size: number;
   keys(): Iterable<bigint>;
-  /** Returns the session's paths in the order of Apache's set, or undefined if it has lost them meanwhile. */
+  /**
+   * Returns the session's paths in ZooKeeper's set iteration order, or undefined if they have since been
+   * deleted.
+   */
   get(sessionId: bigint): Steps<string> | undefined;
 }
 
-/** Totals of the same watches. */
+/** Totals for the watches in `WatchesView`. */
 export interface WatchCounts {
   readonly connections: number;
   readonly paths: number;
   readonly watches: number;
 }
 
-/** Lines that a member of an ensemble adds to `conf` (QuorumZooKeeperServer.dumpConf). */
+/** The additional `conf` lines for an ensemble member (QuorumZooKeeperServer.dumpConf). */
 export interface QuorumConf {
   readonly initLimit: number;
   readonly syncLimit: number;
@@ -97,15 +110,15 @@ export interface QuorumConf {
   /** 0 for a participant, 1 for an observer. */
   readonly peerType: number;
   /**
-   * Text of the quorum verifier: lines `server.N=…`, and at last `version=…` without a line end. Null in
-   * read-only mode.
+   * The serialized quorum verifier: `server.N=…` lines followed by `version=…`, with no trailing newline.
+   * Null in read-only mode.
    */
   readonly membership: string | null;
 }
 
 /**
- * Settings in effect, as `conf` shows them. Ports and limits are -1 where Apache has -1. Folders are absolute
- * paths.
+ * The effective settings, as shown by `conf`. Ports and limits are -1 wherever ZooKeeper reports -1.
+ * Directories are absolute paths.
  */
 export interface ServerConf {
   readonly clientPort: number;
@@ -121,41 +134,41 @@ export interface ServerConf {
   readonly quorum: QuorumConf | null;
 }
 
-/** An observer that learns from this server, as the AdminServer shows it. */
+/** An observer attached to this server, as shown by the AdminServer. */
 export interface ObserverView {
   /** Address and port. */
   readonly remote: string;
   readonly sid: bigint;
-  /** Time of the connect, in ms since 1970. */
+  /** Time at which the connection was established, in ms since 1970. */
   readonly establishedMs: number;
-  /** Packets that are not written to the connection yet, and their size in bytes. */
+  /** Number of packets not yet written to the connection, and their total size in bytes. */
   readonly queuedPackets: number;
   readonly queuedBytes: number;
   readonly packetsReceived: number;
   readonly packetsSent: number;
   readonly requests: number;
-  /** -1 if it was sent none. */
+  /** The last zxid sent to the observer, or -1 if none was sent. */
   readonly lastZxid: bigint;
 }
 
 /** The ensemble as one of its members sees it. */
 export interface EnsembleView {
   readonly sid: bigint;
-  /** The server that this one learns from, or itself if it leads. Null if there is none. */
+  /** The server that this server syncs from, or this server if it is the leader. Null if there is none. */
   readonly leader: QuorumServer | null;
   /** This server. Null if it is not in the configuration. */
   readonly self: QuorumServer | null;
-  /** Where this server listens for clients. Null if it has no plain client port. */
+  /** The address on which this server listens for clients. Null if it has no plaintext client port. */
   readonly clientAddress: ClientAddress | null;
-  /** The voters of the configuration in force, in the order of Apache's map. */
+  /** The voters in the active configuration, in ZooKeeper's map iteration order. */
   readonly voters: readonly QuorumServer[];
-  /** Synchronised observers that learn from this server. Null if it accepts none. */
+  /** The synced observers attached to this server. Null if it does not accept observers. */
   readonly observers: readonly ObserverView[] | null;
-  /** Resets the counts of the observers' connections. */
+  /** Resets the statistics of the observer connections. */
   resetObserverStats(): void;
 }
 
-/** Gauges of `mntr`, which are collected when they are asked for. */
+/** The `mntr` gauges, which are collected on demand. */
 export interface ServerGauges {
   readonly ephemeralsCount: number;
   readonly globalSessions: number;
@@ -163,13 +176,16 @@ export interface ServerGauges {
   readonly connectionDropProbability: number;
   readonly watchCount: number;
   readonly approximateDataSize: number;
-  /** -1 if the operating system does not tell. */
+  /** -1 if the operating system does not report it. */
   readonly openFileDescriptorCount: number;
   readonly maxFileDescriptorCount: number;
   readonly outstandingTlsHandshake: number;
 }
 
-/** Gauges of a member of an ensemble. A null gauge, such as that of another role, has no line. */
+/**
+ * Gauges for an ensemble member. A null gauge, such as one that belongs to another role, is omitted from the
+ * output.
+ */
 export interface QuorumGauges {
   readonly quorumSize: number;
   readonly syncedObservers: number | null;
@@ -186,8 +202,8 @@ export interface LeaderGauges {
 }
 
 /**
- * Quotas by the name of a znode below the root, for those that have one (QuotaMetricsUtils). A limit of -1
- * means none.
+ * Quotas keyed by top-level znode name, for the znodes that have a quota (QuotaMetricsUtils). A limit of -1
+ * means unlimited.
  */
 export interface QuotaGauges {
   readonly countLimits: ReadonlyMap<string, bigint>;
@@ -197,13 +213,13 @@ export interface QuotaGauges {
 }
 
 /**
- * Everything that operators may see of a server, for the four-letter words and the AdminServer. Properties
- * cost nothing, and methods collect their result when they are called. While `mode` is null, nothing else may
- * be asked for.
+ * The server state exposed to operators through the four-letter commands and the AdminServer. Properties are
+ * cheap to read, whereas methods compute their result on each call. While `mode` is null, no other member may
+ * be accessed.
  *
- * Long lists are made while they are read. Clients may be served between any two elements of `Steps` and
- * other iterables. Elements that disappear meanwhile are left out or shown once more. They never cause an
- * error.
+ * Long lists are generated lazily, and clients may be served between any two elements of `Steps` and other
+ * iterables. An element that is removed during iteration is either omitted or still reported, but never
+ * causes an error.
  */
 export interface ServerView {
   /** Null while the server is not serving requests. */
@@ -214,13 +230,13 @@ export interface ServerView {
   readonly uptimeMs: number;
   readonly nodeCount: number;
   readonly outstandingRequests: number;
-  /** Number of connections, including the one that asks. */
+  /** Number of connections, including the one that sent the command. */
   readonly connectionCount: number;
   /** Sizes of a leader's proposals; null in every other role. */
   readonly proposalStats: BufferStats | null;
-  /** State for people, such as `leading - broadcast`; null on a standalone server. */
+  /** Human-readable peer state, such as `leading - broadcast`. Null on a standalone server. */
   readonly peerState: string | null;
-  /** Server id of the observer's master; null in every other role. */
+  /** Server ID of this observer's master, or null in any other role. */
   readonly observerMasterId: number | null;
   readonly digestLog: readonly ZxidDigest[];
   connections(): Iterable<ConnectionView>;
@@ -230,21 +246,22 @@ export interface ServerView {
   watches(): WatchesView;
   watchCounts(): WatchCounts;
   conf(): ServerConf;
-  /** Null on a standalone server, and in read-only mode. */
+  /** Null on a standalone server or in read-only mode. */
   ensemble(): EnsembleView | null;
-  /** Zxid of the last snapshot that was loaded or written completely. Null if there is none. */
+  /** The zxid of the last snapshot that was fully loaded or written, or null if there is none. */
   readonly lastSnapshotZxid: bigint | null;
   /**
-   * Total size of the files in the snapshots' version-2 folder, in bytes. Preallocated files count in full.
-   * `logDirSize` is that of the logs' folder, and equal if both are one folder.
+   * Returns the total size, in bytes, of the files in the version-2 snapshot directory. Preallocated files
+   * count in full. `logDirSize` does the same for the log directory, and returns the same value if the two
+   * directories are the same.
    */
   dataDirSize(): number;
   logDirSize(): number;
-  /** Yields one element, after any pauses. So does `quotaGauges`. */
+  /** Yields a single element, possibly preceded by yield points. The same applies to `quotaGauges`. */
   gauges(): Steps<ServerGauges>;
   quorumGauges(): QuorumGauges | null;
   quotaGauges(): Steps<QuotaGauges>;
-  /** Sums up which paths and which clients caused the load of the last minutes. */
+  /** Summarizes the paths and clients that caused the load in the last few minutes. */
   traffic(): TrafficView;
   /** Resets the counters of every open connection (`crst`). */
   resetConnectionStats(): void;

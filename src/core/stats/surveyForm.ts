@@ -1,45 +1,53 @@
 /**
- * What `zabra console` finds out about an ensemble, as the file `servers.json` beside the page has it. Times
- * are milliseconds since 1970.
+ * The result of probing an ensemble with `zabra console`, served as `servers.json` alongside the console.
+ * Times are in milliseconds since 1970.
  */
 export interface Survey {
   readonly at: number;
-  /** Those of the command line, then the other members of /zookeeper/config. */
+  /** The servers given on the command line, followed by the other members listed in /zookeeper/config. */
   readonly servers: readonly SurveyedServer[];
-  /** The lines `server.N=…` of /zookeeper/config as a session has read them last. Empty if none could. */
+  /**
+   * The `server.N=…` lines from the last successful read of /zookeeper/config. Empty if no session could read
+   * it.
+   */
   readonly members: readonly string[];
-  /** Number of members that vote, and how many of them a leader needs. Missing if that is not known. */
+  /** Number of voters, and how many of them are needed for a quorum. Omitted if unknown. */
   readonly voters?: number;
   readonly needed?: number;
-  /** When it was first seen that no server takes writes. Missing while one does. */
+  /**
+   * Time at which a probe first found that no server accepts writes. Omitted while any server accepts writes.
+   */
   readonly leaderlessAt?: number;
-  /** Why the last attempt of a page has got no session. Missing if it has got one. */
+  /** The reason that the console's last attempt to open a session failed. Omitted if it succeeded. */
   readonly refusal?: string;
 }
 
 export interface SurveyedServer {
-  /** `host:port` for clients. */
+  /** The client address as `host:port`. */
   readonly address: string;
-  /** Its server id. Missing if nothing tells which member it is. */
+  /** The server ID. Omitted if the server cannot be matched to a member. */
   readonly id?: string;
-  /** `looking`: it answers, and serves no clients. `unknown`: it answers, and does not tell its role. */
+  /**
+   * `looking` means that the server responds but is not serving clients. `unknown` means that it responds but
+   * does not report its role.
+   */
   readonly role:
     "leader" | "follower" | "observer" | "standalone" | "read-only" | "looking" | "unknown" | "gone";
-  /** Present if /zookeeper/config gives it no vote. */
+  /** Present if /zookeeper/config lists the server as an observer. */
   readonly isObserver?: true;
-  /** Why it is `gone`, and when that was first seen. */
+  /** The reason that the server is `gone`, and when that was first detected. */
   readonly silence?: { readonly why: string; readonly at: number };
-  /** The lines of its answer to `srvr` by their names, such as `Zxid` and `Node count`. */
+  /** The fields of the server's `srvr` response, keyed by name, such as `Zxid` and `Node count`. */
   readonly facts: Readonly<Record<string, string | undefined>>;
 }
 
 /**
- * The four-letter words that the page may ask for, by `word.json?server=host:port&word=mntr`. None changes
- * anything.
+ * The four-letter commands that the console may request through `word.json?server=host:port&word=mntr`. All
+ * of them are read-only.
  */
 export const surveyWords = ["mntr", "conf", "cons", "wchs", "dirs", "envi"] as const;
 
-/** What a server has answered to such a word, or why it has not. */
+/** A server's response to one of these commands, or the reason that it did not respond. */
 export interface WordAnswer {
   readonly text: string;
 }

@@ -1,13 +1,13 @@
 /**
- * The trace mask that gtmk shows and stmk sets (ZooTrace), a signed 64-bit value. At the log level trace, it
- * chooses which requests of clients are logged. It starts as CLIENT_REQUEST | SERVER_PACKET | SESSION |
- * WARNING.
+ * The trace mask that gtmk reads and stmk sets (ZooTrace), as a signed 64-bit value. At the trace log level,
+ * it selects which client requests are logged. The initial value is CLIENT_REQUEST | SERVER_PACKET | SESSION
+ * | WARNING.
  */
 export class TraceMask {
   value = 306n;
 }
 
-/** The bits of the mask that have an effect here. */
+/** The trace mask bits that this server supports. */
 export const TraceBit = {
   /** Every request, except for pings. */
   CLIENT_REQUEST: 1n << 1n,

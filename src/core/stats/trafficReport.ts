@@ -3,20 +3,20 @@ import { Tally } from "./heavyHitters.ts";
 import type { ServerView } from "./serverView.ts";
 import type { TrafficView } from "./trafficSampling.ts";
 
-/** Entries in each list. */
+/** Maximum number of entries in each list. */
 const shownMax = 20;
 
-/** Requests and bytes in the JSON of the AdminServer. */
+/** Request and byte counts in AdminServer JSON responses. */
 export interface TallyJson {
   readonly reads: number;
   readonly writes: number;
-  /** Bytes of the replies to reads. */
+  /** Total size of read replies. */
   readonly read_bytes: number;
-  /** Bytes of the requests of writes. */
+  /** Total size of write requests. */
   readonly written_bytes: number;
 }
 
-/** Length of the time that the lists cover, at most five minutes, and the sum of all requests in it. */
+/** The period that the lists cover (at most five minutes) and the totals for all requests in that period. */
 export interface TrafficJson extends TallyJson {
   readonly seconds: number;
 }
@@ -33,17 +33,17 @@ export interface TopClientsJson extends TrafficJson {
 }
 
 /**
- * Returns the body of the admin command hot_paths: the paths and the subtrees that caused the most load in
- * the last minutes, at most 20 of each. On a busy server the counts are estimates.
- *
- * @param shown Returns the path itself if the reader may know it, else its nearest ancestor that he may know.
- * The requests then count for that one.
+ * Returns the response body for the hot_paths admin command: up to 20 paths and 20 subtrees that caused the
+ * most load in the last few minutes. On a busy server, the counts are estimates.
  *
  *     { "seconds": 280, "reads": 90100, "writes": 420, "read_bytes": 9100000, "written_bytes": 52000,
  *       "paths": [
  *         { "path": "/app/conf", "reads": 81000, "writes": 3, "read_bytes": 8100000, "written_bytes": 9 }],
  *       "subtrees": [
  *         { "path": "/app", "reads": 90000, "writes": 400, "read_bytes": 9000000, "written_bytes": 50000 }] }
+ *
+ * @param shown Returns the path itself if the caller is allowed to see it, or otherwise its nearest visible
+ *   ancestor. Requests are attributed to the returned path.
  */
 export function hotPaths(
   view: Pick<ServerView, "traffic">,
@@ -58,7 +58,7 @@ export function hotPaths(
     sum.merge(tally);
     tallies.set(name, sum);
   }
-  // A subtree counts for those above it already.
+  // Drop hidden subtrees, whose requests are already included in their ancestors' counts.
   const known = subtrees.top(Infinity).filter(([path]) => shown(path) === path);
   const listed = ([path, tally]: [string, Tally]): { path: string } & TallyJson => ({
     path,
@@ -73,8 +73,8 @@ export function hotPaths(
 }
 
 /**
- * Returns the body of the admin command top_clients: the addresses and the sessions that caused the most load
- * in the last minutes, at most 20 of each. On a busy server the counts are estimates.
+ * Returns the response body for the top_clients admin command: up to 20 addresses and 20 sessions that caused
+ * the most load in the last few minutes. On a busy server, the counts are estimates.
  *
  *     { "seconds": 280, "reads": 90100, "writes": 420, "read_bytes": 9100000, "written_bytes": 52000,
  *       "addresses": [

@@ -4,22 +4,27 @@ import { HeavyHitters, Tally } from "./heavyHitters.ts";
 const slotMs = 60_000;
 const slotsMax = 5;
 
-/** Keys of each kind that a slot keeps. With the longest paths, all slots together take some 10 MB. */
+/**
+ * Number of keys of each kind retained per slot. With maximum-length paths, all slots together use about 10
+ * MB.
+ */
 const keysMax = 256;
-/** Longer paths count for their clients only. */
+/** Requests for longer paths are attributed only to the client, not to the path. */
 const pathUnitsMax = 512;
-/** Deepest ancestor that counts as a subtree. */
+/** Maximum depth of an ancestor that is tracked as a subtree. */
 const subtreeDepthMax = 6;
 
 /**
- * Number of samples in a second after which the mean distance between two samples doubles, and the largest
- * mean distance. So every request counts on a quiet server, and a busy one spends about 400 samples a
- * second.
+ * The mean sampling interval doubles after every `samplesPerStep` samples within a second, up to
+ * `distanceMax` requests. As a result, a quiet server samples every request, and a busy server takes about
+ * 400 samples per second.
  */
 const samplesPerStep = 32;
 const distanceMax = 1024;
 
-/** Not reached while one request is looked at. It fits into V8's small integers. */
+/**
+ * A countdown value that cannot run out while one request is being sampled. It fits in a V8 small integer.
+ */
 const never = 1_000_000_000;
 
 /** The client of a sampled request. */
@@ -28,11 +33,11 @@ export interface TrafficClient {
   readonly origin: { readonly remoteAddress: string };
 }
 
-/** Counts of one minute, or of all minutes together. */
+/** Counts for a single minute, or aggregated over all minutes. */
 export class TrafficCounts {
   readonly total = new Tally();
   readonly paths = new HeavyHitters<string>(keysMax);
-  /** Requests for znodes below a path, by that path. */
+  /** Requests for the descendants of a path, keyed by that path. */
   readonly subtrees = new HeavyHitters<string>(keysMax);
   readonly addresses = new HeavyHitters<string>(keysMax);
   readonly sessions = new HeavyHitters<bigint>(keysMax);
@@ -46,20 +51,20 @@ export class TrafficCounts {
   }
 }
 
-/** What `Traffic.look` returns: the counts, and the time that they cover in ms. */
+/** The result of `Traffic.look`: the counts and the period they cover, in ms. */
 export interface TrafficView {
   readonly spanMs: number;
   readonly counts: TrafficCounts;
 }
 
 /**
- * Estimates which paths and which clients cause the load, from samples of the requests. Each sample stands
- * for the requests since the one before. The path of a request costs one subtraction:
+ * Samples requests to estimate which paths and clients cause the load. Each sample represents all requests
+ * since the previous sample. The overhead on the request path is a single decrement:
  *
  *     if (--traffic.untilSample === 0) ...
  */
 export class Traffic {
-  /** Requests up to the next one that is looked at. */
+  /** Number of requests until the next sample. */
   untilSample = 1;
   readonly #startMs: number;
   readonly #slots: { readonly startMs: number; readonly counts: TrafficCounts }[] = [];
@@ -72,13 +77,16 @@ export class Traffic {
     this.#startMs = startMs;
   }
 
-  /** Begins a sample. No other request is sampled until `end`. Returns the number that it stands for. */
+  /**
+   * Starts a sample and returns the number of requests it represents. No other request is sampled until `end`
+   * is called.
+   */
   begin(): number {
     this.untilSample = never;
     return this.#distance;
   }
 
-  /** Ends a sample, and decides when the next one is taken: with `everyOne` at the next request. */
+  /** Ends a sample and schedules the next one. If `everyOne` is true, the next request is sampled. */
   end(nowMs: number, everyOne = false): void {
     this.untilSample = this.#distance = 1;
     if (everyOne) return;
@@ -92,8 +100,8 @@ export class Traffic {
   }
 
   /**
-   * Counts a sample. Several paths, those of a multi, share its bytes. A request without a path counts for
-   * its client only.
+   * Records a sample. For a multi, the bytes are divided among its paths. A request without a path is
+   * attributed only to its client.
    */
   add(
     client: TrafficClient,
@@ -116,7 +124,7 @@ export class Traffic {
     for (const path of paths) countPath(counts, path, isWrite, stoodFor, share);
   }
 
-  /** Sums up the last minutes. */
+  /** Returns the aggregated counts for the last few minutes. */
   look(nowMs: number): TrafficView {
     this.#slot(nowMs);
     const counts = new TrafficCounts();
@@ -134,7 +142,7 @@ export class Traffic {
     return counts;
   }
 
-  /** A xorshift generator. The server's own random numbers stay as they are without samples. */
+  /** A private xorshift generator, so that sampling does not affect the server's own random sequence. */
   #random(): number {
     this.#seed ^= this.#seed << 13;
     this.#seed ^= this.#seed >>> 17;

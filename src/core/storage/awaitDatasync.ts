@@ -7,9 +7,7 @@ export function datasync(file: FileHandle): Promise<void> {
   });
 }
 
-/**
- * Does the same while other work goes on. The caller awaits the result later, possibly after it has failed.
- */
+/** Starts a sync in the background. The caller can await the result later, even after the sync has failed. */
 export function datasyncMeanwhile(file: FileHandle): Promise<void> {
   const safe = datasync(file);
   safe.catch(() => undefined);

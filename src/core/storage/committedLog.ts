@@ -2,7 +2,7 @@ import { epochOf, formatHex } from "../../../protocol/longs.ts";
 import { assert } from "../assert.ts";
 import { Fifo } from "../fifo.ts";
 
-/** A committed transaction, as PROPOSAL carries it: header, record and digest. */
+/** A committed transaction in the PROPOSAL payload format: header, record and digest. */
 export interface CommittedProposal {
   readonly zxid: bigint;
   readonly data: Uint8Array;
@@ -12,8 +12,8 @@ export interface CommittedProposal {
 export const commitLogCountMin = 500;
 
 /**
- * The newest committed transactions, in memory. A learner that was away for a short time is brought up to
- * date from them. There must be no gap, because a leader would pass it on (ZOOKEEPER-4925).
+ * The most recently committed transactions, held in memory and used to sync a learner that was briefly
+ * disconnected. The log must not have gaps, because a leader would propagate them (ZOOKEEPER-4925).
  */
 export class CommittedLog {
   readonly #countMax: number;
@@ -37,13 +37,13 @@ export class CommittedLog {
     return this.#proposals.last()?.zxid ?? null;
   }
 
-  /** Adds a transaction. One that is already there is ignored, because a log may be read twice. */
+  /** Adds a transaction. Duplicates are ignored, because a log may be read twice. */
   add(proposal: CommittedProposal): void {
     const max = this.maxZxid;
     if (max !== null) {
       if (proposal.zxid <= max) return;
       const isNext = proposal.zxid === max + 1n || epochOf(proposal.zxid) > epochOf(max);
-      // Every commit passes here, so the text is only built after a failure.
+      // This runs on every commit, so build the message only on failure.
       if (!isNext) assert(false, `committed ${formatHex(proposal.zxid)} directly after ${formatHex(max)}`);
     }
     this.#proposals.push(proposal);

@@ -1,7 +1,10 @@
 import type { FileSystem } from "./fileSystem.ts";
 import { replaceText } from "./replaceFile.ts";
 
-/** The file beside the epoch files that holds a committed zxid in hexadecimal. ZooKeeper ignores it. */
+/**
+ * Name of the file, stored next to the epoch files, that holds a committed zxid in hexadecimal. ZooKeeper
+ * ignores it.
+ */
 const committedZxidFileName = "committedZxid";
 const fileBytesMax = 32;
 

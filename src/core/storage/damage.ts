@@ -4,12 +4,14 @@ import type { FileSystem } from "./fileSystem.ts";
 import { readText, replaceText } from "./replaceFile.ts";
 import { ZabraError, type ProblemCode } from "../zabraError.ts";
 
-/** Most repairs of one folder. A disk that needs more fails. */
+/** Maximum number of repairs per data directory. A disk that needs more is assumed to be failing. */
 export const repairsMax = 3;
 /** Minimum time between two repairs. */
 export const repairPauseMs = 3_600_000;
 
-/** The file beside the epochs with one line for each repair: its time, in the form of ISO 8601. */
+/**
+ * Name of the file, stored next to the epoch files, that has one ISO 8601 timestamp per line for each repair.
+ */
 const recordName = "repairs";
 
 const repairable: ReadonlySet<ProblemCode> = new Set([
@@ -19,20 +21,23 @@ const repairable: ReadonlySet<ProblemCode> = new Set([
   "GAP",
 ]);
 
-/** Whether an error of recovery tells of logs or snapshots that the other members can replace. */
+/**
+ * Returns whether a recovery error indicates corrupt logs or snapshots that can be replaced from other
+ * members.
+ */
 export function isDamage(error: unknown): error is ZabraError {
   return error instanceof ZabraError && repairable.has(error.code);
 }
 
-/** Returns the damage as the error that ends a member which does not repair it, and says why. */
+/** Returns the fatal error for corruption that the member will not repair, prefixed with the reason. */
 export function unrepaired(damage: ZabraError, why: string): ZabraError {
   return damage.after(`this member does not repair itself, because ${why}: `);
 }
 
 /**
- * Decides whether a member with damaged data may wait for its repair, and returns its epochs. It may if they
- * are whole, since they are its promises to the leaders, and if it has had fewer than `repairsMax` repairs.
- * Else this throws the damage with the reason. It changes no file.
+ * Checks whether a member with corrupt data may wait to be repaired, and returns its epochs. Both epoch files
+ * must be intact, because they record its promises to leaders, and it must have had fewer than `repairsMax`
+ * repairs. Otherwise throws the corruption error along with the reason. Does not modify any files.
  */
 export async function admitDamage(
   disk: FileSystem,
@@ -51,12 +56,12 @@ export async function admitDamage(
   );
 }
 
-/** Returns the times of the repairs so far, oldest first, in ms since 1970. NaN for a line that is none. */
+/** Returns the times of previous repairs, oldest first, in ms since 1970. An invalid line yields NaN. */
 export async function readRepairs(disk: FileSystem, folder: string): Promise<number[]> {
   return (await readLines(disk, folder)).map((line) => Date.parse(line));
 }
 
-/** Adds a repair to the record, durably. */
+/** Durably appends a repair to the repair history. */
 export async function addRepair(disk: FileSystem, folder: string, wallMs: number): Promise<void> {
   const lines = [...(await readLines(disk, folder)), new Date(wallMs).toISOString()];
   await replaceText(nameFaults(disk, "FAILED_DISK"), folder, recordName, `${lines.join("\n")}\n`);

@@ -2,15 +2,15 @@ import { errorText } from "../thrown.ts";
 import type { FileHandle, FileSystem, OpenMode } from "./fileSystem.ts";
 import { ZabraError } from "../zabraError.ts";
 
-/** During a start, or later. */
+/** The error code for a disk failure during startup (DISK_FAULT) or afterward (FAILED_DISK). */
 type DiskFault = "DISK_FAULT" | "FAILED_DISK";
 
 /** The failed operation, as a verb for the message: "cannot read /data/log.1". */
 type Deed = "read" | "write" | "remove" | "rename" | "make" | "sync";
 
 /**
- * Wraps a file system. Its errors become `ZabraError`s with the path, the reason and the remedy; the original
- * error is their `cause`. It is used for everything except writing the log, where speed matters.
+ * Wraps a file system so that its errors become `ZabraError`s with the path, the reason and a suggested fix.
+ * The original error is the `cause`. Used for everything except log writes, which are performance-critical.
  */
 export function nameFaults(fileSystem: FileSystem, code: DiskFault): FileSystem {
   const name = <T>(deed: Deed, path: string, work: Promise<T>): Promise<T> =>

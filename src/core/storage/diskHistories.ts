@@ -1,15 +1,15 @@
 import { assert } from "../assert.ts";
 import type { CommittedProposal } from "./committedLog.ts";
 
-/** Bytes that each transaction needs for its objects. Many transactions are not longer than that. */
+/** Estimated per-transaction object overhead, in bytes. Many transactions are no larger than this. */
 const objectsBytes = 200;
 
-/** Number of bytes that a transaction of this length counts towards the limit. */
+/** Returns the number of bytes that a transaction of this length counts toward the memory limit. */
 export function heldBytesOf(length: number): number {
   return length + objectsBytes;
 }
 
-/** The history, or null if a snapshot has to be sent instead. */
+/** Receives the history, or null if a snapshot must be sent instead. */
 export type HistoryDone = (history: readonly CommittedProposal[] | null) => void;
 
 interface Turn<Learner> {
@@ -19,14 +19,14 @@ interface Turn<Learner> {
 }
 
 /**
- * Reads the transactions that learners lack after a long absence. It reads for one learner at a time, so the
- * memory left by the others is known. A learner that lacks more gets a snapshot, which is never in memory as
- * a whole.
+ * Reads from disk the transactions that learners missed during a long outage. Reads run for one learner at a
+ * time, so that the remaining memory budget is known. A learner that needs more than the budget receives a
+ * snapshot, which is never held in memory in full.
  */
 export class DiskHistories<Learner extends { readonly isClosed: boolean }> {
   readonly #bytesMax: number;
   readonly #bytesBy = new Map<Learner, number>();
-  /** At most as many as there are learners. The read for the first one is running. */
+  /** Queued reads, at most one per learner. The first one is in progress. */
   readonly #turns: Turn<Learner>[] = [];
 
   constructor(bytesMax: number) {
@@ -34,15 +34,15 @@ export class DiskHistories<Learner extends { readonly isClosed: boolean }> {
   }
 
   /**
-   * Calls `read` when it is the learner's turn, and `done` after that. Neither is called if the learner is
-   * disconnected.
+   * Queues a read for the learner. Calls `read` when it reaches the front of the queue, and then `done`.
+   * Neither is called if the learner has disconnected.
    */
   ask(learner: Learner, read: Turn<Learner>["read"], done: HistoryDone): void {
     this.#turns.push({ learner, read, done });
     if (this.#turns.length === 1) this.#next();
   }
 
-  /** The learner has received its history or is disconnected. */
+  /** Releases the learner's memory budget after it has received its history or disconnected. */
   release(learner: Learner): void {
     this.#bytesBy.delete(learner);
   }

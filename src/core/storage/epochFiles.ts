@@ -6,7 +6,7 @@ import { replaceText } from "./replaceFile.ts";
 import { ZabraError } from "../zabraError.ts";
 import { listExisting } from "./findFiles.ts";
 
-/** The two epochs. Their files are in the folder of the snapshots. */
+/** Identifies one of the two epoch files, which are stored in the snapshot directory. */
 export type EpochKind = "accepted" | "current";
 
 const nameByKind: Readonly<Record<EpochKind, string>> = {
@@ -14,17 +14,21 @@ const nameByKind: Readonly<Record<EpochKind, string>> = {
   current: "currentEpoch",
 };
 
-/** Longer than any epoch, and shorter than other files. */
+/**
+ * Maximum number of bytes to read. This is more than any epoch needs, but less than the size of other files.
+ */
 const fileBytesMax = 64;
 
 /**
- * Loads the epochs of a member. If a file is missing, for example after the server was standalone, the epoch
- * of the newest transaction is used and written (QuorumPeer.loadDataBase).
+ * Loads a member's epochs. If a file is missing, for example because the server was previously standalone,
+ * the epoch of the latest transaction is used and written to it (QuorumPeer.loadDataBase).
  *
- * currentEpoch may be older than the newest transaction, if a learner was stopped before it could write the
- * new epoch. A server with a transaction of an epoch has everything before it, so the new epoch is written
- * now. DIFFERS: Apache refuses to start. A currentEpoch of 0 stays: it marks a member that has not
- * synchronized since it lost data. Throws ZabraError if the files contradict each other.
+ * currentEpoch may be older than the latest transaction if a learner was stopped before it could write the
+ * new epoch. A server that has a transaction from an epoch also has everything before it, so the new epoch is
+ * written here. DIFFERS: ZooKeeper refuses to start in this case.
+ *
+ * A currentEpoch of 0 is left unchanged, because it marks a member that has not synced since losing data.
+ * Throws ZabraError if the files are inconsistent.
  */
 export async function loadEpochs(
   disk: FileSystem,
@@ -32,7 +36,7 @@ export async function loadEpochs(
   lastZxid: bigint,
 ): Promise<{ accepted: number; current: number }> {
   const fileSystem = nameFaults(disk, "DISK_FAULT");
-  // -1 stands for a member without data, which may not even begin with an empty tree.
+  // A zxid of -1 means that the member has no data and is not allowed to start from an empty tree.
   const ofZxid = lastZxid < 0n ? 0 : epochOf(lastZxid);
   const load = async (kind: EpochKind): Promise<number> => {
     const found = await readEpoch(fileSystem, directory, kind);
@@ -59,7 +63,10 @@ export async function loadEpochs(
   return { accepted, current };
 }
 
-/** Reads the epochs and writes nothing. Returns null if one is missing, or if they cannot be right. */
+/**
+ * Reads the epochs without modifying any files. Returns null if either epoch is missing or invalid, or if
+ * they are inconsistent.
+ */
 export async function readWholeEpochs(
   disk: FileSystem,
   directory: string,
@@ -84,8 +91,9 @@ function refusal(file: string, what: string): ZabraError {
 }
 
 /**
- * Reads an epoch. Returns null only if the file is neither in the folder's list nor can be opened. Using
- * another number for an existing file would break a promise of this server.
+ * Reads an epoch. Returns null only if the file is missing from the directory listing and also cannot be
+ * opened. Using a fallback value for a file that exists would break a promise that this server made to a
+ * leader.
  */
 async function readEpoch(fileSystem: FileSystem, directory: string, kind: EpochKind): Promise<number | null> {
   const name = nameByKind[kind];
@@ -103,7 +111,7 @@ async function readEpoch(fileSystem: FileSystem, directory: string, kind: EpochK
     const text = String.fromCharCode(...bytes.subarray(0, read))
       .split(/[\r\n]/)[0]
       .trim();
-    // Apache writes -1 for a member with db.autocreate=false that has never found a leader.
+    // ZooKeeper writes -1 for a member with db.autocreate=false that has never found a leader.
     if (text === "-1") return 0;
     if (!/^\d{1,10}$/.test(text)) throw refusal(`${directory}/${name}`, `holds "${text}", which is no epoch`);
     return Number(text);
@@ -113,8 +121,8 @@ async function readEpoch(fileSystem: FileSystem, directory: string, kind: EpochK
 }
 
 /**
- * Writes an epoch to a temporary file, syncs and renames it, and syncs the folder. Apache does not sync the
- * folder.
+ * Writes an epoch to a temporary file, syncs and renames the file, and syncs the directory. ZooKeeper does
+ * not sync the directory.
  */
 export async function writeEpoch(
   disk: FileSystem,

@@ -1,26 +1,26 @@
 import { parseHex, toHexString } from "../../../protocol/longs.ts";
 
-/** The compression of a snapshot, as the suffix of its name tells. */
+/** A snapshot's compression format, as indicated by its file name suffix. */
 export type SnapshotCompression = "none" | "gz" | "snappy";
 
 const suffixes: Readonly<Record<SnapshotCompression, string>> = { none: "", gz: ".gz", snappy: ".snappy" };
 
-/** Returns `log.<hex>`, with the first zxid in the log. */
+/** Returns `log.<hex>`, where `<hex>` is the first zxid in the log. */
 export function logName(firstZxid: bigint): string {
   return `log.${toHexString(firstZxid)}`;
 }
 
-/** Returns `snapshot.<hex>` with the suffix of its compression. */
+/** Returns `snapshot.<hex>` followed by the suffix for the compression format. */
 export function snapshotName(zxid: bigint, compression: SnapshotCompression): string {
   return `snapshot.${toHexString(zxid)}${suffixes[compression]}`;
 }
 
-/** Returns the first zxid of a log from its name; null for other files. */
+/** Parses the first zxid from a log file name. Returns null for other files. */
 export function logZxid(name: string): bigint | null {
   return name.startsWith("log.") ? parseHex(name.slice(4)) : null;
 }
 
-/** Returns zxid and compression of a snapshot from its name; null for other files. */
+/** Parses the zxid and compression format from a snapshot file name. Returns null for other files. */
 export function snapshotZxid(name: string): { zxid: bigint; compression: SnapshotCompression } | null {
   if (!name.startsWith("snapshot.")) return null;
   const compression = name.endsWith(".gz") ? "gz" : name.endsWith(".snappy") ? "snappy" : "none";
@@ -29,9 +29,9 @@ export function snapshotZxid(name: string): { zxid: bigint; compression: Snapsho
   return zxid === null ? null : { zxid, compression };
 }
 
-/** Beside a member's logs: the ID of that directory (`logDirectory.ts`). */
+/** Name of the file in a member's log directory that holds the directory's ID (see `logDirectory.ts`). */
 export const directoryIdName = "directoryId";
-/** Beside a member's snapshots: the ID of the directory that has its logs. */
+/** Name of the file in a member's snapshot directory that holds the expected ID of its log directory. */
 export const expectedDirectoryIdName = "expectedDirectoryId";
 
 const otherNames: ReadonlySet<string> = new Set([
@@ -42,7 +42,7 @@ const otherNames: ReadonlySet<string> = new Set([
   expectedDirectoryIdName,
 ]);
 
-/** Whether a start, a purge or a learner depends on a file with this name. */
+/** Returns whether startup, purging or syncing a learner depends on a file with this name. */
 export function isDataFile(name: string): boolean {
   return logZxid(name) !== null || snapshotZxid(name) !== null || otherNames.has(name);
 }

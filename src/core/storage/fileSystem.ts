@@ -8,13 +8,19 @@ export interface ReadableFile {
 
 /** An open file. */
 export interface FileHandle extends ReadableFile {
-  /** Writes all of `bytes`. They must not change until `done`, which may be called at once. */
+  /**
+   * Writes all of `bytes`. The buffer must not be modified until `done` is called, which may happen
+   * synchronously.
+   */
   write(bytes: Uint8Array, position: number, done: (error: Error | null) => void): void;
-  /** Syncs data and length to disk. `done` may be called at once, unless another `done` is running. */
+  /**
+   * Syncs the file's data and length to disk. `done` may be called synchronously, unless another `done`
+   * callback is running.
+   */
   datasync(done: (error: Error | null) => void): void;
   /**
-   * Whether syncs take long. It then pays to start another one, through another handle, before the last has
-   * ended.
+   * Whether syncs are slow. If so, it is worth starting the next sync on another handle before the previous
+   * sync completes.
    */
   readonly isSlow: boolean;
   truncate(length: number): Promise<void>;
@@ -22,33 +28,36 @@ export interface FileHandle extends ReadableFile {
 }
 
 /**
- * "r" reads, "r+" also writes an existing file, "w" begins with an empty file. "wx" does so only if the file
- * does not exist.
+ * "r" opens a file for reading, "r+" opens an existing file for reading and writing, and "w" creates or
+ * truncates a file. "wx" creates a file only if it does not exist.
  */
 export type OpenMode = "r" | "r+" | "w" | "wx";
 
-/** A file in a folder. */
+/** A file in a directory. */
 export interface DirectoryEntry {
   readonly name: string;
   readonly size: number;
 }
 
 /**
- * All disk operations of this server. There is a real implementation, and a simulated one for tests, which
- * loses everything that was not synced.
+ * The interface for all of the server's disk operations. There is a real implementation and a simulated one
+ * for tests, which loses any data that was not synced.
  */
 export interface FileSystem {
-  /** Rejects with an error whose `code` is ENOENT if the file is missing, or EEXIST if "wx" finds one. */
+  /**
+   * Rejects with an error whose `code` is ENOENT if the file is missing, or EEXIST if the mode is "wx" and
+   * the file exists.
+   */
   open(path: string, mode: OpenMode): Promise<FileHandle>;
   /**
-   * Lists the files of a folder; null if there is no such folder. Rejects if a data file (`isDataFile`)
-   * cannot be examined, because an error does not prove that the file is missing.
+   * Lists the files in a directory, or resolves to null if the directory does not exist. Rejects if a data
+   * file (`isDataFile`) cannot be examined, because an error does not prove that the file is missing.
    */
   list(directory: string): Promise<DirectoryEntry[] | null>;
   makeDirectory(directory: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
-  /** Syncs creations, renames and removals in the folder to disk. */
+  /** Syncs file creations, renames and removals in the directory to disk. */
   syncDirectory(directory: string): Promise<void>;
 }
 
@@ -59,7 +68,7 @@ export function writeAt(file: FileHandle, bytes: Uint8Array, position: number): 
   });
 }
 
-/** Whether a file system operation has failed with this code, such as ENOENT. */
+/** Returns whether a file system error has the given code, such as ENOENT. */
 export function hasCode(error: unknown, code: string): boolean {
   return errorCode(error) === code;
 }

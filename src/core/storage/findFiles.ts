@@ -3,13 +3,13 @@ import { logZxid, snapshotZxid, type SnapshotCompression } from "./fileNames.ts"
 import type { DirectoryEntry, FileSystem } from "./fileSystem.ts";
 import { ZabraError } from "../zabraError.ts";
 
-/** The version-2 folders. They are the same if dataLogDir is not set. */
+/** The version-2 directories for snapshots and logs. They are the same if dataLogDir is not set. */
 export interface StorageFolders {
   readonly snapshots: string;
   readonly logs: string;
 }
 
-/** Returns the folder above a version-2 folder: dataDir or dataLogDir. */
+/** Returns the parent of a version-2 directory, that is, dataDir or dataLogDir. */
 export function parentOf(folder: string): string {
   const slash = Math.max(folder.lastIndexOf("/"), folder.lastIndexOf("\\"));
   return slash < 0 ? "." : folder.slice(0, Math.max(slash, 1));
@@ -28,24 +28,27 @@ export interface LogFile {
 }
 
 /**
- * The files in the folders: snapshots with the newest first, logs with the oldest first, and the remains of
+ * The files in the data directories: snapshots (newest first), logs (oldest first) and leftover files from
  * unfinished snapshots.
  */
 export interface StorageFiles {
   readonly snapshots: SnapshotFile[];
   readonly logs: LogFile[];
   readonly unfinished: string[];
-  /** Whether the folder of the logs was missing and has been created. */
+  /** Whether the log directory was missing and had to be created. */
   readonly hasNewLogFolder: boolean;
-  /** Whether a member's log directory is not the one that it has written to. Only `LogDirectory` sets it. */
+  /**
+   * Whether a member's log directory is not the one that it previously wrote to. Only set by `LogDirectory`.
+   */
   readonly hasLostLogs?: boolean;
 }
 
 /**
- * Lists both folders and creates missing ones. Throws ZabraError with exit code 3 if a folder cannot be
- * used.
+ * Lists both directories, creating them if they are missing. Throws a ZabraError with exit code 3 if a
+ * directory is unusable.
  *
- * @param beforeNewLogFolder Runs before a separate log directory is created for a server with a currentEpoch.
+ * @param beforeNewLogFolder Runs before a separate log directory is created for a server that has a
+ *   currentEpoch file.
  */
 export async function findFiles(
   fileSystem: FileSystem,
@@ -67,7 +70,7 @@ export async function findFiles(
   for (const { name } of snapshotEntries) {
     if (/^snapshot\.[0-9a-f]+(\.gz|\.snappy)?\.tmp$/.test(name)) unfinished.push(name);
     const parsed = snapshotZxid(name);
-    // Ignores the name snapshot.ffffffffffffffff, which Apache gives to an empty tree and cannot read itself
+    // Ignore snapshot.ffffffffffffffff, which ZooKeeper writes for an empty tree but cannot read back
     // (spec/disk.md#empty-data).
     if (parsed !== null && parsed.zxid >= 0n) snapshots.push({ name, ...parsed });
   }
@@ -104,7 +107,8 @@ async function listOrMake(
     const reason = `cannot create the data directory ${directory}: ${errorText(error)}`;
     throw new ZabraError(reason, "", { code: "MISSING_FOLDER", cause: error });
   }
-  // If the folder exists after all, it was only invisible for a moment and may contain all data.
+  // List the directory again, because it may have been only temporarily invisible and may contain all of the
+  // data.
   const made = (await listFolder(fileSystem, directory)) ?? [];
   return { entries: made, isNew: made.length === 0 };
 }
@@ -122,8 +126,8 @@ async function listFolder(fileSystem: FileSystem, directory: string): Promise<Di
 }
 
 /**
- * Lists a folder that the start has found or created. Rejects if it is missing, because nothing is known
- * about its files then.
+ * Lists a directory that was found or created at startup. Rejects if it is missing, because the state of its
+ * files is then unknown.
  */
 export async function listExisting(fileSystem: FileSystem, directory: string): Promise<DirectoryEntry[]> {
   const entries = await fileSystem.list(directory);
@@ -136,8 +140,8 @@ export async function listExisting(fileSystem: FileSystem, directory: string): P
 }
 
 /**
- * Refuses files in the wrong folder, which mean that dataDir or dataLogDir was changed without moving them
- * (FileTxnSnapLog).
+ * Throws if files are in the wrong directory, which means that dataDir or dataLogDir was changed without
+ * moving them (FileTxnSnapLog).
  */
 function refuseMixed(snapshots: DirectoryEntry[], logs: DirectoryEntry[], folders: StorageFolders): void {
   const strayLog = snapshots.find(({ name }) => name.startsWith("log."));

@@ -7,17 +7,18 @@ import { ZabraError } from "../zabraError.ts";
 
 const copyPieceBytes = 1 << 20;
 
-/** Returns the name of the folder beside version-2 in which a repair keeps the files as they were. */
+/** Returns the name of the directory, next to version-2, in which a repair preserves the original files. */
 export function keptFolderName(wallMs: number): string {
   return `before-repair-${new Date(wallMs).toISOString().slice(0, 19).replaceAll(":", "-")}`;
 }
 
 /**
- * Replaces damaged data by one new snapshot, and keeps all earlier snapshots and logs. They stay in place
- * until the new snapshot is on disk. So a start at any moment, also one of Apache, finds the damage or the
- * whole new state. Returns the folders that have the old files. Throws ZabraError.
+ * Replaces corrupt data with a single new snapshot and preserves all previous snapshots and logs. The old
+ * files stay in place until the new snapshot is on disk, so a server that starts at any point, including
+ * ZooKeeper, finds either the corrupt data or the complete new state. Returns the directories that contain
+ * the old files. Throws ZabraError on failure.
  *
- * @param name Of the new snapshot, which `write` writes durably.
+ * @param name File name of the new snapshot, which `write` must write durably.
  */
 export async function replaceDamaged(
   disk: FileSystem,
@@ -34,7 +35,7 @@ export async function replaceDamaged(
     await copy(fileSystem, folders.snapshots, keptOf(folders.snapshots), name);
   await write();
   for (const folder of places) {
-    // Newest first, so that an interruption leaves no gap after the new snapshot.
+    // Move the newest files first, so that an interruption leaves no gap after the new snapshot.
     for (const old of await newestFirst(fileSystem, folder))
       if (old !== name) await move(fileSystem, folder, keptOf(folder), old);
     await fileSystem.syncDirectory(keptOf(folder));
@@ -55,7 +56,7 @@ async function move(fileSystem: FileSystem, from: string, to: string, name: stri
   try {
     await fileSystem.rename(`${from}/${name}`, `${to}/${name}`);
   } catch (error) {
-    // version-2 may be a volume of its own.
+    // version-2 may be on a separate volume, in which case the file must be copied.
     if (!(error instanceof ZabraError && hasCode(error.cause, "EXDEV"))) throw error;
     await copy(fileSystem, from, to, name);
     await fileSystem.remove(`${from}/${name}`);

@@ -5,15 +5,15 @@ import { assert } from "../assert.ts";
 import { endOfRecord, logHeaderBytes, recordHeadBytes, writeLogHeader } from "./txnLogFormat.ts";
 import type { FileHandle } from "./fileSystem.ts";
 
-/** Enough for 1,000 writes of a kilobyte each. The unused part takes no physical memory. */
+/** Enough for 1,000 writes of one kilobyte each. The unused portion consumes no physical memory. */
 const summedBytes = 2 * 1024 * 1024;
 const plainBytes = 64 * 1024;
-/** Larger memory is freed after use. */
+/** A buffer larger than this is freed after use. */
 const bytesKept = 4 * 1024 * 1024;
 
 /**
- * Transactions of a log that go to disk in one write. They are written directly into this memory, after room
- * for the header of the file.
+ * A batch of log transactions that is written to disk in a single write. Transactions are encoded directly
+ * into the block's buffer, after the space reserved for the file header.
  */
 export class LogBlock {
   readonly #out: JuteWriter;
@@ -26,8 +26,8 @@ export class LogBlock {
   lastZxid = 0n;
 
   /**
-   * @param isLasting Whether the block is reused again and again. Its memory then allows checksums in place,
-   * which would be too expensive for a short time.
+   * @param isLasting Whether the block is long-lived and reused. If so, it uses a buffer that supports
+   *   in-place checksums, which is too expensive to set up for a short-lived block.
    */
   constructor(isLasting: boolean) {
     const memory = isLasting ? new SummedMemory(summedBytes) : null;
@@ -49,7 +49,7 @@ export class LogBlock {
     return this.#out.view(this.#start, this.#end);
   }
 
-  /** Returns the writer for the body of the next record. Without `end` it leaves nothing in the block. */
+  /** Returns the writer for the body of the next record. The record is discarded unless `end` is called. */
   begin(): JuteWriter {
     const out = this.#out;
     out.length = this.#end;
@@ -76,12 +76,15 @@ export class LogBlock {
   }
 
   #sum(start: number, end: number): number {
-    // The writer has moved to larger memory, which does not support checksums in place.
+    // If the writer has grown into a larger buffer, in-place checksums are not available.
     if (this.#memory !== null && this.#out.capacity === summedBytes) return this.#memory.adler32(start, end);
     return adler32(this.#out.view(start, end), 0, end - start) | 0;
   }
 
-  /** Includes the header of the file. Called for the first block of a file, so that both are one write. */
+  /**
+   * Prepends the file header. Called for the first block of a file, so that the header and the block need
+   * only one write.
+   */
   beginFile(previousZxid: bigint): void {
     this.#start = 0;
     writeLogHeader(this.bytes, previousZxid);
@@ -94,13 +97,13 @@ export class LogBlock {
   }
 }
 
-/** A block in flight, and the handle through which it is written. A handle does one operation at a time. */
+/** An in-flight block and the file handle used to write it. A handle performs one operation at a time. */
 export class Lane {
   file: FileHandle | null = null;
-  /** Empty while the lane is free. */
+  /** Empty while `state` is "free". */
   block = new LogBlock(true);
   state: "free" | "writing" | "syncing" | "synced" = "free";
-  /** Kept so that the hot path allocates nothing. */
+  /** These callbacks are created once, so that the hot path does not allocate. */
   readonly onWritten: (error: Error | null) => void;
   readonly onZeroed: () => void;
   readonly onSynced: (error: Error | null) => void;

@@ -5,21 +5,21 @@ import { logHeaderBytes, previousZxidOffset } from "./txnLogFormat.ts";
 import type { LogFile } from "./findFiles.ts";
 import { ZabraError } from "../zabraError.ts";
 
-/** Largest difference of two epochs that the header can record. */
+/** Largest difference between two epochs that the header can record. */
 const epochDistanceMax = 0xffff;
 
 /**
- * Returns the dbid for the header of a new log: the last zxid before it if the log starts an epoch, else 0.
- * Within an epoch, zxids are consecutive and reveal a gap. The first zxid of an epoch does not tell where the
- * previous epoch ended.
+ * Returns the dbid for a new log's header: the last zxid before the log if the log starts a new epoch,
+ * otherwise 0. Within an epoch, zxids are consecutive, so gaps are detectable. The first zxid of an epoch
+ * does not indicate where the previous epoch ended.
  *
- * The field holds a checksum (16 bits), the distance to the log's own epoch (16 bits), and the counter (32
- * bits). Without the checksum, a flipped bit would report transactions as missing that never existed.
+ * The field holds a checksum (16 bits), the distance to the log's epoch (16 bits) and the counter (32 bits).
+ * Without the checksum, a flipped bit would cause transactions that never existed to be reported as missing.
  *
- * DIFFERS: Apache writes 0 into this field and never checks it.
+ * DIFFERS: ZooKeeper writes 0 to this field and never checks it.
  */
 export function previousZxidForHeader(lastZxid: bigint, firstZxid: bigint): bigint {
-  // A snapshot that is named after the start of an epoch hides the end of the previous one, too.
+  // A snapshot named after the first zxid of an epoch also hides where the previous epoch ended.
   const isConsecutive = lastZxid + 1n >= firstZxid && counterOf(lastZxid) !== 0;
   const startsEpoch = lastZxid > 0n && lastZxid < firstZxid && !isConsecutive && counterOf(firstZxid) <= 1;
   const distance = epochOf(firstZxid) - epochOf(lastZxid);
@@ -31,9 +31,7 @@ function encodeField(epochDistance: number, counter: number): bigint {
   return BigInt.asIntN(64, (BigInt(checksum) << 48n) | (BigInt(epochDistance) << 32n) | BigInt(counter));
 }
 
-/**
- * Reads the last zxid before a log from its header. Returns null if the header has none, or a corrupt one.
- */
+/** Reads the zxid that precedes a log from its header. Returns null if the field is absent or corrupt. */
 export async function readPreviousZxid(file: ReadableFile, log: LogFile): Promise<bigint | null> {
   if (counterOf(log.zxid) > 1) return null;
   const header = new Uint8Array(logHeaderBytes);
@@ -44,7 +42,9 @@ export async function readPreviousZxid(file: ReadableFile, log: LogFile): Promis
   return field === encodeField(distance, counter) ? zxidOf(epochOf(log.zxid) - distance, counter) : null;
 }
 
-/** Returns the error for a log that continues after `previousZxid`, while older files end at `lastZxid`. */
+/**
+ * Returns the error for a log that continues from `previousZxid` although the older files end at `lastZxid`.
+ */
 export function missingBeforeLog(
   path: string,
   log: LogFile,

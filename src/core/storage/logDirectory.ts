@@ -6,24 +6,24 @@ import type { FileSystem } from "./fileSystem.ts";
 import { findFiles, type StorageFiles, type StorageFolders } from "./findFiles.ts";
 import { readText, replaceText } from "./replaceFile.ts";
 
-/** Expected in place of an ID if the log directory was missing before it had one. */
+/** Recorded as the expected ID if the log directory went missing before it was assigned an ID. */
 const unknownId = "unknown";
 
 /**
- * Detects that a member has lost its logs but kept its dataDir. Such a member has forgotten writes that it
- * acknowledged, so it must not count as a voter with data until it has synchronized.
+ * Detects that a member has lost its logs but kept its dataDir. That member has lost writes that it
+ * acknowledged, so it must not count as a voter with data until it has synced with a leader.
  *
- * A separate log directory gets a random ID, and dataDir records the ID that it expects. While the two
- * differ, the logs count as lost. A volume that is mounted late has the expected ID, so nothing is lost.
- * After the member has synchronized into a new directory, the old volume no longer matches.
+ * A separate log directory is assigned a random ID, and dataDir records the expected ID. As long as the two
+ * differ, the logs are considered lost. A volume that is mounted late still has the expected ID, so nothing
+ * is lost. Once the member has synced into a new directory, the old volume no longer matches.
  *
- * DIFFERS: Apache ZooKeeper votes with its last snapshot.
+ * DIFFERS: Apache ZooKeeper votes based on its last snapshot.
  */
 export class LogDirectory {
   readonly #disk: FileSystem;
   readonly #folders: StorageFolders;
   readonly #random: () => number;
-  /** The ID of the directory that the last recovery has read. Null if it needs none. */
+  /** ID of the log directory read by the last recovery. Null if the directory does not need an ID. */
   #id: string | null = null;
 
   constructor(disk: FileSystem, folders: StorageFolders, random: () => number) {
@@ -39,8 +39,8 @@ export class LogDirectory {
     let expected: string | null = null;
     const readExpected = (): Promise<string | null> =>
       readText(fileSystem, snapshots, expectedDirectoryIdName);
-    // In a dataDir of ZooKeeper or an earlier release, the missing directory is the only evidence of the
-    // loss.
+    // If the dataDir was written by ZooKeeper or an earlier Zabra release, the missing directory is the only
+    // evidence of the loss.
     const files = await findFiles(this.#disk, this.#folders, datadirAutocreate, async () => {
       if ((await readExpected()) !== null) return;
       expected = unknownId;
@@ -55,7 +55,8 @@ export class LogDirectory {
 
     this.#id = await readText(fileSystem, logs, directoryIdName);
     if (this.#id === null) {
-      // The missing directory is back. A replacement gets its ID before it gets any log.
+      // The missing directory has reappeared. It cannot be a replacement, which would have been assigned an
+      // ID before its first log.
       if (expected === unknownId && files.logs.length > 0) {
         await fileSystem.remove(`${snapshots}/${expectedDirectoryIdName}`);
         await fileSystem.syncDirectory(snapshots);
@@ -71,8 +72,9 @@ export class LogDirectory {
   }
 
   /**
-   * Records that the directory is complete. Call it when the member has the history of a leader on disk.
-   * Throws ZabraError if another directory has taken its place, because the logs are then in two places.
+   * Marks the log directory as complete. Call this once the member has a leader's history on disk. Throws
+   * ZabraError if the directory has been replaced, because the logs would then be split across two
+   * directories.
    */
   async accept(): Promise<void> {
     if (this.#id === null) return;

@@ -9,19 +9,19 @@ import { nameFaults } from "./diskErrors.ts";
 import { findFiles, listExisting, type StorageFolders } from "./findFiles.ts";
 import { follows, recordZxid } from "./zxidOrder.ts";
 
-/** Ends a read that has found everything it needs. */
+/** Thrown to stop reading once all required transactions have been found. */
 class Enough extends Error {}
 
-/** Ends a read because transactions are missing or exceed the limit. A snapshot is sent instead. */
+/** Thrown to stop reading when transactions are missing or exceed the limit. A snapshot is sent instead. */
 class Useless extends Error {}
 
 /**
- * Reads transactions from the logs, for a learner that lacks more than the committed log has. It begins with
- * the last one that is not above `zxid` and ends with `untilZxid`.
+ * Reads transactions from the logs for a learner that is too far behind to sync from the committed log. The
+ * result starts with the last transaction at or before `zxid` and ends at `untilZxid`.
  *
- * Returns null if the logs do not reach back that far, or if a snapshot is cheaper. That is so if the logs
- * are larger than `sizeFactor` times the newest snapshot (zookeeper.snapshotSizeFactor), or if the
- * transactions exceed `bytesMax`.
+ * Returns null if the logs do not reach back that far, or if a snapshot is cheaper. A snapshot is considered
+ * cheaper if the logs are larger than `sizeFactor` times the latest snapshot (zookeeper.snapshotSizeFactor),
+ * or if the transactions exceed `bytesMax`.
  */
 export async function readHistory(
   disk: FileSystem,
@@ -59,7 +59,7 @@ export async function readHistory(
         if (at <= last) return;
         if (last !== -1n && !follows(last, at)) throw new Useless();
         unlogged.delete(at);
-        // Of the transactions that the learner has, only the last is needed, to find its place.
+        // Keep only the last transaction that the learner already has, which is needed to find its position.
         if (at <= zxid) bytesHeld = history.length = 0;
         bytesHeld += heldBytesOf(end - start);
         if (bytesHeld > bytesMax) throw new Useless();
@@ -74,8 +74,8 @@ export async function readHistory(
       await file.close();
     }
   }
-  // A snapshot from a leader leaves a gap in the logs before it. If an epoch begins in the gap, the zxids do
-  // not show it.
+  // A snapshot received from a leader leaves a gap in the logs before it. If an epoch starts within that gap,
+  // the zxids alone do not reveal it.
   if (unlogged.size > 0) return null;
   return history.length === 0 || history[0].zxid > zxid ? null : history;
 }

@@ -2,26 +2,27 @@ import type { ReadableFile } from "./fileSystem.ts";
 import { isZero, logHeaderBytes, logMagic, viewRecord, type LogEnd } from "./txnLogFormat.ts";
 import { inspectTail, noTail, sectorBytes, type TailFindings } from "./tailDamage.ts";
 
-/** The end of a log, and the offset where its good records end. */
+/** The result of scanning a log: how it ends, and the offset at which its valid records end. */
 export interface LogScan {
   readonly end: LogEnd;
-  /** Offset after the last good record. */
+  /** Offset after the last valid record. */
   readonly goodEnd: number;
   readonly fileBytes: number;
   readonly recordCount: number;
-  /** What follows the last good record if the log has a bad end. */
+  /** Describes the data after the last valid record if the log does not end cleanly. */
   readonly tail: TailFindings;
 }
 
 const chunkBytes = 1024 * 1024;
-/** Maximum number of bytes after the damage that are searched for good records. */
+/** Maximum number of bytes after the corruption that are searched for valid records. */
 const tailBytesMax = 64 * 1024 * 1024;
-/** Number of bytes after the last record that must be zeros. More than a lost block of a file system. */
+/** Number of bytes after the last record that must be zero. This is larger than a lost file system block. */
 const paddingCheckBytes = 8 * 1024;
 
 /**
- * Reads a log record by record. `onRecord` gets each body as bytes[start, end), valid during the call, and
- * the record's offset in the file. Only one chunk is in memory, or one record if that is longer.
+ * Reads a log one record at a time. `onRecord` receives each body as bytes[start, end), which is only valid
+ * during the call, and the record's offset in the file. Only one chunk is held in memory, or one record if
+ * that is larger.
  */
 export async function readLog(
   file: ReadableFile,
@@ -68,7 +69,10 @@ async function checkHeader(
   return read < logHeaderBytes ? "cutHeader" : "badMagic";
 }
 
-/** Whether the file is all zeros. It was then preallocated, and its first write did not reach the disk. */
+/**
+ * Returns whether the file contains only zeros, which means that it was preallocated but its first write
+ * never reached the disk.
+ */
 async function isBlank(file: ReadableFile, fileBytes: number): Promise<boolean> {
   const chunk = new Uint8Array(Math.min(chunkBytes, fileBytes));
   for (let position = 0; position < fileBytes;) {
@@ -93,7 +97,7 @@ async function readTail(
   return inspectTail(bytes.subarray(0, read), end, goodEnd, bodyBytesMax);
 }
 
-/** A part of the file in memory. bytes[at, end) are those at `position` in the file. */
+/** A buffered window into the file. bytes[at, end) holds the data starting at file offset `position`. */
 class Window {
   bytes: Uint8Array;
   at = 0;
@@ -117,7 +121,7 @@ class Window {
     return isZero(this.bytes, this.at, Math.min(this.end, this.at + count));
   }
 
-  /** Reads more, until at least `needed` bytes are in memory or the file ends. */
+  /** Reads more data until at least `needed` bytes are buffered or the file ends. */
   async fill(needed: number): Promise<void> {
     const kept = this.end - this.at;
     const target = needed > this.bytes.length ? new Uint8Array(Math.max(needed, chunkBytes)) : this.bytes;
@@ -127,7 +131,7 @@ class Window {
     this.end = kept;
     const room = this.bytes.subarray(kept);
     const read = await this.#file.read(room, room.length, this.position + kept);
-    // The caller only asks for bytes that the size of the file promises.
+    // The caller only requests bytes within the reported file size, so this is unexpected.
     if (read === 0) throw new Error(`the file ends at offset ${this.position + kept}, before its size does`);
     this.end += read;
   }

@@ -10,18 +10,18 @@ import { ZabraError } from "../zabraError.ts";
 import { judgeTail } from "./tailDamage.ts";
 import { ZxidOrder } from "./zxidOrder.ts";
 
-/** For logs larger than this, in bytes, the progress is logged. */
+/** Replay progress is logged for logs larger than this many bytes. */
 const largeLogBytes = 64 * 1024 * 1024;
 
 export interface ReplayOptions {
   readonly juteLengthMax: number;
-  /** True for a member of an ensemble, which can get its data from a leader. */
+  /** True for an ensemble member, which can fetch its data from a leader. */
   readonly mayBeFilled?: boolean;
 }
 
 /**
- * Passes every transaction after zxid `snapshot` to the sink, in order. Truncates a torn end of the newest
- * log and syncs that log. Throws ZabraError if acknowledged transactions are damaged.
+ * Passes every transaction after zxid `snapshot` to the sink, in order. Truncates a torn write at the end of
+ * the newest log and syncs that log. Throws ZabraError if acknowledged transactions are corrupt.
  */
 export async function replayLogs(
   fileSystem: FileSystem,
@@ -32,7 +32,8 @@ export async function replayLogs(
   sink: TxnSink,
   events: RecoveryEvents,
 ): Promise<{ lastZxid: bigint; txnCount: number }> {
-  // The next transaction after the snapshot is in the last log whose name is not above it.
+  // The first transaction after the snapshot is in the last log that starts at or before that transaction's
+  // zxid.
   let first = 0;
   while (first + 1 < logs.length && logs[first + 1].zxid <= snapshot + 1n) first++;
   const needed = logs.slice(first);
@@ -43,7 +44,8 @@ export async function replayLogs(
     const newest = i === needed.length - 1;
     if (needed.length > 1 || log.size > largeLogBytes) events.progress(`replaying log ${log.name}`);
     const file = await fileSystem.open(path, newest ? "r+" : "r");
-    // The newest log is synced during the replay. Older logs were synced before the next one was begun.
+    // Sync the newest log concurrently with the replay. Each older log was synced before the next one was
+    // started.
     const safe = newest ? datasyncMeanwhile(file) : Promise.resolve();
     let scan: LogScan;
     try {
@@ -70,7 +72,8 @@ export async function replayLogs(
 }
 
 /**
- * Whether not even the log's header has reached the disk. The folder is synced at the end of the recovery.
+ * Returns whether not even the log's header reached the disk. The caller removes such a log, and the
+ * directory is synced at the end of recovery.
  */
 function neverWritten(scan: LogScan): boolean {
   return scan.end.kind === "empty" || scan.end.kind === "lostHeader";
@@ -82,12 +85,13 @@ async function cutTornEnd(file: FileHandle, scan: LogScan): Promise<void> {
   await datasync(file);
 }
 
-/** Throws unless the log has a good end, or a torn one where nothing acknowledged can have been. */
+/** Throws unless the log ends cleanly or in a torn write that cannot contain acknowledged transactions. */
 function judge(scan: LogScan, path: string, newest: boolean, lastZxid: bigint, events: RecoveryEvents): void {
   const verdict = judgeTail(scan.end, scan.tail);
   if (verdict === "clean") return;
-  // Apache leaves a torn end in place and continues in a new log. If transactions are missing in between, the
-  // next zxid or the next log's header shows it. If Apache started an epoch in that log, only digests do.
+  // ZooKeeper leaves a torn write in place and continues in a new log. Any missing transactions in between
+  // are detected from the next zxid or the next log's header. If ZooKeeper started a new epoch in that log,
+  // only digests can reveal the gap.
   const older = !newest && neverWritten(scan);
   if (verdict === "damaged" || older) throw damaged(path, scan, lastZxid);
   const bytes = scan.fileBytes - scan.goodEnd;

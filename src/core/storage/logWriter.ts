@@ -8,13 +8,13 @@ import { previousZxidForHeader } from "./logChain.ts";
 import { logHeaderBytes, paddedSize } from "./txnLogFormat.ts";
 import { openNewLog } from "./openNewLog.ts";
 
-/** The interface of the writer to its owner. */
+/** Callbacks from the log writer to its owner. */
 export interface LogWriterEvents {
   /**
    * Every transaction up to `lastZxid` is on disk. `bytes` is the length of the block that was just synced.
    */
   onSynced(lastZxid: bigint, transactionCount: number, bytes: number): void;
-  /** The log takes `bytes` bytes more on disk, written or preallocated. */
+  /** The log has grown by `bytes` bytes on disk, including preallocated space. */
   onGrown?(bytes: number): void;
   /** The disk has failed. No further transactions will be acknowledged. Called once. */
   onFatal(error: Error): void;
@@ -25,87 +25,88 @@ export interface LogWriterOptions {
   readonly preAllocBytes: number;
   /** False disables syncs (forceSync=no). A reply may then be sent before its write is on disk. */
   readonly forceSync: boolean;
-  /** Size after which a new file begins; 0 for no limit. */
+  /** File size at which the log rolls over to a new file, or 0 for no limit. */
   readonly sizeLimitBytes: number;
 }
 
 /**
- * Maximum number of transactions in one write, or in several writes in flight (maxBatchSize of Apache).
- * Recovery relies on it: after a write that a crash has lost, no more than this many can follow.
+ * Maximum number of transactions in one write, or across all in-flight writes (ZooKeeper's maxBatchSize).
+ * Recovery relies on this limit: at most this many transactions can follow a write that was lost in a crash.
  */
 const blockTransactionsMax = 1000;
 
 /**
- * Minimum number of transactions that are written before the turn of the event loop ends. For fewer, an
- * additional sync costs too much.
+ * Minimum number of transactions to flush before the end of the event-loop iteration. A smaller batch is not
+ * worth the cost of an extra sync.
  */
 const dueTransactionsMin = 64;
 
-/** With each block, `#peak` falls by this power of two. */
+/** Decay rate of `#peak`: each block reduces it by `#peak >> peakFadeShift`. */
 const peakFadeShift = 5;
 
 /**
- * Zeros that are written ahead after a small block that has reached unwritten space. If space is only
- * preallocated, the file system updates its own journal at each sync. That takes longer than syncing a few
- * transactions. Large blocks need no zeros, because the speed of the disk limits them.
+ * Zeros used to prefill the file after a small block reaches unwritten space. Writing to space that is only
+ * preallocated makes the file system update its journal on every sync, which takes longer than syncing a few
+ * transactions. Large blocks skip the prefill because they are limited by disk throughput.
  */
 const zeros = new Uint8Array(256 * 1024);
 const smallBlockBytes = 16 * 1024;
 
-/** Maximum number of empty blocks that are kept for busy times. */
+/** Maximum number of empty blocks pooled for bursts of writes. */
 const spareBlocksMax = 4;
 
 /**
- * Maximum number of blocks that a slow disk syncs at once. Each one takes a thread of Node's pool, which has
- * four, and other work needs one, too.
+ * Maximum number of blocks synced concurrently on a slow disk. Each sync occupies one of the four threads in
+ * Node's thread pool, and one thread must remain free for other work.
  */
 const lanesMax = 3;
 
 /**
- * Group commit: transactions gather in one block while the last one is being written. Each block costs one
- * write and one fdatasync, and sometimes a write of zeros ahead. No promise or closure is made for each
- * transaction or block. The folder of a new file is synced before anything in the file counts as on disk.
+ * Writes the transaction log with group commit: transactions accumulate in a block while the previous block
+ * is being written. Each block costs one write and one fdatasync, plus an occasional write to prefill zeros.
+ * No promise or closure is allocated per transaction or block. After a new file is created, its directory is
+ * synced before anything in the file is considered durable.
  *
- *     append append append | flush -> write + fdatasync -> onSynced | the next block goes at once
+ *     append append append | flush -> write + fdatasync -> onSynced | the next block starts immediately
  *
- * While a slow disk syncs one block, the next ones are written, too, so that no client waits for two syncs.
- * Each block has a handle of its own, because a failed write is reported only once per handle. A block counts
- * as synced when all earlier ones are.
+ * On a slow disk, subsequent blocks are written while the first is still syncing, so that no client waits for
+ * two syncs. Each in-flight block uses a separate file handle because a write failure is reported only once
+ * per handle. A block is reported as synced only after all earlier blocks are synced.
  */
 export class LogWriter {
   readonly #fileSystem: FileSystem;
   readonly #options: LogWriterOptions;
   readonly #events: LogWriterEvents;
   #filling = new LogBlock(true);
-  /** Full blocks that wait to be written, oldest first. */
+  /** Full blocks waiting to be written, oldest first. */
   #full: LogBlock[] = [];
-  /** Empty blocks for reuse. Growing a new one takes four times its memory. */
+  /** Pool of empty blocks. Growing a new block allocates four times its final size. */
   readonly #spare: LogBlock[] = [];
-  /** While the disk is fast, only the first one is used. */
+  /** Slots for in-flight writes. Only the first slot is used while the disk is fast. */
   readonly #lanes = Array.from({ length: lanesMax }, () => this.#newLane());
-  /** The ways in use, the one with the oldest block first. */
+  /** The in-flight writes, oldest first. */
   readonly #inFlight: Lane[] = [];
   #isTelling = false;
   #failed = false;
   #rollRequested = false;
-  /** The block that contains this zxid, or ends after it, is the last one in its file. */
+  /** The log rolls over after the first block that reaches this zxid. */
   #rollAfterZxid: bigint | null = null;
   #wantsFlush = false;
-  /** Recent maximum of transactions that were not on disk at the same time. */
+  /** Recent peak number of unsynced transactions. */
   #peak = 0;
   #path = "";
-  /** Resolves when the other handles are open, or could not be opened. */
+  /** Resolves when the additional file handles have opened or failed to open. */
   #opening: Promise<void> | null = null;
   #position = 0;
   #fileSize = 0;
-  /** Everything before this offset was written, if only with zeros. */
+  /** The file has been written up to this offset, with either data or zeros. */
   #writtenTo = 0;
-  /** Size to which a new file is extended after its first write; 0 otherwise. */
+  /** Size to extend a new file to after its first write, or 0 if no extension is pending. */
   #padTo = 0;
-  /** The size that `onGrown` has reported so far. */
+  /** File size reported through `onGrown` so far. */
   #reportedSize = 0;
   #idle: (() => void) | null = null;
-  /** The last transaction that `onSynced` has reported. */
+  /** Zxid of the last transaction reported through `onSynced`. */
   #syncedZxid = -1n;
   /** The last zxid in the snapshots and logs that precede this writer's first log; 0 if unknown. */
   baseZxid = 0n;
@@ -119,8 +120,8 @@ export class LogWriter {
   #newLane(): Lane {
     return new Lane(
       (lane, error) => this.#written(lane, error),
-      // If there is no room for the zeros, that does no harm: the sync tells whether the transactions are on
-      // disk.
+      // Failing to prefill zeros for lack of space is harmless. The sync determines whether the transactions
+      // are durable.
       (lane) => this.#sync(lane),
       (lane, error) => this.#synced(lane, error),
     );
@@ -142,21 +143,21 @@ export class LogWriter {
     return count;
   }
 
-  /** Whether the next block already contains transactions. */
+  /** Whether the block being filled contains any transactions. */
   get hasGathered(): boolean {
     return this.#filling.count > 0;
   }
 
   /**
-   * Whether half of the usual number of transactions has gathered and the disk can take them. If they are
-   * written now, the disk works while the other half arrives. Otherwise clients and disk would wait for each
-   * other.
+   * Whether half of a typical batch has accumulated and the disk can accept another write. Flushing at this
+   * point keeps the disk busy while the other half arrives. Otherwise, the clients and the disk would take
+   * turns waiting for each other.
    */
   get isDue(): boolean {
     return this.#filling.count >= Math.max(dueTransactionsMin, this.#peak >> 1) && this.#nextLane() !== null;
   }
 
-  /** Returns the writer for the body of the next transaction. `end` must follow. */
+  /** Returns the writer for the body of the next transaction. The caller must call `end` afterward. */
   begin(): JuteWriter {
     if (this.#filling.count >= blockTransactionsMax) {
       this.#full.push(this.#filling);
@@ -172,7 +173,7 @@ export class LogWriter {
     return size;
   }
 
-  /** Writes the gathered transactions, at once or after the present block. */
+  /** Writes the buffered transactions, either immediately or after the current write. */
   flush(): void {
     if (this.#filling.count === 0 || this.#failed) return;
     const pending = this.#filling.count + this.#countInFlight();
@@ -200,7 +201,7 @@ export class LogWriter {
     else this.#write(lane, lane.file);
   }
 
-  /** Returns the lane that the next block can take now, or null. */
+  /** Returns the write slot for the next block, or null if the block must wait. */
   #nextLane(): Lane | null {
     const before = this.#inFlight.at(-1);
     if (before === undefined) return this.#lanes[0];
@@ -210,9 +211,9 @@ export class LogWriter {
   }
 
   /**
-   * Whether a block may be written while earlier ones are being synced. It must fit into the space that the
-   * file already has. The total number of transactions in flight must not exceed what recovery expects after
-   * a lost write.
+   * Returns whether a block can be written while earlier blocks are still syncing. The block must fit in the
+   * space already allocated to the file, and the total number of in-flight transactions must not exceed what
+   * recovery tolerates after a lost write.
    */
   #fitsBeside(next: LogBlock): boolean {
     const { preAllocBytes, sizeLimitBytes } = this.#options;
@@ -226,7 +227,10 @@ export class LogWriter {
     );
   }
 
-  /** Returns a free lane. The first call starts opening the handles and returns null until they are open. */
+  /**
+   * Returns a free write slot. The first call starts opening the additional file handles, and the result is
+   * null until they are open.
+   */
   #openLane(): Lane | null {
     this.#opening ??= this.#openBeside(this.#path);
     return this.#lanes.find(({ state, file }) => state === "free" && file !== null) ?? null;
@@ -236,11 +240,11 @@ export class LogWriter {
     try {
       for (const lane of this.#lanes.slice(1)) lane.file = await this.#fileSystem.open(path, "r+");
     } catch {
-      // For example, too many files may be open. The writer then uses one handle, as with a fast disk.
+      // For example, too many open files. The writer falls back to a single handle, as on a fast disk.
     }
   }
 
-  /** Begins a new file after the block that is being filled. */
+  /** Rolls over to a new file after the block that is being filled. */
   rollAfterPending(): void {
     if (this.#filling.count > 0) this.#rollAfterZxid = this.#filling.lastZxid;
     else this.#rollRequested = true;
@@ -254,7 +258,7 @@ export class LogWriter {
     await this.#closeFiles();
     const path = `${directory}/${logName(block.firstZxid)}`;
     const file = await openNewLog(this.#fileSystem, path);
-    // Set here, so that the file is closed with the others even if the next step fails.
+    // Assign the handle now so that `#closeFiles` closes it even if the next step fails.
     lane.file = file;
     await this.#fileSystem.syncDirectory(directory);
     this.#path = path;
@@ -286,8 +290,8 @@ export class LogWriter {
     }
     if (size > this.#fileSize) {
       this.#fileSize = size;
-      // A new file begins with its header, even if the process is killed now. Apache does not start if a log
-      // begins with zeros.
+      // Write the header before preallocating, so that a new file has a header even if the process is killed
+      // here. ZooKeeper fails to start if a log begins with zeros.
       if (this.#position === 0) {
         this.#padTo = size;
         file.write(block.bytes, 0, onWritten);
@@ -316,7 +320,7 @@ export class LogWriter {
     );
   }
 
-  /** Whether zeros are to be written after a block that ends at `end`. */
+  /** Returns whether to prefill zeros after a block that ends at `end`. */
   #wantsZeros({ length }: LogBlock, end: number): boolean {
     return (
       end > this.#writtenTo && end < this.#fileSize && length <= smallBlockBytes && this.#options.forceSync
@@ -342,7 +346,7 @@ export class LogWriter {
     if (error !== null) return this.#fail(error);
     assert(lane.state === "syncing", "a block counts as synced before it is written");
     lane.state = "synced";
-    // A sync that ends within another callback is reported after it.
+    // If a sync completes inside another callback, it is reported after that callback returns.
     if (this.#isTelling) return;
     this.#isTelling = true;
     while (!this.#failed && this.#inFlight.length > 0 && this.#inFlight[0].state === "synced")
@@ -369,7 +373,7 @@ export class LogWriter {
     this.#events.onSynced(lastZxid, count, length);
   }
 
-  /** The state of the disk after a failed write is unknown, so nothing is tried again. */
+  /** Handles a fatal error. The disk state is unknown after a failed write, so nothing is retried. */
   #fail(error: unknown): void {
     if (this.#failed) return;
     this.#failed = true;
@@ -383,7 +387,7 @@ export class LogWriter {
     idle?.();
   }
 
-  /** Writes everything that has gathered and closes the files. */
+  /** Flushes all buffered transactions and closes the files. */
   async close(): Promise<void> {
     while (!this.#failed && (this.#inFlight.length > 0 || this.#filling.count > 0)) {
       const done = new Promise<void>((resolve) => (this.#idle = resolve));

@@ -3,7 +3,7 @@ import { assert } from "../assert.ts";
 import type { SnapshotSource } from "./storageInterfaces.ts";
 import type { ServerStorage, StorageEvents } from "./storage.ts";
 
-/** A storage that keeps nothing (`--memory`). Everything that is flushed counts as synced at once. */
+/** Storage that persists nothing (`--memory`). Flushed transactions are reported as synced immediately. */
 export class MemoryStorage implements ServerStorage {
   readonly lastSnapshotZxid = null;
   readonly #events: Pick<StorageEvents, "onSynced">;

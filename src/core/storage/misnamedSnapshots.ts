@@ -5,13 +5,13 @@ import type { SnapshotFile } from "./findFiles.ts";
 import { lookAtSnapshot } from "./snapshotHeader.ts";
 
 /**
- * Renames a loaded snapshot if the suffix of its name does not tell how it is compressed, as with a backup
- * over HTTP that somebody has put into the folder. Apache goes by the suffix and would pass over the file.
- * The caller syncs the folder.
+ * Renames a loaded snapshot if its file name suffix does not match its compression, which can happen when an
+ * HTTP backup is copied into the directory. ZooKeeper relies on the suffix and would skip the file. The
+ * caller must sync the directory.
  *
- * @param file With the compression of its content.
+ * @param file The snapshot, with the compression detected from its content.
  *
- * @param others All snapshots in the folder. A file that already has the right name is not replaced.
+ * @param others All snapshots in the directory. An existing file with the correct name is not overwritten.
  */
 export async function nameByContent(
   fileSystem: FileSystem,
@@ -34,12 +34,13 @@ export async function nameByContent(
   );
 }
 
-/** Most files that are looked at. An empty database has none or a few. */
+/** Maximum number of files to inspect. An empty database has few files, if any. */
 const filesMax = 20;
 
 /**
- * Warns of a snapshot whose name is not `snapshot.<zxid>`, in a folder without any other data. Like Apache,
- * the server does not read it and begins with an empty tree, which is hardly what its owner wants.
+ * Warns about a snapshot that is not named `snapshot.<zxid>` in a directory with no other data. Like
+ * ZooKeeper, the server ignores the file and starts with an empty tree, which is probably not what the
+ * operator intended.
  */
 export async function warnOfUnnamedSnapshot(
   fileSystem: FileSystem,

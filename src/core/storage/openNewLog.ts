@@ -1,13 +1,13 @@
 import { hasCode, type FileHandle, type FileSystem } from "./fileSystem.ts";
 import { logHeaderBytes, recordHeadBytes } from "./txnLogFormat.ts";
 
-/** Offset of the length in the head of a record, after its checksum. */
+/** Offset of the length field in a record header, after the checksum. */
 const lengthAt = 8;
 
 /**
- * Opens an empty log. A file of that name may exist if a crash interrupted its first write; it then has no
- * transaction. If it has some, the start could not see it and has loaded too little. The file is left as it
- * is, and this call rejects.
+ * Opens an empty log file. The file may already exist if a crash interrupted its first write, in which case
+ * it contains no transactions. If it does contain transactions, it was not visible at startup and the
+ * recovered state is incomplete. The promise then rejects and the file is left untouched.
  */
 export async function openNewLog(fileSystem: FileSystem, path: string): Promise<FileHandle> {
   try {

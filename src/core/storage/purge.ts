@@ -7,10 +7,10 @@ import { ZabraError } from "../zabraError.ts";
 import { listExisting, type StorageFolders } from "./findFiles.ts";
 
 /**
- * Chooses the files to delete if the `retain` newest snapshots are kept (PurgeTxnLog). They are older
- * snapshots, and logs that end before the oldest kept snapshot. The last log that begins at or before that
- * snapshot stays, because it may contain later transactions. `whole` tells which snapshots can be loaded;
- * others do not count.
+ * Selects the files to delete in order to retain the newest `retain` snapshots (PurgeTxnLog): older
+ * snapshots, and logs that end before the oldest retained snapshot. The last log that starts at or before
+ * that snapshot is retained because it may contain later transactions. Only snapshots that `whole` reports as
+ * loadable count toward `retain`.
  */
 export function planPurge(
   snapshotNames: readonly string[],
@@ -38,7 +38,7 @@ export function planPurge(
   }
   const logBound = keptFrom ?? oldest.zxid;
   assert(logBound <= oldest.zxid, "a purge takes logs that the oldest snapshot needs");
-  // Oldest first, so that a purge interrupted by a disk error leaves no gap.
+  // Delete the oldest files first, so that a purge interrupted by a disk error leaves no gap.
   const byAge = (files: { name: string; zxid: bigint }[]): string[] =>
     files.sort((a, b) => (a.zxid < b.zxid ? -1 : 1)).map(({ name }) => name);
   return {
@@ -54,11 +54,11 @@ export interface RemovedFile {
 }
 
 /**
- * Deletes old snapshots and logs from the version-2 folders. The `retain` newest complete snapshots stay,
- * with the logs they need. A server may use the folders meanwhile, and another purge may run. Throws
+ * Deletes old snapshots and logs from the version-2 directories, retaining the newest `retain` complete
+ * snapshots and the logs they need. Safe to run concurrently with a server or another purge. Throws
  * ZabraError.
  *
- * @param counts Returns whether the snapshot of a zxid may be one of those that stay.
+ * @param counts Returns whether the snapshot with the given zxid can count toward `retain`.
  */
 export async function purgeFolders(
   disk: FileSystem,
@@ -82,8 +82,8 @@ export async function purgeFolders(
     }
   }
   const plan = planPurge(snapshots, logs, retain, (name) => whole.has(name));
-  // Logs are deleted first. A snapshot without its logs is useful, but logs without their snapshot would
-  // refuse the start.
+  // Delete the logs first. A snapshot is usable without its logs, but logs without their snapshot would make
+  // startup fail.
   const removed = [
     ...plan.logs.map((name) => ({ folder: folders.logs, name })),
     ...plan.snapshots.map((name) => ({ folder: folders.snapshots, name })),

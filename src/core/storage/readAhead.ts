@@ -3,7 +3,9 @@ import type { ReadableFile } from "./fileSystem.ts";
 
 const pieceBytes = 1024 * 1024;
 
-/** Reads a file from its beginning in pieces. While one piece is used, the next one is being read. */
+/**
+ * Reads a file sequentially in chunks, prefetching the next chunk while the caller processes the current one.
+ */
 export class ReadAhead {
   readonly #file: ReadableFile;
   readonly #fileBytes: number;
@@ -19,7 +21,7 @@ export class ReadAhead {
     this.#other = allocateUnwritten(this.#target.length);
   }
 
-  /** Returns the next piece, or null at the end. A piece is valid until the next call. */
+  /** Returns the next chunk, or null at the end of the file. The chunk is valid until the next call. */
   async next(): Promise<Uint8Array | null> {
     const read = await (this.#reading ?? this.#read());
     this.#reading = null;
@@ -28,7 +30,7 @@ export class ReadAhead {
     this.#position += read;
     [this.#target, this.#other] = [this.#other, this.#target];
     this.#reading = this.#read();
-    // The next call reports the error. If there is none, it must not count as unhandled.
+    // The next call reports any read error. Avoid an unhandled rejection in case there is no next call.
     this.#reading.catch(() => undefined);
     return piece;
   }
@@ -38,7 +40,7 @@ export class ReadAhead {
     return length === 0 ? Promise.resolve(0) : this.#file.read(this.#target, length, this.#position);
   }
 
-  /** Resolves when no read is in progress, so that the file may be closed. */
+  /** Resolves when no read is in progress and the file can be closed safely. */
   async end(): Promise<void> {
     await this.#reading?.catch(() => undefined);
   }

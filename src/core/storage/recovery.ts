@@ -28,42 +28,48 @@ export interface RecoveryOptions {
   /** snapshot.trust.empty: logs without a snapshot are applied to an empty tree. */
   readonly trustEmptySnapshot: boolean;
   readonly datadirAutocreate: boolean;
-  /** db.autocreate: empty folders are a new database; true if absent. */
+  /** db.autocreate: empty data directories are treated as a new database. Defaults to true. */
   readonly dbAutocreate?: boolean;
   /**
-   * For a member with db.autocreate=false: empty folders may be filled by a leader, but the member must not
-   * lead with them. `lastZxid` is then -1, and the member's vote does not count.
+   * Applies to ensemble members with db.autocreate=false. The member can start with empty data directories
+   * and sync from a leader, but must not lead until it has done so. `lastZxid` is then -1, and the member's
+   * vote does not count.
    */
   readonly mayBeFilled?: boolean;
-  /** Whether such a member is expected: servers join while empty, and one founds the ensemble by itself. */
+  /**
+   * Whether starting empty is expected, because new servers join without data and one server bootstraps the
+   * ensemble automatically.
+   */
   readonly joinsEmpty?: boolean;
 }
 
 export interface Recovered {
-  /** Zxid of the newest transaction; 0 for an empty folder. For -1 see `RecoveryOptions.mayBeFilled`. */
+  /**
+   * Zxid of the newest transaction, or 0 for an empty directory. For -1, see `RecoveryOptions.mayBeFilled`.
+   */
   readonly lastZxid: bigint;
   /** The zxid in the name of the loaded snapshot; null if there was none. */
   readonly snapshotZxid: bigint | null;
   /** Number of transactions that were replayed after the snapshot. */
   readonly txnCount: number;
-  /** Whether the operator had created the file `initialize`, which recovery deletes. */
+  /** Whether the operator created the `initialize` file. Recovery deletes the file. */
   readonly hadInitializeFile: boolean;
-  /** Whether a member has lost its logs, and has not synchronized since (`logDirectory.ts`). */
+  /** Whether this member lost its logs and has not synced with a leader since. See `logDirectory.ts`. */
   readonly hasLostLogs: boolean;
 }
 
-/** Maximum number of snapshots that are tried, newest first (FileSnap). */
+/** Maximum number of snapshots to try, newest first (FileSnap). */
 const snapshotsTriedMax = 100;
 
 /**
- * Loads the state in the folders: the newest valid snapshot, then every later transaction
- * (spec/disk.md#recovery). Only the newest log may have a torn end. It is truncated with a warning.
- * Any other damage refuses the start (ZabraError), because acknowledged transactions would be lost.
+ * Restores the state from disk: loads the newest valid snapshot, then replays every later transaction
+ * (spec/disk.md#recovery). Only the newest log may have a torn tail, which is truncated with a warning. Any
+ * other corruption fails startup with a ZabraError because acknowledged transactions would be lost.
  *
- * When this returns, everything that was loaded would survive a power failure. That includes what a killed
- * process has written but not synced.
+ * On return, all loaded data is durable across a power failure, including data that a killed process wrote
+ * but never synced.
  *
- * @param logDirectory Checks a member's logs. A caller that only reads needs none of its own.
+ * @param logDirectory Validates an ensemble member's logs. Read-only callers can omit it.
  */
 export async function recover(
   disk: FileSystem,
@@ -130,13 +136,13 @@ export async function recover(
 }
 
 /**
- * Replays the logs if newer snapshots could not be used, and checks that nothing of them is missing. A
- * snapshot from a leader comes after a gap in this server's logs. If an epoch begins in the gap, the zxids do
- * not show it.
+ * Replays the logs when newer snapshots are unusable, and verifies that the logs cover everything in those
+ * snapshots. A snapshot received from a leader follows a gap in the local logs. If a new epoch starts within
+ * the gap, the gap cannot be detected from the zxids alone.
  *
- * A snapshot is named after a transaction, which must then be among those replayed. A leader of Apache may
- * name it after the beginning of an epoch, which is no transaction. In that case the digests have to show
- * whether something is missing.
+ * A snapshot is named after a transaction, so that transaction must be among those replayed. However, a
+ * ZooKeeper leader may name a snapshot after the start of an epoch, which is not a transaction. In that case,
+ * only the digests can reveal missing transactions.
  */
 class Fallback implements TxnSink {
   readonly #failed: readonly FailedSnapshot[];
@@ -185,7 +191,7 @@ function damagedSnapshot(file: string, why: string): ZabraError {
   );
 }
 
-/** Deletes the newest log if it is empty: it was created and never written. */
+/** Deletes the newest log if it is empty, meaning that it was created but never written to. */
 async function dropEmptyNewestLog(
   fileSystem: FileSystem,
   folders: StorageFolders,
@@ -203,9 +209,9 @@ async function dropEmptyNewestLog(
 }
 
 /**
- * Whether a crash has interrupted the first start. Apache writes snapshot.0 before anything else. If that is
- * incomplete and there is no log, nothing was ever acknowledged. As with Apache, the server then begins with
- * an empty tree.
+ * Returns whether a crash interrupted the server's first startup. ZooKeeper writes snapshot.0 before anything
+ * else. If that snapshot is incomplete and there is no log, nothing was ever acknowledged, so the server
+ * starts with an empty tree, as ZooKeeper does.
  */
 function isCutAtFirstStart(
   snapshots: readonly SnapshotFile[],
@@ -217,8 +223,9 @@ function isCutAtFirstStart(
 }
 
 /**
- * Warns that the log directory was missing or is another one. As in Apache a missing one is created, but its
- * disk may just not be mounted. The server cannot tell the difference.
+ * Warns if the log directory was missing or has been replaced. As in ZooKeeper, a missing directory is
+ * created, but it may be missing only because its volume is not mounted. The server cannot tell the
+ * difference.
  */
 function warnOfLostLogs(
   folders: StorageFolders,
@@ -239,14 +246,15 @@ function warnOfLostLogs(
   );
 }
 
-/** A snapshot that cannot be used, and why. */
+/** An unusable snapshot and the reason it failed to load. */
 interface FailedSnapshot extends SnapshotFile {
   readonly reason: string;
 }
 
 /**
- * Loads the newest snapshot that can be used. Returns it with the compression of its content, and the newer
- * ones that could not be loaded. `cutCount` of those have no end.
+ * Loads the newest usable snapshot. Returns that snapshot, with the compression detected from its content,
+ * and the newer snapshots that failed to load. `cutCount` is the number of failed snapshots that are
+ * truncated.
  */
 async function loadNewest(
   fileSystem: FileSystem,
@@ -262,7 +270,7 @@ async function loadNewest(
   for (const snapshot of snapshots.slice(0, snapshotsTriedMax)) {
     const path = `${folders.snapshots}/${snapshot.name}`;
     const file = await fileSystem.open(path, "r");
-    // The file is synced while it is read, in case it was not synced before.
+    // Sync the file while reading it, in case it was never synced.
     const safe = datasyncMeanwhile(file);
     try {
       const { fault, isCut, compression } = await lookAtSnapshot(file);
@@ -275,7 +283,7 @@ async function loadNewest(
       sink.snapshotLoaded(snapshot.zxid);
       return { file: { ...snapshot, compression }, failed, cutCount };
     } catch (error) {
-      // If the content is bad, an older snapshot may help. If the disk cannot be read, the start has to fail.
+      // If the content is corrupt, fall back to an older snapshot. An I/O error must fail startup.
       if (!(error instanceof SnapshotError)) throw error;
       events.warn(`snapshot ${path} cannot be used, the one before it is tried: ${error.message}`, {
         code: "DAMAGED_SNAPSHOT",
@@ -314,9 +322,9 @@ function refuseWithoutSnapshot(
 }
 
 /**
- * Deletes the file `initialize` next to version-2, and returns whether there was one. With
- * db.autocreate=false a new database needs it (spec/disk.md#empty-data). DIFFERS: Apache only looks
- * for it in dataLogDir, although its own zkServer-initialize.sh creates it in dataDir.
+ * Deletes the `initialize` file next to version-2 and returns whether it existed. With db.autocreate=false,
+ * this file is required to create a new database (spec/disk.md#empty-data). DIFFERS: ZooKeeper checks only
+ * dataLogDir, even though zkServer-initialize.sh creates the file in dataDir.
  */
 async function takeInitializeFile(fileSystem: FileSystem, folders: StorageFolders): Promise<boolean> {
   let isFound = false;
@@ -328,7 +336,9 @@ async function takeInitializeFile(fileSystem: FileSystem, folders: StorageFolder
   return isFound;
 }
 
-/** Whether empty folders may become a new database. False: only a leader may fill them. */
+/**
+ * Returns whether empty directories can become a new database. If false, the data must come from a leader.
+ */
 function mayBeginEmpty(
   folders: StorageFolders,
   { dbAutocreate = true, mayBeFilled = false, joinsEmpty = false }: RecoveryOptions,

@@ -5,17 +5,17 @@ import { listExisting } from "./findFiles.ts";
 
 const textBytesMax = 4096;
 
-/** A file that is written and synced, and has a temporary name. */
+/** A file that has been written and synced under a temporary name. */
 export interface ReadyFile {
-  /** Gives the file its name, durably. */
+  /** Durably renames the file into place. */
   install(): Promise<void>;
   remove(): Promise<void>;
 }
 
 /**
- * Replaces the content of a file, completely or not at all. `write` writes and syncs a temporary file. If a
- * step fails, the old file stays and the temporary one is removed. It would take room on a full disk, and
- * Apache reads an unfinished currentEpoch.
+ * Atomically replaces the content of a file. `write` must write and sync the temporary file. If any step
+ * fails, the old file is preserved and the temporary file is removed, because it would waste space on a full
+ * disk and ZooKeeper would read an unfinished currentEpoch.
  */
 export async function replaceFile(
   fileSystem: FileSystem,
@@ -26,7 +26,7 @@ export async function replaceFile(
   await (await prepareFile(fileSystem, directory, path, write)).install();
 }
 
-/** Does the same with a short text of ASCII. */
+/** Atomically replaces the content of a file with a short ASCII string. */
 export async function replaceText(
   fileSystem: FileSystem,
   directory: string,
@@ -40,7 +40,7 @@ export async function replaceText(
   });
 }
 
-/** Reads a text that `replaceText` has written. Returns null if the directory does not list the file. */
+/** Reads a file written by `replaceText`. Returns null if the file is not in the directory listing. */
 export async function readText(
   fileSystem: FileSystem,
   directory: string,
@@ -56,7 +56,7 @@ export async function readText(
   }
 }
 
-/** Like `replaceFile`, in two steps. The old file stays until `install` is called. */
+/** Two-step version of `replaceFile`. The old file remains in place until `install` is called. */
 export async function prepareFile(
   fileSystem: FileSystem,
   directory: string,
@@ -65,7 +65,7 @@ export async function prepareFile(
 ): Promise<ReadyFile> {
   assert(path.startsWith(directory), "a file is replaced in a folder that is not synced");
   const temporary = `${path}.tmp`;
-  // A failed disk may refuse this, too. The next start removes what is left of a snapshot.
+  // The removal can also fail on a faulty disk. Leftover snapshot files are removed at the next startup.
   const remove = (): Promise<void> => fileSystem.remove(temporary).catch(() => undefined);
   try {
     const file = await fileSystem.open(temporary, "w");

@@ -1,7 +1,7 @@
 /**
- * The part of Snappy that snapshots need. The format is snappy-java's stream: a header, then blocks, each
- * with an int32 length and a raw Snappy block (spec/disk.md#snapshot-format). The encoder only
- * writes literals and simple back references.
+ * The subset of Snappy needed for snapshots. Uses the snappy-java stream format: a header followed by blocks,
+ * each consisting of an int32 length and a raw Snappy block (spec/disk.md#snapshot-format). The encoder emits
+ * only literals and simple back references.
  */
 export const snappyHeader = new Uint8Array([
   0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0, 0, 0, 0, 1, 0, 0, 0, 1,
@@ -10,7 +10,7 @@ export const snappyHeader = new Uint8Array([
 /** Size of a block before compression. */
 export const snappyBlockBytes = 32 * 1024;
 
-/** A raw block is damaged. */
+/** Thrown when a raw Snappy block is corrupt. */
 export class SnappyError extends Error {
   constructor(message: string) {
     super(message);

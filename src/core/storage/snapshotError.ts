@@ -1,6 +1,6 @@
 /**
- * The reason why a snapshot cannot be used. The next older one is tried. Sinks may also throw it, or a
- * subclass.
+ * Thrown when a snapshot is unusable, in which case recovery tries the next older snapshot. Sinks can also
+ * throw this error or a subclass.
  */
 export class SnapshotError extends Error {
   constructor(message: string) {
@@ -10,8 +10,8 @@ export class SnapshotError extends Error {
 }
 
 /**
- * A snapshot was given up, because what it had to keep in memory would not have fitted. Another one can be
- * written when clients change less, or when there is more memory.
+ * Thrown when a snapshot is aborted because the data it must retain would not fit in memory. The snapshot can
+ * be retried when the write load drops or more memory is available.
  */
 export class SnapshotGivenUp extends Error {
   constructor() {

@@ -2,7 +2,7 @@ import type { SnapshotCompression } from "./fileNames.ts";
 import type { ReadableFile } from "./fileSystem.ts";
 import { snappyHeader } from "./snappy.ts";
 
-/** "ZKSN" and "ZKLG". */
+/** Magic numbers for snapshots ("ZKSN") and logs ("ZKLG"). */
 const snapshotMagic = [0x5a, 0x4b, 0x53, 0x4e];
 const logMagic = [0x5a, 0x4b, 0x4c, 0x47];
 const gzipMagic = [0x1f, 0x8b];
@@ -10,19 +10,22 @@ const snappyMagic = Array.from(snappyHeader.subarray(0, 8));
 /** The last bytes of every complete snapshot: the string "/". */
 const sealText = [0, 0, 0, 1, 0x2f];
 
-/** Number of first bytes that tell what a file is. The text of an error page is quoted from them. */
+/**
+ * Number of leading bytes read to identify a file. If the file is an error page, these bytes are quoted in
+ * the error message.
+ */
 export const snapshotStartBytes = 160;
 
-/** What the first and last bytes of a file tell of it, without reading the rest. */
+/** The result of inspecting only the first and last bytes of a file. */
 export interface SnapshotLook {
   readonly compression: SnapshotCompression;
-  /** Why it cannot be a complete snapshot, or null. */
+  /** The reason the file cannot be a complete snapshot, or null. */
   readonly fault: string | null;
-  /** Whether a crash may have left it so, while it was written for the first time. */
+  /** Whether the file looks like the result of a crash during its initial write. */
   readonly isCut: boolean;
 }
 
-/** Looks at a file as a start does that chooses a snapshot (spec/disk.md#snapshot-choice). */
+/** Runs the checks that startup uses to select a snapshot (spec/disk.md#snapshot-choice). */
 export async function lookAtSnapshot(file: ReadableFile): Promise<SnapshotLook> {
   const size = await file.size();
   const start = new Uint8Array(Math.min(size, snapshotStartBytes));
@@ -45,15 +48,15 @@ export async function lookAtSnapshot(file: ReadableFile): Promise<SnapshotLook> 
 }
 
 /**
- * Returns the compression of a snapshot from its first bytes. The name of a file may tell another one: a
- * backup over HTTP has any name.
+ * Detects a snapshot's compression from its first bytes. The file name is unreliable because an HTTP backup
+ * can have any name.
  */
 export function compressionOf(start: Uint8Array): SnapshotCompression {
   if (beginsWith(start, gzipMagic)) return "gz";
   return beginsWith(start, snappyMagic) ? "snappy" : "none";
 }
 
-/** Returns why bytes are not the beginning of a plain snapshot, or null if they are. */
+/** Returns the reason the bytes are not the start of an uncompressed snapshot, or null if they are. */
 export function startFault(start: Uint8Array): string | null {
   if (beginsWith(start, snapshotMagic)) return null;
   if (start.length === 0) return "it is empty";
@@ -65,7 +68,9 @@ export function startFault(start: Uint8Array): string | null {
   return text === null ? "it does not start with ZKSN" : `it is text and no snapshot: ${text}`;
 }
 
-/** Returns the beginning of a text, such as an error page, on one line. Null if the bytes are no text. */
+/**
+ * Returns the start of a text file, such as an error page, as a single line. Returns null for binary data.
+ */
 function textOf(start: Uint8Array): string | null {
   const isText = start.every((byte) => byte >= 0x20 || (byte >= 0x09 && byte <= 0x0d));
   if (!isText || start[0] >= 0x7f) return null;

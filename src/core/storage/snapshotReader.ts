@@ -13,13 +13,13 @@ import { SnappyError } from "./snappy.ts";
 import { unpackSnapshot, type Inflater, type Pieces } from "./unpackSnapshot.ts";
 
 const expectedTimesMax = 32;
-/** Nothing that is longer can follow the znodes: at most a digest, a zxid and three seals. */
+/** Maximum size of the data after the znodes, which holds at most a digest, a zxid, and three seals. */
 const tailBytesMax = 64 * 1024;
 const badEnd = "its end is damaged, or more follows than belongs to it";
 
 /**
- * Loads a snapshot into the sink. If the snapshot is incomplete, it throws SnapshotError and leaves the sink
- * partly filled.
+ * Loads a snapshot into the sink. If the snapshot is incomplete, throws SnapshotError and leaves the sink
+ * partially populated.
  */
 export async function readSnapshot(
   file: ReadableFile,
@@ -37,11 +37,11 @@ export async function readSnapshot(
 }
 
 /**
- * Loads the content of a snapshot file from a stream, and checks its seals. The first bytes tell how it is
- * compressed. DIFFERS: Apache goes by the name of a file, and its command `restore` takes plain ones only,
- * although its own `snapshot` may send compressed ones. Throws SnapshotError.
+ * Loads a snapshot file from a stream and verifies its seals. Compression is detected from the first bytes.
+ * DIFFERS: ZooKeeper relies on the file name, and its `restore` command accepts only uncompressed snapshots,
+ * even though its `snapshot` command can send compressed ones. Throws SnapshotError.
  *
- * @param next Returns the pieces, then null.
+ * @param next Returns the next chunk, or null at the end of the stream.
  *
  * @param bytes Expected length of the stream, or 0 if unknown.
  */
@@ -65,7 +65,7 @@ export async function readSnapshotStream(
 
 async function readParts(input: SnapshotInput, sink: SnapshotSink, bytes: number): Promise<void> {
   await input.take((reader) => {
-    // The magic was checked before. Apache does not look at the version and the dbid either.
+    // The magic number has already been checked. Like ZooKeeper, ignore the version and the dbid.
     reader.readLong();
     reader.readLong();
   });
@@ -80,8 +80,8 @@ async function readParts(input: SnapshotInput, sink: SnapshotSink, bytes: number
 }
 
 /**
- * Loads the snapshot that a leader sends after SNAP: the content without header and seals, followed by
- * `signature`. `next` returns the pieces of the stream. Returns the bytes that were read beyond the end.
+ * Loads the snapshot that a leader sends after SNAP. It has no header or seals and is followed by
+ * `signature`. `next` returns the chunks of the stream. Returns any bytes read past the end of the snapshot.
  * Throws SnapshotError.
  */
 export async function readStreamedSnapshot(
@@ -131,8 +131,8 @@ async function readNodes(input: SnapshotInput, sink: SnapshotSink, bytes: number
     return true;
   };
   while (!input.takeWhole(readOne)) {
-    // Later nodes may be larger than the first ones, so the estimate is limited to a multiple of those read
-    // so far.
+    // Later nodes may be larger than the first ones, so cap the estimate at a multiple of the number of nodes
+    // read so far.
     if (count > 0)
       sink.expect?.(Math.min(count * expectedTimesMax, Math.floor((count * bytes) / input.taken)));
     await input.fill();
@@ -140,8 +140,8 @@ async function readNodes(input: SnapshotInput, sink: SnapshotSink, bytes: number
 }
 
 /**
- * Reads what follows the first seal: the digest, the last processed zxid, both, or nothing. Anything else
- * does not belong to the snapshot.
+ * Reads the data after the first seal: the digest, the last processed zxid, both, or neither. Any other
+ * trailing data is an error.
  */
 async function readTail(input: SnapshotInput, sink: SnapshotSink): Promise<void> {
   await input.fillAll();
@@ -162,17 +162,17 @@ async function readTail(input: SnapshotInput, sink: SnapshotSink): Promise<void>
   if (input.left > 0) throw new SnapshotError(badEnd);
 }
 
-/** The uncompressed stream, divided into records. It also computes the checksum. */
+/** Reads records from the uncompressed stream and computes its checksum. */
 class SnapshotInput {
   readonly #next: () => Promise<Uint8Array | null>;
   readonly #reader: JuteReader;
-  /** The bytes in memory: the first part of `#memory`. */
+  /** The buffered bytes, a prefix of `#memory`. */
   #bytes: Uint8Array = new Uint8Array(0);
   #memory: Uint8Array = this.#bytes;
   #at = 0;
-  /** Number of bytes that were read and are not in memory any more. */
+  /** Number of bytes that have been consumed and dropped from the buffer. */
   #before = 0;
-  /** `#checksum` includes the bytes before this offset. */
+  /** `#checksum` covers the bytes before this offset. */
   #summedTo = 0;
   #checksum = 1;
   #ended = false;
@@ -182,22 +182,22 @@ class SnapshotInput {
     this.#reader = new JuteReader(this.#bytes, 0, 0, juteLengthMax);
   }
 
-  /** Number of bytes read so far. */
+  /** Number of bytes consumed so far. */
   get taken(): number {
     return this.#before + this.#at;
   }
 
-  /** Number of bytes in memory that are not read yet. */
+  /** Number of unread bytes in the buffer. */
   get left(): number {
     return this.#bytes.length - this.#at;
   }
 
-  /** Returns the bytes in memory that are not read yet. */
+  /** Returns the unread bytes in the buffer. */
   rest(): Uint8Array {
     return this.#bytes.subarray(this.#at);
   }
 
-  /** Reads one record from memory. Throws JuteError EOF if it is incomplete. */
+  /** Reads one record from the buffer. Throws JuteError EOF if the record is incomplete. */
   takeNow<T>(read: (reader: JuteReader) => T): T {
     const reader = this.#reader;
     reader.reset(this.#bytes, this.#at, this.#bytes.length);
@@ -207,8 +207,8 @@ class SnapshotInput {
   }
 
   /**
-   * Reads records until `read` returns false, and then returns true. Returns false if the next record needs
-   * more bytes.
+   * Reads buffered records until `read` returns false. Returns true when done, or false if the next record
+   * needs more input.
    */
   takeWhole(read: (reader: JuteReader) => boolean): boolean {
     const reader = this.#reader;
@@ -223,7 +223,7 @@ class SnapshotInput {
     }
   }
 
-  /** Reads one record, and more of the stream if necessary. */
+  /** Reads one record, refilling the buffer if necessary. */
   async take<T>(read: (reader: JuteReader) => T): Promise<T> {
     for (;;) {
       try {
@@ -239,7 +239,7 @@ class SnapshotInput {
     while (this.left < bytes && !this.#ended) await this.fill();
   }
 
-  /** Reads more of the stream into memory. Bytes that were already used are dropped. */
+  /** Reads more of the stream into the buffer and drops the consumed bytes. */
   async fill(): Promise<void> {
     const chunk = await this.#next();
     if (chunk === null) {
@@ -263,13 +263,13 @@ class SnapshotInput {
     this.#summedTo = 0;
   }
 
-  /** Adds the bytes that were used to the checksum. */
+  /** Adds the consumed bytes to the checksum. */
   #sum(): void {
     this.#checksum = adler32(this.#bytes, this.#summedTo, this.#at, this.#checksum);
     this.#summedTo = this.#at;
   }
 
-  /** Reads the end of the stream into memory. It has to be short. */
+  /** Buffers the rest of the stream, which must be short. */
   async fillAll(): Promise<void> {
     while (!this.#ended) {
       if (this.left > tailBytesMax) throw new SnapshotError(badEnd);

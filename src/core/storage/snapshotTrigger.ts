@@ -1,7 +1,7 @@
 /**
- * Decides when a snapshot is due (SyncRequestProcessor.shouldSnapshot). That is after half of snapCount
- * transactions or half of snapSizeLimit bytes, plus a random part of the other half. So the members of an
- * ensemble do not all write at once.
+ * Decides when a snapshot is due (SyncRequestProcessor.shouldSnapshot). The threshold is half of snapCount
+ * transactions or half of snapSizeLimit bytes, plus a random fraction of the other half. The jitter keeps
+ * ensemble members from all taking a snapshot at the same time.
  */
 export class SnapshotTrigger {
   readonly #snapCount: number;

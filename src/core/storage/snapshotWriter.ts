@@ -8,10 +8,10 @@ import type { FileHandle, FileSystem } from "./fileSystem.ts";
 import { prepareFile, type ReadyFile } from "./replaceFile.ts";
 import { snappyBlockBytes, snappyCompress, snappyHeader } from "./snappy.ts";
 
-/** "ZKSN". */
+/** The snapshot magic number, "ZKSN". */
 const snapshotMagic = 0x5a4b534e;
 
-/** Compresses to gzip; the shell provides it. */
+/** A gzip compressor, provided by the server's I/O layer. */
 export interface Deflater {
   /** Returns the compressed bytes that are ready, possibly none. */
   push(bytes: Uint8Array): Promise<Uint8Array>;
@@ -20,27 +20,27 @@ export interface Deflater {
 
 export interface SnapshotOptions {
   readonly compression: SnapshotCompression;
-  /** Whether the digest part is written (digest.enabled). */
+  /** Whether to write the digest section (digest.enabled). */
   readonly withDigest: boolean;
-  /** Whether the last processed zxid is written (serializeLastProcessedZxid.enabled). */
+  /** Whether to write the last processed zxid (serializeLastProcessedZxid.enabled). */
   readonly withLastZxid: boolean;
 }
 
 /**
- * Maximum size of one part, in bytes and nodes. It takes at most half a millisecond, and then other work gets
- * its turn.
+ * Maximum size of one slice, in bytes and in nodes. Serializing a slice takes at most half a millisecond,
+ * after which the writer yields to other work.
  */
 const sliceBytes = 128 * 1024;
 const sliceNodes = 400;
-/** For the first part, the server's load is not known yet. */
+/** The first slice is small because the server's load is not known yet. */
 const firstSliceNodes = 50;
 
-/** Minimum number of bytes for one write to the file, because each write has the same fixed cost. */
+/** Minimum size of a file write, to amortize the fixed cost of each write. */
 const writeBytesMin = 64 * 1024;
 
 /**
- * Maximum number of bytes of a snapshot that are written but not synced. If a large snapshot were only synced
- * at its end, the next sync of the log would wait for all of it. Clients would wait, too.
+ * Maximum number of snapshot bytes that can be written but not yet synced. If a large snapshot were synced
+ * only at the end, the next log sync would wait for the entire snapshot and stall clients.
  */
 const unsyncedBytesMax = 2 * 1024 * 1024;
 
@@ -50,9 +50,9 @@ export interface WrittenSnapshot {
 }
 
 /**
- * Writes a snapshot in parts. The file is written as `<name>.tmp`, synced and renamed, and the folder is
- * synced. So a file with its final name is always complete. Returns the name and size. `nextSlice` lets the
- * server do other work, and then returns the maximum number of znodes for the next part.
+ * Writes a snapshot incrementally. The file is written as `<name>.tmp`, synced, and renamed, and then the
+ * directory is synced, so a file with its final name is always complete. Returns the name and size.
+ * `nextSlice` yields to other server work and then returns the maximum number of znodes for the next slice.
  */
 export async function writeSnapshot(
   fileSystem: FileSystem,
@@ -74,7 +74,7 @@ export async function writeSnapshot(
   return written;
 }
 
-/** Writes a snapshot in the same way, without giving it its final name. */
+/** Like `writeSnapshot`, but does not rename the file into place. */
 export async function prepareSnapshot(
   fileSystem: FileSystem,
   directory: string,
@@ -128,7 +128,8 @@ async function writeParts(
     output.seal();
   }
   if (options.withLastZxid) {
-    // The zxid that was reached, as in the digest, not the one in the name (test/golden/disk/fuzzy).
+    // As in the digest, this is the zxid at the end of the snapshot, not the zxid in the file name
+    // (test/golden/disk/fuzzy).
     writer.writeLong(zxid);
     output.seal();
   }
@@ -136,8 +137,8 @@ async function writeParts(
 }
 
 /**
- * Writes the snapshot that a leader sends after SNAP: without header and seals, and with `signature` at the
- * end. `write` resolves when there is room for more.
+ * Writes the snapshot that a leader sends after SNAP. It has no header or seals and ends with `signature`.
+ * `write` resolves when the destination can accept more data.
  */
 export async function streamSnapshot(
   source: SnapshotSource,
@@ -163,14 +164,14 @@ export async function streamSnapshot(
   }
 }
 
-/** Writes bytes to the file. They are added to the checksum first and then compressed. */
+/** Checksums bytes, then compresses them and writes them to the file. */
 class SealedOutput {
   readonly writer = new JuteWriter(256 * 1024);
   readonly #file: FileHandle;
   readonly #compression: SnapshotCompression;
   readonly #deflater: Deflater | null;
   #checksum = 1;
-  /** Number of bytes in `writer` that the checksum includes. */
+  /** Number of bytes in `writer` that are already included in the checksum. */
   #summed = 0;
   #position = 0;
   #unsynced = 0;
@@ -190,7 +191,7 @@ class SealedOutput {
     this.#summed = this.writer.length;
   }
 
-  /** Writes the Adler-32 of everything before it, then the string "/". */
+  /** Writes the Adler-32 checksum of all preceding bytes, followed by the string "/". */
   seal(): void {
     this.#sum();
     this.writer.writeLong(BigInt(this.#checksum));

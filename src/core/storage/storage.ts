@@ -24,7 +24,7 @@ import { ZabraError } from "../zabraError.ts";
 import { listExisting, type StorageFolders } from "./findFiles.ts";
 import type { Inflater } from "./unpackSnapshot.ts";
 
-/** The options in zoo.cfg that concern the disk. Sizes are in bytes. */
+/** Storage settings from zoo.cfg. Sizes are in bytes. */
 export interface StorageOptions {
   readonly folders: StorageFolders;
   readonly juteLengthMax: number;
@@ -42,83 +42,89 @@ export interface StorageOptions {
   readonly snapshot: SnapshotOptions;
 }
 
-/** What the shell provides for the storage. */
+/** Storage dependencies provided by the server's I/O layer. */
 export interface StorageTools {
   readonly fileSystem: FileSystem;
   readonly random: () => number;
   /**
-   * Resolves when other work has had its turn. If nothing waits for the snapshot, other work gets most of the
-   * time. Returns the maximum number of znodes for the next part.
+   * Yields to other work, then resolves to the maximum number of znodes for the next snapshot slice. If
+   * nothing is waiting for the snapshot, most of the time goes to other work.
    */
   readonly nextSlice: (isAwaited: boolean) => Promise<number>;
   readonly deflater: () => Deflater;
   readonly inflater: () => Inflater;
 }
 
-/** The interface of the storage to the server. */
+/** Callbacks from the storage layer to the server. */
 export interface StorageEvents extends RecoveryEvents {
   onSynced(lastZxid: bigint, transactionCount: number, bytes: number): void;
   onFatal(error: Error): void;
-  /** Enough was logged since the last snapshot, so `takeSnapshot` should be called. */
+  /** Enough has been logged since the last snapshot that the server should call `takeSnapshot`. */
   onSnapshotDue(): void;
 }
 
-/** A state that is on disk and does not count yet. */
+/** A state that has been written to disk but not yet installed. */
 export interface PreparedState {
-  /** From now on, a start loads this state. Its zxid must exceed that of everything in the logs. */
+  /** Makes this the state that is loaded at startup. Its zxid must exceed every zxid in the logs. */
   install(): Promise<void>;
-  /** Gives the state up. */
+  /** Discards the state. */
   remove(): Promise<void>;
 }
 
-/** The storage of a server, on disk or in memory. */
+/** A server's storage, either on disk or in memory. */
 export interface ServerStorage extends TxnLog {
-  /** Loads the state on disk, before anything is added. Resolves to null if the storage keeps nothing. */
+  /**
+   * Loads the state from disk. Must be called before anything is appended. Resolves to null for in-memory
+   * storage.
+   */
   recover(snapshotSink: SnapshotSink, txnSink: TxnSink): Promise<Recovered | null>;
-  /** Whether transactions were added since the last `flush`. */
+  /** Whether any transactions have been appended since the last `flush`. */
   readonly hasGathered: boolean;
-  /** Starts writing what was added. `onSynced` follows. */
+  /** Starts writing the appended transactions. `onSynced` is called on completion. */
   flush(): void;
-  /** Does so before the turn ends, if the disk is idle and enough was added. Returns whether it did. */
+  /**
+   * Flushes before the end of the event-loop iteration if the disk is idle and enough transactions are
+   * buffered. Returns whether a flush was started.
+   */
   flushIfDue(): boolean;
   /**
-   * Writes a snapshot in parts; the log continues in a new file. Returns false if another snapshot is being
-   * written. Other work gets most of the time, unless `isAwaited` is true or something begins to wait for the
-   * snapshot.
+   * Writes a snapshot incrementally, while the log continues in a new file. Returns false if another snapshot
+   * is in progress. The snapshot runs at low priority unless `isAwaited` is true or another operation starts
+   * waiting for it.
    */
   takeSnapshot(source: SnapshotSource, isAwaited?: boolean): Promise<boolean>;
   /**
-   * Writes a snapshot that somebody has asked for, after the one that is being written. `source` is called
-   * when it begins. Other work gets most of the time. Resolves to null if the storage keeps nothing.
+   * Writes an explicitly requested snapshot at low priority, after any snapshot in progress completes.
+   * `source` is called when writing starts. Resolves to null for in-memory storage.
    */
   takeNextSnapshot(source: () => SnapshotSource): Promise<WrittenSnapshot | null>;
   /**
-   * Writes a snapshot that is to replace the whole state. Other work gets most of the time. Resolves to null
-   * if the storage keeps nothing.
+   * Writes a snapshot that will replace the entire state. The snapshot runs at low priority. Resolves to null
+   * for in-memory storage.
    */
   prepareState(source: SnapshotSource): Promise<PreparedState | null>;
-  /** Resolves when all writes have ended, those of snapshots included. The log continues in a new file. */
+  /** Resolves when all log and snapshot writes have completed. The log then continues in a new file. */
   rest(): Promise<void>;
   /**
-   * Deletes the logs that begin at or before `zxid`, because a restored state has replaced them. A leader
-   * would otherwise bring learners up to date from them. The state must be installed first.
+   * Deletes the logs that start at or before `zxid` after a restored state has replaced them. Otherwise, a
+   * leader would use those logs to sync learners. The restored state must be installed first.
    */
   dropLogs(zxid: bigint): Promise<void>;
-  /** Keeps the `retain` newest snapshots and the logs they need. Returns the names of the deleted files. */
+  /** Retains the newest `retain` snapshots and the logs they need. Returns the names of the deleted files. */
   purge(retain: number): Promise<string[]>;
   /**
-   * Size of the logs, and of all other files. If there are two folders, it is the size of each. As in Apache,
-   * preallocated space counts.
+   * Returns the total size of the logs and of all other files. With separate log and snapshot directories,
+   * returns the size of each directory. As in ZooKeeper, preallocated space is included.
    */
   sizes(): { readonly snapshots: number; readonly logs: number };
-  /** Zxid of the last snapshot that was loaded or written completely. Null if there is none. */
+  /** Zxid of the last snapshot that was fully loaded or written, or null if there is none. */
   readonly lastSnapshotZxid: bigint | null;
-  /** Reads the sizes of the files again. */
+  /** Rereads the file sizes from disk. */
   refreshSizes(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** The storage in Apache's version-2 folders. */
+/** On-disk storage in ZooKeeper's version-2 directories. */
 export class Storage implements ServerStorage {
   readonly logDirectory: LogDirectory;
   readonly #options: StorageOptions;
@@ -130,11 +136,12 @@ export class Storage implements ServerStorage {
   #isSnapshotAwaited = false;
   #snapshotBytes = 0;
   /**
-   * Zxid of the last snapshot that was loaded or written. Another one with the same zxid replaces the file.
+   * Zxid of the last snapshot that was loaded or written. A new snapshot with the same zxid overwrites the
+   * file.
    */
   #snapshotZxid: bigint | null = null;
   #logBytes = 0;
-  /** False from the beginning of a recovery until it has succeeded, or the damage is replaced. */
+  /** False from the start of recovery until recovery succeeds or the corrupt files are replaced. */
   #isWhole = true;
 
   constructor(options: StorageOptions, tools: StorageTools, events: StorageEvents) {
@@ -175,8 +182,8 @@ export class Storage implements ServerStorage {
   }
 
   /**
-   * Removes every transaction after `zxid` from the disk. `recover` must follow. For the result see
-   * `cutBehind`.
+   * Removes every transaction after `zxid` from disk. The caller must call `recover` afterward. See
+   * `cutBehind` for the return value.
    */
   async cutBehind(zxid: bigint): Promise<boolean> {
     await this.rest();
@@ -198,7 +205,7 @@ export class Storage implements ServerStorage {
   }
 
   /**
-   * Loads the state on disk. Called before the first append, or after `rest` or `cutBehind`. Throws
+   * Loads the state from disk. Called before the first append, or after `rest` or `cutBehind`. Throws
    * ZabraError.
    */
   async recover(snapshotSink: SnapshotSink, txnSink: TxnSink): Promise<Recovered> {
@@ -222,7 +229,8 @@ export class Storage implements ServerStorage {
   }
 
   /**
-   * Replaces all logs and snapshots by one of `source`. Returns where they are kept; see `replaceDamaged`.
+   * Replaces all logs and snapshots with a snapshot of `source`. Returns the locations where the old files
+   * are preserved. See `replaceDamaged`.
    */
   async repair(source: SnapshotSource, wallMs: number): Promise<string[]> {
     const { folders, snapshot } = this.#options;
@@ -235,7 +243,7 @@ export class Storage implements ServerStorage {
     return kept;
   }
 
-  /** Appends a transaction that is already encoded. `body` is copied. */
+  /** Appends an already encoded transaction. `body` is copied. */
   append(zxid: bigint, body: Uint8Array): void {
     this.begin().writeBytes(body);
     this.end(zxid);
@@ -249,7 +257,7 @@ export class Storage implements ServerStorage {
     const bytes = this.#log.end(zxid);
     if (this.#trigger.add(bytes) && this.#snapshotUnderWay === null) {
       this.#trigger.reset();
-      // As in Apache, everything appended so far goes to the old file.
+      // As in ZooKeeper, everything appended so far goes to the old file.
       this.#log.rollAfterPending();
       this.#events.onSnapshotDue();
     }
@@ -307,7 +315,7 @@ export class Storage implements ServerStorage {
     assert(isReplaced, "logs are deleted that no snapshot replaces");
     const { fileSystem } = this.#tools;
     const { logs } = this.#options.folders;
-    // Oldest first, so that an interruption leaves no gap.
+    // Delete the oldest logs first, so that an interruption leaves no gap.
     const names = (await listExisting(fileSystem, logs)).flatMap(({ name }) => {
       const first = logZxid(name);
       return first !== null && first <= zxid ? [{ name, first }] : [];
@@ -328,7 +336,7 @@ export class Storage implements ServerStorage {
     }
   }
 
-  /** Runs one of the functions that write a snapshot. Only one runs at a time. */
+  /** Runs the given snapshot writer. Only one snapshot is written at a time. */
   async #write<Written>(
     source: SnapshotSource,
     isAwaited: boolean,
@@ -350,16 +358,13 @@ export class Storage implements ServerStorage {
       const reason = `cannot write a snapshot to ${folders.snapshots}: ${errorText(error)}`;
       throw new ZabraError(reason, "", { code: "WRITE_FAILED", cause: error });
     } finally {
-      // Reset first, because `rest` waits for it in a loop.
+      // Clear this first, because `rest` loops until it is null.
       this.#snapshotUnderWay = null;
       source.end();
     }
   }
 
-  /**
-   * Updates the sizes without reading all files again, which takes longer with each snapshot that is not
-   * purged.
-   */
+  /** Updates the sizes incrementally. A full directory scan gets slower with every unpurged snapshot. */
   async #count(written: WrittenSnapshot | null, zxid: bigint): Promise<void> {
     const isNew = written !== null && zxid !== this.#snapshotZxid;
     if (written !== null) this.#snapshotZxid = zxid;
@@ -368,9 +373,9 @@ export class Storage implements ServerStorage {
   }
 
   async purge(retain: number): Promise<string[]> {
-    // Older files may be all that is left to go back to.
+    // The older files may be the only remaining state to fall back to.
     if (!this.#isWhole) return [];
-    // A snapshot newer than the loaded one could not be used although it looks complete, or is still being
+    // A snapshot newer than the loaded one is either unusable despite looking complete, or still being
     // written.
     const loaded = this.#snapshotZxid;
     const counts = (zxid: bigint): boolean => loaded === null || zxid <= loaded;
@@ -398,7 +403,7 @@ export class Storage implements ServerStorage {
     this.#logBytes = logBytes;
   }
 
-  /** Waits for the snapshot in progress, then writes and closes the log. */
+  /** Waits for any snapshot in progress, then flushes and closes the log. */
   async close(): Promise<void> {
     this.#isSnapshotAwaited = true;
     await this.#snapshotUnderWay;

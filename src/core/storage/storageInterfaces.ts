@@ -2,78 +2,80 @@ import type { StoredNode } from "./storedNode.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 
-/** The log as a server writes to it. `StorageEvents.onSynced` tells what is on disk. */
+/** The server's interface for appending to the log. `StorageEvents.onSynced` reports durability. */
 export interface TxnLog {
   /**
-   * Returns the writer for the body of the next transaction, positioned after everything written before.
-   * `end` must follow in the same input.
+   * Returns the writer for the body of the next transaction, positioned after all previously written data.
+   * The caller must call `end` while handling the same input event.
    */
   begin(): JuteWriter;
   /** Completes the transaction and adds it to the log. Nothing is acknowledged before it is on disk. */
   end(zxid: bigint): void;
 }
 
-/** The state from which a snapshot is written. It is read in parts, so that no client has to wait. */
+/** The state to serialize into a snapshot. It is read incrementally to avoid blocking clients. */
 export interface SnapshotSource {
-  /** The last applied zxid when the snapshot begins. It becomes the name of the file. */
+  /** The last applied zxid at the start of the snapshot. Used in the file name. */
   readonly zxid: bigint;
   /** Writes an int count, then a long id and an int timeout for each session. */
   writeSessions(writer: JuteWriter): void;
   /** Writes an int count, then a long id and a vector<ACL> for each ACL. */
   writeAcls(writer: JuteWriter): void;
   /**
-   * Appends whole node records (ustring path, buffer data, long ACL id, 60 bytes of StatPersisted), parents
-   * first. Stops at about `maxBytes` or at `maxNodes`. Returns false if there are no more.
+   * Appends complete node records (ustring path, buffer data, long ACL id, 60 bytes of StatPersisted),
+   * parents first. Stops after roughly `maxBytes` bytes or after `maxNodes` nodes. Returns false if no nodes
+   * remain.
    */
   writeNodes(writer: JuteWriter, maxBytes: number, maxNodes: number): boolean;
-  /** Called when the source is not needed any more. */
+  /** Releases the source when the writer is done with it. */
   end(): void;
   /** The zxid and digest of the tree that was written. */
   digestAtEnd(): { readonly zxid: bigint; readonly digest: bigint };
 }
 
-/** Takes the content of a snapshot. Views of bytes are valid during the call only. */
+/** Receives the content of a snapshot. Byte views are valid only for the duration of the call. */
 export interface SnapshotSink {
-  /** A snapshot begins, or loading the last one has failed. Everything loaded so far must be dropped. */
+  /** Discards everything loaded so far. Called before loading a snapshot and after a failed load. */
   reset(): void;
   session(id: bigint, timeoutMs: number): void;
   acl(id: bigint, acl: ACL[] | null): void;
-  /** Takes a znode. Throws if its parent is missing. The same object is used for the next znode. */
+  /** Receives a znode. Throws if its parent is missing. The `node` object is reused for the next znode. */
   node(node: StoredNode): void;
-  /** Announces about `nodes` znodes in total. Called again when a better estimate is known. */
+  /** Provides an estimate of the total number of znodes. Called again when a better estimate is available. */
   expect?(nodes: number): void;
-  /** `digest` is null if this server does not know its version. */
+  /** `digest` is null if this server does not support the digest version. */
   digest(zxid: bigint, version: number, digest: bigint | null): void;
   lastProcessedZxid(zxid: bigint): void;
-  /** The snapshot named by `zxid` is complete; 0 if there is none. */
+  /** Called when the snapshot with this `zxid` is fully loaded. `zxid` is 0 if there is no snapshot. */
   snapshotLoaded(zxid: bigint): void;
 }
 
 /**
- * Takes the logged transactions in order: TxnHeader, record, optional digest. It throws to refuse the start.
+ * Receives the logged transactions in order, each consisting of a TxnHeader, a record, and an optional
+ * digest. Throwing aborts startup.
  */
 export interface TxnSink {
-  /** Number of transactions whose digest did not fit the tree after them. */
+  /** Number of transactions whose digest did not match the tree after they were applied. */
   readonly mismatchCount?: number;
   txn(bytes: Uint8Array, start: number, end: number): void;
-  /** Called if transactions may be missing before the next one, which only a digest can rule out. */
+  /** Called if transactions may be missing before the next one. Only a digest can rule out such a gap. */
   onPossibleGap?(): void;
-  /** Makes all checks that were put off, because the start depends on them. */
+  /** Runs all deferred checks immediately because startup depends on their result. */
   sumLate?(): void;
   /** Called after the last transaction. */
   logsReplayed?(): void;
 }
 
-/** What a message during a start is about, for programs. */
+/** Machine-readable details of a startup warning. */
 export interface StartWarning {
-  /** MISSING_DATA: the server begins without data that it may have to have. */
+  /** MISSING_DATA: the server is starting without data that it may be expected to have. */
   readonly code: "TORN_LOG" | "LATE_TRANSACTION" | "DAMAGED_SNAPSHOT" | "MISSING_DATA";
   readonly file?: string;
-  /** The message without the advice at its end. Absent if it has none. */
+  /** The message without its trailing advice. Omitted if the message contains no advice. */
   readonly reason?: string;
 }
 
-/** Messages for the operator during a start. */
+/** Startup messages for the operator. */
 export interface RecoveryEvents {
   warn(message: string, about?: StartWarning): void;
   /** @param snapshot Name of the snapshot that is about to be loaded. */

@@ -6,23 +6,23 @@ import { statBytes } from "../znode/statLayout.ts";
 const slash = 0x2f;
 
 /**
- * A znode in a snapshot. One object is reused for all of them, so a caller must copy what it keeps. Views and
- * strings are only made on request: making them for bytes that are just copied took a fifth of the time of
- * loading.
+ * A znode in a snapshot. A single instance is reused for all znodes, so callers must copy anything they
+ * retain. Views and strings are created on demand: creating them for bytes that are only copied accounted for
+ * a fifth of the load time.
  */
 export class StoredNode {
   pathAt = 0;
   /** Length in bytes. */
   pathLength = 0;
-  /** Whether the path is pure ASCII, with one byte for each unit. */
+  /** Whether the path is pure ASCII, with one byte per UTF-16 code unit. */
   isAscii = true;
   aclId = 0;
-  /** The bytes to which the offsets refer. */
+  /** The buffer that the offsets refer to. */
   bytes: Uint8Array = new Uint8Array(0);
   dataAt = 0;
   /** Length in bytes; -1 for null. */
   dataLength = -1;
-  /** Offset of its stat: 60 bytes, in the order of `StatOffset`. */
+  /** Offset of the znode's stat, which is 60 bytes laid out according to `StatOffset`. */
   statAt = 0;
 
   /** The path; empty for the root. */
@@ -35,7 +35,7 @@ export class StoredNode {
     return this.dataLength < 0 ? null : this.bytes.subarray(this.dataAt, this.dataAt + this.dataLength);
   }
 
-  /** Reads the next znode. Returns false at the mark after the last one. Throws JuteError. */
+  /** Reads the next znode. Returns false at the end marker. Throws JuteError. */
   read(reader: JuteReader): boolean {
     this.bytes = reader.bytes;
     this.pathLength = reader.skipBuffer();

@@ -6,28 +6,30 @@ export const sectorBytes = 512;
 /** TxnHeader: int64 clientId, int32 cxid, int64 zxid, int64 time, int32 type. */
 const bodyBytesMin = 32;
 const zxidInBody = 12;
-/** Offset of the length in the head of a record. */
+/** Offset of the length field in a record header. */
 const lengthOffset = 8;
 /**
- * Maximum number of transactions in flight to the disk. For Apache this is one batch (zookeeper.maxBatchSize:
- * 1000); for Zabra it is the limit for all blocks together.
+ * Maximum number of transactions in flight to the disk. In ZooKeeper, this is one batch
+ * (zookeeper.maxBatchSize: 1000). In Zabra, it is the limit across all in-flight blocks.
  */
 const batchTxnsMax = 1000;
 
-/** What follows the last good record of a log. */
+/** Describes the data after the last valid record of a log. */
 export interface TailFindings {
-  /** Length up to the last byte that is not zero. */
+  /** Length up to the last nonzero byte. */
   readonly bytes: number;
-  /** Number of good records after the damage. Counting stops above the largest batch. */
+  /**
+   * Number of valid records after the corrupt region. Counting stops once the maximum batch size is exceeded.
+   */
   readonly recordsBehind: number;
-  /** Zxids of the first and the last of them; 0 if there are none. */
+  /** Zxids of the first and last valid records after the corrupt region, or 0 if there are none. */
   readonly firstZxidBehind: bigint;
   readonly lastZxidBehind: bigint;
-  /** Whether a whole sector, or the part of it that is in the damage, contains only zeros. */
+  /** Whether an entire sector, or the part of a sector within the corrupt region, is all zeros. */
   readonly sectorMissing: boolean;
-  /** Whether one flipped bit explains the first bad record, and no lost sector does. */
+  /** Whether the first invalid record can be explained by a single bit flip but not by a lost sector. */
   readonly isFlipped: boolean;
-  /** Whether the first bad record is complete except for its length, and no lost sector explains that. */
+  /** Whether the first invalid record is intact except for its length, and a lost sector is not the cause. */
   readonly hasWrongLength: boolean;
 }
 
@@ -42,8 +44,8 @@ export const noTail: TailFindings = {
 };
 
 /**
- * Searches for good records after a bad one. `bytes` begin at `fileOffset`, where the good records end. After
- * `end` there are only zeros.
+ * Searches for valid records after an invalid one. `bytes` starts at `fileOffset`, where the valid records
+ * end. Everything after `end` is zero.
  */
 export function inspectTail(
   bytes: Uint8Array,
@@ -83,7 +85,9 @@ export function inspectTail(
   return { bytes: end, ...behind, sectorMissing, isFlipped, hasWrongLength };
 }
 
-/** Whether these bytes are one record with a correct checksum and end mark, whatever its length says. */
+/**
+ * Returns whether the bytes form one record with a valid checksum and end marker, ignoring the length field.
+ */
 function hasValidBody(record: Uint8Array): boolean {
   const bodyEnd = record.length - 1;
   if (bodyEnd < recordHeadBytes + bodyBytesMin || record[bodyEnd] !== endOfRecord) return false;
@@ -91,7 +95,7 @@ function hasValidBody(record: Uint8Array): boolean {
   return checksum === BigInt(adler32(record, recordHeadBytes, bodyEnd));
 }
 
-/** Returns the end of the good record at `at`, or -1. */
+/** Returns the end offset of the record at `at`, or -1 if there is no valid record there. */
 function recordEnd(bytes: Uint8Array, view: DataView, at: number, end: number, bodyBytesMax: number): number {
   if (bytes[at] !== 0 || view.getInt32(at) !== 0) return -1;
   const length = view.getInt32(at + 8);
@@ -101,12 +105,15 @@ function recordEnd(bytes: Uint8Array, view: DataView, at: number, end: number, b
   return adler32(bytes, at + recordHeadBytes, bodyEnd) === view.getUint32(at + 4) ? bodyEnd + 1 : -1;
 }
 
-/** Adler-32 is two sums modulo this prime: of the bytes, and of each byte times its distance from the end. */
+/**
+ * Adler-32 consists of two sums modulo this prime: the sum of the bytes, and the sum of each byte multiplied
+ * by its distance from the end.
+ */
 const adlerPrime = 65_521;
 
 /**
- * Returns each place at which a change makes a good record of these bytes: of one byte around the body, or of
- * one bit in it.
+ * Returns every offset at which a single change would make the record valid. The change can be one byte in
+ * the header or end marker, or one bit in the body.
  */
 function flippedPlaces(record: Uint8Array): number[] {
   const bodyEnd = record.length - 1;
@@ -130,8 +137,8 @@ function flippedPlaces(record: Uint8Array): number[] {
 }
 
 /**
- * Whether the damage contains a sector of zeros. Zeros from its start to the end of the sector also count,
- * unless they could be the upper half of a checksum.
+ * Returns whether the corrupt region contains a zeroed sector. Zeros from the start of the region to the next
+ * sector boundary also count, unless they could be the upper half of a checksum.
  */
 function hasMissingSector(bytes: Uint8Array, damageEnd: number, fileOffset: number): boolean {
   let start = 0;
@@ -144,21 +151,22 @@ function hasMissingSector(bytes: Uint8Array, damageEnd: number, fileOffset: numb
   return false;
 }
 
-/** `torn`: the rest was never acknowledged. `damaged`: acknowledged transactions are lost. */
+/** `torn`: the tail was never acknowledged. `damaged`: acknowledged transactions have been lost. */
 export type TailVerdict = "clean" | "torn" | "damaged";
 
 /**
- * Distinguishes a write torn by a crash, which was never acknowledged, from damage to acknowledged
+ * Distinguishes a write torn by a crash, which was never acknowledged, from corruption of acknowledged
  * transactions.
  *
- *     a flipped bit explains the bad record   damaged, although zeros in its data look like a missing sector
- *     no good records follow                  torn, unless a checksum is wrong and no sector is missing
- *     good records follow, a sector missing   torn, if one unsynced batch can contain them all
- *     good records follow otherwise           damaged
+ *     a bit flip explains the invalid record   damaged, even if zeros in its data look like a lost sector
+ *     no valid records follow                  torn, unless a checksum is wrong and no sector is lost
+ *     valid records follow a lost sector       torn, if they all fit in one unsynced batch
+ *     valid records follow otherwise           damaged
  *
- * A write that was not synced may lose any of its sectors. In space that was never written before, these are
- * zeros. A length beyond the end of the file counts as torn otherwise, because Apache starts with it
- * (test/golden/disk/damaged_len_beyond). Recovery accepts that only in a standalone server's newest log.
+ * An unsynced write can lose any of its sectors. In previously unwritten space, lost sectors read as zeros.
+ * Unless a bit flip explains it, a length that extends past the end of the file counts as torn, because
+ * ZooKeeper starts successfully on such a log (test/golden/disk/damaged_len_beyond). Recovery accepts this
+ * only in the newest log of a standalone server.
  */
 export function judgeTail(end: LogEnd, tail: TailFindings): TailVerdict {
   if (tail.isFlipped) return "damaged";
@@ -184,7 +192,7 @@ export function judgeTail(end: LogEnd, tail: TailFindings): TailVerdict {
   }
 }
 
-/** Like `judgeTail`, but a complete record with a wrong length is damage, as it is for a member. */
+/** Like `judgeTail`, but treats a complete record with a wrong length as corrupt, as ensemble members do. */
 export function judgeTailStrictly(end: LogEnd, tail: TailFindings): TailVerdict {
   return tail.hasWrongLength ? "damaged" : judgeTail(end, tail);
 }

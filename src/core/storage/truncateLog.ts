@@ -9,13 +9,13 @@ import { listExisting, type StorageFolders } from "./findFiles.ts";
 import { recordZxid } from "./zxidOrder.ts";
 
 /**
- * Removes every transaction after `zxid`, durably: later snapshots, later logs, and the end of the log that
- * contains `zxid`. A later snapshot would bring the transactions back at the next start (ZOOKEEPER-4837, open
- * in Apache).
+ * Durably removes every transaction after `zxid`: later snapshots, later logs, and the tail of the log that
+ * contains `zxid`. A later snapshot would otherwise restore the transactions at the next startup
+ * (ZOOKEEPER-4837, unresolved in ZooKeeper).
  *
- * Returns false and changes nothing if the remaining files would not reach `zxid`. Transactions in a snapshot
- * from a leader are in no log of this server. This snapshot may be one of the copies that made them
- * committed.
+ * Returns false without changing anything if the remaining files would not reach `zxid`. Transactions in a
+ * snapshot received from a leader are not in any local log, and that snapshot may be one of the replicas that
+ * formed the quorum for their commit.
  */
 export async function cutBehind(
   disk: FileSystem,
@@ -58,7 +58,7 @@ function newer(one: Named | null, other: Named): Named {
   return one !== null && one.zxid > other.zxid ? one : other;
 }
 
-/** Whether a log contains a transaction, and the offset of the next one; null if there is none. */
+/** Whether a log contains a given transaction, and the offset of the next transaction (null if none). */
 interface Place {
   readonly isThere: boolean;
   readonly cutAt: number | null;

@@ -2,14 +2,16 @@ import { readableBytesMax } from "../readableBytes.ts";
 import { adler32 } from "../../../protocol/checksums.ts";
 import { readInt32 } from "../znode/statLayout.ts";
 
-/** "ZKLG", the version, and a dbid: 16 bytes. Apache only checks the magic. */
+/**
+ * The 16-byte log header consists of "ZKLG", the version, and a dbid. ZooKeeper checks only the magic number.
+ */
 export const logMagic = 0x5a4b4c47;
 export const logHeaderBytes = 16;
 /** Offset of the dbid, which holds 0 or the last zxid before the log (`logChain.ts`). */
 export const previousZxidOffset = 8;
-/** int64 checksum, int32 length. */
+/** Size of a record header: an int64 checksum and an int32 length. */
 export const recordHeadBytes = 12;
-/** 'B', which follows each record. */
+/** The end marker 'B', which follows each record. */
 export const endOfRecord = 0x42;
 
 export function writeLogHeader(target: Uint8Array, previousZxid: bigint): void {
@@ -20,8 +22,8 @@ export function writeLogHeader(target: Uint8Array, previousZxid: bigint): void {
 }
 
 /**
- * Returns the size to which a file is extended before an append at `position` (FilePadding). It grows by
- * `preAllocBytes` if less than 4 KiB are left of `size`. It stays the same if there is room or if
+ * Returns the size to extend a file to before appending at `position` (FilePadding). The file grows by
+ * `preAllocBytes` when less than 4 KiB of `size` remains. The size is unchanged if enough space remains or
  * preallocation is disabled.
  */
 export function paddedSize(position: number, size: number, preAllocBytes: number): number {
@@ -31,30 +33,30 @@ export function paddedSize(position: number, size: number, preAllocBytes: number
   return grown - (grown % preAllocBytes);
 }
 
-/** The way in which the records of a log end. */
+/** How the sequence of records in a log ends. */
 export type LogEndKind =
-  | "end" // the file ends after a record, or zeros follow
-  | "empty" // 0 bytes, or only zeros: created, and never written
-  | "lostHeader" // the first sector is zero, others are not
+  | "end" // a complete record followed by EOF or zeros
+  | "empty" // 0 bytes or all zeros: created but never written
+  | "lostHeader" // the first sector is zeroed, but later sectors are not
   | "cutHeader"
   | "badMagic"
   | "cutHead"
   | "cutRecord"
   | "zeroLength"
-  | "zeroHead" // zeros in place of a record's head, and data after them
+  | "zeroHead" // a zeroed record header followed by data
   | "noEndMark"
   | "badChecksum"
   | "badLength";
 
-/** `length` is the length in the last record head; 0 if there is no head. */
+/** `length` is the length field of the last record header, or 0 if there is no header. */
 export interface LogEnd {
   readonly kind: LogEndKind;
   readonly length: number;
 }
 
 /**
- * The content of a log at an offset: a record whose body is bytes[start, end), or the end of the log. "more"
- * asks for more bytes.
+ * The result of parsing a log at an offset: a record whose body is bytes[start, end), the end of the log, or
+ * "more" if more input is needed.
  */
 export type RecordView =
   | { readonly kind: "record"; readonly start: number; readonly end: number; readonly next: number }
@@ -62,8 +64,9 @@ export type RecordView =
   | LogEnd;
 
 /**
- * Examines one record at bytes[at, end). The file has `fileLeft` bytes from `at` on. `more` asks for at least
- * `bytes` bytes from `at` on. `judgeTail` decides what a bad end means.
+ * Parses one record in bytes[at, end). `fileLeft` is the number of bytes from `at` to the end of the file. A
+ * `more` result requests at least `bytes` bytes starting at `at`. Use `judgeTail` to interpret an abnormal
+ * end.
  */
 export function viewRecord(
   bytes: Uint8Array,
@@ -82,8 +85,8 @@ export function viewRecord(
   const length = readInt32(bytes, at + 8);
   if (length === 0) return { kind: isZero(bytes, at, at + 8) ? "end" : "zeroLength", length };
   if (length < 0 || length > readableBytesMax(bodyBytesMax)) return { kind: "badLength", length };
-  // Such a large length is only accepted if a whole record follows. Otherwise a damaged length could look
-  // like a torn end.
+  // A length above `bodyBytesMax` is accepted only if a complete, valid record follows. Otherwise, a corrupt
+  // length could be mistaken for a torn tail.
   const isBelieved = length <= bodyBytesMax;
   const whole = recordHeadBytes + length + 1;
   if (whole > fileLeft) return { kind: isBelieved ? "cutRecord" : "badLength", length };
@@ -105,7 +108,7 @@ export function isZero(bytes: Uint8Array, start: number, end: number): boolean {
   return true;
 }
 
-/** Describes the end of a log for messages: "log x at offset n …". */
+/** Describes how a log ends, for use in messages of the form "log x at offset n …". */
 export function describeEnd({ kind, length }: LogEnd): string {
   switch (kind) {
     case "end":

@@ -3,27 +3,28 @@ import { snappyHeader, snappyUncompress } from "./snappy.ts";
 import { SnapshotError } from "./snapshotError.ts";
 import { compressionOf, snapshotStartBytes, startFault } from "./snapshotHeader.ts";
 
-/** Returns the pieces of a stream, then null. A piece is valid until the next call. */
+/** Returns the next chunk of a stream, or null at the end. A chunk is valid until the next call. */
 export type Pieces = () => Promise<Uint8Array | null>;
 
-/** Decompresses gzip; the shell provides it. `push` throws if the bytes are no gzip. */
+/** A gzip decompressor, provided by the server's I/O layer. `push` throws if the input is not valid gzip. */
 export interface Inflater {
   push(bytes: Uint8Array): Promise<Uint8Array>;
-  /** Throws if the gzip data ends early, or if anything follows it. */
+  /** Throws if the gzip stream is truncated or has trailing data. */
   end(): Promise<Uint8Array>;
 }
 
-/** Longest block of snappy-java's stream. */
+/** Maximum block size in a snappy-java stream. */
 const blockBytesMax = 64 * 1024 * 1024;
 
-/** The plain content of a snapshot. */
+/** The uncompressed content of a snapshot. */
 export interface Unpacked {
   readonly next: Pieces;
   readonly isCompressed: boolean;
 }
 
 /**
- * Unpacks a snapshot whose first bytes tell how it is compressed. Throws SnapshotError if it is no snapshot.
+ * Decompresses a snapshot, detecting the compression from its first bytes. Throws SnapshotError if the input
+ * is not a snapshot.
  */
 export async function unpackSnapshot(next: Pieces, inflater: () => Inflater): Promise<Unpacked> {
   const stream = new PieceReader(next);
@@ -39,19 +40,17 @@ async function checked(stream: PieceReader): Promise<Pieces> {
   return stream.next;
 }
 
-/** A stream from which a given number of bytes can be taken. */
+/** Buffers a stream of chunks so that callers can read an exact number of bytes. */
 class PieceReader {
   readonly #source: Pieces;
-  /** Bytes that were read and not taken yet: a copy, because pieces are not valid for long. */
+  /** Bytes read from the source but not yet consumed. They are copied because chunks are short-lived. */
   #held: Uint8Array = new Uint8Array(0);
 
   constructor(source: Pieces) {
     this.#source = source;
   }
 
-  /**
-   * Returns the next bytes without taking them. There are fewer than `count` only at the end of the stream.
-   */
+  /** Returns the next `count` bytes without consuming them, or fewer at the end of the stream. */
   async peek(count: number): Promise<Uint8Array> {
     let held = this.#held;
     let length = held.length;
@@ -76,7 +75,7 @@ class PieceReader {
     return bytes;
   }
 
-  /** Takes the next piece, of any length. A field, so that it can be passed on. */
+  /** Consumes the next chunk, of any length. Defined as a field so that it can be passed as a callback. */
   readonly next: Pieces = async () => {
     const held = this.#held;
     if (held.length === 0) return this.#source();
@@ -85,7 +84,7 @@ class PieceReader {
   };
 }
 
-/** Decompresses the pieces of a gzip stream. */
+/** Decompresses the chunks of a gzip stream. */
 function inflated(raw: Pieces, inflater: Inflater): Pieces {
   let ended = false;
   return async () => {
@@ -99,7 +98,7 @@ function inflated(raw: Pieces, inflater: Inflater): Pieces {
   };
 }
 
-/** Any error of the gzip stream means that the file is damaged. */
+/** Treats any gzip error as file corruption. */
 async function inflate(inflater: Inflater, chunk: Uint8Array | null): Promise<Uint8Array> {
   try {
     return chunk === null ? await inflater.end() : await inflater.push(chunk);
@@ -108,7 +107,7 @@ async function inflate(inflater: Inflater, chunk: Uint8Array | null): Promise<Ui
   }
 }
 
-/** Decompresses the blocks of snappy-java's stream: an int32 length and a raw block each. */
+/** Decompresses a snappy-java stream, in which each block is an int32 length followed by raw Snappy data. */
 function snappyPieces(stream: PieceReader): Pieces {
   let isBegun = false;
   return async () => {

@@ -4,25 +4,25 @@ import { readInt32, readInt64 } from "../znode/statLayout.ts";
 import type { RecoveryEvents } from "./storageInterfaces.ts";
 import { ZabraError } from "../zabraError.ts";
 
-/** Offsets in a TxnHeader. */
+/** Field offsets in a TxnHeader. */
 const zxidAt = 12;
 const typeAt = 28;
 
-/** Returns the zxid in a transaction's header; -1 if there are too few bytes. */
+/** Returns the zxid from a transaction header, or -1 if the record is too short. */
 export function recordZxid(bytes: Uint8Array, start: number, end: number): bigint {
   if (end - start < typeAt + 4) return -1n;
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getBigInt64(start + zxidAt);
 }
 
 /**
- * Checks the order of the replayed transactions, so that a lost file or record is noticed. Within an epoch
- * each zxid is one more than the last, and an epoch begins with counter 1.
+ * Checks the order of replayed transactions to detect missing files or records. Within an epoch, zxids are
+ * consecutive, and each epoch starts with counter 1.
  */
 export class ZxidOrder {
   /** Number of transactions after the snapshot. */
   count = 0;
   #last: bigint;
-  /** Epoch and counter of the newest transaction, if it was also the last one read. Otherwise -1 and NaN. */
+  /** Epoch and counter of the newest transaction if it was also the last one read, otherwise -1 and NaN. */
   #epoch = -1;
   #counter = NaN;
   readonly #snapshot: bigint;
@@ -38,12 +38,15 @@ export class ZxidOrder {
     this.#last = snapshot;
   }
 
-  /** The newest zxid so far. At first it is that of the snapshot. */
+  /** The highest zxid so far, initially the snapshot's zxid. */
   get last(): bigint {
     return this.#epoch < 0 ? this.#last : zxidOf(this.#epoch, this.#counter);
   }
 
-  /** Whether the record is newer than all before it. Throws ZabraError GAP if one before it is missing. */
+  /**
+   * Returns whether the record is newer than all previous records. Throws ZabraError GAP if a preceding
+   * transaction is missing.
+   */
   isNew(bytes: Uint8Array, start: number, end: number, path: string, offset: number): boolean {
     if (end - start < typeAt + 4) {
       throw new ZabraError(`log ${path} at offset ${offset}: a record of ${end - start} bytes`, "", {
@@ -52,7 +55,7 @@ export class ZxidOrder {
         offset,
       });
     }
-    // Nearly every record follows the one before, which can be checked without a bigint.
+    // Fast path: nearly all records are consecutive, which can be checked without a bigint.
     const epoch = readInt32(bytes, start + zxidAt);
     const counter = readInt32(bytes, start + zxidAt + 4) >>> 0;
     if (epoch === this.#epoch && counter === this.#counter + 1) {
@@ -88,8 +91,8 @@ export class ZxidOrder {
   }
 
   /**
-   * Handles a zxid that is not newer. Apache logs an error with the last zxid for a request that it cannot
-   * decode; such a record is ignored.
+   * Handles a duplicate or out-of-order zxid. When ZooKeeper cannot decode a request, it logs an error
+   * transaction that reuses the last zxid. These records are ignored silently.
    */
   #repeated(zxid: bigint, before: bigint, type: number, path: string, offset: number): void {
     if (zxid === before && type === OpCode.error) return;
@@ -97,7 +100,7 @@ export class ZxidOrder {
     this.#firstLate = `log ${path} at offset ${offset}: transaction ${formatHex(zxid)} comes after ${formatHex(before)} and is ignored`;
   }
 
-  /** Logs one warning for all transactions that were ignored. Call it after the last log. */
+  /** Logs a single warning for all ignored transactions. Call this after replaying the last log. */
   reportIgnored(): void {
     if (this.#lateCount === 0) return;
     const others = this.#lateCount === 1 ? "" : `, like ${this.#lateCount - 1} more`;
@@ -108,7 +111,7 @@ export class ZxidOrder {
   }
 }
 
-/** Whether `zxid` can directly follow `before` in a history. */
+/** Returns whether `zxid` can directly follow `before` in the transaction history. */
 export function follows(before: bigint, zxid: bigint): boolean {
   if (zxid === before + 1n) return true;
   return epochOf(zxid) > epochOf(before) && counterOf(zxid) <= 1;

@@ -1,29 +1,34 @@
 /**
- * Settings of `ConnectionThrottle`, with their property names. The defaults are `connectionThrottleDefaults`.
+ * Settings for `ConnectionThrottle`, each documented with its ZooKeeper property name. See
+ * `connectionThrottleDefaults` for the defaults.
  */
 export interface ConnectionThrottleSettings {
-  /** connection_throttle_tokens: size of the bucket. 0 turns the throttle off. */
+  /** connection_throttle_tokens: size of the token bucket. 0 disables the throttle. */
   readonly maxTokens: number;
   /**
-   * connection_throttle_fill_time: ms in which `fillCount` tokens come back. Values below 1 count as 1,
-   * because Apache's division by 0 fails.
+   * connection_throttle_fill_time: interval in ms at which `fillCount` tokens are added. Values below 1 are
+   * treated as 1, because ZooKeeper fails with a division by zero for 0.
    */
   readonly fillTimeMs: number;
-  /** connection_throttle_fill_count: tokens that come back in `fillTimeMs`. */
+  /** connection_throttle_fill_count: number of tokens added every `fillTimeMs`. */
   readonly fillCount: number;
   /**
-   * connection_throttle_freeze_time: least ms between two changes of the drop chance. -1 turns dropping off.
+   * connection_throttle_freeze_time: minimum interval in ms between adjustments of the drop probability. -1
+   * disables random drops.
    */
   readonly freezeTimeMs: number;
-  /** connection_throttle_drop_increase: rise of the drop chance while the bucket is empty. */
+  /** connection_throttle_drop_increase: increment of the drop probability while the bucket is empty. */
   readonly dropIncrease: number;
-  /** connection_throttle_drop_decrease: fall of the drop chance while the bucket is full enough. */
+  /** connection_throttle_drop_decrease: decrement of the drop probability while the bucket is full enough. */
   readonly dropDecrease: number;
-  /** connection_throttle_decrease_ratio: share of the bucket, 0 to 1, that may be missing for such a fall. */
+  /**
+   * connection_throttle_decrease_ratio: maximum token deficit, as a fraction of the bucket size from 0 to 1,
+   * at which the drop probability decreases.
+   */
   readonly decreaseRatio: number;
 }
 
-/** Apache's defaults, which turn the throttle off. */
+/** ZooKeeper's defaults, which disable the throttle. */
 export const connectionThrottleDefaults: ConnectionThrottleSettings = {
   maxTokens: 0,
   fillTimeMs: 1,
@@ -35,10 +40,10 @@ export const connectionThrottleDefaults: ConnectionThrottleSettings = {
 };
 
 /**
- * Decides whether a ConnectRequest is accepted (BlueThrottle, after the BLUE queue management). It first
- * drops some connects at random. Their share rises while the token bucket is empty, and falls while it is
- * full. The others need tokens from the bucket. Times are ms of the monotonic clock, and random numbers are
- * in [0, 1). Both come from the caller.
+ * Decides whether to accept a ConnectRequest (BlueThrottle, based on the BLUE queue management algorithm).
+ * Requests are first dropped at random, with a probability that increases while the token bucket is empty and
+ * decreases while it is full. The remaining requests must acquire tokens from the bucket. The caller supplies
+ * the monotonic time in ms and random numbers in [0, 1).
  */
 export class ConnectionThrottle {
   readonly #settings: ConnectionThrottleSettings;
@@ -54,7 +59,7 @@ export class ConnectionThrottle {
     this.#dropChanceSetMs = nowMs;
   }
 
-  /** Chance in [0, 1] that a connect is dropped (connection_drop_probability of mntr). */
+  /** Probability in [0, 1] of dropping a connect request (connection_drop_probability in mntr). */
   get dropChance(): number {
     return this.#dropChance;
   }
@@ -64,7 +69,10 @@ export class ConnectionThrottle {
     return this.#settings.maxTokens - this.#tokens;
   }
 
-  /** Takes `need` tokens and returns true. If false, the connection must be closed without an answer. */
+  /**
+   * Tries to acquire `need` tokens. If this returns false, the caller must close the connection without
+   * responding.
+   */
   checkLimit(need: number, nowMs: number, random: number): boolean {
     if (this.#settings.maxTokens === 0) return true;
     this.#fill(nowMs);
@@ -80,7 +88,7 @@ export class ConnectionThrottle {
   #fill(nowMs: number): void {
     const { maxTokens, fillTimeMs, fillCount } = this.#settings;
     const elapsedMs = nowMs - this.#filledMs;
-    // Tokens come back only after the fill time has passed, not at exactly that moment, as in Apache.
+    // As in ZooKeeper, tokens are refilled only when the elapsed time strictly exceeds the fill time.
     if (elapsedMs <= fillTimeMs) return;
     const refill = Math.trunc((elapsedMs * fillCount) / fillTimeMs);
     this.#tokens = Math.min(this.#tokens + refill, maxTokens);

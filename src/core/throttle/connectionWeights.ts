@@ -1,17 +1,17 @@
-/** connection_throttle_{global,local,renew}_session_weight: tokens that a connect costs, by its kind. */
+/** connection_throttle_{global,local,renew}_session_weight: token cost of each type of connect request. */
 export interface ConnectionWeights {
   readonly global: number;
   readonly local: number;
   readonly renew: number;
 }
 
-/** Apache's defaults. */
+/** ZooKeeper's defaults. */
 export const connectionWeightDefaults: ConnectionWeights = { global: 3, local: 1, renew: 2 };
 
 /**
- * Returns the tokens that a connect needs: 1 without weights (null), else the weight of its kind. A renewal
- * names a session. A new session is local if local sessions are enabled
- * (ZooKeeperServer.processConnectRequest).
+ * Returns the token cost of a connect request: 1 if `weights` is null, otherwise the weight for its type. A
+ * renewal is a request that specifies an existing session. A new session is local if local sessions are
+ * enabled (ZooKeeperServer.processConnectRequest).
  */
 export function connectTokens(
   weights: ConnectionWeights | null,

@@ -1,14 +1,14 @@
 import { assert } from "../assert.ts";
 
-/** Default of largeRequestMaxBytes. */
+/** Default value of largeRequestMaxBytes. */
 export const largeRequestMaxBytesDefault = 100 * 1024 * 1024;
 
 /**
- * Bounds the total size of all large requests in the server (largeRequestThreshold, largeRequestMaxBytes). A
- * refused request costs its connection (ZooKeeperServer.checkRequestSize...). It is asked twice: with the
- * length of each frame, and with that of a request's body before the request is submitted. The body is the
- * frame without its 8-byte header. Apache asks the first question before it reads the frame, to the same
- * effect.
+ * Limits the total size of all large requests in the server (largeRequestThreshold, largeRequestMaxBytes).
+ * Rejecting a request closes its connection (ZooKeeperServer.checkRequestSize...). The limit is checked
+ * twice: against the length of each frame, and against the length of the request body before the request is
+ * submitted. The body is the frame minus its 8-byte header. ZooKeeper performs the first check before reading
+ * the frame, with the same result.
  */
 export class LargeRequestLimit {
   readonly #thresholdBytes: number;
@@ -16,7 +16,8 @@ export class LargeRequestLimit {
   #bytes = 0;
 
   /**
-   * A threshold below 1 turns the limit off (Apache's default is -1). A maximum below 1 means the default.
+   * A threshold below 1 disables the limit (ZooKeeper's default is -1). A maximum below 1 selects the
+   * default.
    */
   constructor(thresholdBytes: number, maxBytes: number) {
     this.#thresholdBytes = thresholdBytes < 1 ? -1 : thresholdBytes;
@@ -28,14 +29,14 @@ export class LargeRequestLimit {
     return this.#bytes;
   }
 
-  /** Tells whether a frame of this length may be processed. Nothing is reserved yet. */
+  /** Returns whether a frame of this length can be processed. Does not reserve any capacity. */
   mayReceive(frameBytes: number): boolean {
     return !this.#isLarge(frameBytes) || this.#bytes + frameBytes <= this.#maxBytes;
   }
 
   /**
-   * Counts a request in and returns the bytes to pass to `finish`, which are 0 if it is not large. Returns
-   * null if it is refused.
+   * Reserves capacity for a request. Returns the byte count to pass to `finish` (0 if the request is not
+   * large), or null if the request is rejected.
    */
   admit(bodyBytes: number): number | null {
     if (!this.#isLarge(bodyBytes)) return 0;
@@ -44,7 +45,7 @@ export class LargeRequestLimit {
     return bodyBytes;
   }
 
-  /** Counts out a request that was answered or dropped. `admittedBytes` is what `admit` returned for it. */
+  /** Releases the capacity of a completed or dropped request. `admittedBytes` is the result of `admit`. */
   finish(admittedBytes: number): void {
     assert(admittedBytes <= this.#bytes, "a large request is counted out that was never counted in");
     this.#bytes -= admittedBytes;

@@ -1,10 +1,10 @@
 import { assert } from "../assert.ts";
 
-/** A connection as `OutstandingRequests` sees it. */
+/** The per-connection state used by `OutstandingRequests`. */
 export interface OutstandingConnection {
   /**
-   * Requests that were read and not answered, without those with xid <= 0. Starts at 0. The words cons and
-   * stat show it as `queued`.
+   * Number of requests received but not yet replied to, excluding those with xid <= 0. Starts at 0. The cons
+   * and stat commands report it as `queued`.
    */
   outstandingCount: number;
 }
@@ -14,29 +14,37 @@ export function globalOutstandingLimitShare(limit: number, quorumSize: number): 
   return quorumSize > 2 ? Math.trunc(limit / (quorumSize - 1)) : limit;
 }
 
-/** Share of the limit that a connection may have in progress if the server is full, and its highest value. */
+/**
+ * Fraction of the limit that one connection may have in flight when the server is at the limit, and the
+ * absolute cap on that allowance.
+ */
 const connectionShare = 1 / 25;
 const ofOneConnectionMax = 40;
-/** At this many times the limit, a connection may have only one request in progress, however small. */
+/**
+ * Above this multiple of the limit, each connection may have only one request in flight, regardless of size.
+ */
 const crowdedFactor = 80;
-/** Longest frame that counts as small. Many small frames then take no more memory than one large frame. */
+/**
+ * Maximum size of a small frame, chosen so that many small frames use no more memory than one large frame.
+ */
 const smallFrameBytes = 4096;
 
 /**
  * Stops reading from connections with outstanding requests while the server has too many requests
- * (ZooKeeperServer.shouldThrottle, ServerCnxn.incrOutstandingAndCheckThrottle). Apache then takes one request
- * of each connection at a time. Zabra takes a few small ones, so that their replies go out in one write. With
- * 1,000 connections and 16 requests in flight on each, this gives 100,000 sets a second instead of 37,000.
+ * (ZooKeeperServer.shouldThrottle, ServerCnxn.incrOutstandingAndCheckThrottle). In this state, ZooKeeper
+ * accepts one request at a time per connection. Zabra accepts several small requests so that their replies
+ * can be sent in a single write. With 1,000 connections and 16 requests in flight on each, this raises
+ * throughput from 37,000 to 100,000 setData requests per second.
  */
 export class OutstandingRequests {
   readonly #limit: number;
   readonly #ofOneConnection: number;
   /**
-   * Number of client requests in the pipeline. The caller adds one after it has submitted a request, and
-   * subtracts one when the request is answered.
+   * Number of client requests in the pipeline. The caller increments it after submitting a request and
+   * decrements it when the reply is sent.
    */
   inProcess = 0;
-  /** Number of requests in the queue of the request throttle. */
+  /** Number of requests queued in the request throttle. */
   queued = 0;
 
   constructor(limit: number) {
@@ -45,8 +53,8 @@ export class OutstandingRequests {
   }
 
   /**
-   * Counts a request of `bytes` bytes that was read, before it is submitted. Returns true if the server must
-   * stop reading from this connection.
+   * Records a received request of `bytes` bytes before it is submitted. Returns true if the server must stop
+   * reading from this connection.
    */
   received(connection: OutstandingConnection, xid: number, bytes: number): boolean {
     if (xid <= 0) return false;
@@ -57,9 +65,9 @@ export class OutstandingRequests {
   }
 
   /**
-   * Counts a reply that was sent. Returns true if the server may read from this connection again. `xid` is
-   * that of the reply, which is always -2 for a ping. If the client's ping had another xid, it stays
-   * outstanding for ever, as in Apache.
+   * Records a sent reply. Returns true if the server can resume reading from this connection. `xid` is the
+   * reply's xid, which is always -2 for a ping. As in ZooKeeper, a ping sent with a different xid remains
+   * outstanding forever.
    */
   answered(connection: OutstandingConnection, xid: number): boolean {
     if (xid <= 0) return false;

@@ -1,27 +1,34 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 
-/** Settings of `RequestThrottle`, with their property names. The defaults are `requestThrottleDefaults`. */
+/**
+ * Settings for `RequestThrottle`, each documented with its ZooKeeper property name. See
+ * `requestThrottleDefaults` for the defaults.
+ */
 export interface RequestThrottleSettings {
   /**
-   * request_throttle_max_requests: most requests in the pipeline, beyond which others wait. 0 means no limit.
+   * request_throttle_max_requests: maximum number of requests in the pipeline. Additional requests are
+   * queued. 0 means no limit.
    */
   readonly maxRequests: number;
   /**
-   * request_throttle_stall_time: ms after which a stalled request is decided again. With 0 or less, it waits
-   * until another request has finished.
+   * request_throttle_stall_time: delay in ms before a stalled request is reevaluated. If 0 or less, the
+   * request waits until another request completes.
    */
   readonly stallTimeMs: number;
-  /** request_throttle_drop_stale: true to drop stale requests and close their connections. Needs a limit. */
+  /**
+   * request_throttle_drop_stale: whether to drop stale requests and close their connections. Has no effect
+   * unless `maxRequests` is set.
+   */
   readonly dropStale: boolean;
-  /** request_stale_connection_check: true if the requests of a closed connection are stale. */
+  /** request_stale_connection_check: whether requests from a closed connection are considered stale. */
   readonly staleConnectionCheck: boolean;
-  /** request_stale_latency_check: true if requests older than their session timeout are stale. */
+  /** request_stale_latency_check: whether requests older than their session timeout are considered stale. */
   readonly staleLatencyCheck: boolean;
-  /** throttled_op_wait_time: ms of waiting after which the answer is THROTTLEDOP. 0 turns this off. */
+  /** throttled_op_wait_time: queue time in ms after which a request fails with THROTTLEDOP. 0 disables it. */
   readonly throttledOpWaitTimeMs: number;
 }
 
-/** Apache's defaults, which set no limit. */
+/** ZooKeeper's defaults, which impose no limit. */
 export const requestThrottleDefaults: RequestThrottleSettings = {
   maxRequests: 0,
   stallTimeMs: 100,
@@ -31,42 +38,46 @@ export const requestThrottleDefaults: RequestThrottleSettings = {
   throttledOpWaitTimeMs: 0,
 };
 
-/** A request as the throttle sees it. Times are ms of the monotonic clock. */
+/** The request fields used by the throttle. Times are monotonic, in ms. */
 export interface ThrottledRequest {
-  /** An opcode. */
+  /** The request's opcode. */
   readonly type: number;
   /** Time at which the request was read. */
   readonly createTimeMs: number;
-  /** Time at which it entered the throttle's queue. */
+  /** Time at which the request entered the throttle queue. */
   readonly queueTimeMs: number;
-  /** Null for requests that the server makes itself, such as the close of an expired session. */
+  /** Null for internal requests, such as closing an expired session. */
   readonly connection: {
     /** True if the connection is closed. */
     readonly stale: boolean;
-    /** True if an earlier request of it was dropped. To keep the order, all later ones are dropped, too. */
+    /**
+     * True if an earlier request on this connection was dropped. To preserve ordering, all later requests are
+     * also dropped.
+     */
     readonly invalid: boolean;
     readonly sessionTimeoutMs: number;
   } | null;
 }
 
-/** Decision about the request at the head of the queue. */
+/** The action to take for the request at the head of the queue. */
 export const ThrottleDecision = {
-  /** Passes it to the pipeline. */
+  /** Submit the request to the pipeline. */
   SUBMIT: 0,
-  /** Passes it to the pipeline, where it is not executed but answered with THROTTLEDOP in its turn. */
+  /** Submit the request, but fail it with THROTTLEDOP in request order instead of executing it. */
   SUBMIT_THROTTLED: 1,
-  /** Leaves it at the head. Ask again when a request has finished or the stall time is over. */
+  /** Leave the request at the head of the queue. Retry when a request completes or the stall time elapses. */
   STALL: 2,
-  /** Drops it, because its connection is already invalid. */
+  /** Drop the request because its connection is already invalid. */
   DROP: 3,
   /**
-   * Drops it, marks its connection as invalid and closes the connection. Counts in stale_requests_dropped.
+   * Drop the request, mark its connection invalid, and close the connection. Counted in
+   * stale_requests_dropped.
    */
   DROP_STALE: 4,
 } as const;
 export type ThrottleDecision = (typeof ThrottleDecision)[keyof typeof ThrottleDecision];
 
-/** Decides about requests on their way into the pipeline, in the order of arrival (RequestThrottler.run). */
+/** Controls admission of requests to the pipeline, in arrival order (RequestThrottler.run). */
 export class RequestThrottle {
   readonly #settings: RequestThrottleSettings;
 
@@ -74,7 +85,7 @@ export class RequestThrottle {
     this.#settings = settings;
   }
 
-  /** Decides about a request. `inProcess` is the number of requests in the pipeline. */
+  /** Returns the action to take for a request. `inProcess` is the number of requests in the pipeline. */
   decide(request: ThrottledRequest, inProcess: number, nowMs: number): ThrottleDecision {
     if (request.connection !== null && request.connection.invalid) return ThrottleDecision.DROP;
     const { maxRequests, dropStale } = this.#settings;
@@ -86,12 +97,12 @@ export class RequestThrottle {
   }
 
   /**
-   * Tells whether nobody waits for the answer any more (Request.isStale). A stale request that is submitted
-   * counts in stale_requests.
+   * Returns whether the client has stopped waiting for the reply (Request.isStale). Stale requests that are
+   * submitted anyway are counted in stale_requests.
    */
   isStale(request: ThrottledRequest, nowMs: number): boolean {
     const { connection } = request;
-    // A closeSession must outlive its connection. Otherwise, the ephemeral nodes would stay.
+    // A closeSession request must outlive its connection, or the session's ephemeral nodes would remain.
     if (connection === null || request.type === OpCode.closeSession) return false;
     if (this.#settings.staleConnectionCheck && (connection.stale || connection.invalid)) return true;
     return this.#settings.staleLatencyCheck && nowMs - request.createTimeMs > connection.sessionTimeoutMs;

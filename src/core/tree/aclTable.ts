@@ -3,7 +3,7 @@ import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { assert } from "../assert.ts";
 
 /**
- * Id of the ACL that gives everybody all permissions. It is never stored in the table
+ * ID of the open ACL, which grants all permissions to everyone. It is never stored in the table
  * (ReferenceCountedACLCache).
  */
 export const openAclId = -1;
@@ -18,16 +18,16 @@ interface AclEntry {
 }
 
 /**
- * Stores each distinct ACL once, under a small number that the znodes refer to. Each server has its own
- * numbers, and its snapshots contain them. An ACL is deleted with the last znode that uses it.
+ * Stores each distinct ACL once, under a small numeric ID that znodes refer to. IDs are local to each server
+ * and are stored in its snapshots. An ACL is deleted along with the last znode that uses it.
  */
 export class AclTable {
   #entryById = new Map<number, AclEntry>();
   #entryByKey = new Map<string, AclEntry>();
   #lastId = 0;
-  /** The last ACL used. Most creates of a client have the same one. */
+  /** The most recently used ACL. A client typically uses the same ACL for most of its creates. */
   #recent: AclEntry | null = null;
-  /** The number of entries with each digest id. Null until `hasDigestId` needs it. */
+  /** Number of ACL entries per digest ID. Null until `hasDigestId` first needs it. */
   #digestIds: Map<string, number> | null = null;
 
   get size(): number {
@@ -55,7 +55,7 @@ export class AclTable {
     }
   }
 
-  /** Returns the number of the ACL and counts one more use. Null stands for the open ACL. */
+  /** Returns the ACL's ID and increments its reference count. Null represents the open ACL. */
   use(acl: readonly ACL[] | null): number {
     if (acl === null) return openAclId;
     const recent = this.#recent;
@@ -77,8 +77,9 @@ export class AclTable {
   }
 
   /**
-   * Counts a znode from a snapshot that uses this number. If the number has no ACL, replay will replace it.
-   * It must not be given to another ACL, because this znode would then use that one uncounted.
+   * Adds a reference for a znode loaded from a snapshot. If the ID is unknown, log replay will replace the
+   * znode's ACL. The ID must not be assigned to another ACL, or this znode would use that ACL without holding
+   * a reference.
    */
   addUse(id: number): void {
     if (id === openAclId) return;
@@ -100,8 +101,8 @@ export class AclTable {
   }
 
   /**
-   * Returns the ACL of a number. A fuzzy snapshot may have a znode whose ACL is missing. Until replay has set
-   * the ACL, nobody has any permission on that znode.
+   * Returns the ACL with the given ID. A fuzzy snapshot can contain a znode whose ACL is missing. That znode
+   * denies all access until log replay sets its ACL.
    */
   get(id: number): readonly ACL[] {
     if (id === openAclId) return openAcl;
@@ -118,7 +119,7 @@ export class AclTable {
     if (id > this.#lastId) this.#lastId = id;
   }
 
-  /** Deletes ACLs without a znode, after a snapshot was loaded. */
+  /** Deletes unreferenced ACLs after a snapshot is loaded. */
   purgeUnused(): void {
     for (const entry of this.#entryById.values()) {
       if (entry.uses > 0) continue;

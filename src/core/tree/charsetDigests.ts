@@ -6,22 +6,22 @@ import type { NodeRef } from "./nodeRef.ts";
 import type { NodeTable } from "./nodeTable.ts";
 
 /**
- * Tracks how the tree's digest differs on JVMs with other default charsets. ZooKeeper hashes
+ * Tracks how the tree digest would differ on JVMs with other default charsets. ZooKeeper hashes
  * `path.getBytes()`, so a JVM without a locale hashes `/é` as `/?` (DigestCalculator.calculateDigest).
  *
- * CRC-32 is linear: other path bytes flip bits of a znode's digest that depend only on the number of bytes
- * after the path. So the data is never read again.
+ * CRC-32 is linear: for a given change to the path bytes, the bits that flip in the znode's digest depend
+ * only on the number of bytes after the path. The znode's data therefore never needs to be reread.
  */
 export class CharsetDigests {
   readonly charsets: readonly JvmCharset[];
   /** For each charset, the digest in that charset minus the digest in UTF-8. */
   readonly gaps: readonly DigestSum[];
   readonly #nodes: NodeTable;
-  /** The znodes with non-ASCII paths, and the data length with which each is included in `gaps`. */
+  /** Maps each znode with a non-ASCII path to the data length used for its contribution to `gaps`. */
   readonly #lengths = new Map<NodeRef, number>();
   #pathBytes = new Uint8Array(0);
 
-  /** Scans the tree, whose digests must all be computed. */
+  /** Scans the tree. All znode digests must already be computed. */
   constructor(nodes: NodeTable, charsets: readonly JvmCharset[]) {
     this.#nodes = nodes;
     this.charsets = charsets;
@@ -39,7 +39,7 @@ export class CharsetDigests {
     return this.#lengths.size > 0;
   }
 
-  /** Must be called before the table gets the znode's new digest. */
+  /** Must be called before the znode's new digest is stored in the table. */
   onChange(slot: NodeRef, digest: number): void {
     const { names } = this.#nodes;
     if (names.isAscii(slot) && !this.#lengths.has(names.parentOf(slot))) return;
@@ -63,7 +63,7 @@ export class CharsetDigests {
     for (const [i, mask] of this.masksOf(slot, length).entries()) this.gaps[i].replace(digest, digest ^ mask);
   }
 
-  /** Returns, for each charset, the bits of the znode's digest that are flipped. */
+  /** Returns, for each charset, a mask of the bits that flip in the znode's digest. */
   masksOf(slot: NodeRef, dataLength: number): number[] {
     const path = this.#nodes.names.pathOf(slot);
     const bytesMax = path.length * bytesPerUnitMax;
@@ -77,7 +77,9 @@ export class CharsetDigests {
   }
 }
 
-/** Multiplies two polynomials modulo that of CRC-32, like zlib's `multmodp`. The highest bit is x^0. */
+/**
+ * Multiplies two polynomials modulo the CRC-32 polynomial, like zlib's `multmodp`. The highest bit is x^0.
+ */
 function multiply(left: number, right: number): number {
   let product = 0;
   for (let a = left, b = right; a !== 0; a <<= 1, b = (b >>> 1) ^ (-(b & 1) & 0xedb88320))
@@ -85,7 +87,7 @@ function multiply(left: number, right: number): number {
   return product;
 }
 
-/** Returns x^(8 * bytes), the factor that carries a difference of CRCs across that many bytes. */
+/** Returns x^(8 * bytes), the factor that propagates a CRC difference across that many bytes. */
 function shiftBy(bytes: number): number {
   let factor = 1 << 31;
   for (let rest = bytes, power = 1 << 23; rest > 0; rest >>= 1, power = multiply(power, power))

@@ -4,19 +4,19 @@ import type { ChildList } from "./childOrder.ts";
 import type { ChildOrder } from "./childOrder.ts";
 import type { NamesAndParents } from "./namesAndParents.ts";
 
-/** Maximum number of lists that are kept, the length of one, and that of all together. */
+/** Cache limits: the number of lists, the size of one list, and the total size of all lists. */
 const listsMax = 128;
 const listBytesMax = 1024 * 1024;
 const listsBytesMax = 8 * 1024 * 1024;
-/** From this number of children on, a list is kept in pieces. */
+/** Lists with at least this many children are cached in chunks. */
 export const inPiecesMin = 4096;
-/** Maximum size of all lists in pieces together. */
+/** Maximum total size of all chunked lists. */
 const piecesBytesMax = 64 * 1024 * 1024;
 
-/** A complete list. It is dropped when a child is added or deleted. */
+/** A list cached as a single buffer. It is invalidated when a child is added or deleted. */
 class WholeList implements ChildList {
   readonly bytes: Uint8Array;
-  /** Length of all names together, in UTF-16 units. */
+  /** Total length of all names, in UTF-16 code units. */
   readonly nameLength: number;
 
   constructor(bytes: Uint8Array, nameLength: number) {
@@ -30,30 +30,30 @@ class WholeList implements ChildList {
 }
 
 /**
- * Marks a list that was requested once. Most lists change before they are requested again. Long ones keep the
- * mark, because a client that watches the znode requests the list after each change.
+ * Marks a list that has been requested once. Most lists change before they are requested again. Long lists
+ * keep the marker across changes because a client watching the znode requests the list after every change.
  */
 const askedOnce: ChildList = {
   changed: (children) => (children.size >= inPiecesMin ? askedOnce : null),
 };
 
 /**
- * Writes lists of children. Clients request a few lists again and again, for example those of locks and group
- * members. A list that is requested twice is kept until a child is added or deleted. Copying it takes a
- * fraction of the time of writing all names.
+ * Serializes and caches child lists. Clients request a few lists repeatedly, such as those for locks and
+ * group membership. A list that is requested twice is cached until a child is added or deleted. Copying a
+ * cached list takes a fraction of the time needed to serialize all the names.
  */
 export class ChildLists {
   readonly #names: NamesAndParents;
-  /** The znodes whose complete list is kept, or was until it changed, the oldest first. */
+  /** Znodes whose list is cached as a single buffer, or was until it changed, oldest first. */
   readonly #owners = new Set<ChildOrder>();
-  /** All znodes whose list is in pieces. The last entry was requested most recently. */
+  /** All znodes with a chunked list, ordered from least to most recently requested. */
   readonly #pieces = new Map<ChildOrder, ChildPieces>();
 
   constructor(names: NamesAndParents) {
     this.#names = names;
   }
 
-  /** Appends the names as a vector. Returns their total length in UTF-16 units. */
+  /** Appends the names as a vector. Returns their total length in UTF-16 code units. */
   write(children: ChildOrder, writer: JuteWriter): number {
     const { list } = children;
     if (list instanceof WholeList) {
@@ -76,10 +76,7 @@ export class ChildLists {
     return nameLength;
   }
 
-  /**
-   * Writes a list in pieces, and drops the pieces of the least recently requested lists if there are too
-   * many.
-   */
+  /** Writes a chunked list, and evicts the least recently requested lists if the size limit is exceeded. */
   #writePieces(children: ChildOrder, pieces: ChildPieces, writer: JuteWriter): number {
     const nameLength = pieces.write(children, this.#names, writer);
     children.list = pieces;

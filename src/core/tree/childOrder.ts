@@ -5,13 +5,13 @@ import { LinkColumn } from "./growingColumns.ts";
 import type { NamesAndParents } from "./namesAndParents.ts";
 import type { NodeRef } from "./nodeRef.ts";
 
-/** Capacity of `new HashSet<>(8)`, with which Apache starts the children of a znode. */
+/** Initial capacity of a znode's child set, matching ZooKeeper's `new HashSet<>(8)`. */
 const firstCapacity = 8;
 const firstSizeMax = firstCapacity * 0.75;
 
 /**
- * The links between the children of all znodes. Each znode is an entry in the set of its parent. It has the
- * hash of its name and the next entry in its bucket. Entries are slot numbers plus one.
+ * Hash chain links for the child sets of all znodes. Each znode is an entry in its parent's set, and stores
+ * the hash of its name and the next entry in its bucket. Entries are slot numbers plus one.
  */
 export class ChildLinks implements HashEntries {
   readonly #names: NamesAndParents;
@@ -21,7 +21,7 @@ export class ChildLinks implements HashEntries {
     this.#names = names;
   }
 
-  /** Computes the hash that `hashOf` returns. */
+  /** Computes and stores the hash that `hashOf` returns. */
   sumUp(entry: number): void {
     this.#links.setHash(entry - 1, javaSpread(this.#names.nameHashOf(entry - 1)));
   }
@@ -51,16 +51,18 @@ export class ChildLinks implements HashEntries {
   }
 }
 
-/** Sorting this many children takes half a millisecond, during which every client waits. */
+/**
+ * Maximum number of unordered children. Sorting that many children stalls all clients for half a millisecond.
+ */
 const unorderedMax = 4096;
 
 /**
- * The children of one znode, in the order of a java.util.HashSet of their names, which getChildren shows
- * (spec/client.md#child-order). That order depends on the order of creation. It is computed on the
- * first request, because most znodes are created, found and loaded without it. Up to six children are one
- * linked list, which needs no memory beyond the set.
+ * The children of one znode, in the iteration order of a java.util.HashSet of their names, which is visible
+ * through getChildren (spec/client.md#child-order). The order depends on creation order. It is computed
+ * lazily on the first request, because most znodes can be created, looked up, and loaded without it. Up to
+ * six children are stored in a single linked list, which needs no additional memory.
  *
- *     first -> newest -> … -> oldest      after a request:  first -> by buckets, or a table
+ *     first -> newest -> … -> oldest      after a request:  first -> list in bucket order, or a table
  */
 export class ChildOrder {
   readonly #links: ChildLinks;
@@ -68,11 +70,11 @@ export class ChildOrder {
   #size = 0;
   #isOrdered = false;
   #table: JavaHashTable | null = null;
-  /** Number of children that have children themselves. `NodeTable` counts them. */
+  /** Number of children that have children of their own. Maintained by `NodeTable`. */
   parentCount = 0;
   /**
-   * Belongs to `ChildLists`, and is told of each change. If it is set, the children are already in Java's
-   * order.
+   * The cached list, owned by `ChildLists` and notified of every change. If set, the children are already in
+   * Java order.
    */
   list: ChildList | null = null;
 
@@ -84,7 +86,7 @@ export class ChildOrder {
     return this.#size;
   }
 
-  /** Adds a znode. No other child may have its name. */
+  /** Adds a child. Its name must be unique among its siblings. */
   add(slot: NodeRef): void {
     this.#size++;
     if (this.#isOrdered) {
@@ -97,13 +99,13 @@ export class ChildOrder {
     if (this.#size > unorderedMax) this.#order();
   }
 
-  /** Removes a child that is in the set. */
+  /** Removes a child, which must be in the set. */
   delete(slot: NodeRef): void {
     assert(this.#size > 0, "a child count falls below 0");
     const entry = slot + 1;
     if (this.list !== null) this.list = this.list.changed(this, this.#links.hashOf(entry));
-    // A HashSet grows with more children than its first table holds, and does not shrink again. So the order
-    // has to be computed before the deletion.
+    // A HashSet resizes when it outgrows its initial table and never shrinks, so the order must be computed
+    // before the deletion.
     if (!this.#isOrdered && this.#size > firstSizeMax) this.#order();
     this.#size--;
     if (this.#table !== null) return void this.#table.delete(entry);
@@ -118,19 +120,19 @@ export class ChildOrder {
     else links.link(last, links.nextOf(entry));
   }
 
-  /** Calls `visit` with the slot of each child, in Java's order. The set must not change meanwhile. */
+  /** Calls `visit` with the slot of each child, in Java order. The set must not change during iteration. */
   forEach(visit: (slot: NodeRef) => void): void {
     if (!this.#isOrdered) this.#order();
     if (this.#table !== null) return this.#table.forEach((entry) => visit(entry - 1));
     for (let at = this.#first; at !== noEntry; at = this.#links.nextOf(at)) visit(at - 1);
   }
 
-  /** Number of buckets; 0 if the children are still one linked list. */
+  /** Number of buckets, or 0 while the children are stored in a single linked list. */
   get capacity(): number {
     return this.#table?.capacity ?? 0;
   }
 
-  /** Does the same as `forEach` for the buckets [from, to). */
+  /** Like `forEach`, but visits only the buckets in [from, to). */
   forEachInBuckets(from: number, to: number, visit: (slot: NodeRef) => void): void {
     this.#table?.forEach((entry) => visit(entry - 1), from, to);
   }
@@ -154,7 +156,9 @@ export class ChildOrder {
     }
   }
 
-  /** Puts an entry in its place in Java's order. `size` is the number of children including it. */
+  /**
+   * Inserts an entry at its position in Java order. `size` is the number of children including this entry.
+   */
   #place(entry: number, size = this.#size): void {
     const links = this.#links;
     links.sumUp(entry);
@@ -185,11 +189,11 @@ export class ChildOrder {
   }
 }
 
-/** The names of a znode's children as replies contain them: a jute vector of strings. */
+/** A znode's child names, serialized as in a reply: a jute vector of strings. */
 export interface ChildList {
   /**
-   * Returns what is left of the list after a child was added, or before one is deleted. `hash` is that of its
-   * name.
+   * Called after a child is added or before a child is deleted. Returns the part of the cached list that is
+   * still valid, if any. `hash` is the hash of the child's name.
    */
   changed(children: ChildOrder, hash: number): ChildList | null;
 }

@@ -3,7 +3,7 @@ import type { ChildList } from "./childOrder.ts";
 import type { ChildOrder } from "./childOrder.ts";
 import type { NamesAndParents } from "./namesAndParents.ts";
 
-/** A piece has several hundred names. Writing them takes about as long as an ordinary request. */
+/** A chunk holds several hundred names. Serializing them takes about as long as an ordinary request. */
 const bucketsInPiece = 1024;
 
 interface Piece {
@@ -12,21 +12,21 @@ interface Piece {
 }
 
 /**
- * The list of a znode with very many children, as replies contain it. It is divided by the buckets of their
- * hash table, so adding or deleting a child changes one piece. All other pieces are copied for the next
- * reply, which takes a fraction of the time.
+ * The serialized child list of a znode with a very large number of children. The list is split into chunks by
+ * hash bucket, so adding or deleting a child invalidates only one chunk. The other chunks are copied into the
+ * next reply, which is much faster than serializing them again.
  *
- *     buckets   0 … 1023   1024 … 2047   2048 … 3071 …
- *     pieces    names      null: changed since the last reply        names …
+ *     buckets   0 … 1023   1024 … 2047                          2048 … 3071 …
+ *     chunks    names      null: changed since the last reply   names …
  */
 export class ChildPieces implements ChildList {
   #pieces: (Piece | null)[] = [];
   #capacity = 0;
-  /** Length of the whole list when it was last written. */
+  /** Size of the entire list in bytes when it was last written. */
   byteLength = 0;
 
   changed(_children: ChildOrder, hash: number): ChildList {
-    // If the table has doubled, its capacity differs, and `write` starts all pieces again.
+    // If the table has doubled, `write` detects the new capacity and rebuilds all chunks.
     this.#pieces[Math.floor((hash & (this.#capacity - 1)) / bucketsInPiece)] = null;
     return this;
   }

@@ -19,26 +19,26 @@ import { TreeReads, type TreeRules } from "./treeReads.ts";
 import { TreeSnapshot } from "./treeSnapshot.ts";
 
 /**
- * The tree in memory. Each change follows the rules of Apache's DataTree exactly. Equal logs must give equal
- * trees and digests on all servers (spec/disk.md#apply-rules).
+ * The in-memory data tree. Every mutation follows the rules of ZooKeeper's DataTree exactly, because
+ * identical logs must produce identical trees and digests on all servers (spec/disk.md#apply-rules).
  */
 export class DataTree extends TreeReads {
-  /** The znode that the last `create`, `setData` or `setAcl` has changed; noNode if there was none. */
+  /** The znode changed by the last `create`, `setData`, or `setAcl` call, or noNode if there was none. */
   lastChanged: NodeRef = noNode;
-  /** Is told of every applied change. Null while logs are replayed. */
+  /** Notified of every applied change. Null during log replay. */
   listener: TreeListener | null = null;
   readonly #load = new TreeLoad(this.nodes, this.digests);
-  /** The snapshots that are being written. They are told of each znode before it changes. */
+  /** Snapshots in progress. Each is notified before a znode changes. */
   #snapshots: readonly TreeSnapshot[] = [];
   #dataSize = 0;
 
-  /** @param pathSeed 32 random bits that make the hashes of paths unpredictable. Tests do not need them. */
+  /** @param pathSeed 32 random bits that make path hashes unpredictable. Tests can omit it. */
   constructor(rules: TreeRules, pathSeed = 0) {
     super(rules, pathSeed);
     this.reset();
   }
 
-  /** Resets to the tree of a new server: the root, /zookeeper and its two children. */
+  /** Resets the tree to its initial state: the root, /zookeeper, and the two children of /zookeeper. */
   reset(): void {
     this.clear();
     const none = new Uint8Array(0);
@@ -52,7 +52,7 @@ export class DataTree extends TreeReads {
     this.setAcl("/zookeeper/config", [{ perms: 1, id: { scheme: "world", id: "anyone" } }], -1);
   }
 
-  /** Removes all znodes, also the root, before a snapshot is loaded. */
+  /** Removes all znodes, including the root, before a snapshot is loaded. */
   clear(): void {
     this.nodes.clear();
     this.acls.clear();
@@ -63,21 +63,21 @@ export class DataTree extends TreeReads {
     this.#dataSize = 0;
   }
 
-  /** Length of all paths and data together (approximate_data_size). */
+  /** Total length of all paths and data (approximate_data_size). */
   get approximateDataSize(): number {
     return this.#dataSize + 1;
   }
 
-  /** Whether the ACL of any znode names this identity of the scheme digest. */
+  /** Returns whether any znode's ACL contains this ID with the `digest` scheme. */
   hasDigestId(id: string): boolean {
     return this.acls.hasDigestId(id);
   }
 
-  // ---- changes
+  // ---- mutations
 
   /**
-   * Creates a znode. What prep has already computed about it and its parent is not computed again. This also
-   * holds for `setData`.
+   * Creates a znode, reusing the values that prep has already computed for the znode and its parent.
+   * `setData` reuses precomputed values in the same way.
    */
   create(
     path: string,
@@ -119,8 +119,8 @@ export class DataTree extends TreeReads {
   }
 
   /**
-   * Updates cversion and pzxid of a parent, which never fall. In a replay, the parent may be newer than the
-   * transaction.
+   * Updates a parent's cversion and pzxid, which never decrease. During replay, the parent may be newer than
+   * the transaction.
    */
   #touchParent(
     parent: NodeRef,
@@ -156,9 +156,9 @@ export class DataTree extends TreeReads {
   }
 
   /**
-   * Deletes everything below a znode. DIFFERS: a replay after a fuzzy snapshot may delete a parent whose
-   * children are newer than the deletion. Later transactions create them again. Apache keeps them, and does
-   * not add them to the children of their new parent.
+   * Deletes all descendants of a znode. DIFFERS: replay after a fuzzy snapshot can delete a parent whose
+   * children are newer than the deletion. Later transactions recreate those children. ZooKeeper keeps them,
+   * but does not add them to the child list of the recreated parent.
    */
   #dropBelow(top: NodeRef): void {
     const below: NodeRef[] = [top];
@@ -238,7 +238,7 @@ export class DataTree extends TreeReads {
   }
 
   /**
-   * Raises cversion and pzxid of a parent if they are lower. Used in a replay, for a create whose znode
+   * Advances a parent's cversion and pzxid if they are behind. Used when replaying a create for a znode that
    * already exists.
    */
   raiseCVersion(path: string, cversion: number, zxid: bigint): TreeResult {
@@ -254,17 +254,17 @@ export class DataTree extends TreeReads {
   #changes(slot: NodeRef): void {
     assert(this.nodes.names.isUsed(slot), "a znode changes that is not there");
     this.digests.settle(slot);
-    // One that is given up here leaves the list.
+    // A snapshot that aborts during this loop removes itself from the list.
     const snapshots = this.#snapshots;
     for (let i = 0; i < snapshots.length; i++) snapshots[i].beforeChange(slot);
   }
 
   /**
-   * Returns the state at `zxid`, which must be the tree's last transaction. The caller has to call `end` when
-   * the snapshot is complete or given up.
+   * Returns a view of the state at `zxid`, which must be the last transaction applied to the tree. The caller
+   * must call `end` when the snapshot completes or is aborted.
    *
-   * @param canWait Whether the snapshot can be written later. Then it ends with `SnapshotGivenUp` if it
-   *   would keep more than `snapshotsMayKeep` allows.
+   * @param canWait Whether the snapshot can be postponed. If so, it fails with `SnapshotGivenUp` instead of
+   *   retaining more data than `snapshotsMayKeep` allows.
    */
   snapshot(zxid: bigint, sessions: Iterable<readonly [bigint, number]>, canWait = false): SnapshotSource {
     const snapshot = new TreeSnapshot(
@@ -280,25 +280,25 @@ export class DataTree extends TreeReads {
     return snapshot;
   }
 
-  /** Limits the old data of changed znodes that each snapshot keeps in memory from now on, in bytes. */
+  /** Sets the limit, in bytes, on the old data that each snapshot in progress retains for modified znodes. */
   snapshotsMayKeep(bytes: number): void {
     for (const snapshot of this.#snapshots) snapshot.mayKeep(bytes);
   }
 
-  /** Announces that about this many znodes are about to be loaded. */
+  /** Preallocates capacity for loading approximately `nodes` znodes. */
   expect(nodes: number): void {
     this.nodes.expect(nodes);
   }
 
-  /** Loads an ACL of a snapshot. The ACLs come before the znodes. */
+  /** Loads an ACL from a snapshot. ACLs are loaded before znodes. */
   loadAcl(id: bigint, acl: readonly ACL[] | null): void {
     this.acls.load(Number(id), acl);
   }
 
   /**
-   * Loads one znode of a snapshot. Returns false if its parent is missing; the snapshot is then unusable.
-   * `isLate`: its digest is computed later. The caller then calls `trustDigest` or `sumLate` after the last
-   * znode.
+   * Loads one znode from a snapshot. Returns false if its parent is missing, which makes the snapshot
+   * unusable. If `isLate` is true, computing the znode's digest is deferred, and the caller must call
+   * `trustDigest` or `sumLate` after the last znode.
    */
   load(node: StoredNode, isLate = false): boolean {
     const slot = this.#load.add(node, isLate);
@@ -310,20 +310,20 @@ export class DataTree extends TreeReads {
     return true;
   }
 
-  /** Uses the digest of the snapshot until `sumLate` has checked it. */
+  /** Uses the snapshot's digest until `sumLate` has verified it. */
   trustDigest(zxid: bigint, digest: bigint): void {
     this.digests.trust(zxid, digest);
   }
 
   /**
-   * Computes digests that were put off, of at most `nodes` znodes. After the last one the tree's digest is
-   * exact. If the digest of the snapshot was wrong, that is returned.
+   * Computes the deferred digests of at most `nodes` znodes. Once all are computed, the tree digest is exact.
+   * Returns the mismatch if the snapshot's digest turns out to be wrong.
    */
   sumLate(nodes = Infinity): DigestMismatch | null {
     return this.digests.sumLate(nodes);
   }
 
-  /** Completes a snapshot after its last znode: counts the quotas and deletes unused ACLs. */
+  /** Finishes loading a snapshot: recomputes quota usage and deletes unused ACLs. */
   finishLoad(): void {
     if (this.nodes.find("") === noNode) this.reset();
     this.quotas.rebuild();

@@ -5,18 +5,18 @@ export const blockEntries = 1 << blockBits;
 const blockMask = blockEntries - 1;
 
 /**
- * Columns are arrays that grow by one block. A plain array with a million entries would copy them all when it
- * grows, and every client would wait for that.
+ * Columns are arrays that grow one block at a time. Growing a plain array with a million entries would copy
+ * all of them and block every client.
  */
 
-/** Copying this array takes a fraction of the time of filling a new one. */
+/** Template for new blocks. Copying it is much faster than filling a new array. */
 const noReferences: readonly null[] = Array.from({ length: blockEntries }, () => null);
 
 /** A column of references. An entry is null until it is set. */
 export class ReferenceColumn<T> {
   readonly #blocks: (T | null)[][] = [];
 
-  /** Returns an entry. Its block must exist already. */
+  /** Returns an entry. Its block must already exist. */
   get(index: number): T | null {
     return this.#blocks[index >> blockBits][index & blockMask];
   }
@@ -56,8 +56,8 @@ export class Int32Column {
 }
 
 /**
- * The links of a hash table: for each entry its hash and the next entry in its bucket. They are next to each
- * other, because most of the time of a lookup goes into distant memory.
+ * Hash table links: each entry's hash and the next entry in its bucket. The two values are stored adjacently
+ * because cache misses dominate lookup time.
  */
 export class LinkColumn {
   readonly #blocks: Int32Array[] = [];

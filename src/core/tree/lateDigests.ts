@@ -7,24 +7,24 @@ import type { NodeTable } from "./nodeTable.ts";
 const slotsMin = 4096;
 
 /**
- * Nodes of a snapshot whose digests are computed when they are needed, or a few at a time. Computing them
- * takes a fifth of the time of loading, during which every client would wait.
+ * Tracks snapshot nodes whose digests are deferred, and computes them on demand or in small batches.
+ * Computing them eagerly accounts for a fifth of the load time, during which all clients are blocked.
  */
 export class LateDigests {
   readonly #nodes: NodeTable;
-  /** The sum that the remaining digests should have. */
+  /** Expected sum of the remaining digests. */
   readonly #owed = new DigestSum();
   #left = 0;
-  /** 1 for a slot whose digest is not computed yet. */
+  /** Contains 1 for each slot whose digest has not been computed yet. */
   #isLate = new Uint8Array(0);
-  /** All slots before this one are done. */
+  /** All slots before this one have been processed. */
   #next: NodeRef = 0;
 
   constructor(nodes: NodeTable) {
     this.#nodes = nodes;
   }
 
-  /** Number of nodes whose digests are not computed yet. */
+  /** Number of nodes whose digests have not been computed yet. */
   get left(): number {
     return this.#left;
   }
@@ -39,12 +39,12 @@ export class LateDigests {
     this.#left++;
   }
 
-  /** Sets the sum that all digests should have according to the snapshot. */
+  /** Sets the expected sum of the digests, according to the snapshot. */
   expect(sum: bigint): void {
     this.#owed.set(sum);
   }
 
-  /** Computes the digest of this node if it is missing. Must be called before the node changes. */
+  /** Computes the node's digest if it was deferred. Must be called before the node changes. */
   sum(slot: NodeRef): void {
     const { names, content, data, digest } = this.#nodes;
     if (this.#isLate[slot] !== 1) return;
@@ -60,14 +60,17 @@ export class LateDigests {
     this.#left--;
   }
 
-  /** Handles the next `slots` slots. Returns true if no digest is left; the caller then calls `takeError`. */
+  /**
+   * Processes the next `slots` slots. Returns true if no digests remain, in which case the caller must call
+   * `takeError`.
+   */
   sumSome(slots: number): boolean {
     const end = Math.min(this.#next + slots, this.#nodes.slotCount);
     while (this.#left > 0 && this.#next < end) this.sum(this.#next++);
     return this.#left === 0;
   }
 
-  /** Returns by how much the expected sum was too large. */
+  /** Returns the expected sum minus the actual sum, and resets the state. */
   takeError(): bigint {
     const error = this.#owed.toBigInt();
     this.clear();

@@ -9,17 +9,17 @@ import { ValueStore } from "./valueStore.ts";
 
 const slash = 0x2f;
 const asciiMax = 0x7f;
-/** First byte of a name that is not pure ASCII. Its UTF-16 units follow, with the lower byte first. */
+/** Marker byte that starts a non-ASCII name. The name's UTF-16 code units follow in little-endian order. */
 const isWide = 0xff;
 
-/** Values in the column of parents other than a slot number plus one. */
+/** Sentinel values in the parent column, which otherwise holds slot numbers plus one. */
 const nobody = 0;
 const root = -1;
 
 /**
- * The last component of each znode's path, and its parent. Together they give the path. A name is stored as
- * bytes in a cell (ValueStore). This takes a third of the memory of a string, and the garbage collector does
- * not see it.
+ * Stores each znode's name (the last path component) and parent, from which its path is derived. Names are
+ * stored as bytes in a ValueStore, which uses a third of the memory of strings and is invisible to the
+ * garbage collector.
  *
  *     /app/locks/x-1 -> "x-1", parent -> "locks", parent -> "app", parent -> root, which has no name
  */
@@ -45,9 +45,7 @@ export class NamesAndParents {
     );
   }
 
-  /**
-   * Sets the name of an unused slot: the part of `path` from `start` on. Only the root has the parent noNode.
-   */
+  /** Sets the name of an unused slot to `path.slice(start)`. `parent` is noNode only for the root. */
   add(slot: NodeRef, parent: NodeRef, path: string, start: number): void {
     const length = path.length - start;
     this.#reserve(length * 2 + 1);
@@ -60,7 +58,7 @@ export class NamesAndParents {
     this.load(slot, parent, this.#scratch, 0, units <= asciiMax ? length : this.#widen(path, start));
   }
 
-  /** Does the same with an ASCII name in `bytes`. */
+  /** Like `add`, but takes an ASCII name from `bytes`. */
   load(slot: NodeRef, parent: NodeRef, bytes: Uint8Array, start: number, length: number): void {
     assert(!this.isUsed(slot), "a slot is given to a second znode");
     this.#parents.set(slot, parent === noNode ? root : parent + 1);
@@ -73,7 +71,7 @@ export class NamesAndParents {
     this.#names.set(slot, null);
   }
 
-  /** Whether the first `end` units of `path` are the path of the slot. */
+  /** Returns whether the first `end` code units of `path` equal the slot's path. */
   isPath(slot: NodeRef, path: string, end: number): boolean {
     let at = slot;
     for (let rest = end; ;) {
@@ -88,7 +86,7 @@ export class NamesAndParents {
         if (i > rest || !path.startsWith(text, rest - i)) return false;
         rest -= i;
       } else {
-        // Reading before the start of a string would make V8 slow down all later reads.
+        // An out-of-bounds string read would make V8 deoptimize all later reads.
         if (i > rest) return false;
         while (i > 0 && name[start + i - 1] === path.charCodeAt(rest - 1)) {
           i--;
@@ -101,7 +99,10 @@ export class NamesAndParents {
     }
   }
 
-  /** Whether `bytes[start, end)` is the path of the slot. Always false if a name in it is not pure ASCII. */
+  /**
+   * Returns whether `bytes[start, end)` equals the slot's path. Always false if the path contains a non-ASCII
+   * name.
+   */
   isPathOfBytes(slot: NodeRef, bytes: Uint8Array, start: number, end: number): boolean {
     let at = slot;
     for (let rest = end; ;) {
@@ -136,7 +137,7 @@ export class NamesAndParents {
     return text;
   }
 
-  /** Returns Java's `hashCode` of the name. */
+  /** Returns the Java `hashCode` of the name. */
   nameHashOf(slot: NodeRef): number {
     const name = this.#names.memoryOf(slot);
     const start = this.#names.startOf(slot);
@@ -147,7 +148,7 @@ export class NamesAndParents {
     return hash;
   }
 
-  /** Length of the name in UTF-16 units. */
+  /** Returns the length of the name in UTF-16 code units. */
   nameLengthOf(slot: NodeRef): number {
     const length = this.#names.lengthOf(slot);
     if (length === 0 || this.#names.memoryOf(slot)[this.#names.startOf(slot)] !== isWide) return length;
@@ -227,7 +228,8 @@ export class NamesAndParents {
   }
 
   /**
-   * Writes the path to the end of `#scratch` and returns its start. Returns -1 if the path is not pure ASCII.
+   * Writes the path at the end of `#scratch` and returns its start offset, or -1 if the path is not pure
+   * ASCII.
    */
   #spell(slot: NodeRef): number {
     let end = this.#scratch.length;
@@ -246,7 +248,9 @@ export class NamesAndParents {
     }
   }
 
-  /** Enlarges `#scratch` at its front. The bytes from `end` on stay at its end. */
+  /**
+   * Grows `#scratch` at the front, keeping the bytes from `end` onward aligned with the end of the buffer.
+   */
   #makeRoom(end: number, length: number): number {
     const before = this.#scratch;
     this.#scratch = allocateUnwritten((before.length + length) * 2);

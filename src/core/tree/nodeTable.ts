@@ -13,17 +13,17 @@ import { PathIndex } from "./pathIndex.ts";
 import { statBytes, StatBlock, statStride } from "../znode/statLayout.ts";
 import { ValueStore } from "./valueStore.ts";
 
-/** Data or names are only moved if that releases this share of their blocks, and at least some. */
+/** Data or names are compacted only if that frees at least this fraction and this number of their blocks. */
 const sparseShare = 1 / 16;
 const sparseBlocksMin = 16;
-/** Moving the data of this many znodes takes at most a fraction of a millisecond. */
+/** Number of znodes per compaction step. Moving their data takes at most a fraction of a millisecond. */
 const slotsPerPart = 256;
 
 /**
- * The storage of the znodes. Each one has a slot with an entry in several columns, and is found by its path.
- * The persisted stat is stored in big-endian bytes in blocks (see statLayout.ts). Slots of deleted nodes are
- * reused. Only znodes with children, and names and data longer than a cell, have objects of their own. The
- * others cost the garbage collector nothing.
+ * Column-oriented znode storage, indexed by path. Each znode occupies a slot with an entry in several
+ * columns. The persisted stat is stored as big-endian bytes in blocks (see statLayout.ts). Slots of deleted
+ * nodes are reused. Separate heap objects are allocated only for znodes with children and for names and data
+ * too large for a `ValueStore` cell, so other znodes add no garbage collection overhead.
  *
  *     path -> slot      slot -> name, parent, data, acl id, digests, children
  *     slot -> blocks[slot / 4096] + slot % 4096 * 64
@@ -32,13 +32,13 @@ export class NodeTable {
   readonly names = new NamesAndParents();
   readonly #slotByPath: PathIndex;
   readonly #known = new PathCache();
-  /** The result of looking up a path that is not cached. One object is reused for all lookups. */
+  /** Result object reused for all lookups of uncached paths. */
   readonly #look = { slot: noNode, hash: 0, crc: undefined };
   readonly #links = new ChildLinks(this.names);
   readonly #children = new ReferenceColumn<ChildOrder>();
   readonly #lists = new ChildLists(this.names);
   readonly data = new ValueStore();
-  /** `contentDigest` of path and data, if digests are enabled. */
+  /** `contentDigest` of the path and data, if digests are enabled. */
   readonly content = new Int32Column();
   readonly aclId = new NumberColumn();
   readonly digest = new Int32Column();
@@ -53,10 +53,10 @@ export class NodeTable {
   ] as const;
   readonly #blocks: StatBlock[] = [];
   readonly #free: NodeRef[] = [];
-  /** Number of slots used so far. */
+  /** Number of slots allocated so far. */
   #slots = 0;
 
-  /** For `pathSeed` see PathIndex. */
+  /** See PathIndex for the meaning of `pathSeed`. */
   constructor(pathSeed = 0) {
     this.#slotByPath = new PathIndex(this.names, pathSeed);
   }
@@ -65,18 +65,18 @@ export class NodeTable {
     return this.#slotByPath.size;
   }
 
-  /** All slots in use have smaller numbers. */
+  /** Exclusive upper bound on the slot numbers in use. */
   get slotCount(): number {
     return this.#slots;
   }
 
-  /** Finds the slot of a path, or of its first `length` units. */
+  /** Returns the slot for `path`, or for its first `length` code units. */
   find(path: string, length = path.length): NodeRef {
     const known = length === path.length ? this.#known.get(path) : undefined;
     return known?.slot ?? this.findHashed(path, length, this.hashOf(path, length));
   }
 
-  /** Finds a path, or its first `length` units, for a caller that also uses its hash elsewhere. */
+  /** Looks up the first `length` code units of `path`, and also returns the hash for the caller to reuse. */
   look(path: string, length: number): PathLook {
     const known = length === path.length ? this.#known.get(path) : undefined;
     if (known !== undefined) return known;
@@ -87,9 +87,9 @@ export class NodeTable {
   }
 
   /**
-   * Does the same as `find`, with the result of an earlier lookup. The slot counts if it is in use and has
-   * the same hash. It cannot belong to another path by now. Only a deletion frees a slot, and prep refuses
-   * further changes of a znode whose deletion is in flight.
+   * Like `find`, but reuses the result of an earlier lookup. The slot is still valid if it is in use and has
+   * the same hash. It cannot have been reassigned to another path, because only a deletion frees a slot and
+   * prep rejects further changes to a znode whose deletion is in flight.
    */
   findKnown(path: string, length: number, { slot, hash }: Pick<PathLook, "slot" | "hash">): NodeRef {
     if (slot !== noNode && this.names.isUsed(slot) && this.#slotByPath.hashAt(slot) === hash) return slot;
@@ -108,14 +108,13 @@ export class NodeTable {
     return slot;
   }
 
-  /** Prepares for `nodes` nodes, so that the index does not have to grow with each of them. */
+  /** Presizes the index for `nodes` nodes so that it does not grow on every insertion. */
   expect(nodes: number): void {
     this.#slotByPath.expect(nodes);
   }
 
   /**
-   * Adds a znode that does not exist yet, as a child of `parent`, which is noNode for the root. `hash` is
-   * that of the path.
+   * Adds a new znode as a child of `parent`, which is noNode for the root. `hash` is the hash of the path.
    */
   add(
     path: string,
@@ -134,7 +133,7 @@ export class NodeTable {
     return slot;
   }
 
-  /** Adds a znode of a snapshot. Its name begins at `nameAt`. */
+  /** Adds a znode from a snapshot. Its name starts at offset `nameAt`. */
   load(node: StoredNode, parent: NodeRef, nameAt: number): NodeRef {
     const { bytes, pathAt, pathLength, aclId, dataAt, dataLength, statAt } = node;
     let slot;
@@ -163,13 +162,13 @@ export class NodeTable {
     return this.#slots++;
   }
 
-  /** Removes a znode without children. */
+  /** Removes a znode, which must have no children. */
   remove(slot: NodeRef): void {
     assert(this.childCount(slot) === 0, "a znode is removed before its children");
     const parent = this.names.parentOf(slot);
     this.#known.forget(slot);
-    // The set stays when it is empty. As in Apache, its table does not shrink, which shows in the order of
-    // later children.
+    // Keep the child set even when it is empty. As in ZooKeeper, its table never shrinks, which affects the
+    // order of children added later.
     const siblings = parent === noNode ? null : this.#children.get(parent);
     siblings?.delete(slot);
     if (siblings?.size === 0) this.#countParent(parent, -1);
@@ -180,7 +179,7 @@ export class NodeTable {
     this.#free.push(slot);
   }
 
-  /** Returns the block with the slot's stat, which begins at `statAt`. */
+  /** Returns the block that contains the slot's stat, at offset `statAt`. */
   block(slot: NodeRef): Uint8Array {
     return this.statBlock(slot).bytes;
   }
@@ -198,17 +197,14 @@ export class NodeTable {
   }
 
   /**
-   * Calls `visit` with each child, in the order of a Java HashSet. No child may be added or deleted
-   * meanwhile.
+   * Calls `visit` for each child, in Java HashSet order. Children must not be added or deleted during
+   * iteration.
    */
   forEachChild(slot: NodeRef, visit: (child: NodeRef) => void): void {
     this.#children.get(slot)?.forEach(visit);
   }
 
-  /**
-   * Returns the number of znodes below this one, at all depths. Children without children are counted but not
-   * visited.
-   */
+  /** Returns the number of descendants of a znode. Leaf nodes are counted without being visited. */
   countBelow(top: NodeRef): number {
     let count = 0;
     const open = [top];
@@ -224,7 +220,7 @@ export class NodeTable {
     return count;
   }
 
-  /** Appends the names of the children as a jute vector. Returns their total length in UTF-16 units. */
+  /** Appends the child names as a jute vector. Returns their total length in UTF-16 code units. */
   writeChildren(slot: NodeRef, writer: JuteWriter): number {
     const children = this.#children.get(slot);
     if (children !== null) return this.#lists.write(children, writer);
@@ -232,7 +228,7 @@ export class NodeTable {
     return 0;
   }
 
-  /** Counts a znode that has got its first child or lost its last one. */
+  /** Updates the parent's `parentCount` when a znode gains its first child or loses its last. */
   #countParent(slot: NodeRef, change: number): void {
     const parent = this.names.parentOf(slot);
     const siblings = parent === noNode ? null : this.#children.get(parent);
@@ -250,8 +246,8 @@ export class NodeTable {
   }
 
   /**
-   * Moves names and data together where deleted znodes have left gaps. Blocks that become empty are released.
-   * The table may change between two parts. Returns the number of released blocks.
+   * Compacts names and data to close the gaps left by deleted znodes, and frees the blocks that become empty.
+   * The table can change between steps. Returns the number of freed blocks.
    */
   *compact(): Generator<undefined, number> {
     const stores = [this.data, this.names];

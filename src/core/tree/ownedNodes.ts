@@ -5,7 +5,7 @@ import type { NodeTable } from "./nodeTable.ts";
 import { noNode, type TimedLook } from "./nodeRef.ts";
 import { StatOffset } from "../znode/statLayout.ts";
 
-/** The paths of the znodes with an owner: ephemerals by session, and containers and TTL nodes. */
+/** Tracks the paths of znodes that have an owner: ephemerals (by session), containers, and TTL nodes. */
 export class OwnedNodes {
   readonly timed: TimedNodes;
   readonly bySession = new Map<bigint, JavaHashSet>();
@@ -43,7 +43,7 @@ export class OwnedNodes {
   }
 }
 
-/** The paths of containers and TTL nodes, for finding those that are due (ContainerManager.getCandidates). */
+/** Tracks the paths of containers and TTL nodes to find expired ones (ContainerManager.getCandidates). */
 export class TimedNodes {
   readonly #nodes: NodeTable;
   readonly #containers = new Set<string>();
@@ -70,7 +70,7 @@ export class TimedNodes {
     return { containers: this.#containers.values(), ttls: this.#ttls.values(), isOver: false };
   }
 
-  /** Returns the nodes that are due among the next `countMax` of the scan. */
+  /** Advances the scan by up to `countMax` nodes and returns those that have expired. */
   expired(
     look: TimedLook,
     ageMs: (timeMs: number) => number,

@@ -1,22 +1,23 @@
 import type { NodeRef, PathLook } from "./nodeRef.ts";
 
 /**
- * Number of places for the hashes of paths that were looked up once. A path is remembered if it is looked up
- * again while its hash is still there.
+ * Size of the table that records the hashes of paths seen once. A path is cached if it is looked up again
+ * while its hash is still in the table.
  */
 const glimpses = 4096;
 /**
- * Maximum number of remembered paths. If more are used equally often, most are dropped before they are used
- * again. A lookup then takes a third longer than without this cache.
+ * Maximum number of cached paths. With a larger, uniformly accessed working set, most paths are evicted
+ * before they are reused, and a lookup takes a third longer than it would without the cache.
  */
 const pathsMax = 4096;
-/** Maximum length of a remembered path, in UTF-16 units, because clients choose the length. */
+/** Maximum length of a cached path, in UTF-16 code units. Path lengths are client-controlled. */
 const lengthMax = 256;
 
 /**
- * A cache of paths that were recently looked up more than once. Clients use the same few paths again and
- * again, and each write looks up its path three times. Computing the hash costs a quarter of a small write; a
- * lookup here costs a fiftieth. A path that is used once, as in a million creates, only leaves a number.
+ * Caches paths that were recently looked up more than once. Clients use the same few paths repeatedly, and
+ * each write looks up its path three times. Hashing accounts for a quarter of the cost of a small write,
+ * compared to a fiftieth for a cache lookup. For a path used only once, as when creating a million znodes,
+ * only the hash is recorded.
  */
 export class PathCache {
   readonly #byPath = new Map<string, PathLook>();
@@ -28,7 +29,7 @@ export class PathCache {
     return this.#byPath.get(path);
   }
 
-  /** Whether the path was looked up before. If so, the caller adds it. */
+  /** Returns whether the path has been looked up before, in which case the caller should cache it. */
   isRepeated(path: string, hash: number): boolean {
     const place = hash & (glimpses - 1);
     if (this.#glimpsed[place] === hash) return path.length <= lengthMax;
@@ -42,7 +43,7 @@ export class PathCache {
     this.#pathBySlot.set(known.slot, path);
   }
 
-  /** Forgets a slot that is about to be freed or to get another path. */
+  /** Evicts a slot that is about to be freed or reassigned to another path. */
   forget(slot: NodeRef): void {
     const path = this.#pathBySlot.get(slot);
     if (path === undefined) return;

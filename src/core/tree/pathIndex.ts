@@ -5,13 +5,13 @@ import { blockEntries, Int32Column, LinkColumn } from "./growingColumns.ts";
 import type { NamesAndParents } from "./namesAndParents.ts";
 import { noNode, type NodeRef } from "./nodeRef.ts";
 
-/** Value for "no slot" in buckets and links, which hold slot numbers plus one. */
+/** Sentinel for "no slot" in buckets and links, which otherwise hold slot numbers plus one. */
 const none = 0;
 const asciiMax = 0x7f;
 
 /**
- * Paths with a length in this range are copied to bytes before hashing. Most are strings whose bytes are at
- * hand.
+ * Paths with a length in this range are copied into a byte buffer before hashing. For most of these strings,
+ * the bytes are readily available.
  */
 const spelledMin = 12;
 const spelledMax = 128;
@@ -19,28 +19,30 @@ const spelled = allocateBytes(spelledMax * 3);
 const spelledView = new DataView(spelled.buffer);
 
 /**
- * Finds slots by path. This hash table grows by one bucket for each path beyond its size (linear hashing). A
- * table that doubles, like a Map, stops the server for over 0.1 s at a million paths.
+ * Maps paths to slots using linear hashing: once the table is full, it grows by one bucket per added path. A
+ * table that doubles in size, such as a Map, pauses the server for more than 0.1 s at a million paths.
  *
- *     bucketOf(hash) -> slot + 1 -> link[slot] = another slot + 1 of the bucket -> …
+ *     bucketOf(hash) -> slot + 1 -> link[slot] = next slot in the bucket + 1 -> …
  *
- * Buckets below `buckets - half` have already been split. Their paths are distinguished by one more bit of
- * the hash.
+ * Buckets below `buckets - half` have already been split, and use one more bit of the hash.
  */
 export class PathIndex {
   readonly #heads = new Int32Column();
   readonly #links = new LinkColumn();
   readonly #names: NamesAndParents;
   readonly #seed: number;
-  /** An odd number. Its outer bits spread any path well, and the inner ones depend on the seed. */
+  /**
+   * An odd multiplier. The fixed high and low bits ensure good distribution for any path, and the middle bits
+   * depend on the seed.
+   */
   readonly #multiplier: number;
   #slots = 0;
   #size = 0;
-  /** The largest power of two that is not above `buckets`. */
+  /** The largest power of two that does not exceed `buckets`. */
   #half = blockEntries;
   #buckets = blockEntries;
 
-  /** @param seed 32 secret bits, so that attackers cannot choose paths that share a bucket. */
+  /** @param seed 32 secret bits that prevent attackers from choosing paths that collide in one bucket. */
   constructor(names: NamesAndParents, seed = 0) {
     this.#names = names;
     this.#seed = seed | 0;
@@ -52,9 +54,9 @@ export class PathIndex {
     return this.#size;
   }
 
-  /** Returns the hash of a path, or of its first `length` units. */
+  /** Returns the hash of the first `length` code units of `path`. */
   hashOf(path: string, length: number): number {
-    // Reading a unit of a string takes several times as long as reading a byte.
+    // Reading a code unit from a string is several times slower than reading a byte.
     if (path.length >= spelledMin && path.length <= spelledMax) {
       if (writeText(spelled, spelledView, path, 0) === path.length)
         return this.hashOfBytes(spelled, 0, length);
@@ -65,9 +67,9 @@ export class PathIndex {
     for (; i + 1 < length; i += 2) {
       const one = path.charCodeAt(i);
       const two = path.charCodeAt(i + 1);
-      // Two units at a time, because each multiplication waits for the one before. This only works for ASCII.
-      // A wider second unit would reach the uppermost bit. A difference there survives multiplication with
-      // any seed, and the next pair could undo it.
+      // Hash two code units at a time, because each multiplication depends on the previous one. This is safe
+      // only for ASCII. A wider second code unit would reach the top bit, where a difference survives
+      // multiplication with any seed and could be canceled by the next pair.
       if ((one | two) <= asciiMax) hash = turn(Math.imul(hash ^ (one | (two << 16)), multiplier));
       else hash = turn(Math.imul(turn(Math.imul(hash ^ one, multiplier)) ^ two, multiplier));
     }
@@ -75,7 +77,7 @@ export class PathIndex {
     return mix(hash);
   }
 
-  /** Returns `hashOf` for an ASCII path in `bytes`. */
+  /** Like `hashOf`, but for an ASCII path in `bytes`. */
   hashOfBytes(bytes: Uint8Array, start: number, length: number): number {
     const multiplier = this.#multiplier;
     const end = start + length;
@@ -86,7 +88,7 @@ export class PathIndex {
     return mix(hash);
   }
 
-  /** Finds the slot of a path, or of its first `length` units. `hash` is that of these units. */
+  /** Returns the slot for the first `length` code units of `path`. `hash` is the hash of that prefix. */
   get(path: string, length: number, hash: number): NodeRef {
     for (let at = this.#heads.get(this.#bucketOf(hash)); at !== none; at = this.#links.nextOf(at - 1)) {
       if (this.#links.hashOf(at - 1) === hash && this.#names.isPath(at - 1, path, length)) return at - 1;
@@ -94,12 +96,15 @@ export class PathIndex {
     return noNode;
   }
 
-  /** Returns the hash of the path of a slot in use. */
+  /** Returns the path hash of an occupied slot. */
   hashAt(slot: NodeRef): number {
     return this.#links.hashOf(slot);
   }
 
-  /** Adds a slot whose path is in `names` and not in this index. New slots are numbered from 0 upwards. */
+  /**
+   * Adds a slot whose path is in `names` but not yet in this index. New slots are numbered sequentially from
+   * 0.
+   */
   add(slot: NodeRef, hash: number): void {
     while (slot >= this.#slots) this.#growSlots();
     this.#links.setHash(slot, hash);
@@ -107,7 +112,7 @@ export class PathIndex {
     if (++this.#size > this.#buckets) this.#split();
   }
 
-  /** Creates the buckets for `size` paths at once, while there are few paths to be moved. */
+  /** Allocates the buckets for `size` paths up front, while there are still few paths to rehash. */
   expect(size: number): void {
     if (size < this.#buckets * 2) {
       while (this.#buckets < size) this.#split();
@@ -125,7 +130,7 @@ export class PathIndex {
     for (const slot of found) this.#push(this.#bucketOf(this.#links.hashOf(slot)), slot);
   }
 
-  /** Removes a slot that is in this index. */
+  /** Removes a slot, which must be in the index. */
   delete(slot: NodeRef): void {
     assert(this.#size > 0, "a path is removed from an empty index");
     const bucket = this.#bucketOf(this.#links.hashOf(slot));
@@ -163,7 +168,7 @@ export class PathIndex {
     return bucket < this.#buckets ? bucket : bucket - this.#half;
   }
 
-  /** Adds one bucket, which takes its share of the bucket that served both. */
+  /** Adds one bucket by splitting an existing bucket and redistributing its entries. */
   #split(): void {
     if (this.#buckets === this.#half * 2) this.#half *= 2;
     if (this.#buckets % blockEntries === 0) this.#heads.grow();
@@ -180,15 +185,15 @@ export class PathIndex {
 }
 
 /**
- * Rotates the bits. A multiplication only carries differences upwards, so this moves them to where the next
- * one spreads them.
+ * Rotates the bits. Multiplication propagates differences only toward the high bits, so the rotation moves
+ * them down to where the next multiplication can spread them.
  */
 function turn(hash: number): number {
   return (hash << 15) | (hash >>> 17);
 }
 
 /**
- * Moves the upper bits, into which the multiplications have carried all differences, down to those that
+ * Mixes the high bits, where the multiplications have accumulated all differences, into the low bits that
  * select a bucket.
  */
 function mix(sum: number): number {

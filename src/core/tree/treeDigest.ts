@@ -9,21 +9,24 @@ import type { NodeRef, DigestMismatch, KnownDigests } from "./nodeRef.ts";
 import type { NodeTable } from "./nodeTable.ts";
 
 /**
- * The digest of the tree: the sum of the digests of all znodes, which are in the table. Each change of a
- * znode calls one of these methods. After a start, digests of a snapshot's znodes may be put off. Until they
- * are computed, the sum is the one in the snapshot.
+ * Maintains the tree digest, which is the sum of the znode digests stored in the node table. Every znode
+ * mutation calls one of these methods. At startup, computing the digests of a snapshot's znodes can be
+ * deferred. Until they are computed, the sum is taken from the snapshot.
  */
 export class TreeDigest {
   readonly sum = new DigestSum();
   readonly #nodes: NodeTable;
   readonly #isEnabled: boolean;
   readonly #late: LateDigests;
-  /** The digest in the snapshot, until all digests are computed. */
+  /** The digest recorded in the snapshot. Set until all deferred digests are computed. */
   #trusted: { readonly zxid: bigint; readonly digest: bigint } | null = null;
   readonly #legacyCharsets: () => readonly JvmCharset[];
-  /** Empty until a digest does not match in UTF-8. US-ASCII, the usual cause, comes first and by itself. */
+  /**
+   * Empty until a digest fails to match in UTF-8. US-ASCII is the usual cause, so it is tried first,
+   * separately from the other charsets.
+   */
   readonly #byCharset: CharsetDigests[] = [];
-  /** The charset that matched last; null for UTF-8. */
+  /** The charset that last matched, or null for UTF-8. */
   #matched: { readonly digests: CharsetDigests; readonly index: number } | null = null;
 
   constructor(nodes: NodeTable, isEnabled: boolean, legacyCharsets: () => readonly JvmCharset[]) {
@@ -44,7 +47,7 @@ export class TreeDigest {
   /** See `TreeReads.matchesDigest`. */
   matches(expected: bigint): boolean {
     if (this.sum.is(expected)) {
-      // While all paths are ASCII, a match does not tell the charset.
+      // If all paths are ASCII, a match does not identify the charset.
       if (this.#matched?.digests.hasNonAsciiPaths === true) this.#matched = null;
       return true;
     }
@@ -80,7 +83,7 @@ export class TreeDigest {
   }
 
   /**
-   * Computes the znode's digest if it was put off. Must be called before the znode changes or its digest is
+   * Computes the znode's digest if it was deferred. Must be called before the znode changes or its digest is
    * read.
    */
   settle(slot: NodeRef): void {
@@ -91,14 +94,11 @@ export class TreeDigest {
   contentChanged(slot: NodeRef, path: string, data: Uint8Array | null, known: KnownDigests | null): void {
     if (!this.#isEnabled) return;
     this.#nodes.content.set(slot, known === null ? contentDigest(path, data) : known.content);
-    // For a znode that is not part of the tree's digest, prep passes a digest of 0.
+    // Prep passes a digest of 0 for znodes that are excluded from the tree digest.
     if (known !== null || !isUncounted(path)) this.statChanged(slot, known);
   }
 
-  /**
-   * Updates the digest after a change of the stat. Znodes below /zookeeper/ are not part of the tree's
-   * digest.
-   */
+  /** Updates the digest after a stat change. Znodes under /zookeeper/ are excluded from the tree digest. */
   statChanged(slot: NodeRef, known: KnownDigests | null): void {
     if (!this.#isEnabled) return;
     const nodes = this.#nodes;
@@ -117,7 +117,7 @@ export class TreeDigest {
     this.sum.subtract(this.#nodes.digest.get(slot));
   }
 
-  /** Adds a znode of a snapshot. `isLate`: its digest is computed later. */
+  /** Adds a znode from a snapshot. If `isLate` is true, computing its digest is deferred. */
   loaded(
     slot: NodeRef,
     { bytes, dataAt, dataLength }: StoredNode,
@@ -131,7 +131,7 @@ export class TreeDigest {
     if (isCounted) this.statChanged(slot, null);
   }
 
-  /** Whether some digests are still to be computed. */
+  /** Whether any deferred digests remain to be computed. */
   get isOwed(): boolean {
     return this.#late.left > 0 || this.#trusted !== null;
   }

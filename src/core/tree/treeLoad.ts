@@ -7,14 +7,14 @@ import type { TreeDigest } from "./treeDigest.ts";
 const slashByte = 0x2f;
 
 /**
- * Loads the znodes of a snapshot into the table. Most of them follow a sibling, so the last parent is tried
- * first. Its path is compared as bytes, without making a string.
+ * Loads znodes from a snapshot into the table. Most znodes follow a sibling, so the previous parent is tried
+ * first. Its path is compared as bytes to avoid allocating a string.
  */
 export class TreeLoad {
   readonly #nodes: NodeTable;
   readonly #digest: TreeDigest;
   #parent: NodeRef = noNode;
-  /** Whether the children of `#parent` are left out of the tree's digest. */
+  /** Whether the children of `#parent` are excluded from the tree digest. */
   #isUncounted = false;
 
   constructor(nodes: NodeTable, digest: TreeDigest) {

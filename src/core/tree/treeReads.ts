@@ -12,16 +12,16 @@ import { NodeTable } from "./nodeTable.ts";
 import { OwnedNodes } from "./ownedNodes.ts";
 import { TreeDigest } from "./treeDigest.ts";
 
-/** The settings for reading owners, and whether digests are enabled. */
+/** Settings that control how ephemeralOwner values are interpreted and whether digests are enabled. */
 export interface TreeRules extends OwnerRules {
   readonly digestEnabled: boolean;
-  /** Returns the charsets besides UTF-8 and US-ASCII in which a JVM may have computed a digest. */
+  /** Returns the charsets other than UTF-8 and US-ASCII that a JVM may have used to compute a digest. */
   readonly legacyCharsets?: () => readonly JvmCharset[];
 }
 
-/** The data of the tree in memory, and all methods that read it. `DataTree` adds the changes. */
+/** The in-memory tree state and its read methods. `DataTree` adds the mutations. */
 export class TreeReads {
-  /** Only for this folder and the tests of the storage. */
+  /** For use only within this directory and by storage tests. */
   readonly nodes: NodeTable;
   readonly acls = new AclTable();
   protected readonly owned: OwnedNodes;
@@ -38,21 +38,21 @@ export class TreeReads {
   }
 
   /**
-   * Joins the gaps that deleted znodes have left, in parts of a fraction of a millisecond. Otherwise only
-   * names and data of the same size could use them. The tree may change between two parts. Returns the number
-   * of released blocks of 64 KiB.
+   * Compacts the gaps left by deleted znodes, in steps that each take a fraction of a millisecond. Without
+   * compaction, a gap can be reused only by a name or data of the same size. The tree can change between
+   * steps. Returns the number of 64 KiB blocks freed.
    */
   compact(): Generator<undefined, number> {
     return this.nodes.compact();
   }
 
-  // ---- one znode
+  // ---- single znode
 
   find(path: string): NodeRef {
     return this.nodes.find(path === "/" ? "" : path);
   }
 
-  /** Finds a path, or its first `length` units, for prep. The result is valid until the next call. */
+  /** Looks up the first `length` code units of `path` for prep. The result is valid until the next call. */
   look(path: string, length: number): PathLook {
     return this.nodes.look(path, length);
   }
@@ -65,8 +65,8 @@ export class TreeReads {
   }
 
   /**
-   * Appends the Stat that clients see, 68 bytes. It has the external cversion, and ephemeralOwner 0 for
-   * containers and TTL nodes.
+   * Appends the 68-byte Stat that clients see. It contains the client-visible cversion, and ephemeralOwner is
+   * 0 for containers and TTL nodes.
    */
   writeStat(ref: NodeRef, writer: JuteWriter): void {
     const { nodes } = this;
@@ -84,20 +84,17 @@ export class TreeReads {
     if (owner === "container" || owner === "ttl") writer.patchLong(start + StatOffset.ephemeralOwner, 0n);
   }
 
-  /** Appends the data as a jute buffer. Null has the length -1. */
+  /** Appends the data as a jute buffer. Null is encoded as length -1. */
   writeData(ref: NodeRef, writer: JuteWriter): void {
     this.nodes.data.write(ref, writer);
   }
 
-  /**
-   * Appends the names of the children as a vector, in the order of a Java HashSet. Returns their total
-   * length.
-   */
+  /** Appends the child names as a vector, in Java HashSet order. Returns their total length. */
   writeChildren(ref: NodeRef, writer: JuteWriter): number {
     return this.nodes.writeChildren(ref, writer);
   }
 
-  /** Returns the block with the persisted stat, which begins at `statAt`. Only the tree writes to it. */
+  /** Returns the block that contains the persisted stat, at offset `statAt`. Only the tree may modify it. */
   statBlock(ref: NodeRef): StatBlock {
     return this.nodes.statBlock(ref);
   }
@@ -122,7 +119,7 @@ export class TreeReads {
     return this.acls.get(this.nodes.aclId.get(ref));
   }
 
-  /** `contentDigest` of path and data. Has no meaning if digests are disabled. */
+  /** Returns the `contentDigest` of the path and data. The value is meaningless if digests are disabled. */
   content(ref: NodeRef): number {
     this.digests.settle(ref);
     return this.nodes.content.get(ref);
@@ -150,19 +147,22 @@ export class TreeReads {
     return Number(this.long(ref, StatOffset.mtime));
   }
 
-  /** Returns a 64-bit field of the stat. `offset` is one of StatOffset. */
+  /** Returns a 64-bit field of the stat. `offset` is a StatOffset value. */
   protected long(ref: NodeRef, offset: number): bigint {
     return this.nodes.statBlock(ref).long(this.nodes.statAt(ref) + offset);
   }
 
   // ---- sets of znodes
 
-  /** Number of znodes as Apache counts them: its map has the root under "" and "/". */
+  /** Number of znodes as reported by ZooKeeper, which counts the root twice, under "" and "/". */
   get nodeCount(): number {
     return this.nodes.size + 1;
   }
 
-  /** Counts the znodes with more than `limitBytes` of data and names the largest. Null if there are none. */
+  /**
+   * Returns the number of znodes with more than `limitBytes` of data, and the largest of them. Returns null
+   * if there are none.
+   */
   findDataAbove(limitBytes: number): { count: number; largestPath: string; largestBytes: number } | null {
     const { data, names, slotCount } = this.nodes;
     let count = 0;
@@ -175,9 +175,9 @@ export class TreeReads {
     return { count, largestPath: names.pathOf(largest) || "/", largestBytes: data.lengthOf(largest) };
   }
 
-  /** Number of descendants at all depths, as getAllChildrenNumber counts them. */
+  /** Returns the total number of descendants, as reported by getAllChildrenNumber. */
   allChildrenNumber(path: string): number {
-    // Apache's map has the root under "" and "/", so the result for "" includes "/"
+    // ZooKeeper stores the root under both "" and "/", so the count for "" includes "/"
     // (spec/client.md#get-all-children-number).
     if (path === "/") return this.nodes.size - 1;
     if (path === "") return this.nodes.size;
@@ -189,7 +189,7 @@ export class TreeReads {
     return this.owned.ephemeralsCount;
   }
 
-  /** The ephemerals of each session that has any. For walks that pause. */
+  /** The ephemeral nodes of each session that owns any. Intended for incremental iteration. */
   get ephemeralsBySession(): ReadonlyMap<bigint, Pick<JavaHashSet, "portions">> {
     return this.owned.bySession;
   }
@@ -199,12 +199,12 @@ export class TreeReads {
     return this.owned.bySession.keys();
   }
 
-  /** Paths of a session's ephemerals, in the order of Apache's own set. */
+  /** Returns the paths of a session's ephemeral nodes, in the iteration order of ZooKeeper's internal set. */
   ephemeralsOf(sessionId: bigint): string[] {
     return this.owned.bySession.get(sessionId)?.toArray() ?? [];
   }
 
-  /** The first `countMax` of them. */
+  /** Returns the first `countMax` paths of `ephemeralsOf`. */
   someEphemeralsOf(sessionId: bigint, countMax: number): string[] {
     return this.owned.bySession.get(sessionId)?.first(countMax) ?? [];
   }
@@ -213,20 +213,26 @@ export class TreeReads {
     return this.owned.bySession.get(sessionId)?.size ?? 0;
   }
 
-  /** The same paths in the order that Apache's getEphemerals shows, which is that of a copy of the set. */
+  /**
+   * Like `ephemeralsOf`, but in the order of ZooKeeper's getEphemerals, which iterates over a copy of the
+   * set.
+   */
   ephemeralsAsShown(sessionId: bigint): string[] {
     return this.owned.bySession.get(sessionId)?.toArrayOfClone() ?? [];
   }
 
-  /** That copy itself, for the caller to change. Apache also closes sessions in its order. */
+  /**
+   * Returns a mutable copy of a session's set of ephemeral nodes. ZooKeeper also uses the copy's iteration
+   * order when it closes a session.
+   */
   copyOfEphemerals(sessionId: bigint): JavaHashSet {
     return this.owned.bySession.get(sessionId)?.clone() ?? new JavaHashSet(16);
   }
 
   /**
-   * Returns containers and TTL nodes that are due and have no children (ContainerManager.getCandidates).
-   * Without `look` all of them are checked, otherwise the next `countMax` of the walk. `ageMs` tells how old
-   * something is, for a clock that has jumped.
+   * Returns the expired containers and TTL nodes that have no children (ContainerManager.getCandidates).
+   * Checks all nodes if `look` is omitted, or otherwise the next `countMax` nodes of that scan. `ageMs`
+   * returns the age of a timestamp, which lets the caller compensate for clock jumps.
    */
   expiredContainers(
     nowWallMs: number,
@@ -235,53 +241,62 @@ export class TreeReads {
     countMax = Infinity,
     ageMs = (timeMs: number): number => nowWallMs - timeMs,
   ): string[] {
-    // The order of the deletions is visible in zxids and events, so it has to be Apache's.
+    // The deletion order is visible in zxids and watch events, so it must match ZooKeeper's.
     const due = new JavaHashSet(16);
     for (const path of this.owned.timed.expired(look, ageMs, maxNeverUsedMs, countMax)) due.add(path);
     return due.toArray();
   }
 
-  /** Begins a walk that `expiredContainers` continues. */
+  /** Starts an incremental scan to pass to `expiredContainers`. */
   lookAtContainers(): TimedLook {
     return this.owned.timed.look();
   }
 
-  /** The longest path with a quota that is `path` or above it; null if there is none. */
+  /**
+   * Returns the nearest path with a quota, either `path` or one of its ancestors, or null if there is none.
+   */
   quotaPrefix(path: string): string | null {
     return this.quotas.prefixOf(path);
   }
 
-  /** Limits and running counts of the quota at `prefix`. Each one is null if its znode is missing. */
+  /**
+   * Returns the limits and usage of the quota at `prefix`, or null if the limits znode is missing. `stats` is
+   * null if the stats znode is missing.
+   */
   quotaOf(prefix: string): ReturnType<QuotaBook["limitsAndStats"]> {
     return this.quotas.limitsAndStats(prefix);
   }
 
-  /** Paths of the znodes that hold the limits and counts of quotas. */
+  /** Paths of the znodes that store quota limits and usage. */
   get quotaTextPaths(): ReadonlySet<string> {
     return this.quotas.textPaths;
   }
 
   // ---- digest
 
-  /** The digest of the tree, version 2, as unsigned 64 bits. */
+  /** Returns the tree digest (version 2) as an unsigned 64-bit integer. */
   digest(): bigint {
     return this.digests.sum.toBigInt();
   }
 
   /**
-   * Whether a digest from a leader, a log or a snapshot is the digest of this tree, with paths in any known
-   * default charset of a JVM. Every check of such a digest must use this method. `owesDigests` must be false.
+   * Returns whether a digest from a leader, log, or snapshot matches this tree, with paths encoded in any
+   * known JVM default charset. All comparisons against these digests must use this method. `owesDigests` must
+   * be false.
    */
   matchesDigest(expected: bigint): boolean {
     return this.digests.matches(expected);
   }
 
-  /** Returns 0 if `matchesDigest`, otherwise `expected` minus the digest in the charset that matched last. */
+  /**
+   * Returns 0 if `matchesDigest` is true. Otherwise, returns `expected` minus the digest in the charset that
+   * last matched.
+   */
   digestGap(expected: bigint): bigint {
     return this.digests.gapTo(expected);
   }
 
-  /** Returns the bits of a znode's digest that are flipped in the charset that matched last. */
+  /** Returns a mask of the bits in a znode's digest that flip under the charset that last matched. */
   charsetMask(ref: NodeRef): number {
     return this.digests.charsetMask(ref);
   }
@@ -291,12 +306,12 @@ export class TreeReads {
     return this.digests.hasNonAsciiPaths();
   }
 
-  /** The running sum, from which `prep` predicts the digests of its transactions. */
+  /** The running sum that `prep` uses to predict the digests of its transactions. */
   get digestSum(): DigestSum {
     return this.digests.sum;
   }
 
-  /** Whether the digests of some znodes are still to be computed. */
+  /** Whether any deferred znode digests remain to be computed. */
   get owesDigests(): boolean {
     return this.digests.isOwed;
   }

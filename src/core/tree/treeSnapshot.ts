@@ -9,20 +9,21 @@ import type { NodeTable } from "./nodeTable.ts";
 import { statBytes } from "../znode/statLayout.ts";
 
 /**
- * Nodes that are written ahead of the walk are kept in pieces of about this size. One block that doubles
- * would take three times the memory while clients delete much, and a part would have no limit.
+ * Nodes serialized ahead of the scan are buffered in chunks of about this size. Under heavy deletion, a
+ * single buffer that doubles would use three times as much memory, and the size of a slice would be
+ * unbounded.
  */
 const earlyPieceBytes = 48 * 1024;
 
 /**
- * The state of a tree at one zxid, written in parts while writes continue. Parents come before their
- * children. The walk visits the slots in the order of memory, which takes a fraction of the time of a walk by
- * paths.
+ * A point-in-time snapshot of the tree at one zxid, serialized incrementally while writes continue. Parents
+ * precede their children. The scan visits slots in memory order, which is much faster than traversing by
+ * path.
  *
- * If a node is about to change before the walk has reached it, it is written in its old state, after its
- * ancestors. New nodes are left out. So the snapshot is exact, while Apache's are fuzzy. An Apache server
- * that receives a fuzzy snapshot from its leader reports digests that do not fit. Call `end` when the
- * snapshot is complete or given up.
+ * If a node is about to change before the scan reaches it, its old state is serialized first, preceded by its
+ * ancestors. New nodes are skipped. The snapshot is therefore consistent, whereas ZooKeeper's snapshots are
+ * fuzzy. A ZooKeeper server that receives a fuzzy snapshot from its leader reports digest mismatches. Call
+ * `end` when the snapshot completes or is aborted.
  */
 export class TreeSnapshot implements SnapshotSource {
   readonly zxid: bigint;
@@ -32,24 +33,27 @@ export class TreeSnapshot implements SnapshotSource {
   readonly #digest: bigint;
   readonly #canWait: boolean;
   readonly #onEnd: () => void;
-  /** The next slot of the walk. */
+  /** The next slot to scan. */
   #next: NodeRef = 0;
-  /** Nodes still to be written. Each one is the parent of the one before it. */
+  /** Stack of nodes waiting to be written. Each entry is the parent of the previous one. */
   readonly #open: NodeRef[] = [];
-  /** 1 for a slot whose node is written or newer than the snapshot. Slots beyond the end are also newer. */
+  /**
+   * Contains 1 for each slot whose node is already written or is newer than the snapshot. Slots past the end
+   * of the array are also newer.
+   */
   readonly #isDone: Uint8Array;
-  /** Nodes that were written ahead of the walk. They are sent with the next parts. */
+  /** Nodes serialized ahead of the scan, to be emitted with the next slices. */
   readonly #early = new JuteWriter(256);
-  /** Full pieces of such nodes, from before those in `#early`. */
+  /** Full chunks of nodes serialized ahead of the scan. They precede the nodes in `#early`. */
   #earlyPieces = new Fifo<Uint8Array>();
-  /** How much more may be kept in these pieces, in bytes. */
+  /** Remaining memory budget for `#earlyPieces`, in bytes. */
   #roomBytes = Infinity;
   #isGivenUp = false;
 
   /**
-   * @param canWait Whether the snapshot can be given up and written later.
+   * @param canWait Whether the snapshot can be aborted and retried later.
    *
-   * @param onEnd Called when the snapshot does not need to be told of changes any more.
+   * @param onEnd Called when the snapshot stops needing change notifications.
    */
   constructor(
     nodes: NodeTable,
@@ -104,7 +108,7 @@ export class TreeSnapshot implements SnapshotSource {
     return this.#next < end;
   }
 
-  /** Writes a node after its ancestors. Without recursion, because clients decide how deep the tree is. */
+  /** Writes a node after its ancestors. Avoids recursion because clients control the depth of the tree. */
   #writeBehindParents(writer: JuteWriter, slot: NodeRef): void {
     const { names } = this.#nodes;
     const open = this.#open;
@@ -140,7 +144,10 @@ export class TreeSnapshot implements SnapshotSource {
     if (this.#roomBytes < 0) this.#giveUp();
   }
 
-  /** Limits what the snapshot keeps from now on, in bytes. Beyond that it is given up if it can wait. */
+  /**
+   * Sets how many more bytes the snapshot may buffer. A snapshot that can be postponed aborts if it exceeds
+   * this budget.
+   */
   mayKeep(bytes: number): void {
     if (this.#canWait) this.#roomBytes = bytes;
   }
@@ -151,7 +158,7 @@ export class TreeSnapshot implements SnapshotSource {
     this.end();
   }
 
-  /** Leaves a new znode out of the snapshot. */
+  /** Excludes a new znode from the snapshot. */
   created(slot: NodeRef): void {
     if (slot < this.#isDone.length) this.#isDone[slot] = 1;
   }

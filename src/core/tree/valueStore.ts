@@ -6,39 +6,41 @@ import { Int32Column } from "./growingColumns.ts";
 
 const blockBits = 16;
 const blockBytes = 1 << blockBits;
-/** Cells begin at multiples of 16 bytes. */
+/** Cells, the fixed-size slots of a block, are aligned to 16 bytes. */
 const unitBits = 4;
 const unitsPerBlockBits = blockBits - unitBits;
 const unitMask = (1 << unitsPerBlockBits) - 1;
-/** Maximum number of blocks that a place can address: 32 GiB. */
+/** Maximum number of addressable blocks (32 GiB in total). */
 const blocksNamedMax = 2 ** (31 - unitsPerBlockBits) - 1;
 /**
- * A larger value gets an array of its own. Three of the largest cells fill a block. Arrays of this size would
- * leave gaps of many sizes between them when some are deleted, and the process would grow instead of using
- * them.
+ * Maximum cell size, chosen so that three cells fill a block. Larger values are stored in separate arrays.
+ * Using separate arrays at this size would fragment the heap as values are deleted, and the process would
+ * grow instead of reusing the gaps.
  */
 const cellBytesMax = 21_840;
 const noCell = -1;
 
 /**
- * Special values of a slot's place. Addresses of cells, counted in units from the first block, begin at
- * `firstAddress`. Negative places are the indices of values with an array of their own.
+ * Sentinel values for a slot's location. Cell addresses, measured in 16-byte units from the first block,
+ * start at `firstAddress`. A negative location is the index of a value stored in a separate array.
  */
 const isNull = 0;
 const isEmpty = 1;
 const firstAddress = 2;
 
-/** A block of cells of one size. */
+/** A block of equally sized cells. */
 class Block implements WordMemory {
   readonly bytes = new Uint8Array(allocateUnwritten(blockBytes).buffer);
-  /** The same memory as integers. A free cell begins with the offset of the next free one. */
+  /**
+   * An integer view of the same memory. The first word of a free cell holds the offset of the next free cell.
+   */
   readonly words = new Int32Array(this.bytes.buffer);
   readonly cellBytes: number;
   firstFree = noCell;
-  /** Cells from this offset on were never used. */
+  /** Offset of the first cell that has never been allocated. */
   unused = 0;
   live = 0;
-  /** Whether its values are being moved to other blocks. It gets no new ones. */
+  /** Whether the block is being evacuated. If so, no new values are allocated in it. */
   isLeaving = false;
 
   constructor(cellBytes: number) {
@@ -73,31 +75,31 @@ class Block implements WordMemory {
 }
 
 /**
- * The data of the znodes, as a column like those of growingColumns.ts. A million arrays would take three
- * times the memory of their bytes, and the garbage collector would visit each. Here the values are in cells
- * that are a few bytes larger. A block is freed after its last value.
+ * Stores znode data as a column, like those in growingColumns.ts, using a slab allocator. A million separate
+ * arrays would use three times as much memory as their contents, and the garbage collector would have to
+ * visit each one. Instead, each value is stored in a fixed-size cell that is a few bytes larger than the
+ * value. A block is freed when its last value is removed.
  *
- *     slot -> place: block and offset; its length       size of a cell -> blocks of that size with room
+ *     slot -> location (block and offset), length       cell size -> blocks of that size with free cells
  */
 export class ValueStore {
   readonly #places = new Int32Column();
   readonly #lengths = new Int32Column();
   readonly #blocks: (Block | null)[] = [];
   readonly #freeNumbers: number[] = [];
-  /** The blocks with free cells, for each class of size. The last one is used next. */
+  /** Blocks with free cells, by size class. Allocation uses the last block in each list. */
   readonly #roomy: number[][] = [];
   readonly #large: (Uint8Array | null)[] = [];
   readonly #freeLarge: number[] = [];
   readonly #blocksMax: number;
 
-  /** With `blocksMax` blocks the store is full. Further values get arrays of their own. */
+  /** Once `blocksMax` blocks are allocated, further values are stored in separate arrays. */
   constructor(blocksMax = blocksNamedMax) {
     this.#blocksMax = blocksMax;
   }
 
   /**
-   * Returns null or a view that is valid until any value changes. A caller that keeps the bytes must copy
-   * them.
+   * Returns null or a view that is valid until any value changes. Callers must copy the bytes to retain them.
    */
   get(slot: number): Uint8Array | null {
     const place = this.#places.get(slot);
@@ -108,7 +110,10 @@ export class ValueStore {
     return this.#blockOf(place - firstAddress).bytes.subarray(at, at + this.#lengths.get(slot));
   }
 
-  /** Returns the memory that has the value at `startOf`. Both are valid until any value changes. */
+  /**
+   * Returns the buffer that contains the value, at offset `startOf`. The buffer and offset are valid until
+   * any value changes.
+   */
   memoryOf(slot: number): Uint8Array {
     const place = this.#places.get(slot);
     return place >= firstAddress ? this.#blockOf(place - firstAddress).bytes : (this.get(slot) ?? none);
@@ -134,18 +139,18 @@ export class ValueStore {
       const address = place - firstAddress;
       return copyToWords(value, 0, length, this.#blockOf(address), offsetOf(address));
     }
-    // The new value is stored before the old one is freed, because it may be a view of it.
+    // Store the new value before freeing the old one, because the new value may be a view of the old one.
     this.#places.set(slot, value === null ? isNull : this.#keep(value, 0, length));
     this.#free(place, oldLength);
   }
 
-  /** Stores a copy of a part of `bytes` in a slot that has no value yet. */
+  /** Copies a range of `bytes` into a slot that has no value yet. */
   load(slot: number, bytes: Uint8Array, at: number, length: number): void {
     this.#lengths.set(slot, length);
     this.#places.set(slot, this.#keep(bytes, at, at + length));
   }
 
-  /** Copies a value and returns its place. */
+  /** Copies a value into the store and returns its location. */
   #keep(bytes: Uint8Array, start: number, end: number): number {
     const length = end - start;
     if (length === 0) return isEmpty;
@@ -182,9 +187,9 @@ export class ValueStore {
   }
 
   /**
-   * Chooses blocks with few values, as many as the gaps in the others can replace. They are released when
-   * `move` was called for each slot. Only then can values of another size use the gaps. Returns the number of
-   * chosen blocks, or 0 if they would be fewer than `least`.
+   * Marks sparsely used blocks for evacuation, as many as the free cells in other blocks can absorb. The
+   * marked blocks are freed once `move` has been called for every slot. Only then can values of other sizes
+   * reuse the memory. Returns the number of marked blocks, or 0 if there would be fewer than `least`.
    */
   thinOut(least = 1): number {
     const chosen = this.#roomy.flatMap((roomy) => this.#sparseOf(roomy));
@@ -196,7 +201,7 @@ export class ValueStore {
     return chosen.length;
   }
 
-  /** Returns the blocks with the fewest values whose values fit into the other ones. */
+  /** Returns the least occupied blocks whose values fit into the remaining blocks. */
   #sparseOf(roomy: readonly number[]): Block[] {
     const blocks = roomy.flatMap((number) => this.#blocks[number] ?? []).filter(({ live }) => live > 0);
     let free = blocks.reduce((sum, { cellCount, live }) => sum + cellCount - live, 0);
@@ -205,7 +210,7 @@ export class ValueStore {
       .filter(({ cellCount }) => (free -= cellCount) >= 0);
   }
 
-  /** Moves the value of a slot if `thinOut` has chosen its block. */
+  /** Relocates a slot's value if `thinOut` marked its block for evacuation. */
   move(slot: number): void {
     const place = this.#places.get(slot);
     if (place < firstAddress) return;
@@ -227,7 +232,7 @@ export class ValueStore {
     return block;
   }
 
-  /** Takes a cell and returns its address. */
+  /** Allocates a cell and returns its address. */
   #take(length: number): number {
     const size = classOf(length);
     const roomy = (this.#roomy[size] ??= []);
@@ -263,8 +268,8 @@ export class ValueStore {
     const roomy = this.#roomy[classOf(length)];
     if (block.isFull) roomy.push(number);
     block.give(offsetOf(address));
-    // One empty block is kept. Otherwise a single value that is set and deleted would allocate a block each
-    // time.
+    // Keep one empty block, so that repeatedly setting and deleting a single value does not allocate a block
+    // each time.
     if (block.live > 0 || roomy.length === 1) return;
     roomy.splice(roomy.indexOf(number), 1);
     this.#release(number);
@@ -284,14 +289,14 @@ export class ValueStore {
 
 const none = new Uint8Array(0);
 
-/** Returns the offset in bytes of an address in its block. */
+/** Returns the byte offset of an address within its block. */
 function offsetOf(address: number): number {
   return (address & unitMask) << unitBits;
 }
 
-/** Up to this size, classes are 16 bytes apart. Above it there are eight classes for each doubling. */
+/** Up to this size, size classes are 16 bytes apart. Above it, there are eight classes per power of two. */
 const evenBytesMax = 128;
-/** Above this size, a class stands for the number of cells in a block, from 15 downwards. */
+/** Above this size, each size class corresponds to a number of cells per block, counting down from 15. */
 const doublingBytesMax = 4096;
 const doublingClassMax = 48;
 const cellsMax = 15;

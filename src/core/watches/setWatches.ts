@@ -6,7 +6,7 @@ import type { WatchTables } from "./watchTables.ts";
 
 type PathList = readonly WatchPath[] | null;
 
-/** Fields of SetWatches2. SetWatches lacks the last two. */
+/** The fields of SetWatches2. SetWatches does not have the last two fields. */
 export interface SetWatchesLists {
   readonly relativeZxid: bigint;
   readonly dataWatches: PathList;
@@ -16,19 +16,25 @@ export interface SetWatchesLists {
   readonly persistentRecursiveWatches?: PathList;
 }
 
-/** What the catch-up asks, and tells. A path may be any text; the empty one is the root. */
+/**
+ * Callbacks for querying the tree and delivering missed events during setWatches. A path can be any string,
+ * and the empty string is the root.
+ */
 export interface CatchUp {
-  /** Null if there is no such node. */
+  /** Returns null if the node does not exist. */
   mzxid(path: string): bigint | null;
   pzxid(path: string): bigint | null;
-  /** Receives an event that the connection has missed. It has zxid -1 and precedes the reply. */
+  /** Receives an event that the client missed. The event has zxid -1 and is sent before the reply. */
   event(type: EventType, path: string): void;
 }
 
-/** A setWatches in progress. If the tree changes between two paths, the watches already set hear of it. */
+/**
+ * A setWatches request in progress. If the tree changes between steps, the watches that are already
+ * registered fire.
+ */
 export type WatchSteps = Iterator<undefined, ErrorCode>;
 
-/** Handles at most `countMax` more paths. Returns null if there may be more, else the result. */
+/** Processes up to `countMax` more paths. Returns the result, or null if more paths may remain. */
 export function goOn(steps: WatchSteps, countMax: number): ErrorCode | null {
   for (let i = 0; i < countMax; i++) {
     const step = steps.next();
@@ -38,10 +44,11 @@ export function goOn(steps: WatchSteps, countMax: number): ErrorCode | null {
 }
 
 /**
- * Handles setWatches and setWatches2: sets the watches again that a reconnecting client lists. If a node has
- * changed since `relativeZxid`, its event is sent at once instead. The lists are handled in the order of the
- * record. A null list, or a null path in the first three, ends the request with MARSHALLINGERROR. Everything
- * before it stays done (DataTree.setWatches). There is a step for each path.
+ * Handles setWatches and setWatches2 by re-registering the watches that a reconnecting client lists. If a
+ * node has changed since `relativeZxid`, its event is sent immediately instead. The lists are processed in
+ * the order they appear in the record. A null list, or a null path in the first three lists, fails the
+ * request with MARSHALLINGERROR without rolling back earlier work (DataTree.setWatches). Yields after each
+ * path.
  */
 export function* setOneByOne<W extends Watcher>(
   tables: WatchTables<W>,
@@ -61,7 +68,8 @@ export function* setOneByOne<W extends Watcher>(
   if (existWatches === null) return ErrorCode.MARSHALLINGERROR;
   for (const path of existWatches) {
     if (path === null) return ErrorCode.MARSHALLINGERROR;
-    // Any existing node counts as created, however old it is. So the client may hear what it already knows.
+    // Any existing node is reported as created, regardless of its age, so the client may receive a redundant
+    // event.
     if (catchUp.mzxid(path) === null) tables.data.add(path, watcher, WatcherMode.STANDARD);
     else catchUp.event(EventType.NodeCreated, path);
     yield;

@@ -5,16 +5,16 @@ import { stepsInJavaMapOrder } from "../java/javaMapOrder.ts";
 import type { Steps } from "../steps.ts";
 import { WatcherMode, type Watcher, type WatchPath, type WatchSink } from "./watcher.ts";
 
-/** Who hears of new watches. `sessions` is null while nobody does. */
+/** Listeners for new watches. `sessions` is null while no listener is registered. */
 export interface WatchTaps<W extends Watcher> {
   readonly sessions: { watchSet(watcher: W, path: WatchPath): void } | null;
 }
 
 const noTaps: WatchTaps<Watcher> = { sessions: null };
 
-/** The watchers of one path, if there are several, or if one has more than a standard watch. */
+/** The watchers of a path that has multiple watchers or a watch mode other than standard. */
 class SharedPath<W extends Watcher> {
-  /** The string that all later watchers of the path share, because each request brings its own copy. */
+  /** The path string, shared by all later watchers so that each request's copy is not retained. */
   readonly path: WatchPath;
   readonly modesByWatcher = new Map<W, number>();
 
@@ -23,16 +23,19 @@ class SharedPath<W extends Watcher> {
   }
 }
 
-/** The paths of one connection. `peakCount`, their largest number so far, decides the order of dumps. */
+/**
+ * The paths watched by one connection. `peakCount` is the largest size the set has reached, which determines
+ * the order of watch dumps.
+ */
 class WatchedPaths {
   readonly paths = new Set<WatchPath>();
   peakCount = 0;
 }
 
 /**
- * The lengths of all paths with recursive watches. Only ancestors of these lengths are looked up. To cut out
- * an ancestor and look it up takes as long as it is. For all ancestors of a deep znode, this would be the
- * square of its depth.
+ * Tracks the lengths of all paths with recursive watches, so that only ancestors of those lengths are looked
+ * up. Slicing and looking up an ancestor takes time proportional to its length, so checking every ancestor of
+ * a deep znode would be quadratic in its depth.
  */
 class WatchedLengths {
   readonly #countByLength = new Map<number, number>();
@@ -68,20 +71,22 @@ function isPresent(watcher: Watcher): boolean {
 }
 
 /**
- * A table of watches: the watchers of each path, and the paths of each connection (WatchManager). A server
- * has two tables, see `WatchTables`.
+ * A watch table that maps each path to its watchers and each connection to its paths (WatchManager). A server
+ * has two tables. See `WatchTables`.
  *
- *     path --> connection                       the usual case: one standard watch, no object
+ *     path --> connection                       common case: one standard watch, no extra object
  *          \-> SharedPath --> connection, modes
  *     connection --> its paths
  *
- * A path is in a connection's set exactly if the connection is in the path's entry. Only the entries may
- * still have closed connections for a while.
+ * A path is in a connection's set if and only if the connection is in the path's entry. The exception is
+ * closed connections, which can remain in path entries until they are cleaned up.
  */
 export class WatchManager<W extends Watcher> {
   readonly #entryByPath = new Map<WatchPath, W | SharedPath<W>>();
   readonly #pathsByWatcher = new Map<W, WatchedPaths>();
-  /** Closed connections, each with its paths that are still in `#entryByPath`. */
+  /**
+   * Closed connections pending cleanup, each with an iterator over its paths that remain in `#entryByPath`.
+   */
   readonly #leaving = new Fifo<{ readonly watcher: W; readonly paths: Iterator<WatchPath> }>();
   #peakPathCount = 0;
   #watchCount = 0;
@@ -92,7 +97,7 @@ export class WatchManager<W extends Watcher> {
     this.#taps = taps;
   }
 
-  /** Number of pairs of path and connection. Several modes of one connection on one path count once. */
+  /** Number of (path, connection) pairs. Multiple watch modes for the same pair count once. */
   get watchCount(): number {
     return this.#watchCount;
   }
@@ -108,8 +113,8 @@ export class WatchManager<W extends Watcher> {
   }
 
   /**
-   * Number of connections with watches. As in Apache, a connection still counts after its last watch has
-   * fired, but not after it has removed its last watch.
+   * Number of connections with watches. As in ZooKeeper, a connection is still counted after its last watch
+   * fires, but not after it explicitly removes its last watch.
    */
   get watcherCount(): number {
     return this.#pathsByWatcher.size;
@@ -123,7 +128,7 @@ export class WatchManager<W extends Watcher> {
     return all.filter(([watcher]) => isPresent(watcher));
   }
 
-  /** Sets a watch; returns false if it is already set or if the connection is closed. */
+  /** Registers a watch. Returns false if the watch already exists or the connection is closed. */
   add(path: WatchPath, watcher: W, mode: WatcherMode): boolean {
     if (watcher.stale) return false;
     const entry = this.#entryByPath.get(path);
@@ -142,14 +147,18 @@ export class WatchManager<W extends Watcher> {
     return true;
   }
 
-  /** Tells whether the connection has a watch of this mode, or of any mode (null), on exactly this path. */
+  /**
+   * Returns whether the connection has a watch with the given mode on this exact path. A null mode matches
+   * any mode.
+   */
   contains(path: WatchPath, watcher: W, mode: WatcherMode | null): boolean {
     const modes = this.#modes(this.#entryByPath.get(path), watcher);
     return mode === null ? modes !== 0 : (modes & mode) !== 0;
   }
 
   /**
-   * Removes one mode, or all (null), of the connection's watch on this path; returns false if there was none.
+   * Removes one mode of the connection's watch on this path, or all modes if `mode` is null. Returns false if
+   * there was no matching watch.
    */
   remove(path: WatchPath, watcher: W, mode: WatcherMode | null): boolean {
     const entry = this.#entryByPath.get(path);
@@ -168,9 +177,9 @@ export class WatchManager<W extends Watcher> {
   }
 
   /**
-   * Forgets a connection with all its watches, so that it gets no more events. It may have a million paths.
-   * At most `countMax` are removed at once, and the others by `removeSome`. Returns the number of removed
-   * paths.
+   * Removes a connection and all of its watches so that it receives no more events. Because a connection can
+   * watch a million paths, at most `countMax` are removed immediately, and `removeSome` removes the rest.
+   * Returns the number of paths removed.
    */
   removeWatcher(watcher: W, countMax = Infinity): number {
     const watched = this.#pathsByWatcher.get(watcher);
@@ -182,17 +191,17 @@ export class WatchManager<W extends Watcher> {
     return this.removeSome(countMax);
   }
 
-  /** Number of closed connections whose paths must still be removed. */
+  /** Number of closed connections whose paths are pending removal. */
   get leavingCount(): number {
     return this.#leaving.length;
   }
 
-  /** True while paths of closed connections must still be removed. */
+  /** Whether any paths of closed connections are pending removal. */
   get isRemoving(): boolean {
     return this.#leaving.length > 0;
   }
 
-  /** Removes at most `countMax` paths of closed connections and returns their number. */
+  /** Removes up to `countMax` paths of closed connections. Returns the number of paths removed. */
   removeSome(countMax: number): number {
     let count = 0;
     for (
@@ -211,7 +220,7 @@ export class WatchManager<W extends Watcher> {
     return count;
   }
 
-  /** Removes a closed connection from a path, if it is still there. */
+  /** Removes a closed connection from a path's entry, if present. */
   #dropGone(path: WatchPath, watcher: W): void {
     const entry = this.#entryByPath.get(path);
     const modes = this.#modes(entry, watcher);
@@ -221,10 +230,10 @@ export class WatchManager<W extends Watcher> {
   }
 
   /**
-   * Tells all watchers that a change of `path` concerns. These are the watches on the path itself, of which
-   * standard ones are used up, and the recursive ones on its ancestors up to `/`. A connection that already
-   * carries `triggerNumber` has been told and is only counted. Returns the number of connections that were
-   * reached (WatchManager.triggerWatch).
+   * Triggers all watches affected by a change to `path`: the watches on the path itself and the recursive
+   * watches on its ancestors up to `/`. Standard watches are removed when they fire. A connection already
+   * marked with `triggerNumber` is not notified again, but still counts if it watches `path` itself. Returns
+   * the number of matched connections (WatchManager.triggerWatch).
    */
   collect<Acl>(
     path: string,
@@ -233,7 +242,7 @@ export class WatchManager<W extends Watcher> {
     acl: Acl,
     sink: WatchSink<W, Acl>,
   ): number {
-    // Reads may call the root "", which has its own entry here. No change ever has that name
+    // Reads can refer to the root as "", which gets a separate entry here. No change ever uses that path
     // (PathParentIterator.hasNext).
     if (path === "") return 0;
     let count = this.#collectOn(path, triggerNumber, type, acl, sink);
@@ -254,7 +263,7 @@ export class WatchManager<W extends Watcher> {
     return count;
   }
 
-  /** Yields every path with its connections, in Java's order (wchp). The table may change at each step. */
+  /** Yields each path with its connections, in Java map order (wchp). The table can change between steps. */
   *byPath(): Generator<[path: WatchPath, watchers: readonly W[]] | undefined> {
     for (const path of stepsInJavaMapOrder(this.#entryByPath, "HashMap", this.#peakPathCount)) {
       const entry = path === undefined ? undefined : this.#entryByPath.get(path);
@@ -268,9 +277,9 @@ export class WatchManager<W extends Watcher> {
   }
 
   /**
-   * Yields every connection with its paths, in the order of Java's map (wchc). There are no paths if all
-   * watches have fired. The table may change at each step, so a connection that has closed may still be
-   * shown.
+   * Yields each connection with its paths, in Java map order (wchc). The path list is empty if all of the
+   * connection's watches have fired. The table can change between steps, so the output may include a
+   * connection that has since closed.
    */
   *byWatcher(): Generator<[watcher: W, paths: Steps<WatchPath>]> {
     for (const [watcher, { paths, peakCount }] of Array.from(this.#pathsByWatcher))
@@ -321,7 +330,7 @@ export class WatchManager<W extends Watcher> {
     return entry.modesByWatcher.get(watcher) ?? 0;
   }
 
-  /** Returns the path's entry as a SharedPath, and makes one if there is none yet. */
+  /** Returns the path's entry as a SharedPath, creating one if necessary. */
   #shared(path: WatchPath, entry: W | SharedPath<W> | undefined): SharedPath<W> {
     if (entry !== undefined && isShared(entry)) return entry;
     const shared = new SharedPath<W>(path);

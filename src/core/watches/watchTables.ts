@@ -3,61 +3,64 @@ import { AddWatchMode, WatcherType } from "../../../protocol/flags.ts";
 import { WatcherMode, type Watcher, type WatchPath } from "./watcher.ts";
 import { WatchManager, type WatchTaps } from "./watchManager.ts";
 
-/** Most watches of closed connections that are removed at once: some milliseconds of work. */
+/** Maximum number of watches of closed connections to remove in one batch, which takes a few milliseconds. */
 export const removedAtOnceMax = 5000;
 
-/** The two watch tables of a server. Watches belong to connections, and no other server knows them. */
+/** A server's two watch tables. Watches belong to connections and are local to this server. */
 export class WatchTables<W extends Watcher> {
   /**
-   * Watches of exists and getData, and both kinds of addWatch. Of the two, wchs, wchc and wchp show this one.
+   * Watches set by exists, getData, and both addWatch modes. The wchs, wchc, and wchp commands report only
+   * this table.
    */
   readonly data: WatchManager<W>;
   /**
-   * Watches of getChildren, and persistent ones. Recursive ones are not here, so they miss
-   * NodeChildrenChanged.
+   * Watches set by getChildren, plus persistent watches. Recursive watches are not in this table, so they do
+   * not receive NodeChildrenChanged.
    */
   readonly child: WatchManager<W>;
   #triggerCount = 0;
-  /** Number of watches that may still be removed until the next `removeSome`. */
+  /** Remaining budget of watch removals until the next `removeSome` call. */
   #room = removedAtOnceMax;
 
-  /** @param taps Who hears of new watches. */
+  /** @param taps Listeners for new watches. */
   constructor(taps?: WatchTaps<W>) {
     this.data = new WatchManager(taps);
     this.child = new WatchManager(taps);
   }
 
-  /** Returns a number that no connection carries yet. It replaces a set of the connections that were told. */
+  /**
+   * Returns a new trigger number. Marking connections with it avoids keeping a set of those already notified.
+   */
   nextTriggerNumber(): number {
     return ++this.#triggerCount;
   }
 
-  /** Number of watches in both tables: zk_watch_count of mntr. */
+  /** Total number of watches in both tables (zk_watch_count in mntr). */
   get watchCount(): number {
     return this.data.watchCount + this.child.watchCount;
   }
 
   /**
-   * Forgets the watches of a closed connection, without events. If many were forgotten since the last
-   * `removeSome`, the next `removeSome` goes on with it. All sessions may end at once, or one with a million
-   * watches.
+   * Removes the watches of a closed connection without firing events. If too many watches have been removed
+   * since the last `removeSome` call, the rest are deferred to the next call. This bounds the work when all
+   * sessions end at the same time or one session has a million watches.
    */
   removeWatcher(watcher: W): void {
     this.#room -= this.data.removeWatcher(watcher, this.#room);
     this.#room -= this.child.removeWatcher(watcher, this.#room);
   }
 
-  /** Number of closed connections that are still in a table, in each table. */
+  /** Number of closed connections pending removal, summed over both tables. */
   get leavingCount(): number {
     return this.data.leavingCount + this.child.leavingCount;
   }
 
-  /** True if `removeSome` has something to do. */
+  /** Whether `removeSome` has pending work. */
   get isRemoving(): boolean {
     return this.data.isRemoving || this.child.isRemoving;
   }
 
-  /** Removes some more watches of closed connections. */
+  /** Removes the next batch of watches of closed connections. */
   removeSome(): void {
     this.#room = removedAtOnceMax;
     this.#room -= this.data.removeSome(this.#room);
@@ -65,7 +68,7 @@ export class WatchTables<W extends Watcher> {
   }
 
   /**
-   * Handles addWatch. Returns OK, also for a repeated watch, or MARSHALLINGERROR for an unknown mode
+   * Handles addWatch. Returns OK, even for a duplicate watch, or MARSHALLINGERROR for an unknown mode
    * (DataTree.addWatch).
    */
   addWatch(path: WatchPath, watcher: W, mode: number): ErrorCode {
@@ -84,8 +87,8 @@ export class WatchTables<W extends Watcher> {
 
   /**
    * Handles checkWatches. Returns OK, NOWATCHER, or MARSHALLINGERROR for an unknown type
-   * (DataTree.containsWatcher). The types CHILDREN and DATA mean standard watches only. ANY means every mode
-   * in both tables.
+   * (DataTree.containsWatcher). The CHILDREN and DATA types match only standard watches. ANY matches every
+   * mode in both tables.
    */
   checkWatches(path: WatchPath, type: number, watcher: W): ErrorCode {
     switch (type) {
@@ -105,8 +108,8 @@ export class WatchTables<W extends Watcher> {
   }
 
   /**
-   * Handles removeWatches: removes what `checkWatches` of the same type finds, and returns the same codes. It
-   * sends no event (DataTree.removeWatch).
+   * Handles removeWatches. Removes the watches that `checkWatches` would match for the same type, and returns
+   * the same codes. Does not fire any events (DataTree.removeWatch).
    */
   removeWatches(path: WatchPath, type: number, watcher: W): ErrorCode {
     switch (type) {

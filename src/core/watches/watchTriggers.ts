@@ -3,7 +3,7 @@ import type { Watcher, WatchSink } from "./watcher.ts";
 import type { WatchManager } from "./watchManager.ts";
 import type { WatchTables } from "./watchTables.ts";
 
-/** Sends the events of each change that is applied to the tree. `Acl` is the tree's reference to an ACL. */
+/** Fires the watch events for each change applied to the tree. `Acl` is the tree's ACL reference type. */
 export class WatchTriggers<W extends Watcher, Acl> {
   readonly #tables: WatchTables<W>;
   readonly #sink: WatchSink<W, Acl>;
@@ -14,9 +14,9 @@ export class WatchTriggers<W extends Watcher, Acl> {
   }
 
   /**
-   * Sends the events of an applied create: NodeCreated to data watches on the path, then NodeChildrenChanged
-   * to child watches on its parent (DataTree.createNode). `acl` belongs to the new node, and `parentAcl` to
-   * its parent.
+   * Fires the events for an applied create: NodeCreated to data watches on the path, then NodeChildrenChanged
+   * to child watches on the parent (DataTree.createNode). `acl` is the new node's ACL, and `parentAcl` is the
+   * parent's ACL.
    */
   created(path: string, acl: Acl, parentAcl: Acl): void {
     this.#trigger(this.#tables.data, path, this.#tables.nextTriggerNumber(), EventType.NodeCreated, acl);
@@ -24,11 +24,11 @@ export class WatchTriggers<W extends Watcher, Acl> {
   }
 
   /**
-   * Sends the events of an applied delete, in this order (DataTree.deleteNode). `acl` is the ACL that the
-   * node had.
+   * Fires the events for an applied delete in the following order (DataTree.deleteNode). `acl` is the deleted
+   * node's ACL.
    * - NodeDeleted to data watches on the path
-   * - NodeDeleted to child watches on the path, except to connections that were just told; their watches are
-   *   used up, too
+   * - NodeDeleted to child watches on the path, except for connections that were just notified (their watches
+   *   are still consumed)
    * - NodeChildrenChanged to child watches on the parent
    */
   deleted(path: string, acl: Acl, parentAcl: Acl): void {
@@ -38,9 +38,7 @@ export class WatchTriggers<W extends Watcher, Acl> {
     this.#triggerParent(path, parentAcl);
   }
 
-  /**
-   * Sends the event of an applied setData: NodeDataChanged to data watches on the path (DataTree.setData).
-   */
+  /** Fires NodeDataChanged to data watches on the path after a setData is applied (DataTree.setData). */
   dataChanged(path: string, acl: Acl): void {
     this.#trigger(this.#tables.data, path, this.#tables.nextTriggerNumber(), EventType.NodeDataChanged, acl);
   }

@@ -9,7 +9,7 @@ import { noNode, type TreeResult } from "../tree/nodeRef.ts";
 import type { Tree } from "../tree/tree.ts";
 import { knownOf, type PreparedOp, type TxnOp } from "./txnOp.ts";
 
-/** The fields of a transaction's header that are needed to apply it. */
+/** The header fields needed to apply a transaction. */
 export interface TxnPlace {
   readonly clientId: bigint;
   readonly zxid: bigint;
@@ -20,9 +20,9 @@ export interface TxnPlace {
 const dataLengthOffset = 52;
 
 /**
- * Applies a transaction to the tree (DataTree.processTxn). Returns 0 or the first error. It runs for new
- * proposals, for replay and on learners, so it must depend on nothing but the tree and the transaction. In a
- * replay the tree may already contain the transaction. `results` receives the body of the reply to a multi.
+ * Applies a transaction to the tree (DataTree.processTxn). Returns 0 or the first error. This runs for new
+ * proposals, during replay, and on learners, so it must depend only on the tree and the transaction. During
+ * replay, the tree may already reflect the transaction. For a multi, the reply body is written to `results`.
  */
 export function applyTxn(tree: Tree, place: TxnPlace, op: TxnOp, results: JuteWriter | null): TreeResult {
   if (op.type === OpCode.multi) return applyMulti(tree, place, op.record, results);
@@ -39,8 +39,7 @@ function applyOp(tree: Tree, place: TxnPlace, op: PreparedOp): TreeResult {
     }
     case OpCode.createTTL: {
       const { path, data, acl, parentCVersion, ttl } = op.record;
-      // Apache may log this transaction although it cannot replay it itself
-      // (spec/client.md#known-defects).
+      // ZooKeeper can log this transaction even though it cannot replay it (spec/client.md#known-defects).
       if (ttl <= 0n) return ErrorCode.BADARGUMENTS;
       return create(tree, place, op, path, data, acl, ttlOwner(ttl), parentCVersion);
     }
@@ -68,9 +67,9 @@ function applyOp(tree: Tree, place: TxnPlace, op: PreparedOp): TreeResult {
 }
 
 /**
- * Creates a node. In a replay it may already exist: a fuzzy snapshot can have the new node but the old state
- * of its parent. The parent's cversion is raised in that case, too. DIFFERS: Apache does so only for a plain
- * create outside a multi.
+ * Creates a node. During replay, the node may already exist, because a fuzzy snapshot can contain the new
+ * node along with the old state of its parent. The parent's cversion is still advanced in that case. DIFFERS:
+ * ZooKeeper does this only for a plain create outside a multi.
  */
 function create(
   tree: Tree,
@@ -91,7 +90,7 @@ function create(
 }
 
 /**
- * Deletes the paths in the transaction first, then everything else that the session owns
+ * Deletes the paths listed in the transaction, then any other ephemeral nodes that the session owns
  * (DataTree.killSession).
  */
 function killSession(tree: Tree, place: TxnPlace, paths: readonly (string | null)[] | null): TreeResult {
@@ -101,8 +100,8 @@ function killSession(tree: Tree, place: TxnPlace, paths: readonly (string | null
 }
 
 /**
- * Applies a multi. If it contains an error, it was refused and nothing is applied. Operations before the
- * error then answer 0, and those after it RUNTIMEINCONSISTENCY.
+ * Applies a multi. A multi that contains an error was rejected, so nothing is applied. In that case,
+ * operations before the error return 0, and operations after it return RUNTIMEINCONSISTENCY.
  */
 function applyMulti(
   tree: Tree,
@@ -138,7 +137,7 @@ function writeResult(tree: Tree, out: JuteWriter, op: TxnOp, applied: boolean, r
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTTL:
-      // Apache answers all three types as create2 (spec/client.md#multi).
+      // ZooKeeper reports all three types as create2 in the response (spec/client.md#multi).
       writeMultiHeader(out, OpCode.create2, false, 0);
       out.writeString(op.record.path);
       return writeCreatedStat(out, tree, op.record.data);
@@ -150,17 +149,14 @@ function writeResult(tree: Tree, out: JuteWriter, op: TxnOp, applied: boolean, r
   }
 }
 
-/**
- * Writes the Stat of the node that the last transaction has created or changed. Writes nothing if there is
- * none.
- */
+/** Writes the Stat of the node created or changed by the last transaction, if any. */
 export function writeChangedStat(out: JuteWriter, tree: Tree): void {
   if (tree.lastChanged !== noNode) tree.writeStat(tree.lastChanged, out);
 }
 
 /**
- * Writes the Stat of a node that was just created. Its dataLength is that of the request, even if the node is
- * a quota node whose data was replaced by counts.
+ * Writes the Stat of a newly created node. dataLength is taken from the request, even for a quota node whose
+ * data has been replaced with usage counters.
  */
 export function writeCreatedStat(out: JuteWriter, tree: Tree, data: Uint8Array | null): void {
   const at = out.length;

@@ -2,13 +2,13 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import type { PrepContext } from "./prepContext.ts";
 
 /**
- * Checks a write that adds `bytes` and `count` below a quota (ZooKeeperServer.checkQuota). Returns OK,
- * QUOTAEXCEEDED, or MARSHALLINGERROR if Apache could not decode the limits or counts that a client has
- * written.
+ * Checks quotas for a write that adds `bytes` bytes and `count` nodes (ZooKeeperServer.checkQuota). Returns
+ * OK, QUOTAEXCEEDED, or MARSHALLINGERROR if ZooKeeper would fail to parse the limits or usage that a client
+ * wrote.
  *
- * As in Apache, the counts are those of the applied tree, so two creates in one multi may both fit where
- * there is room for one. While memory is short, any growth is refused with QUOTAEXCEEDED. It is the only
- * error that tells clients that a server has no room.
+ * As in ZooKeeper, usage is read from the applied tree, so two creates in one multi can both succeed when the
+ * quota allows only one. Under memory pressure, any write that grows the tree is rejected with QUOTAEXCEEDED,
+ * because that is the only error code that tells clients a server is out of capacity.
  */
 export function checkQuota(context: PrepContext, path: string, bytes: number, count: number): ErrorCode {
   if (context.memoryShort && (count > 0 || bytes > 0)) return ErrorCode.QUOTAEXCEEDED;
@@ -24,7 +24,7 @@ export function checkQuota(context: PrepContext, path: string, bytes: number, co
   if (!countMatters && !bytesMatter) return ErrorCode.OK;
   if (stats === null) return ErrorCode.OK;
   if (!stats.wellFormed) return ErrorCode.MARSHALLINGERROR;
-  // The count is checked first. If it refuses the write, the bytes are not checked.
+  // Check the node count first. If that check rejects the write, the byte limit is not checked.
   if (countMatters) {
     const change: QuotaChange = { path, prefix, what: "count", value: stats.count + BigInt(count) };
     if (!within(context, change, limits.countHardLimit, limits.count)) return ErrorCode.QUOTAEXCEEDED;
@@ -36,7 +36,7 @@ export function checkQuota(context: PrepContext, path: string, bytes: number, co
   return ErrorCode.OK;
 }
 
-/** The count or bytes that the quota on `prefix` would have after the write to `path`. */
+/** The node count or byte usage of the quota on `prefix` if the write to `path` were applied. */
 interface QuotaChange {
   readonly path: string;
   readonly prefix: string;
@@ -44,7 +44,7 @@ interface QuotaChange {
   readonly value: bigint;
 }
 
-/** Whether the write may continue. If there is a hard limit, the soft one is ignored. */
+/** Returns whether the write can proceed. If there is a hard limit, the soft limit is ignored. */
 function within(context: PrepContext, change: QuotaChange, hardLimit: bigint, softLimit: bigint): boolean {
   const { path, prefix, what, value } = change;
   const hard = hardLimit > -1n;

@@ -7,8 +7,8 @@ import type { PrepContext, PrepResult, Submission } from "./prepContext.ts";
 import { StatOffset } from "../znode/statLayout.ts";
 
 /**
- * Prepares a check, which only exists inside a multi. The logged version is the one that a change would have
- * made.
+ * Prepares a check operation, which is valid only inside a multi. The transaction records the next version,
+ * as if the node had been modified.
  */
 export function prepareCheck(
   context: PrepContext,
@@ -26,16 +26,14 @@ export function prepareCheck(
 }
 
 /**
- * Increments a version, which wraps around at 32 bits. As in ZooKeeper 3.10, it skips -1: a client could not
+ * Increments a version, wrapping at 32 bits. As in ZooKeeper 3.10, -1 is skipped because a client could not
  * make a write conditional on that version.
  */
 export function nextVersion(current: number): number {
   return current === -2 ? 0 : (current + 1) | 0;
 }
 
-/**
- * Whether the expected version allows a write. -1 fits any version; other values have to be the current one.
- */
+/** Returns whether the expected version matches the current version. -1 matches any version. */
 export function versionFits(expected: number, current: number): boolean {
   return expected === -1 || expected === current;
 }

@@ -6,11 +6,11 @@ import type { TxnOp } from "./txnOp.ts";
 import { StatOffset } from "../znode/statLayout.ts";
 
 /**
- * Prepares a closeSession that a client or the expiry has asked for. The transaction lists all ephemerals of
- * the session, those of proposals in flight included (PrepRequestProcessor.pRequest2Txn).
+ * Prepares a closeSession triggered by a client or by session expiration. The transaction lists all of the
+ * session's ephemeral nodes, including those in in-flight proposals (PrepRequestProcessor.pRequest2Txn).
  *
- * It is always one transaction, however long it takes to apply. The log has no way to mark a session as
- * closing, so after a partial close the next leader would let the client resume the session.
+ * The close is always a single transaction, no matter how long it takes to apply. The log cannot mark a
+ * session as closing, so after a partial close, the next leader would let the client resume the session.
  */
 export function prepareCloseSession(context: PrepContext, request: Submission): TxnOp {
   const { changes, settings } = context;
@@ -21,12 +21,12 @@ export function prepareCloseSession(context: PrepContext, request: Submission): 
 }
 
 /**
- * Returns the paths to list in the transaction. Every server also deletes the session's unlisted ephemerals
- * (DataTree.killSession). The list only corrects the pzxid of their parents in a replay over a fuzzy snapshot
- * (ZOOKEEPER-3145), so one path for each parent is enough if not all fit.
+ * Returns the paths to list in the transaction. Every server also deletes the session's unlisted ephemeral
+ * nodes (DataTree.killSession). The list is needed only to correct the parents' pzxid during replay over a
+ * fuzzy snapshot (ZOOKEEPER-3145), so if the full list does not fit, one path per parent is enough.
  *
- * DIFFERS: ZooKeeper always lists all of them. If the transaction is longer than jute.maxbuffer, no server
- * can read it again or start (ZOOKEEPER-4306).
+ * DIFFERS: ZooKeeper always lists every path. If the transaction exceeds jute.maxbuffer, no server can read
+ * it back or start (ZOOKEEPER-4306).
  */
 function selectPaths(paths: string[], bytesMax: number): string[] {
   if (countWithin(paths, bytesMax) === paths.length) return paths;
@@ -37,8 +37,8 @@ function selectPaths(paths: string[], bytesMax: number): string[] {
 }
 
 /**
- * Removes all paths and changes each parent only once. A session may have 100,000 ephemerals below a few
- * parents.
+ * Removes all the paths, updating each parent only once. A session can have 100,000 ephemeral nodes under a
+ * few parents.
  */
 function removeAll(changes: OutstandingChanges, zxid: bigint, paths: readonly string[]): void {
   const goneByParent = new Map<string, number>();
@@ -60,7 +60,7 @@ function removeAll(changes: OutstandingChanges, zxid: bigint, paths: readonly st
   }
 }
 
-/** Counts how many of the first paths fit into `bytesMax` in the list of a transaction. */
+/** Returns how many leading paths fit within `bytesMax` when serialized in a transaction. */
 function countWithin(paths: readonly string[], bytesMax: number): number {
   let bytes = 0;
   for (let i = 0; i < paths.length; i++) {
@@ -70,7 +70,7 @@ function countWithin(paths: readonly string[], bytesMax: number): number {
   return paths.length;
 }
 
-/** Length of a string on the wire, where each half of a surrogate pair takes three bytes. */
+/** Returns the length of a string on the wire, where each half of a surrogate pair takes three bytes. */
 function utf8Length(text: string): number {
   let bytes = text.length;
   for (let i = 0; i < text.length; i++) {

@@ -19,9 +19,9 @@ export function isCreateMode(flags: number): flags is CreateMode {
 }
 
 /**
- * Prepares create, create2, createContainer and createTTL (PrepRequestProcessor.pRequest2TxnCreate). The
- * order of the checks is the precedence of their errors: spec/client.md#create. `ttl` is -1 for
- * opcodes without one.
+ * Prepares create, create2, createContainer, and createTTL (PrepRequestProcessor.pRequest2TxnCreate). The
+ * order of the checks determines error precedence (spec/client.md#create). `ttl` is -1 for opcodes without a
+ * TTL.
  */
 export function prepareCreate(
   context: PrepContext,
@@ -63,8 +63,8 @@ export function prepareCreate(
 }
 
 /**
- * Returns the transaction. Each case has an object literal of its own: objects made by spreading are slow to
- * create and slow to read.
+ * Builds the transaction. Each case uses a separate object literal because objects built with spread syntax
+ * are slow to create and access.
  */
 function createTxn(
   type: CreateOpCode,
@@ -99,8 +99,8 @@ function refuseMode(context: PrepContext, type: CreateOpCode, flags: number, ttl
   const withTtl = isTtlMode(flags);
   if (withTtl && !context.settings.extendedTypesEnabled) return ErrorCode.UNIMPLEMENTED;
   if (withTtl ? ttl < 1n || ttl > ttlMsMax : ttl >= 0n) return ErrorCode.BADARGUMENTS;
-  // DIFFERS: Apache logs a createTTL without a TTL mode and then crashes when it applies the transaction
-  // (spec/client.md#known-defects).
+  // DIFFERS: ZooKeeper logs a createTTL that lacks a TTL mode, and then crashes when it applies the
+  // transaction (spec/client.md#known-defects).
   if (type === OpCode.createTTL && !withTtl) return ErrorCode.BADARGUMENTS;
   return ErrorCode.OK;
 }
@@ -118,14 +118,14 @@ function isSequential(flags: number): boolean {
   );
 }
 
-/** Whether the flags ask for an ephemeral node of a session. Local sessions may not own one. */
+/** Returns whether the flags specify an ephemeral node. Local sessions cannot own ephemeral nodes. */
 export function isEphemeral(flags: number): boolean {
   return flags === CreateMode.EPHEMERAL || flags === CreateMode.EPHEMERAL_SEQUENTIAL;
 }
 
 /**
- * The owner that the transaction will store. Apache's prep derives it from the flags, but its apply from the
- * opcode. If the two do not match, the digest in Apache's log is wrong
+ * Returns the ephemeralOwner that the transaction will store. ZooKeeper derives it from the flags during prep
+ * but from the opcode during apply, and logs an incorrect digest if the two disagree
  * (spec/client.md#known-defects). Zabra always uses the opcode.
  */
 function ownerOf(type: CreateOpCode, ephemeral: boolean, sessionId: bigint, ttl: bigint): bigint {
@@ -134,7 +134,7 @@ function ownerOf(type: CreateOpCode, ephemeral: boolean, sessionId: bigint, ttl:
   return ephemeral ? sessionId : 0n;
 }
 
-/** Changes the parent, then creates the znode: the next requests find both as they will be. */
+/** Records the parent update and the new znode as pending changes, so that later requests see both. */
 function addNode(
   context: PrepContext,
   request: Submission,

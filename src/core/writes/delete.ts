@@ -11,8 +11,8 @@ import { versionFits } from "./checkVersion.ts";
 const specialPaths = new Set(["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"]);
 
 /**
- * Returns the parent of a path that may be deleted, or an error. It does not check the path by all rules
- * (spec/client.md#delete). The eager check of ACLs uses it for create as well.
+ * Returns the parent of a deletable path, or an error. Does not fully validate the path
+ * (spec/client.md#delete). The eager ACL check also uses this function for create.
  */
 export function parentOf(path: string | null): string | ErrorCode {
   if (path === null) return ErrorCode.MARSHALLINGERROR;
@@ -22,8 +22,8 @@ export function parentOf(path: string | null): string | ErrorCode {
 }
 
 /**
- * Prepares a delete (PrepRequestProcessor.pRequest2Txn). It needs the DELETE permission on the parent, which
- * is checked before the node is looked up.
+ * Prepares a delete (PrepRequestProcessor.pRequest2Txn). Requires DELETE permission on the parent, which is
+ * checked before the node is looked up.
  */
 export function prepareDelete(
   context: PrepContext,
@@ -45,11 +45,12 @@ export function prepareDelete(
 }
 
 /**
- * Prepares a deleteContainer. The server itself sends it, with `fromClient` false, for containers and TTL
- * nodes that are due. Members that run Apache 3.9.5 or older also accept it from clients and pass it on.
+ * Prepares a deleteContainer. The server issues this request internally, with `fromClient` set to false, for
+ * expired containers and TTL nodes. Members running ZooKeeper 3.9.5 or earlier also accept it from clients
+ * and forward it.
  *
- * DIFFERS: Apache's leader checks no permission. Here such a client needs the DELETE permission, as for
- * delete (spec/client.md#delete-container).
+ * DIFFERS: a ZooKeeper leader does not check permissions. Zabra requires the client to have DELETE
+ * permission, as for delete (spec/client.md#delete-container).
  */
 export function prepareDeleteContainer(
   context: PrepContext,
@@ -74,7 +75,9 @@ export function prepareDeleteContainer(
   return { type: OpCode.deleteContainer, record: { path } };
 }
 
-/** Records a deletion for the requests that follow: the parent loses a child and gets a new pzxid. */
+/**
+ * Records a pending deletion so that later requests see it, and updates the parent's child count and pzxid.
+ */
 export function addRemoval(context: PrepContext, zxid: bigint, parent: PendingNode, node: PendingNode): void {
   assert(parent.childCount > 0, "a znode is deleted that is no child of its parent");
   context.changes.begin(parent);

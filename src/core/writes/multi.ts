@@ -17,7 +17,10 @@ export function isRead(op: MultiRequestOp): boolean {
   return op.type === OpCode.getData || op.type === OpCode.getChildren;
 }
 
-/** A create without an ACL list inside a multi. Apache fails on it before the request gets a zxid. */
+/**
+ * Thrown for a create with a null ACL list inside a multi. ZooKeeper fails the request before assigning a
+ * zxid.
+ */
 class MissingAcl extends JuteError {
   constructor(offset: number) {
     super("VALUE", offset, "null", "MultiRequest.acl");
@@ -26,11 +29,12 @@ class MissingAcl extends JuteError {
 }
 
 /**
- * Decodes the operations up to the end marker (MultiOperationRecord.deserialize). Returns null if the whole
- * request is refused with MARSHALLINGERROR. Causes are an early end of the bytes, an unknown operation, and a
- * mix of reads and writes. A create with flags outside 0..6 or with a TTL mode is refused in the same way.
+ * Decodes the operations up to the end marker (MultiOperationRecord.deserialize). Returns null if the entire
+ * request must be rejected with MARSHALLINGERROR because it is truncated, contains an unknown operation, or
+ * mixes reads and writes. The same applies to a create with flags outside 0..6 or with a TTL mode.
  *
- * Throws JuteError for a create without an ACL list. That request is refused, too, but takes no zxid.
+ * Throws JuteError for a create with a null ACL list. That request is also rejected, but does not consume a
+ * zxid.
  */
 export function readMultiOps(reader: JuteReader): MultiRequestOp[] | null {
   try {
@@ -70,7 +74,7 @@ function readOp(reader: JuteReader, type: number): MultiRequestOp | null {
   }
 }
 
-/** Builds a create operation. In a multi, the create mode decides on the opcode (Op.Create.getOpcode). */
+/** Builds a create operation. In a multi, the create mode determines the opcode (Op.Create.getOpcode). */
 function createOp(
   type: typeof OpCode.create | typeof OpCode.create2 | typeof OpCode.createContainer,
   record: CreateRequest,
@@ -79,9 +83,9 @@ function createOp(
 }
 
 /**
- * Prepares a multi. Each operation sees the changes of those before it, and the first refusal undoes all
- * changes. As in Apache, the logged transaction keeps the operations before the refused one as they were
- * proposed. They become errors when it is applied (spec/disk.md#txn-records).
+ * Prepares a multi. Each operation sees the changes made by earlier operations, and the first failure rolls
+ * back all changes. As in ZooKeeper, the operations before the failed one are logged as originally prepared,
+ * and are converted to errors when the transaction is applied (spec/disk.md#txn-records).
  */
 export function prepareMulti(
   context: PrepContext,
@@ -100,7 +104,7 @@ export function prepareMulti(
     }
     const prepared = prepareOp(context, request, op);
     if (typeof prepared === "number") {
-      // An unexpected failure, such as a null id in an ACL, refuses the whole request instead of one
+      // An unexpected failure, such as a null ID in an ACL, fails the entire request rather than a single
       // operation.
       if (prepared === ErrorCode.MARSHALLINGERROR) {
         context.changes.rollBack();

@@ -11,11 +11,11 @@ import { StatCells } from "./statCells.ts";
 import { UndoLog } from "./undoLog.ts";
 
 /**
- * The tree as it will be when every proposal in flight is applied. New writes are checked against it, and it
- * predicts the digest after each of them.
+ * A view of the tree with all in-flight proposals applied. Used to validate new writes and to predict the
+ * digest after each write.
  *
- *     queue:  /a  /a/b  /a  ...      one entry for each change: applied from the left, added on the right
- *     nodes:  /a (2 changes)  /a/b (1)       each in its state after the last change
+ *     queue:  /a  /a/b  /a  ...      one entry per change: applied from the left, appended on the right
+ *     nodes:  /a (2 changes)  /a/b (1)       the state of each node after its latest change
  */
 export class OutstandingChanges {
   readonly #tree: Tree;
@@ -25,14 +25,16 @@ export class OutstandingChanges {
   readonly #cells = new StatCells();
   readonly #owned = new PendingEphemerals();
   readonly #undo = new UndoLog(this.#cells);
-  /** Number of changes added, and removed after they were applied, since the last reset by the metrics. */
+  /**
+   * Number of changes queued, and removed after being applied, since the metrics last reset these counters.
+   */
   queuedCount = 0;
   removedCount = 0;
-  /** The digest of the tree after everything in flight is applied. */
+  /** The predicted tree digest after all in-flight changes are applied. */
   readonly digest = new DigestSum();
   readonly #digestBeforeMulti = new DigestSum();
   #lengthBeforeMulti = 0;
-  /** Number of changes that the tree has applied. */
+  /** Number of changes applied to the tree. */
   #appliedCount = 0;
 
   constructor(tree: Tree, digestEnabled: boolean) {
@@ -47,9 +49,9 @@ export class OutstandingChanges {
   }
 
   /**
-   * Returns the state of a znode as the next proposal will find it, or null if it will not exist. Only the
-   * first `length` units of the path are used. The result may only be changed between `begin` and `update`,
-   * and is valid until the next request.
+   * Returns a znode's state as the next proposal will see it, or null if the znode will not exist. Only the
+   * first `length` code units of the path are used. The result may be modified only between `begin` and
+   * `update`, and is valid until the next request.
    */
   find(path: string, length = path.length): PendingNode | null {
     const node = this.look(path, length);
@@ -57,8 +59,8 @@ export class OutstandingChanges {
   }
 
   /**
-   * Does the same for a path at which a znode may be created. If there is none, the result has `isDeleted`,
-   * and `make` creates it.
+   * Like `find`, but for a path that may be created. If the znode does not exist, returns a placeholder with
+   * `isDeleted` set, which can be passed to `make`.
    */
   look(path: string, length = path.length): PendingNode {
     const end = length === 1 && path.startsWith("/") ? 0 : length;
@@ -83,7 +85,7 @@ export class OutstandingChanges {
     return node;
   }
 
-  /** Prepares a node for a change. */
+  /** Prepares a node for modification. */
   begin(node: PendingNode): void {
     this.#undo.save(node);
     node.ownStat(this.#cells);
@@ -91,7 +93,8 @@ export class OutstandingChanges {
   }
 
   /**
-   * Creates a znode where `look` has found none. The caller fills in its stat and data, and then calls `add`.
+   * Turns a placeholder returned by `look` into a new znode. The caller must fill in the stat and data, and
+   * then call `add`.
    */
   make(node: PendingNode, acl: readonly ACL[]): void {
     assert(node.isDeleted, "a znode is created where one is");
@@ -112,7 +115,7 @@ export class OutstandingChanges {
   /** Records that a node was changed. */
   update(node: PendingNode): void {
     if (this.#digestEnabled) {
-      // A node that is not part of the digest had 0 before.
+      // A node that is excluded from the tree digest always has a previous digest of 0.
       if (node.digestBefore === 0 && isUncounted(node.path)) node.digest = 0;
       this.digest.replace(node.digestBefore, node.digest);
     }
@@ -130,7 +133,7 @@ export class OutstandingChanges {
     this.#owned.changed(node, this.#appliedCount + this.#queue.length);
   }
 
-  /** Records that a node is deleted. */
+  /** Records that a node was deleted. */
   remove(node: PendingNode): void {
     this.#undo.save(node);
     if (this.#digestEnabled) this.digest.subtract(node.digest);
@@ -147,7 +150,7 @@ export class OutstandingChanges {
     this.queuedCount++;
   }
 
-  /** The tree has applied `count` more changes. */
+  /** Records that `count` more changes have been applied to the tree. */
   applied(count: number): void {
     for (let i = 0; i < count; i++) {
       const node = this.#queue.shift();
@@ -158,12 +161,13 @@ export class OutstandingChanges {
     this.#appliedCount += count;
     this.#owned.applied(this.#appliedCount);
     if (this.#queue.length > 0) return;
-    // Nothing is in flight, so the prediction must equal the tree's digest. If not, it is corrected here.
+    // With nothing in flight, the prediction must equal the tree digest. Resynchronize in case it has
+    // drifted.
     this.digest.copyFrom(this.#tree.digestSum);
     this.#cells.shrink();
   }
 
-  /** Counts one change less for a node. */
+  /** Decrements a node's pending change count, and releases the node when the count reaches zero. */
   #letGo(node: PendingNode): void {
     assert(node.changeCount > 0, "a change ends that was never made");
     if (--node.changeCount > 0) return;
@@ -171,12 +175,12 @@ export class OutstandingChanges {
     node.release(this.#cells);
   }
 
-  /** Corrects the prediction, because the tree's digest was too small by `missing`. */
+  /** Adjusts the predicted digest after the tree digest turned out to be too low by `missing`. */
   correctDigest(missing: bigint): void {
     this.digest.set(this.digest.toBigInt() + missing);
   }
 
-  /** Begins a multi. `endMulti` or `rollBack` must follow before the next request. */
+  /** Begins a multi. The caller must call `endMulti` or `rollBack` before the next request. */
   beginMulti(): void {
     this.#undo.open();
     this.#digestBeforeMulti.copyFrom(this.digest);
@@ -187,7 +191,7 @@ export class OutstandingChanges {
     this.#undo.close();
   }
 
-  /** Undoes all changes of the multi, and ends it. */
+  /** Rolls back all changes made by the multi and ends it. */
   rollBack(): void {
     this.#undo.restore();
     while (this.#queue.length > this.#lengthBeforeMulti) {
@@ -201,11 +205,11 @@ export class OutstandingChanges {
   }
 
   /**
-   * Returns the session's ephemerals after everything in flight is applied, in the order in which Apache
-   * deletes them. The newest state of each path counts.
+   * Returns the ephemeral nodes that the session will own once all in-flight changes are applied, in the
+   * order ZooKeeper deletes them. The latest state of each path takes precedence.
    *
-   * Changes of other sessions are not visited. Thousands of sessions may end at once, each after the
-   * uncommitted deletions of all earlier ones.
+   * Other sessions' changes are not scanned, because thousands of sessions can close at the same time, each
+   * queued behind the uncommitted deletions of all the earlier ones.
    */
   ephemeralsOf(sessionId: bigint): string[] {
     const owner = ownerOf(sessionId);
@@ -215,7 +219,9 @@ export class OutstandingChanges {
     return paths.toArray().filter((path) => this.isEphemeralOf(path, sessionId));
   }
 
-  /** Whether the node will exist and belong to the session after everything in flight is applied. */
+  /**
+   * Returns whether the node will exist and be owned by the session once all in-flight changes are applied.
+   */
   isEphemeralOf(path: string, sessionId: bigint): boolean {
     const node = this.find(path);
     return node !== null && isOwnedBy(node, ownerOf(sessionId));

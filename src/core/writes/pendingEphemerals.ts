@@ -9,11 +9,11 @@ interface Event {
   readonly path: string;
   readonly isDeleted: boolean;
   readonly owner: Owner;
-  /** Number of the change, counted from the first one. */
+  /** Sequence number of the change. */
   readonly number: number;
 }
 
-/** A session id as two signed 32-bit halves, so that no 64-bit value is needed for each znode. */
+/** A session ID split into two signed 32-bit halves, to avoid allocating a 64-bit value for each znode. */
 export interface Owner {
   readonly high: number;
   readonly low: number;
@@ -28,15 +28,15 @@ export function isOwnedBy(node: PendingNode, { high, low }: Owner): boolean {
 }
 
 /**
- * The creations and deletions in flight of znodes with an owner, in order. The order of Apache's set of
- * ephemerals depends on it. Mostly there are none.
+ * Tracks in-flight creations and deletions of znodes that have an owner. Their order is preserved because it
+ * determines the iteration order of ZooKeeper's set of ephemeral nodes. Usually empty.
  *
- *     events: /a of 5   /b of 6   /c of 5      all, in the order in which they are applied or undone
- *     byOwner: 5 -> /a /c   6 -> /b            those that are used when a session ends
+ *     events: /a of 5   /b of 6   /c of 5      all events, in order, for applying or rolling back
+ *     byOwner: 5 -> /a /c   6 -> /b            per-owner index, used when a session closes
  */
 export class PendingEphemerals {
   readonly #events = new Fifo<Event>();
-  /** The events by the lower half of the owner. Sessions of two servers may share a list. */
+  /** Events keyed by the low 32 bits of the owner. Sessions from different servers can share a list. */
   readonly #byOwner = new Map<number, Fifo<Event>>();
 
   /** Records that change `number` creates or deletes the node. */
@@ -52,7 +52,7 @@ export class PendingEphemerals {
     own.push(event);
   }
 
-  /** The tree has applied all changes up to this number. */
+  /** Discards the events up to change `number`, which have been applied to the tree. */
   applied(number: number): void {
     for (
       let first = this.#events.first();
@@ -67,7 +67,7 @@ export class PendingEphemerals {
     }
   }
 
-  /** All changes after this number are undone. */
+  /** Discards the events after change `number`, which have been rolled back. */
   cutBehind(number: number): void {
     for (let last = this.#events.last(); last !== null && last.number > number; last = this.#events.last()) {
       this.#events.pop();
@@ -78,12 +78,12 @@ export class PendingEphemerals {
     }
   }
 
-  /** Whether a znode of this owner may be created or deleted by a change in flight. */
+  /** Returns whether an in-flight change might create or delete a znode with this owner. */
   hasChangesOf({ low }: Owner): boolean {
     return this.#byOwner.has(low);
   }
 
-  /** Applies the changes in flight to a copy of the session's set of ephemerals. */
+  /** Applies the in-flight changes to a copy of the session's set of ephemeral nodes. */
   applyTo(paths: JavaHashSet, { high, low }: Owner): void {
     for (const { path, isDeleted, owner } of this.#byOwner.get(low) ?? []) {
       if (owner.high !== high) continue;

@@ -9,8 +9,8 @@ const nobody: readonly ACL[] = [];
 const noStat = new StatBlock(1);
 
 /**
- * The state of a znode after all proposals in flight are applied (the newest ChangeRecord of its path in
- * PrepRequestProcessor). Proposals change it in place, when `OutstandingChanges` allows it.
+ * The state of a znode after all in-flight proposals are applied (the latest ChangeRecord for its path in
+ * PrepRequestProcessor). Proposals modify it in place, under the control of `OutstandingChanges`.
  */
 export class PendingNode {
   readonly path: string;
@@ -22,26 +22,29 @@ export class PendingNode {
   childCount = 0;
   acl: readonly ACL[];
   dataLength = 0;
-  /** `contentDigest` of path and data. Has no meaning if digests are disabled. */
+  /** `contentDigest` of the path and data. Meaningless if digests are disabled. */
   content = 0;
-  /** The digest of the node; 0 if it is deleted. It is updated with each change of the stat. */
+  /** The node's digest, or 0 if the node is deleted. Updated on every stat change. */
   digest = 0;
-  /** The digest before the present operation. */
+  /** The digest before the current operation. */
   digestBefore = 0;
-  /** CRC-32 of the path, if it was computed already. */
+  /** CRC-32 of the path, if already computed. */
   pathCrc: number | undefined = undefined;
   /**
-   * True if the node was created in an ephemeral mode, with any opcode. It then accepts no children until it
-   * is applied.
+   * True if the node was created with an ephemeral mode, regardless of the opcode. Creating children under it
+   * is rejected while the create is in flight.
    */
   refusesChildren = false;
-  /** Number of its changes in flight. With none, this object is only a copy of the tree's state. */
+  /** Number of in-flight changes to this node. If 0, this object is just a copy of the tree's state. */
   changeCount = 0;
-  /** Number of the last multi that has changed it. */
+  /** Sequence number of the last multi that modified this node. */
   multi = 0;
   /** Used by PendingNodeTable. */
   nextInBucket: PendingNode | null = null;
-  /** The block with the stat, and its offset. It is the tree's own block until the stat changes. */
+  /**
+   * The block that contains the stat, and the stat's offset. Refers to the tree's block until the stat is
+   * modified.
+   */
   stats: StatBlock;
   statAt: number;
   #cell = noStatCell;
@@ -62,14 +65,16 @@ export class PendingNode {
     this.statAt = statAt;
   }
 
-  /** A path without a znode. `OutstandingChanges.make` may create one. */
+  /**
+   * Returns a placeholder for a nonexistent znode. `OutstandingChanges.make` can turn it into a new znode.
+   */
   static missing(path: string, hash: number): PendingNode {
     const node = new PendingNode(path, hash, noNode, nobody, noStat, 0);
     node.isDeleted = true;
     return node;
   }
 
-  /** Copies the stat to a cell of its own. */
+  /** Copies the stat into a private slot so that it can be modified. */
   ownStat(cells: StatCells): void {
     if (this.#cell !== noStatCell) return;
     this.#cell = cells.takeCopy(this.stats, this.statAt);
@@ -77,13 +82,13 @@ export class PendingNode {
     this.statAt = cells.offsetOf(this.#cell);
   }
 
-  /** Frees its cell after the last change is applied. */
+  /** Frees the private stat slot after the last change is applied. */
   release(cells: StatCells): void {
     if (this.#cell !== noStatCell) cells.give(this.#cell);
     this.#cell = noStatCell;
   }
 
-  /** Returns a 32-bit field of the stat. `offset` is one of StatOffset. */
+  /** Returns a 32-bit field of the stat. `offset` is a StatOffset value. */
   int(offset: number): number {
     return this.stats.int(this.statAt + offset);
   }
@@ -115,7 +120,7 @@ export class PendingNode {
     return ownerKindAt(this.stats, this.statAt + StatOffset.ephemeralOwner, rules);
   }
 
-  /** Returns what the tree would otherwise compute again when it applies the present operation. */
+  /** Returns the values that the tree would otherwise recompute when it applies the current operation. */
   known(): KnownDigests {
     return { slot: this.slot, hash: this.hash, content: this.content, digest: this.digest };
   }

@@ -4,22 +4,22 @@ import type { PendingNode } from "./pendingNode.ts";
 const bucketsMin = 1024;
 
 /**
- * A hash table of the znodes with changes in flight. It uses the same hashes as `NodeTable`, so a path is
- * hashed once for both lookups. The nodes themselves are linked in their buckets.
+ * A hash table of znodes with in-flight changes. It uses the same hashes as `NodeTable`, so a path is hashed
+ * only once for both lookups. Buckets are intrusive linked lists.
  */
 export class PendingNodeTable {
   /** The number of buckets is a power of two. */
   #buckets: (PendingNode | null)[] = emptyBuckets(bucketsMin);
   #size = 0;
 
-  /** Returns the node of a path, or of its first `length` units. */
+  /** Returns the node for the first `length` code units of `path`. */
   get(path: string, length: number, hash: number): PendingNode | null {
     let at = this.#buckets[hash & (this.#buckets.length - 1)];
     while (at !== null && !(at.hash === hash && isPath(at.path, path, length))) at = at.nextInBucket;
     return at;
   }
 
-  /** Adds a node whose path is not in the table. */
+  /** Adds a node. Its path must not already be in the table. */
   add(node: PendingNode): void {
     const bucket = node.hash & (this.#buckets.length - 1);
     node.nextInBucket = this.#buckets[bucket];
@@ -27,7 +27,7 @@ export class PendingNodeTable {
     if (++this.#size > this.#buckets.length) this.#double();
   }
 
-  /** Removes a node that is in the table. */
+  /** Removes a node, which must be in the table. */
   delete(node: PendingNode): void {
     assert(this.#size > 0, "a pending znode is removed that was never added");
     const bucket = node.hash & (this.#buckets.length - 1);

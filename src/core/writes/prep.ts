@@ -24,17 +24,17 @@ import { prepareReconfig } from "./reconfig.ts";
 import { PrepContext, type PrepResult, type Submission } from "./prepContext.ts";
 
 /**
- * The first stage of a write on the leader. It checks the request against the tree as it will be after all
- * earlier proposals, makes a transaction of it, and assigns the zxid. A refused write becomes an error
- * transaction and also takes a zxid (spec/client.md#zxid-use).
+ * The first stage of write processing on the leader. Validates the request against the tree with all earlier
+ * proposals applied, converts it to a transaction, and assigns a zxid. A rejected write becomes an error
+ * transaction, which also consumes a zxid (spec/client.md#zxid-use).
  */
 export class Prep extends PrepContext {
   /**
-   * Returns the transaction of a request. Its zxid is then `lastZxid`. Returns null, and uses no zxid, for a
-   * single write that cannot be decoded; the reply is MARSHALLINGERROR.
+   * Converts a request to a transaction and sets `lastZxid` to its zxid. If a single-operation write cannot
+   * be decoded, returns null without consuming a zxid, and the client receives MARSHALLINGERROR.
    */
   prepare(submission: Submission, reader: JuteReader): TxnOp | null {
-    // The transaction contains the data and outlives the frame, so the reader must keep or copy it.
+    // The transaction references the data and outlives the frame, so the reader must retain or copy the data.
     reader.keeper = submission.isLasting ? holdPart : keepPart;
     try {
       const prepared = this.#prepareBody(submission, reader);
@@ -53,7 +53,7 @@ export class Prep extends PrepContext {
   }
 
   #prepareBody(submission: Submission, reader: JuteReader): PrepResult {
-    // DIFFERS: Apache ZooKeeper validates some arguments first. Its learners may mistake this transaction for
+    // DIFFERS: ZooKeeper validates some arguments first. ZooKeeper learners can mistake this transaction for
     // the result of a newer write with the same xid, and only SESSIONMOVED makes them disconnect the client.
     if (submission.sessionError === ErrorCode.SESSIONMOVED) {
       this.#take(submission);
@@ -76,8 +76,7 @@ export class Prep extends PrepContext {
       }
       case OpCode.deleteContainer: {
         const { path } = DeleteContainerRequest.read(reader);
-        // As in Apache, a null path is refused here before a zxid is taken. For other writes that happens
-        // later.
+        // As in ZooKeeper, reject a null path before assigning a zxid. Other writes reject it afterward.
         if (path === null)
           throw new JuteError("VALUE", reader.position, "null", "DeleteContainerRequest.path");
         return prepareDeleteContainer(this, this.#take(submission), path, submission.fromClient);
@@ -99,10 +98,10 @@ export class Prep extends PrepContext {
         return prepareReconfig(this, this.#take(submission), reconfig);
       }
       case OpCode.createSession: {
-        // The zxid is taken before the body is decoded, so an invalid body uses one, too.
+        // The zxid is assigned before the body is decoded, so an invalid body also consumes a zxid.
         this.#take(submission);
-        // A client may also send createSession. After its own closeSession this would create a session that
-        // never expires.
+        // Clients can also send createSession. If it followed the client's own closeSession, it would create
+        // a session that never expires.
         if (submission.sessionError !== 0) return submission.sessionError as ErrorCode;
         if (reader.remaining < 4) return ErrorCode.MARSHALLINGERROR;
         return { type: OpCode.createSession, record: CreateSessionRequest.read(reader) };

@@ -8,8 +8,8 @@ import type { QuotaReports } from "../tree/quota/quotaReports.ts";
 import type { Tree } from "../tree/tree.ts";
 
 /**
- * Settings that decide what a write may do. All except reconfigEnabled must be equal on all members of an
- * ensemble.
+ * Settings that control which writes are allowed. All except reconfigEnabled must be the same on every
+ * ensemble member.
  */
 export interface PrepSettings {
   readonly skipAcl: boolean;
@@ -17,37 +17,37 @@ export interface PrepSettings {
   readonly extendedTypesEnabled: boolean;
   readonly emulate353TTLNodes: boolean;
   readonly reconfigEnabled: boolean;
-  /** multiAddress.enabled: a server may have several addresses for the other members; false if absent. */
+  /** multiAddress.enabled: whether a server can have multiple quorum addresses. Defaults to false. */
   readonly multiAddressEnabled?: boolean;
   readonly closeSessionTxnEnabled: boolean;
-  /** jute.maxbuffer: the size that every member can decode, log and send. */
+  /** jute.maxbuffer: the maximum transaction size that every member can decode, log, and send. */
   readonly txnBytesMax: number;
   readonly digestEnabled: boolean;
 }
 
 /**
- * What is known about a write before its body is decoded: its author, zxid and time. It is never kept, so the
- * caller fills in one object again and again.
+ * Metadata for a write that is available before its body is decoded: its session, zxid, and time. It is never
+ * retained, so the caller reuses a single instance.
  */
 export class Submission {
   type = 0;
   sessionId = 0n;
-  /** 0, or the error of the session's owner check when the request reached prep. */
+  /** 0, or the error from the session ownership check performed when the request reached prep. */
   sessionError = 0;
-  /** The same for creating an ephemeral node, which a local session may not own. */
+  /** Like `sessionError`, but for creating an ephemeral node, which a local session cannot own. */
   ephemeralError = 0;
   authIds: readonly AuthId[] = [];
-  /** Wall clock, ms. */
+  /** Wall-clock time in ms. */
   time = 0n;
-  /** False for the server's own requests, from container cleaning or expiry. */
+  /** False for internal requests, such as container cleanup and session expiration. */
   fromClient = false;
-  /** Whether the memory of the body is never overwritten. */
+  /** True if the buffer that holds the body is never overwritten. */
   isLasting = false;
   /** Filled in by prep. */
   zxid = 0n;
 }
 
-/** What the files for each kind of write need to prepare it. */
+/** State shared by the functions that prepare each type of write. */
 export class PrepContext {
   readonly settings: PrepSettings;
   readonly tree: Tree;
@@ -56,7 +56,7 @@ export class PrepContext {
   readonly quotas: QuotaReports;
   /** Null on a standalone server. */
   readonly ensemble: Ensemble | null;
-  /** True while memory is short; nothing may grow then. */
+  /** True under memory pressure, when writes that grow the tree are rejected. */
   memoryShort = false;
   /** The zxid of the newest proposal. */
   lastZxid: bigint;
@@ -79,5 +79,5 @@ export class PrepContext {
   }
 }
 
-/** A transaction to propose, or the error code of a refused write. */
+/** A transaction to propose, or the error code of a rejected write. */
 export type PrepResult = PreparedOp | ErrorCode;

@@ -13,10 +13,10 @@ import { parseQuorumServer, sharedAddress, type QuorumServer } from "../quorum/q
 import { StatOffset } from "../znode/statLayout.ts";
 
 /**
- * Prepares a reconfig, which changes members, roles or addresses. The transaction has the whole new
- * configuration, and its zxid becomes the version. It is refused unless a quorum of the new voters is in
- * sync; otherwise the ensemble would stop. The checks have the order of PrepRequestProcessor in Apache 3.9.6
- * (spec/client.md#reconfig).
+ * Prepares a reconfig, which changes members, roles, or addresses. The transaction contains the complete new
+ * configuration, and its zxid becomes the configuration version. The request is rejected unless a quorum of
+ * the new voters is in sync, because the ensemble would otherwise stall. The checks run in the same order as
+ * in PrepRequestProcessor in ZooKeeper 3.9.6 (spec/client.md#reconfig).
  */
 export function prepareReconfig(
   context: PrepContext,
@@ -34,7 +34,7 @@ export function prepareReconfig(
   const next = nextConfig(lastSeen, asked, request.zxid);
   if (!(next instanceof QuorumConfig)) return next;
   if (next.votingMembers.size < ensemble.votersMin) return ErrorCode.BADARGUMENTS;
-  // DIFFERS: ZooKeeper commits such a line, although the member cannot start with it.
+  // DIFFERS: ZooKeeper commits a server entry with conflicting ports, even though that server cannot start.
   if ([...next.servers.values()].some(hasPortConflict)) return ErrorCode.BADARGUMENTS;
   const hasMany = [...next.servers.values()].some(({ addresses }) => addresses.length > 1);
   if (hasMany && settings.multiAddressEnabled !== true) return ErrorCode.BADARGUMENTS;
@@ -55,8 +55,8 @@ export function prepareReconfig(
 }
 
 /**
- * Whether a client port of a server is also one of its other ports, on the same address. As at startup, port
- * 0 and the quorum port of an observer do not count.
+ * Returns whether a server's client port conflicts with another of its ports on the same address. As at
+ * startup, port 0 and an observer's quorum port are ignored.
  */
 function hasPortConflict(server: QuorumServer): boolean {
   const taken = server.addresses.flatMap(({ host, quorumPort, electionPort }) => [
@@ -82,20 +82,21 @@ function nextConfig(before: QuorumConfig, asked: ReconfigRequest, zxid: bigint):
   }
 }
 
-/** Builds a configuration from a complete list of members. Commas separate lines. */
+/** Builds a configuration from a complete, comma-separated member list. */
 function whole(members: string, zxid: bigint): QuorumConfig | ErrorCode {
   const lines = members.replaceAll(",", "\n").split("\n");
   const entries = lines.map((line) => line.trim()).filter((line) => line !== "" && !/^[#!]/.test(line));
   for (const entry of entries)
     if (!/^(server\.|group|weight|version\b)/.test(entry)) return ErrorCode.BADARGUMENTS;
-  // As in Apache, an invalid number in `server.N` is not an error of the arguments but of decoding.
+  // As in ZooKeeper, an invalid number in `server.N` causes MARSHALLINGERROR rather than BADARGUMENTS.
   if (entries.some((entry) => entry.startsWith("server.") && !/^server\.[+-]?\d+\s*[=:\s]/.test(entry)))
     return ErrorCode.MARSHALLINGERROR;
   return checkWeights(QuorumConfig.fromText(entries.join("\n"))).withVersion(zxid);
 }
 
 /**
- * Builds a configuration in which some servers leave, join or change. Only possible with majority quorums.
+ * Builds a configuration for an incremental reconfig, in which servers leave, join, or change. Supported only
+ * with majority quorums.
  */
 function changed(
   before: QuorumConfig,
@@ -124,7 +125,7 @@ function changed(
   return new QuorumConfig(servers.values(), zxid, null, binsOfCopy(before.servers.size));
 }
 
-/** Splits a list at its commas and leaves out empty entries. */
+/** Splits a comma-separated list and drops empty entries. */
 function wordsOf(text: string | null): string[] {
   return (text ?? "")
     .split(",")

@@ -7,7 +7,7 @@ import type { PrepContext, PrepResult, Submission } from "./prepContext.ts";
 import { StatOffset } from "../znode/statLayout.ts";
 import { nextVersion, versionFits } from "./checkVersion.ts";
 
-/** Prepares a setACL. The list is checked before the node is looked up (spec/client.md#set-acl). */
+/** Prepares a setACL. The ACL is validated before the node is looked up (spec/client.md#set-acl). */
 export function prepareSetAcl(context: PrepContext, request: Submission, change: SetACLRequest): PrepResult {
   if (request.sessionError !== 0) return request.sessionError as ErrorCode;
   if (change.path === null || !validatePath(change.path)) return ErrorCode.BADARGUMENTS;
@@ -21,8 +21,8 @@ export function prepareSetAcl(context: PrepContext, request: Submission, change:
 
   const version = nextVersion(current);
   context.changes.begin(node);
-  // DIFFERS: the new ACL counts for the next request. ZooKeeper 3.9 may still check it against the old ACL
-  // until this one is applied.
+  // DIFFERS: the new ACL applies to the very next request. ZooKeeper 3.9 may check requests against the old
+  // ACL until this transaction is applied.
   node.acl = acl;
   node.setInt(StatOffset.aversion, version);
   context.changes.update(node);

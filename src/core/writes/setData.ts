@@ -17,7 +17,7 @@ export function prepareSetData(
   if (request.sessionError !== 0) return request.sessionError as ErrorCode;
   if (change.path === null || change.path === "") return ErrorCode.BADARGUMENTS;
   const node = context.changes.find(change.path);
-  // The path of an existing znode is valid, so the path is only checked if there is none.
+  // An existing znode always has a valid path, so validate the path only if the znode is not found.
   if (node === null) return validatePath(change.path) ? ErrorCode.NONODE : ErrorCode.BADARGUMENTS;
   if (!context.access.allows(node.acl, Perms.WRITE, request.authIds)) return ErrorCode.NOAUTH;
   const growth = (change.data?.length ?? 0) - node.dataLength;
@@ -33,7 +33,7 @@ export function prepareSetData(
   node.setLong(StatOffset.mtime, request.time);
   node.setLong(StatOffset.mzxid, request.zxid);
   context.changes.update(node);
-  // The transaction reuses the record of the request. The new version replaces the expected one.
+  // Reuse the request record for the transaction, replacing the expected version with the new version.
   change.version = version;
   const { slot, hash, content, digest } = node;
   return { type: OpCode.setData, record: change, slot, hash, content, digest };

@@ -4,11 +4,11 @@ import { copyStat, StatBlock, statStride } from "../znode/statLayout.ts";
 const statsInBlockBits = 10;
 const statMask = (1 << statsInBlockBits) - 1;
 
-/** Value for "no cell". */
+/** Sentinel for "no slot allocated". */
 export const noStatCell = -1;
 
 /**
- * Memory for many stats, because separate memory for each one would cost many times as much. Freed cells are
+ * A pool of stat slots. Allocating each stat separately would be many times more expensive. Freed slots are
  * reused.
  */
 export class StatCells {
@@ -16,7 +16,7 @@ export class StatCells {
   readonly #free: number[] = [];
   #used = 0;
 
-  /** Takes a cell and copies this stat into it. */
+  /** Allocates a slot and copies the given stat into it. */
   takeCopy(from: StatBlock, fromAt: number): number {
     const cell = this.#free.pop() ?? this.#takeNew();
     copyStat(from, fromAt, this.blockOf(cell), this.offsetOf(cell));
@@ -38,7 +38,7 @@ export class StatCells {
     return this.#blocks[cell >> statsInBlockBits];
   }
 
-  /** Frees the memory of the busiest time. All cells must have been given back. */
+  /** Releases the extra memory allocated at peak load. All slots must have been freed. */
   shrink(): void {
     assert(this.#free.length === this.#used, "a cell is in use though nothing is in flight");
     if (this.#blocks.length <= 1) return;
@@ -47,7 +47,7 @@ export class StatCells {
     this.#used = 0;
   }
 
-  /** Returns the offset in bytes of the stat in its block. */
+  /** Returns the byte offset of the stat within its block. */
   offsetOf(cell: number): number {
     return (cell & statMask) * statStride;
   }

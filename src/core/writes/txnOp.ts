@@ -7,22 +7,25 @@ import { LoggedTxn, readTxnOp, writeTxnOp, type TxnOp } from "../../../protocol/
 export { readTxnOp, writeTxnOp, type TxnOp };
 
 /**
- * An operation made by prep. It may carry the digests of its node and, for a create, those of the parent.
- * They are in the operation itself, because a separate object for each write would cost time.
+ * An operation produced by prep. It may carry the digests of its node and, for a create, of the parent. The
+ * digests are stored inline to avoid allocating a separate object for each write.
  */
 export type PreparedOp = TxnOp & Partial<KnownDigests> & { readonly parent?: KnownDigests };
 
-/** Returns what the operation knows about its node, or null. */
+/** Returns the precomputed values for the operation's node, or null if it has none. */
 export function knownOf(op: PreparedOp): KnownDigests | null {
   return op.slot === undefined ? null : (op as KnownDigests);
 }
 
-/** Makes an error transaction, for a refused write or for one operation of a refused multi. */
+/** Creates an error transaction for a rejected write or for one operation of a failed multi. */
 export function errorOp(err: number): TxnOp {
   return { type: OpCode.error, record: { err } };
 }
 
-/** A decoded transaction: header, operation and, if it was logged, the tree digest after it (unsigned). */
+/**
+ * A decoded transaction: the header, the operation, and the resulting tree digest (unsigned), if one was
+ * logged.
+ */
 export interface DecodedTxn {
   readonly header: TxnHeader;
   readonly op: TxnOp;
@@ -30,14 +33,14 @@ export interface DecodedTxn {
 }
 
 /**
- * Decodes header, record and the optional digest. Buffers are views of the reader's bytes. Throws JuteError.
+ * Decodes the header, record, and optional digest. Buffers are views of the reader's bytes. Throws JuteError.
  */
 export function readTxn(reader: JuteReader): DecodedTxn {
   const { header, op, digest } = LoggedTxn.read(reader);
   return { header, op, digest: digest === null ? null : BigInt.asUintN(64, digest.treeDigest) };
 }
 
-/** Returns the paths that an operation changes or checks, for the log. */
+/** Returns the paths that an operation modifies or checks, for example for logging. */
 export function txnPaths(op: TxnOp): readonly string[] {
   if (op.type === OpCode.multi) return op.record.flatMap(txnPaths);
   return op.record !== null && "path" in op.record && op.record.path !== null ? [op.record.path] : [];

@@ -4,7 +4,7 @@ import { copyStat } from "../znode/statLayout.ts";
 import type { PendingNode } from "./pendingNode.ts";
 import type { StatCells } from "./statCells.ts";
 
-/** The state of a node before a multi, which changes nodes in place. */
+/** A node's state before a multi. It must be saved because a multi modifies nodes in place. */
 interface Saved {
   readonly node: PendingNode;
   readonly isDeleted: boolean;
@@ -17,12 +17,15 @@ interface Saved {
   readonly cell: number;
 }
 
-/** Saves nodes with changes in flight before a multi changes them. Each node is saved once per multi. */
+/**
+ * Saves the state of nodes with in-flight changes before a multi modifies them. Each node is saved once per
+ * multi.
+ */
 export class UndoLog {
   readonly #cells: StatCells;
   readonly #saved: Saved[] = [];
   #isOpen = false;
-  /** Number of the present multi. */
+  /** Sequence number of the current multi. */
   #number = 0;
 
   constructor(cells: StatCells) {
@@ -37,8 +40,8 @@ export class UndoLog {
   }
 
   /**
-   * Saves a node that is about to change. A node without changes in flight is only a copy of the tree's state
-   * and is not saved.
+   * Saves a node that is about to change. A node with no in-flight changes is just a copy of the tree's state
+   * and does not need to be saved.
    */
   save(node: PendingNode): void {
     if (!this.#isOpen || node.multi === this.#number) return;

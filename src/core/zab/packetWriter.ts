@@ -2,7 +2,7 @@ import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { PacketType } from "../../../protocol/records/quorum.ts";
 import type { AuthId } from "../auth/authId.ts";
 
-/** Writes a QuorumPacket without identities, like most packets. Creates no object. */
+/** Writes a QuorumPacket without authinfo, which is the common case. Allocates no objects. */
 export function writePacket(
   out: JuteWriter,
   type: PacketType,
@@ -15,7 +15,7 @@ export function writePacket(
   out.writeInt(-1);
 }
 
-/** Writes a REQUEST with its LearnerRequest. Creates no object. */
+/** Writes a REQUEST packet containing a LearnerRequest. Allocates no objects. */
 export function writeRequest(
   out: JuteWriter,
   sessionId: bigint,

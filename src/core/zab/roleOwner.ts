@@ -6,90 +6,102 @@ import type { HistoryDone } from "../storage/diskHistories.ts";
 import type { ConnectedLearner } from "./leader/connectedLearner.ts";
 import type { DigestRecovery } from "./learner/digestRecovery.ts";
 
-/** A transaction from the leader, as it is logged: header, record and digest. */
+/** A transaction from the leader in its log format: header, record, and digest. */
 export interface Proposed {
   readonly zxid: bigint;
   readonly data: Uint8Array;
 }
 
-/** A role that has ended, and what it leaves to do. */
+/** Describes why a role ended and the cleanup that remains. */
 export interface RoleEnd {
-  /** Null if the role ended before it served clients. */
+  /** Null if the role ended before it started serving clients. */
   readonly server: ZooKeeperServer | null;
-  /** Logged transactions that are not applied yet. They are applied before the next election. */
+  /** Logged transactions that have not been applied yet. They are applied before the next election. */
   readonly uncommitted: readonly Proposed[];
   readonly reason: string;
-  /** Whether the tree in memory differs from the one on disk. */
+  /** Whether the in-memory tree differs from the state on disk. */
   readonly isDirty: boolean;
   /** Whether a leader has lost contact with its followers. */
   readonly hasLostQuorum?: boolean;
 }
 
-/** The member that leads or learns, as its role sees it. */
+/** Callbacks from a leader or learner role to the ensemble member that owns it. */
 export interface RoleOwner {
-  /** A configuration was proposed, or is the leader's. It is on disk when the call returns. */
+  /**
+   * Records a configuration that was proposed or received from the leader. It is persisted before the call
+   * returns.
+   */
   see(config: QuorumConfig): void;
   /**
-   * A configuration is in force, with the given leader, or the present one if that is null. Returns whether
-   * this server gets another role or leader, and has to leave.
+   * Activates a configuration with the given leader, or with the current leader if `designatedLeader` is
+   * null. Returns true if this server's role or leader changes, in which case the current role must end.
    */
   activate(config: QuorumConfig, designatedLeader: bigint | null, zxid: bigint): boolean;
-  /** The ensemble is established in an epoch that is on disk here. Returns the server for clients. */
+  /**
+   * Called when the quorum is established and the epoch is persisted locally. Returns the client-facing
+   * server.
+   */
   established(role: LeaderRole | LearnerRole, epoch: number): ZooKeeperServer;
-  /** A learner of this server serves clients. */
+  /** Called when one of this server's learners starts serving clients. */
   learnerServes(): void;
-  /** The role has ended by itself. The member looks for a leader again. */
+  /** Called when the role ends on its own. The member then returns to leader election. */
   roleOver(end: RoleEnd): void;
   report(level: "info" | "warn" | "error", message: string): void;
 }
 
 /**
- * The log, tree and epochs of a member, as a synchronisation changes them. One change is made at a time.
- * `done` is called in a later input, when its result is on disk.
+ * Operations that synchronization performs on a member's log, tree, and epochs. Only one operation runs at a
+ * time. `done` is called asynchronously, once the result is on disk.
  */
 export interface SyncHistory {
   writeEpoch(which: EpochKind, epoch: number, done: () => void): void;
   /**
-   * Truncates log, snapshots and tree after `zxid`. A later snapshot would bring back transactions that were
-   * never committed (ZOOKEEPER-4837). `isCut` is false if the files do not reach back to it.
+   * Truncates the log, snapshots, and tree after `zxid`. A later snapshot would otherwise restore
+   * transactions that were never committed (ZOOKEEPER-4837). `isCut` is false if the files do not reach back
+   * to `zxid`.
    */
   truncate(zxid: bigint, done: (isCut: boolean) => void): void;
   /**
-   * Replaces the tree by the snapshot that follows on the leader's connection. That snapshot is fuzzy, and is
+   * Replaces the tree with the snapshot that follows on the leader connection. The snapshot is fuzzy and is
    * not written to disk yet.
    */
   receiveSnapshot(zxid: bigint, done: () => void): void;
   /**
-   * Applies what was committed while the snapshot was sent, which makes the tree exact. Then saves it as
-   * snapshot `zxid`, that of the last of them, and deletes everything later in log and snapshots.
+   * Applies the transactions committed during the snapshot transfer, which makes the tree consistent. Then
+   * saves the tree as snapshot `zxid`, the zxid of the last of those transactions, and deletes all later log
+   * entries and snapshots.
    */
   saveSnapshot(zxid: bigint, committed: readonly Proposed[], done: () => void): void;
-  /** Appends committed transactions to the log, and applies them when they are on disk. */
+  /** Appends committed transactions to the log and applies them once they are on disk. */
   logAndApply(committed: readonly Proposed[], done: () => void): void;
 }
 
-/** The history of a server that learns, from its synchronisation to the end of its role. */
+/** A learner's history, from synchronization until the role ends. */
 export interface LearnerHistory extends SyncHistory {
   append(proposed: Proposed): void;
-  /** The server for clients has applied the transaction. */
+  /** Called after the client-facing server has applied the transaction. */
   committed(proposed: Proposed): void;
-  /** The tree differs from those of the others. It serves nobody until a leader has sent a snapshot. */
+  /**
+   * Whether the tree has diverged from the other members. If so, this server does not serve clients until it
+   * receives a snapshot from a leader.
+   */
   needsSnapshot: boolean;
   readonly digestRecovery: DigestRecovery;
 }
 
-/** The history that a server brings its learners up to date from. */
+/** The history that a server uses to sync its learners. */
 export interface SourceHistory {
   /**
-   * Reads transactions from the logs on disk: from the last one that is not above `zxid` up to `untilZxid`.
-   * The result is null if the logs do not reach back that far or are too large. It is also null if the
-   * transactions are longer than `bytesMax`.
+   * Reads transactions from the on-disk logs, from the last one at or below `zxid` up to `untilZxid`. The
+   * result is null if the logs do not reach back that far, the logs are too large, or the transactions exceed
+   * `bytesMax`.
    */
   readHistory(zxid: bigint, untilZxid: bigint, bytesMax: number, done: HistoryDone): void;
   /**
-   * Writes out `learner.out`, then `pieces`, or a snapshot of the present state with its signature if that is
-   * null. The next piece is made when the connection has taken the last one, which `taken` reports. Packets
-   * that are added to `learner.out` meanwhile wait for `done`.
+   * Flushes `learner.out`, then sends `pieces`. If `pieces` is null, sends a snapshot of the current state
+   * followed by its signature. Each chunk is generated only after the connection has accepted the previous
+   * one, which `taken` reports. Packets added to `learner.out` during the transfer are held until `done` is
+   * called.
    */
   stream(
     learner: ConnectedLearner,
@@ -99,13 +111,16 @@ export interface SourceHistory {
   ): void;
 }
 
-/** The history of a server that leads. */
+/** A leader's history. */
 export interface LeaderHistory extends SourceHistory {
   writeEpoch(which: EpochKind, epoch: number, done: () => void): void;
-  /** From now on, the other members are compared with this tree. */
+  /** Called when this server starts leading. Its tree becomes the reference for the other members. */
   leads(): void;
-  /** A proposal of this server is on its way to the log. */
+  /** Called when one of this server's proposals is being logged. */
   proposed(zxid: bigint): void;
-  /** A proposal of this server is committed, and applied in the same input. */
+  /**
+   * Called when one of this server's proposals is committed. It is applied while handling the same input
+   * event.
+   */
   decided(zxid: bigint): void;
 }

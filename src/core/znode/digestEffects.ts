@@ -2,16 +2,16 @@ import { crcEffects } from "../../../protocol/checksums.ts";
 import { statBytes, StatOffset } from "./statLayout.ts";
 
 /**
- * By how much a znode's digest changes with a field of its stat or with its `contentDigest`. A CRC-32 is
- * linear: the difference between the checksums of two texts of equal length only depends on the difference
- * between the texts. So a known digest can be updated in a quarter of the time of computing it again.
+ * Computes how a znode's digest changes when a stat field or its `contentDigest` changes. CRC-32 is linear:
+ * for two inputs of equal length, the difference between their checksums depends only on the difference
+ * between the inputs. Updating a known digest this way takes a quarter of the time of recomputing it.
  */
 
 const byteValues = 256;
 const bytesOfWord = 4;
 const wordEntries = bytesOfWord * byteValues;
 
-/** In the digest, pzxid comes before the times. */
+/** Returns a stat word's position in the digest input, where pzxid precedes the timestamps. */
 function placeInDigest(word: number): number {
   if (word >= StatOffset.pzxid / 4) return word - (StatOffset.pzxid - StatOffset.ctime) / 4;
   return word < StatOffset.ctime / 4 ? word : word + 2;
@@ -25,15 +25,15 @@ function makeTable(): Int32Array {
     for (let byte = 0; byte < bytesOfWord; byte++)
       made.set(effects[behind + byte], word * wordEntries + byte * byteValues);
   }
-  // The state of a CRC begins with its lowest byte, but a field in the stat ends with it.
+  // The CRC state is processed lowest byte first, whereas stat fields are big-endian.
   for (let byte = 0; byte < bytesOfWord; byte++)
     made.set(effects[statBytes - 1 - byte], statBytes * byteValues + byte * byteValues);
   return made;
 }
 
 /**
- * For each word of the stat, and then for the content: the effects of its lowest byte, of the next one, and
- * so on.
+ * Lookup table with one section for each word of the stat, followed by one for the content. Each section
+ * holds the effects of the word's bytes, starting with the lowest byte.
  */
 const table = makeTable();
 
@@ -47,14 +47,14 @@ function effectAt(first: number, difference: number): number {
 }
 
 /**
- * Returns the value to XOR to the digest when four bytes of the stat change. `offset` is one of StatOffset,
- * and `difference` is the old value XOR the new one.
+ * Returns the value to XOR into the digest when four bytes of the stat change. `offset` is a StatOffset
+ * value, and `difference` is the XOR of the old and new values.
  */
 export function effectOfField(offset: number, difference: number): number {
   return difference === 0 ? 0 : effectAt(offset * byteValues, difference);
 }
 
-/** Does the same for a change of `contentDigest`. */
+/** Like `effectOfField`, but for a change to `contentDigest`. */
 export function effectOfContent(difference: number): number {
   return effectAt(statBytes * byteValues, difference);
 }

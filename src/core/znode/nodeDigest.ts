@@ -3,9 +3,9 @@ import { longCell, longHalves, lowerHalf, upperHalf } from "../../../protocol/lo
 import { statBytes, StatBlock, StatOffset } from "./statLayout.ts";
 
 /**
- * Returns the digest of one znode: the CRC-32 of its path, data and 60 bytes of stat, as signed 32 bits. It
- * is 0 below /zookeeper/, where each server writes for itself. The root has the path ""
- * (DigestCalculator.calculateDigest; spec/disk.md#tree-digest).
+ * Returns the digest of a znode: the CRC-32 of its path, data and 60-byte stat, as a signed 32-bit integer.
+ * The digest is 0 for znodes under /zookeeper/, which each server writes locally. The root is hashed with the
+ * path "" (DigestCalculator.calculateDigest; spec/disk.md#tree-digest).
  */
 export function nodeDigest(path: string, data: Uint8Array | null, stat: Uint8Array, statAt: number): number {
   if (isUncounted(path)) return 0;
@@ -18,29 +18,29 @@ const oneStat = new StatBlock(1);
 const uncounted = "/zookeeper/";
 
 /**
- * Whether the path is below /zookeeper/, where each server writes for itself. Only the first `length` units
- * are checked.
+ * Returns true if the path is under /zookeeper/, which each server writes locally. Only the first `length`
+ * code units of the path are considered.
  */
 export function isUncounted(path: string, length = path.length): boolean {
   return length >= uncounted.length && path.startsWith(uncounted);
 }
 
-/** Returns the CRC-32 of the path, with which the digest begins. */
+/** Returns the CRC-32 of the path, which is the first stage of the digest. */
 export function pathDigest(path: string): number {
   return path === "/" ? 0 : signedCrc32OfText(path);
 }
 
 /**
- * Returns the digest of path and data. It stays the same when only the stat changes. `ofPath` is the
- * `pathDigest`, if known.
+ * Returns the digest of the path and data, which is unaffected by stat changes. Pass the `pathDigest` as
+ * `ofPath` if it is already known.
  */
 export function contentDigest(path: string, data: Uint8Array | null, ofPath = pathDigest(path)): number {
   return data === null ? ofPath : signedCrc32(data, 0, data.length, ofPath);
 }
 
 /**
- * Adds the stat to a `contentDigest`: czxid mzxid pzxid ctime mtime version cversion aversion ephemeralOwner.
- * Here pzxid comes before the times.
+ * Extends a `contentDigest` with the stat fields, in this order: czxid mzxid pzxid ctime mtime version
+ * cversion aversion ephemeralOwner. Unlike in the stored layout, pzxid precedes the timestamps.
  */
 export function statDigest(content: number, { words }: StatBlock, at: number): number {
   const first = at >> 2;
@@ -53,8 +53,8 @@ const ctimeWord = StatOffset.ctime / 4;
 const pzxidWord = StatOffset.pzxid / 4;
 
 /**
- * A 64-bit wrapping sum of digests, which changes with every write. It is kept in two halves of 32 bits. They
- * are signed, because V8 allocates an object for each number from 2 ** 31 on.
+ * A wrapping 64-bit sum of digests, updated on every write. The sum is stored as two signed 32-bit halves
+ * because V8 heap-allocates numbers of 2 ** 31 and above.
  */
 export class DigestSum {
   #high = 0;
@@ -73,7 +73,7 @@ export class DigestSum {
     this.replace(digest, 0);
   }
 
-  /** Does the same as `subtract` and `add` in one step. */
+  /** Combines `subtract` and `add` in a single step. */
   replace(before: number, after: number): void {
     const low = (this.#low >>> 0) + (after >>> 0) - (before >>> 0);
     this.#low = low | 0;
@@ -86,13 +86,13 @@ export class DigestSum {
     this.#low = other.#low;
   }
 
-  /** Sets the sum to the lowest 64 bits of the value. */
+  /** Sets the sum to the low 64 bits of `value`. */
   set(value: bigint): void {
     this.#high = Number(BigInt.asIntN(32, value >> 32n));
     this.#low = Number(BigInt.asIntN(32, value));
   }
 
-  /** Whether the sum equals this value, signed or unsigned. Allocates no bigint. */
+  /** Returns true if the sum equals `value`, which may be signed or unsigned. Does not allocate a bigint. */
   is(value: bigint): boolean {
     longCell[0] = value;
     return this.#high === longHalves[upperHalf] && this.#low === longHalves[lowerHalf];
@@ -106,7 +106,7 @@ export class DigestSum {
     return this.#low;
   }
 
-  /** Returns the sum as unsigned 64 bits. */
+  /** Returns the sum as an unsigned 64-bit integer. */
   toBigInt(): bigint {
     return (BigInt(this.#high >>> 0) << 32n) | BigInt(this.#low >>> 0);
   }

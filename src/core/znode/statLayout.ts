@@ -3,8 +3,9 @@ import type { WordMemory } from "../../../protocol/bytes.ts";
 import { assert } from "../assert.ts";
 
 /**
- * Length of a znode's persisted stat. It is big-endian, in the order of StatPersisted, as in snapshots. The
- * tree keeps it in this form, so snapshots, digests and replies copy bytes and build no 64-bit values.
+ * Size of a znode's persisted stat. The layout is the same as in snapshots: big-endian, in StatPersisted
+ * field order. The tree stores stats in this format so that snapshots, digests and replies can copy bytes
+ * without constructing 64-bit values.
  */
 export const statBytes = 60;
 
@@ -20,13 +21,15 @@ export const StatOffset = {
   pzxid: 52,
 } as const;
 
-/** Distance between two stats in a block. */
+/** Number of bytes from the start of one stat in a block to the start of the next. */
 export const statStride = 64;
 
-/** Memory for many stats. */
+/** Contiguous storage for multiple stats. */
 export class StatBlock implements WordMemory {
   readonly bytes: Uint8Array;
-  /** The same memory as words, in the machine's byte order. Stats are copied four bytes at a time. */
+  /**
+   * A view of the same memory as 32-bit words in native byte order, used to copy stats four bytes at a time.
+   */
   readonly words: Int32Array;
   readonly #view: DataView;
 
@@ -70,7 +73,7 @@ export class StatBlock implements WordMemory {
   }
 }
 
-/** Copies one stat. Both offsets are in bytes and multiples of four. */
+/** Copies one stat. Both offsets are in bytes and must be multiples of four. */
 export function copyStat(from: StatBlock, fromAt: number, to: StatBlock, toAt: number): void {
   assert(((fromAt | toAt) & 3) === 0, "a stat does not begin at a whole word");
   const source = from.words;
@@ -80,10 +83,16 @@ export function copyStat(from: StatBlock, fromAt: number, to: StatBlock, toAt: n
   for (let i = 0; i < statBytes >> 2; i++) target[write + i] = source[read + i];
 }
 
-/** Length of a Stat on the wire. There pzxid comes last, after two numbers that are not stored. */
+/**
+ * Size of a Stat on the wire. The wire format inserts two fields that are not stored (dataLength and
+ * numChildren) before pzxid, which comes last.
+ */
 export const wireStatBytes = statBytes + 8;
 
-/** Writes a Stat for a client to `target` at `to`. A loop over the fields would take twice as long. */
+/**
+ * Writes a Stat in wire format to `target` at offset `to`. The copy is unrolled because a loop over the
+ * fields takes twice as long.
+ */
 export function putWireStat(
   stats: StatBlock,
   at: number,
@@ -101,7 +110,7 @@ export function putWireStat(
   target.setInt32(to + 24, stats.int(at + 24));
   target.setInt32(to + 28, stats.int(at + 28));
   target.setInt32(to + 32, stats.int(at + StatOffset.version));
-  // The stored cversion counts created children. Clients see the number of created and deleted ones.
+  // The stored cversion counts only child creations. Clients see the total of creations and deletions.
   target.setInt32(to + 36, (stats.int(at + StatOffset.cversion) * 2 - childCount) | 0);
   target.setInt32(to + 40, stats.int(at + StatOffset.aversion));
   target.setInt32(to + 44, stats.int(at + StatOffset.ephemeralOwner));

@@ -1,26 +1,31 @@
-/** What koffi offers, as far as it is used. Its functions return what the C functions do. */
+/** The subset of the koffi API used here. Bound functions return the result of the C function. */
 export interface Koffi {
   load(path: string | null): { func(definition: string): (...words: readonly unknown[]) => unknown };
   struct(name: string, members: Readonly<Record<string, string>>): unknown;
 }
 
-/** By whose name this process accepts or begins logins, and the files that prove it. */
+/**
+ * The principal that this process uses to accept or initiate authentication, and the location of its
+ * credentials.
+ */
 export interface GssIdentity {
   readonly use: "accept" | "initiate";
-  /** A principal, or null for that of the ticket cache. */
+  /** The principal, or null to use the ticket cache's default principal. */
   readonly principal: string | null;
-  /** Null for the default of krb5.conf, or if there is only a ticket cache. */
+  /** Keytab path. Null to use the krb5.conf default, or if only a ticket cache is used. */
   readonly keyTab: string | null;
-  /** Where the tickets of an initiator are. An acceptor has none. */
+  /** The initiator's ticket cache. Acceptors do not have a ticket cache. */
   readonly ticketCache: string | null;
-  /** True for a client of ZooKeeper. */
+  /** True for a ZooKeeper client. */
   readonly isClient?: boolean;
 }
 
-/** The other end: its principal as it is written, or a service on a host, whose realm krb5.conf tells. */
+/**
+ * The peer: either a literal principal name, or a host-based service whose realm is resolved from krb5.conf.
+ */
 export type GssTarget = string | { readonly service: string; readonly host: string };
 
-/** A call, with the number of the login that it belongs to. */
+/** A GSSAPI call. `login` identifies the authentication exchange that the call belongs to. */
 export type GssRequest =
   | { readonly call: "defaultRealm" }
   | { readonly call: "acquire" | "forget"; readonly identity: GssIdentity }
@@ -40,17 +45,20 @@ export type GssRequest =
   | { readonly call: "wrap" | "unwrap"; readonly login: number; readonly bytes: Uint8Array }
   | { readonly call: "release"; readonly login: number };
 
-/** What a call returns. */
+/** The result of a GSSAPI call. */
 export interface GssReply {
-  /** A token for the other end, or the bytes that were signed. */
+  /** A token to send to the peer, or the unwrapped payload of a signed message. */
   readonly bytes: Uint8Array;
-  /** The other end, once it is known; the default realm; or the full name of an identity. */
+  /**
+   * Depending on the call: the peer's name once it is known, the default realm, or the identity's full
+   * principal name.
+   */
   readonly name: string | null;
-  /** How long the tickets of an identity are still valid, in seconds. */
+  /** Remaining lifetime of the identity's tickets, in seconds. */
   readonly secondsLeft: number;
 }
 
-/** A pointer's place in C, which a call fills in. */
+/** A C out-parameter, filled in by the call. */
 type Slot = [unknown];
 interface GssBuffer {
   length: number;
@@ -59,26 +67,31 @@ interface GssBuffer {
 type GssCall = (...words: readonly unknown[]) => number;
 
 /**
- * The system's GSSAPI library, called by koffi. All calls wait until they are done, so they belong into a
- * worker.
+ * Bindings to the system GSSAPI library through koffi. All calls block, so they must run in a worker thread.
  *
- * The text of this class becomes part of the worker's program (`gssThread.ts`), so it uses nothing of its
- * module.
+ * The source of this class is embedded in the worker script (`gssThread.ts`), so the class must not reference
+ * anything else in this module.
  */
 export class GssLibrary {
   readonly #koffi: Koffi;
   readonly #calls: ReadonlyMap<string, GssCall>;
-  /** koffi's own ways cost memory outside the heap: a view until it is collected, `decode` for ever. */
+  /**
+   * memcpy. The koffi alternatives retain off-heap memory: a view until it is garbage collected, and `decode`
+   * permanently.
+   */
   readonly #copy: (...words: readonly unknown[]) => unknown;
   readonly #contexts = new Map<number, Slot>();
-  /** By their JSON. The library itself reads the key tab of an acceptor at each login. */
+  /**
+   * Credential handles, keyed by the identity's JSON. The library rereads an acceptor's keytab on each
+   * authentication.
+   */
   readonly #identities = new Map<string, Slot>();
 
-  /** @param environment Variables for the library (`kerberosEnvironment`). */
+  /** @param environment Environment variables for the library (`kerberosEnvironment`). */
   constructor(koffi: Koffi, path: string, environment: Readonly<Record<string, string>>) {
     this.#koffi = koffi;
     const library = koffi.load(path);
-    // A worker's process.env is a copy, which the library does not see.
+    // A worker's process.env is a copy that native code cannot see.
     const set = koffi.load(null).func("int setenv(const char *name, const char *value, int replaces)");
     for (const [name, value] of Object.entries(environment)) set(name, value, 1);
     this.#copy = koffi.load(null).func("void memcpy(uint8_t *to, const void *from, size_t count)");
@@ -122,7 +135,7 @@ export class GssLibrary {
     this.#calls = new Map(Object.entries(definitions).map(([name, definition]) => [name, call(definition)]));
   }
 
-  /** Makes a call. Throws an Error with the library's own words if it fails. */
+  /** Executes a call. On failure, throws an Error with the library's message. */
   run(request: GssRequest): GssReply {
     const nothing = { bytes: new Uint8Array(0), name: null, secondsLeft: 0 };
     switch (request.call) {
@@ -150,7 +163,7 @@ export class GssLibrary {
     }
   }
 
-  /** The realm of principals that name none; empty if krb5.conf has no default. */
+  /** Returns the realm for unqualified principals, or an empty string if krb5.conf has no default realm. */
   #defaultRealm(): string {
     try {
       const name = this.#name("any");
@@ -164,8 +177,8 @@ export class GssLibrary {
   }
 
   /**
-   * Finds the keys or tickets of an identity. The library gets and renews the tickets of a key tab, which it
-   * reads for that.
+   * Acquires the credentials (keys or tickets) for an identity. With a keytab, the library reads the file to
+   * obtain and renew tickets automatically.
    */
   #acquire(identity: GssIdentity): { name: string; secondsLeft: number } {
     const { principal, keyTab, ticketCache, use } = identity;
@@ -201,14 +214,14 @@ export class GssLibrary {
     return { name: this.#textOf(own), secondsLeft: Number(left[0]) };
   }
 
-  /** Throws the tickets of an identity away. The key tab gets new ones when they are needed. */
+  /** Discards an identity's tickets. New tickets are obtained from the keytab on demand. */
   #forget(identity: GssIdentity): void {
     const key = JSON.stringify(identity);
     const found = this.#identities.get(key);
     if (found === undefined || identity.ticketCache === null) return;
     this.#identities.delete(key);
     this.#call("releaseIdentity", [0], found);
-    // The GSSAPI has no call for this.
+    // GSSAPI has no call to destroy a ticket cache.
     const library = this.#koffi.load("libkrb5.so.3");
     const [context, cache]: [Slot, Slot] = [[null], [null]];
     library.func("int krb5_init_context(_Out_ void **context)")(context);
@@ -221,7 +234,7 @@ export class GssLibrary {
     library.func("void krb5_free_context(void *context)")(context[0]);
   }
 
-  /** Takes a token of who logs in. */
+  /** Processes a token from the initiator. */
   #accept(id: number, identity: GssIdentity, token: Uint8Array): { bytes: Uint8Array; name: string | null } {
     const context = this.#context(id);
     const [minor, peer, answer]: [Slot, Slot, GssBuffer] = [[0], [null], { length: 0, value: null }];
@@ -244,7 +257,7 @@ export class GssLibrary {
     return { bytes, name: (major & 1) === 1 ? null : this.#textOf(peer) };
   }
 
-  /** Begins or continues a login at the principal `target`, with the other end's token. */
+  /** Starts or continues authenticating to the `target` principal, using the peer's latest token. */
   #initiate(
     id: number,
     identity: GssIdentity,
@@ -252,7 +265,7 @@ export class GssLibrary {
     token: Uint8Array,
   ): { bytes: Uint8Array; name: string | null } {
     const context = this.#context(id);
-    // Renews tickets that are about to end, and reads the key tab for it.
+    // Rereads the keytab to renew tickets that are about to expire.
     if (context[0] === null) this.#acquire(identity);
     const name = this.#name(target);
     const [minor, answer]: [Slot, GssBuffer] = [[0], { length: 0, value: null }];
@@ -263,7 +276,7 @@ export class GssLibrary {
       context,
       name[0],
       this.#mech(),
-      // Mutual proof, and tokens whose order counts.
+      // GSS_C_MUTUAL_FLAG | GSS_C_SEQUENCE_FLAG: mutual authentication and token sequence checking.
       2 | 8,
       0,
       null,
@@ -279,7 +292,7 @@ export class GssLibrary {
     return { bytes, name: (major & 1) === 1 ? null : typeof target === "string" ? target : target.host };
   }
 
-  /** Signs bytes for the other end. */
+  /** Signs a message for the peer. */
   #wrap(id: number, bytes: Uint8Array): Uint8Array {
     const [minor, wrapped]: [Slot, GssBuffer] = [[0], { length: 0, value: null }];
     this.#check(
@@ -298,7 +311,7 @@ export class GssLibrary {
     return this.#take(bytes);
   }
 
-  /** Forgets a login. */
+  /** Deletes the security context of an authentication exchange. */
   #release(id: number): void {
     const context = this.#contexts.get(id);
     this.#contexts.delete(id);
@@ -324,8 +337,8 @@ export class GssLibrary {
   }
 
   /**
-   * A principal as it is written, without a look at the DNS (GSS_KRB5_NT_PRINCIPAL_NAME), or a service
-   * (GSS_C_NT_HOSTBASED_SERVICE).
+   * Imports either a literal principal name without a DNS lookup (GSS_KRB5_NT_PRINCIPAL_NAME) or a host-based
+   * service name (GSS_C_NT_HOSTBASED_SERVICE).
    */
   #name(who: GssTarget): Slot {
     const [minor, name]: [Slot, Slot] = [[0], [null]];
@@ -336,7 +349,7 @@ export class GssLibrary {
     return name;
   }
 
-  /** Returns a name as text and releases it. */
+  /** Converts a GSSAPI name to a string and releases the name. */
   #textOf(name: Slot): string {
     const text: GssBuffer = { length: 0, value: null };
     const minor: Slot = [0];
@@ -345,7 +358,7 @@ export class GssLibrary {
     return Buffer.from(this.#take(text)).toString("utf8");
   }
 
-  /** Kerberos 5. */
+  /** Returns the OID of the Kerberos 5 mechanism. */
   #mech(): unknown {
     return this.#oid("2a864886f712010202");
   }
@@ -359,7 +372,7 @@ export class GssLibrary {
     return { length: bytes.length, value: bytes.length === 0 ? null : bytes };
   }
 
-  /** Copies what the library has allocated, and frees it. */
+  /** Copies a buffer allocated by the library and frees the original. */
   #take(buffer: GssBuffer): Uint8Array {
     const bytes = new Uint8Array(Number(buffer.length));
     if (bytes.length > 0) this.#copy(bytes, buffer.value, bytes.length);
@@ -367,7 +380,10 @@ export class GssLibrary {
     return bytes;
   }
 
-  /** Throws the library's words about a failed call. The upper half of `major` has errors. */
+  /**
+   * Throws an Error with the library's message if a call failed. The upper 16 bits of `major` hold the error
+   * code.
+   */
   #check(major: number, [minor]: Slot): void {
     if (major >>> 16 === 0) return;
     const texts = [this.#status(major, 1), Number(minor) === 0 ? "" : this.#status(Number(minor), 2)];

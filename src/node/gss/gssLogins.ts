@@ -22,17 +22,20 @@ const install = {
   ],
 };
 
-/** Says what is missing for any call, and how to install it. `reason` has the words of the system, if any. */
+/**
+ * Returns a message that names the missing Kerberos dependency and explains how to install it. `reason` is
+ * the underlying system error, if any.
+ */
 export function installWords(missing: keyof typeof install, reason: string): Words {
   const [needs, advice] = install[missing];
   return [needs, reason === "" ? advice : `${advice}: ${reason}`];
 }
 
-/** One side of logins by Kerberos: those that this server checks, or those that it begins. */
+/** Kerberos authentication in one direction, with this server as either the acceptor or the initiator. */
 export class GssLogins {
-  /** Full name of this server. */
+  /** This server's fully qualified principal name. */
   readonly principal: string;
-  /** Realm of names that have none; empty if krb5.conf has no default. */
+  /** Realm for unqualified principals. Empty if krb5.conf has no default realm. */
   readonly defaultRealm: string;
   readonly #identity: GssIdentity;
   readonly #thread: GssThread;
@@ -47,10 +50,10 @@ export class GssLogins {
   }
 
   /**
-   * Finds library, keys and tickets. Asks no KDC, which may be down while a server starts. Rejects with
-   * ZabraError if something is missing.
+   * Loads the library and locates the keys or tickets. Does not contact the KDC, which may be down during
+   * server startup. Rejects with ZabraError if anything is missing.
    *
-   * @param environment Variables for the library (`kerberosEnvironment`).
+   * @param environment Environment variables for the library (`kerberosEnvironment`).
    */
   static async open(
     use: GssIdentity["use"],
@@ -65,7 +68,7 @@ export class GssLogins {
       use,
       principal,
       keyTab: usesKeyTab ? (keyTab ?? systemKeyTab) : null,
-      // Tickets that a key tab has brought belong to this server alone.
+      // Tickets obtained from a keytab go into a cache that is private to this server.
       ticketCache: usesKeyTab ? `MEMORY:${randomUUID()}` : login.ticketCache,
     };
     try {
@@ -78,20 +81,21 @@ export class GssLogins {
     }
   }
 
-  /** Begins a login. `target` is the principal at which this server logs in. */
+  /** Starts an authentication exchange. `target` is the principal that this server authenticates to. */
   begin(target = ""): GssLogin {
     return new GssLogin(this.#thread, ++this.#lastNumber, this.#identity, target);
   }
 
-  /** Looks at the tickets, and resolves with the seconds for which they are valid, or with a reason. */
+  /** Resolves with the remaining ticket lifetime in seconds, or with an error message if the check fails. */
   async secondsLeft(): Promise<number | string> {
     const outcome = await this.#thread.ask({ call: "acquire", identity: this.#identity });
     return outcome.ok ? outcome.reply.secondsLeft : outcome.reason;
   }
 
   /**
-   * Another server has refused a ticket, so its key may have changed. New tickets are got, at most once in
-   * `pauseMs`. Those of a ticket cache belong to an administrator and stay.
+   * Discards the cached tickets so that new ones are obtained, at most once per `pauseMs`. Called when
+   * another server rejects a ticket, because that server's key may have changed. Tickets in an external
+   * ticket cache are managed by an administrator and are left untouched.
    */
   forgetTickets(pauseMs: number): void {
     const nowMs = steadyMs();
@@ -105,7 +109,7 @@ export class GssLogins {
   }
 }
 
-/** The calls of one login. `end` must follow the last one. */
+/** A single authentication exchange. Call `end` after the last step. */
 export class GssLogin {
   readonly #thread: GssThread;
   readonly #number: number;
@@ -120,7 +124,7 @@ export class GssLogin {
     this.#target = target;
   }
 
-  /** Makes a call and copies the bytes of the step at once. `done` is called in a later turn. */
+  /** Queues a call. The step's bytes are copied immediately, and `done` is called asynchronously. */
   step({ call, bytes: view }: GssStep, done: (result: GssResult) => void): void {
     const common = { login: this.#number, bytes: view.slice() };
     const identity = this.#identity;

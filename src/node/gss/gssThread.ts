@@ -5,14 +5,15 @@ import { setImmediate } from "../realTime.ts";
 import { GssLibrary, type GssReply, type GssRequest, type Koffi } from "./gssLibrary.ts";
 
 /**
- * Most calls that may wait. Each belongs to a connection, whose client is asked to try another server then.
+ * Maximum number of queued GSSAPI calls. Each call belongs to a connection. Beyond this limit, the client is
+ * directed to try another server.
  */
 export const waitingCallsMax = 20_000;
 
-/** Names of MIT Kerberos's library. */
+/** File names of the MIT Kerberos library. */
 const libraryNames = ["libgssapi_krb5.so.2", "libgssapi_krb5.so"];
 
-/** What became of a call. `missing` names what has to be installed. */
+/** The outcome of a call. `missing` identifies a dependency that must be installed. */
 export type GssOutcome =
   | { readonly ok: true; readonly reply: GssReply }
   | { readonly ok: false; readonly reason: string; readonly missing?: "koffi" | "library" | "linux" };
@@ -24,8 +25,8 @@ interface Job {
 }
 
 /**
- * A thread that makes calls of the GSSAPI one after the other. A call that asks a KDC may take half a
- * minute. In Node's own threads, it would hold up the log.
+ * A worker thread that runs GSSAPI calls sequentially. A call that contacts the KDC can block for half a
+ * minute, which would stall transaction log I/O if it ran in Node's thread pool.
  */
 export class GssThread {
   readonly #jobs = new Fifo<Job>();
@@ -35,15 +36,17 @@ export class GssThread {
   #isBusy = false;
   readonly #environment: Readonly<Record<string, string>>;
 
-  /** @param environment Variables for the library (`kerberosEnvironment`). */
+  /** @param environment Environment variables for the library (`kerberosEnvironment`). */
   constructor(environment: Readonly<Record<string, string>>) {
     this.#environment = environment;
   }
 
-  /** Makes a call when the earlier ones are done. It fails if nobody wants it by then. */
+  /**
+   * Queues a call behind all earlier calls. The call fails if `isWanted` returns false when it is dequeued.
+   */
   run(request: GssRequest, done: (outcome: GssOutcome) => void, isWanted: () => boolean = () => true): void {
     if (this.#isClosed) return;
-    // Each login ends with a release, without which the library would keep it for ever.
+    // Never reject a release. Every exchange ends with one, and the library would otherwise leak the context.
     if (this.#jobs.length >= waitingCallsMax && request.call !== "release") {
       return failLater(done, `${waitingCallsMax} logins wait already`);
     }
@@ -51,12 +54,12 @@ export class GssThread {
     this.#next();
   }
 
-  /** As `run`, for a caller that can wait. */
+  /** Promise-based version of `run`. */
   ask(request: GssRequest): Promise<GssOutcome> {
     return new Promise((resolve) => this.run(request, resolve));
   }
 
-  /** Ends the thread. Calls that are under way or wait have no result. */
+  /** Terminates the thread. In-flight and queued calls never complete. */
   close(): void {
     this.#isClosed = true;
     this.#worker?.unref();
@@ -67,7 +70,7 @@ export class GssThread {
     if (this.#current !== null || this.#isClosed) return;
     let job = this.#jobs.shift();
     for (; job !== null && !job.isWanted(); job = this.#jobs.shift())
-      // The server keeps a client's connection until it has the result.
+      // The server holds on to the client's connection until it receives a result.
       failLater(job.done, "the other end has left");
     if (job === null) return;
     this.#current = job;
@@ -81,7 +84,7 @@ export class GssThread {
     const program = `const __name = (named) => named; (${String(serveCalls)})(require, ${String(GssLibrary)})`;
     const worker = new Worker(program, {
       eval: true,
-      // The options of the process may name modules that a worker cannot load.
+      // The process's execArgv may reference modules that a worker cannot load.
       execArgv: [],
       workerData: {
         koffi: findKoffi(),
@@ -117,7 +120,7 @@ export class GssThread {
   }
 }
 
-/** Fails a call in a later turn: the caller may be in the middle of something. */
+/** Fails a call asynchronously to avoid reentering the caller. */
 function failLater(done: Job["done"], reason: string): void {
   setImmediate(() => done({ ok: false, reason }));
 }
@@ -131,8 +134,8 @@ function findKoffi(): string | null {
 }
 
 /**
- * Ends the process while a call is under way. Node would wait until the thread is done, and nothing
- * interrupts the library while it waits for a KDC.
+ * Forces the process to exit while a call is in flight. Node would otherwise wait for the thread, and the
+ * library cannot be interrupted while it waits for the KDC.
  */
 function endAtOnce(exitCode: number): void {
   const path = findKoffi();
@@ -144,8 +147,8 @@ function endAtOnce(exitCode: number): void {
 }
 
 /**
- * The worker's program. Its text and that of `Library` are all that the worker has, so that it needs no
- * file of its own in any form of the product.
+ * The worker's entry point. The worker receives only the source of this function and of `Library`, so no
+ * distribution format needs a separate worker file.
  */
 function serveCalls(load: NodeJS.Require, Library: typeof GssLibrary): void {
   const { parentPort, workerData }: typeof import("node:worker_threads") = load("node:worker_threads");
@@ -159,13 +162,13 @@ function serveCalls(load: NodeJS.Require, Library: typeof GssLibrary): void {
   const textOf = (error: unknown): string =>
     typeof error === "object" && error !== null && "message" in error ? String(error.message) : String(error);
   const open = (): GssOutcome | null => {
-    // macOS has Heimdal and Windows has SSPI. Neither has the MIT extensions that the library calls.
+    // macOS uses Heimdal and Windows uses SSPI. Neither provides the MIT extensions that the bindings call.
     if (found.platform !== "linux") return { ok: false, reason: "", missing: "linux" };
     let koffi: Koffi;
     try {
       koffi = load(found.koffi ?? "koffi");
     } catch (error) {
-      // Without a path, nothing is there, which needs no further words.
+      // If the path did not resolve, koffi is not installed, and the error adds no information.
       return { ok: false, reason: found.koffi === null ? "" : textOf(error), missing: "koffi" };
     }
     let reason = "";

@@ -1,29 +1,29 @@
 import type { Words } from "../../core/zabraError.ts";
 
-/** Whose keys a call has used. */
+/** The identity whose credentials a call used. */
 export interface KeyOwner {
-  /** Null for that of the ticket cache. */
+  /** Null for the ticket cache's default principal. */
   readonly principal: string | null;
-  /** Null for the key tab of the system, or if there is only a ticket cache. */
+  /** Null for the system keytab, or if only a ticket cache is used. */
   readonly keyTab: string | null;
-  /** True for a client, which has other ways out than a server. */
+  /** True for a client, which needs different advice than a server. */
   readonly isClient?: boolean;
 }
 
 const expired = /ticket expired|credentials?.* expired/i;
 const kdcAway = /cannot (contact|find) (any )?kdc/i;
 
-/** Tells whether words of the library mean that a ticket has ended. */
+/** Returns true if the library's error message indicates an expired ticket. */
 export function hasExpired(reason: string): boolean {
   return expired.test(reason);
 }
 
-/** Tells whether words of the library mean that no KDC answers. */
+/** Returns true if the library's error message indicates that no KDC is reachable. */
 export function isKdcAway(reason: string): boolean {
   return kdcAway.test(reason);
 }
 
-/** What to do about words of the library, which names causes alone. */
+/** Suggested fixes for the library's error messages, which state only the cause. */
 const advice: readonly (readonly [RegExp, (own: KeyOwner) => string])[] = [
   [/clock skew|ticket not yet valid/i, () => "set the clocks of both machines and of the KDC"],
   [
@@ -69,7 +69,10 @@ const advice: readonly (readonly [RegExp, (own: KeyOwner) => string])[] = [
   ],
 ];
 
-/** Takes the general part off the library's words, and says what to do. `own` is who made the call. */
+/**
+ * Strips the generic prefix from a library error message and adds a suggested fix. `own` is the identity that
+ * made the call.
+ */
 export function kerberosAdvice(reason: string, own: KeyOwner): Words {
   const cause = reason
     .replace(
@@ -94,7 +97,10 @@ function swapped(found: RegExpExecArray | null): readonly string[] | null {
   return found === null ? null : [found[0], found[2], found[1]];
 }
 
-/** How to write the present keys. No other server and no ticket loses its own by that. */
+/**
+ * Returns instructions for exporting the current keys to a keytab. With `-norandkey`, other servers' keytabs
+ * and existing tickets remain valid.
+ */
 function ktadd({ principal, keyTab }: KeyOwner): string {
   const file = keyTab ?? "/etc/krb5.keytab";
   return (

@@ -7,42 +7,45 @@ import type { Field } from "./json.ts";
 import type { Login } from "./login.ts";
 import type { RateLimits } from "./rateLimit.ts";
 
-/** A request for a command, after its method and its login have been checked. */
+/** A command request that has passed the HTTP method and authentication checks. */
 export interface CommandRequest extends HttpExchange {
   readonly source: OperationsSource;
   readonly limits: RateLimits;
   readonly caller: Caller;
-  /** Null if the command needs no login and the client has none that counts. */
+  /** Null if the command does not require authentication and the client has no valid credentials. */
   readonly login: Login | null;
 }
 
 /**
- * Fields of the answer, without `command`. A field `error` tells what is wrong with the request. The command
- * may set the status and headers before it returns. Null if it has sent the answer itself.
+ * The response fields, excluding `command`. An `error` field describes what is wrong with the request. A
+ * command may set the status and headers before returning. Null if the command has already sent the response.
  */
 export type Answer = Steps<Field> | null;
 
 interface NamedCommand {
-  /** The name that answers give, and then its aliases. */
+  /** The primary name, which appears in responses, followed by the aliases. */
   readonly names: readonly [string, ...string[]];
-  /** Missing if it takes GET. */
+  /** Omitted for GET commands. */
   readonly method?: "POST";
-  /** Whether it changes something without a login. Web pages of others must not send it. */
+  /**
+   * Whether the command changes state without requiring authentication. Cross-site requests for such commands
+   * must be rejected.
+   */
   readonly changes?: true;
 }
 
-/** A command that needs a server with a role. */
+/** A command that is available only while the server is serving requests. */
 export interface ServingCommand extends NamedCommand {
-  /** Whether the client must log in as somebody to whom the ACL of `/` grants everything. */
+  /** Whether the client must authenticate as an identity that has all permissions in the ACL of `/`. */
   readonly needsLogin?: true;
-  /** Whether it shows more after such a login. */
+  /** Whether the response includes more detail for a client that has all permissions on `/`. */
   readonly usesLogin?: true;
   whenServing(view: ServerView, request: CommandRequest): Answer | Promise<Answer>;
 }
 
-/** A command that also works during an election. */
+/** A command that is available even during an election. */
 export interface LastingCommand extends NamedCommand {
-  /** @param view Null while this server has no role. */
+  /** @param view Null while this server has no role, such as during an election. */
   always(view: ServerView | null, request: CommandRequest): Answer | Promise<Answer>;
 }
 

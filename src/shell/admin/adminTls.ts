@@ -5,18 +5,21 @@ import { StoreKeeper } from "../tls/certReload.ts";
 import { TlsAcceptor } from "../tls/tlsAcceptor.ts";
 import type { TlsLog } from "../tls/tlsServerOptions.ts";
 
-/** Most unfinished handshakes. The port has few connections. */
+/** Maximum number of pending TLS handshakes. This port handles few connections. */
 const handshakesMax = 50;
 
-/** HTTPS of the AdminServer, with the stores of the quorum ports (`ssl.quorum.*`), or of the metrics. */
+/**
+ * HTTPS support for the AdminServer, which uses the quorum key and trust stores (`ssl.quorum.*`), and for the
+ * metrics endpoint, which has its own stores.
+ */
 export class AdminTls {
   readonly #acceptor: TlsAcceptor;
   readonly #stores: StoreKeeper;
 
   /**
-   * Throws ZabraError if a store is unusable.
+   * Throws ZabraError if a key store or trust store is unusable.
    *
-   * @param name Name of the port for log lines.
+   * @param name Name of the port in log messages.
    */
   constructor({ settings, reload }: AdminTlsConfig, log: TlsLog, name = "AdminServer") {
     const server = buildSecureContextOptions(settings, readStoreFile);

@@ -1,29 +1,29 @@
 import type { IncomingMessage } from "node:http";
 import { plainAddress } from "../net/javaAddressText.ts";
 
-/** Longer lists of addresses are cut. */
+/** Maximum length of the forwarded address list. Longer lists are truncated. */
 const forwardedUnitsMax = 200;
 
-/** Where a request comes from. */
+/** The source of a request. */
 export interface Caller {
-  /** The address that the scheme `ip` sees. */
+  /** The address used by the `ip` authentication scheme. */
   readonly address: string;
-  /** Name for the log. If the address is that of a proxy, it says so. */
+  /** Display name for logs. Indicates when the address belongs to a proxy. */
   readonly name: string;
-  /** The addresses that a proxy names for its client, as they were sent. Null without any. */
+  /** Client addresses reported by a proxy, exactly as sent, or null if there are none. */
   readonly forwardedFor: string | null;
-  /** Whether the connection comes from this machine. It may be that of a proxy. */
+  /** Whether the connection comes from this machine, possibly from a local proxy. */
   readonly isOverLoopback: boolean;
-  /** Whether the request itself comes from this machine. */
+  /** Whether the request originated on this machine. */
   readonly isLocal: boolean;
 }
 
 /**
- * Returns who has sent a request. Behind a proxy, the address is the last one of X-Forwarded-For, which the
- * proxy has added. The client may have written the others itself.
+ * Identifies the sender of a request. Behind a proxy, the address is the last X-Forwarded-For entry, which
+ * the proxy appended. The client could have forged the earlier entries.
  *
- * A proxy on this machine connects over the loopback, whoever asks it. So a request that names a client on
- * another machine is not local, even if the configuration does not trust the name.
+ * A local proxy always connects over loopback, regardless of where its client is. A request that lists a
+ * remote client is therefore not local, even if the configuration does not trust the forwarded address.
  */
 export function callerOf(
   { headers, socket }: Pick<IncomingMessage, "headers" | "socket">,

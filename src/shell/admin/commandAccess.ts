@@ -10,25 +10,25 @@ import { fromOtherSite, fromOutside, notServing, tooManyWrong, underOtherName } 
 import { isRemoteProgramUsingFqdn } from "./hostGuard.ts";
 import { isListed, isServerName, isFromOtherSite } from "./crossSiteRequests.ts";
 
-/** What a login is judged by. */
+/** The inputs to an authentication check. */
 interface LoginRequest {
   readonly request: Pick<IncomingMessage, "headers" | "socket">;
   readonly identities: readonly AuthId[];
 }
 
-/** What the checks of a request have found. */
+/** The result of the access checks for a request. */
 export interface Admission {
   readonly caller: Caller;
-  /** Null if the command needs no login and the client has none that counts. */
+  /** Null if the command does not require authentication and the client has no valid credentials. */
   readonly login: Login | null;
   /** Null if the command may run. */
   readonly refusal: Refusal | null;
 }
 
 /**
- * Decides who may run which command. DIFFERS: Apache does not look at where a request comes from. If the ACL
- * of `/` is open, as on a new server, everybody who reaches the port can replace all data there. So can each
- * web page that an operator opens.
+ * Authorizes AdminServer commands. DIFFERS: ZooKeeper does not check where a request comes from. If the ACL
+ * of `/` is open, as it is on a new server, anyone who can reach ZooKeeper's port can replace all data, and
+ * so can any web page that an operator opens.
  */
 export class Gate {
   readonly #source: OperationsSource;
@@ -46,7 +46,9 @@ export class Gate {
     );
   }
 
-  /** Checks a request for a command. It may have to wait if its client has guessed passwords. */
+  /**
+   * Checks access to a command. The check may be delayed if the client has repeatedly sent wrong passwords.
+   */
   async admit(command: Command, exchange: HttpExchange): Promise<Admission> {
     const caller = callerOf(exchange.request, this.#source.config.auth.useXForwardedFor);
     const needsLogin =
@@ -62,8 +64,8 @@ export class Gate {
   }
 
   /**
-   * Judges a login that came in another way than by the header `Authorization`, whose form it has. Returns
-   * null if it may do what needs a login. The caller has checked which page sends it.
+   * Checks credentials that use the `Authorization` header format but were sent some other way. Returns null
+   * if they authorize privileged commands. The caller must already have checked the page's origin.
    */
   async judgeLogin(
     authorization: string,
@@ -84,7 +86,7 @@ export class Gate {
     const { name } = caller;
     if (credentials?.scheme !== "digest" || credentials.data === null) {
       const login = this.#judged(credentials, exchange, caller, pageError);
-      // The header may also hold a login at a proxy, which is no concern of this server.
+      // The header may instead carry credentials for a proxy, which this server ignores.
       if ("status" in login && credentials !== undefined && credentials !== null) this.#lines.add(name);
       return login;
     }
@@ -93,13 +95,14 @@ export class Gate {
     const login = isInTurn ? this.#judged(credentials, exchange, caller, pageError) : tooManyWrong;
     const isRefused = "status" in login;
     if (isRefused || login.isWrongSuper) this.#lines.add(name);
-    // Where the ACL lets everybody in, the answer to a wrong password tells nothing. Nobody has to wait then.
+    // If the ACL is open to everyone, the response to a wrong password reveals nothing, so no throttling is
+    // needed.
     if (isInTurn && isRefused) this.#pace.wrong(name, clock.monotonicMs);
     if (!isRefused && login.grantedTo === "user") this.#pace.right(name);
     return login;
   }
 
-  /** Checks a login, and whether such a login counts for this request. */
+  /** Verifies the credentials and checks whether they are sufficient for this request. */
   #judged(
     credentials: Credentials | null | undefined,
     { identities }: LoginRequest,
@@ -107,19 +110,19 @@ export class Gate {
     pageError: Refusal | null,
   ): Login | Refusal {
     const { config, machines, guest } = this.#source;
-    // The server may have lost its role while the request has waited.
+    // The server may have lost its role while the request was waiting.
     if (machines.core === null) return { status: 503, error: notServing };
     const login = checkLogin(credentials, address, identities, machines.core);
     if (!("status" in login) && login.grantedTo === "user") return login;
     if (guest !== undefined) return { status: credentials ? 403 : 401, error: guest.loginError };
     if ("status" in login) return login;
-    // A proxy on this machine may ask for the addresses that the ACL names, as in Apache.
+    // As in ZooKeeper, a local proxy may make requests on behalf of addresses listed in the ACL.
     const isVouchedFor = login.grantedTo === "address" && isOverLoopback;
     const isOpen = isLocal || isVouchedFor || this.#openToAnyone;
     return isOpen ? (pageError ?? login) : fromOutside(config.auth);
   }
 
-  /** Refuses what a web page may have sent without its reader's knowledge. */
+  /** Rejects requests that a web page may have sent without the user's knowledge. */
   #pageError({ request }: HttpExchange): Refusal | null {
     const { headers } = request;
     const { config } = this.#source;

@@ -4,7 +4,7 @@ import type { ServerResponse } from "node:http";
 import { errorText } from "../../core/thrown.ts";
 import type { Field } from "./json.ts";
 
-/** Error text of Apache for a server without a role. */
+/** ZooKeeper's error message for a server that has no role. */
 export const notServing = "This ZooKeeper instance is not currently serving requests";
 
 export const tooManyWrong: Refusal = {
@@ -19,7 +19,7 @@ export const fromOtherSite: Refusal = {
     "use a program such as curl, or name the page's host in admin.hostNames",
 };
 
-/** Refuses a request for a Host that is none of this server's names. */
+/** Rejects a request whose Host header does not match any of this server's names. */
 export function underOtherName(host: string): Refusal {
   const name = JSON.stringify(host.slice(0, 100));
   return {
@@ -30,7 +30,7 @@ export function underOtherName(host: string): Refusal {
   };
 }
 
-/** Refuses a client on another machine that only an ACL for everybody, or for its address, lets in. */
+/** Rejects a remote client that is authorized only by an open ACL or by an ACL entry for its IP address. */
 export function fromOutside({ superDigest, digestAlg }: AuthConfig): Refusal {
   const login = "log in as the super user by the header Authorization: digest <user>:<password>";
   const hash =
@@ -48,10 +48,10 @@ export function fromOutside({ superDigest, digestAlg }: AuthConfig): Refusal {
 }
 
 /**
- * Returns the answer to a command that was not carried out. DIFFERS: Apache leaves `error` null for most of
- * these.
+ * Builds the response for a command that was not executed. DIFFERS: ZooKeeper leaves `error` null in most of
+ * these cases.
  *
- * @param reason A text, or the error with it.
+ * @param reason A message, or an error whose message is used.
  */
 export function refused(response: ServerResponse, status: number, reason: unknown): Field[] {
   response.statusCode = status;

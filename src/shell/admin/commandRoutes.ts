@@ -18,7 +18,7 @@ import type { Gate } from "./commandAccess.ts";
 import { RateLimit } from "./rateLimit.ts";
 import { notServing } from "./commandRefusals.ts";
 
-/** All commands of the AdminServer. Two of one name have different methods. */
+/** All AdminServer commands. Commands that share a name use different HTTP methods. */
 const commands: readonly Command[] = [
   ...clientCommands,
   ...configurationCommands,
@@ -30,7 +30,10 @@ const commands: readonly Command[] = [
   ...statisticsCommands,
 ];
 
-/** Returns the command for a method. If there is none, returns one of the name that takes another method. */
+/**
+ * Returns the command with the given name and method, falling back to a command with the same name but a
+ * different method.
+ */
 function findCommand(name: string, method: HttpMethod): Command | undefined {
   const named = commands.filter(({ names }) => names.includes(name));
   return named.find((command) => methodOf(command) === method) ?? named.at(0);
@@ -40,7 +43,10 @@ function methodOf({ method }: Command): HttpMethod {
   return method ?? "GET";
 }
 
-/** Answers the commands below `commandUrl`, and `commandUrl` itself with a list of them. */
+/**
+ * Registers the routes for the commands under `commandUrl`, and serves the command list at `commandUrl`
+ * itself.
+ */
 export function addCommandRoutes(
   routes: HttpRoutes,
   { commandUrl: url, snapshotIntervalMs, restoreIntervalMs }: AdminConfig,
@@ -59,7 +65,7 @@ export function addCommandRoutes(
   }
 }
 
-/** Sends links to all commands. */
+/** Sends an HTML page with links to all commands. */
 function sendList({ response }: HttpExchange, url: string): void {
   const names = Array.from(new Set(commands.map(({ names: [name] }) => name))).sort();
   const links = names.map((name) => `<a href="${escapeHtml(`${url}/${name}`)}">${name}</a>\n<br/>\n`);
@@ -73,7 +79,7 @@ function escapeHtml(text: string): string {
   return text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 }
 
-/** Runs a command in the order of Apache's checks (Commands.runCommand). */
+/** Runs a command, applying the checks in the same order as ZooKeeper (Commands.runCommand). */
 async function run(
   asked: Omit<CommandRequest, "caller" | "login">,
   method: HttpMethod,
@@ -87,17 +93,17 @@ async function run(
     return sendJson(response, withCommand([["error", error]], name, true));
   };
   const command = findCommand(name, method);
-  // The gate has a stricter check for actions, which a named user's credentials override.
+  // For actions, `Gate` applies a stricter Host check, which a named user's credentials override.
   const hostRejection = command !== undefined && isAction(command) ? null : checkHost(asked.request, false);
   if (hostRejection !== null) return refuse(403, hostRejection);
   if (command === restore && method === "POST") await awaitRole(asked);
   source.clock.enter();
-  // As in Apache, this refusal has the status 200.
+  // As in ZooKeeper, this error is returned with status 200.
   if (command === undefined) return refuse(200, `Unknown command: ${name}`);
   if (source.guest !== undefined && (command === restore || command === shedConnections))
     return refuse(403, "zabra observe only looks on; send this command to a member");
   const isReady = (): boolean => "always" in command || servingView(source) !== null;
-  // DIFFERS: Apache answers with 200, so that a script takes the error text for a backup.
+  // DIFFERS: ZooKeeper responds with 200, so a script can mistake the error text for a backup.
   const notServingStatus = isAction(command) ? 503 : 200;
   if (!isReady()) return refuse(notServingStatus, notServing);
   const { refusal, ...admission } = await gate.admit(command, asked);
@@ -106,7 +112,7 @@ async function run(
     response.setHeader("Allow", command.method === "POST" ? "POST" : "GET, HEAD");
     return refuse(405, `This command takes ${methodOf(command)} only`);
   }
-  // The server may have lost its role while the request has waited.
+  // The server may have lost its role while the request was waiting.
   if (!isReady()) return refuse(notServingStatus, notServing);
   const request = { ...asked, ...admission };
   const logDone = noteDataCommand(command.names[0], request);
@@ -115,12 +121,15 @@ async function run(
   if (answer !== null) await sendJson(response, withCommand(answer, command.names[0], false));
 }
 
-/** Tells whether a command does something. Its status then says whether it did. */
+/**
+ * Returns true if the command performs an action, in which case the HTTP status indicates whether it
+ * succeeded.
+ */
 function isAction(command: Command): boolean {
   return command.changes === true || ("needsLogin" in command && command.needsLogin === true);
 }
 
-/** Returns the view of a server that serves requests, or null. */
+/** Returns the server view, or null if the server is not serving requests. */
 function servingView(source: OperationsSource): ServerView | null {
   const view = source.view();
   return view === null || view.mode === null ? null : view;
@@ -136,8 +145,8 @@ function answerOf(
 }
 
 /**
- * Adds the fields that each answer has. As in Apache, an error in front of `command` comes from the command
- * itself, and one after it from the checks.
+ * Adds the fields common to all responses. As in ZooKeeper, `error` precedes `command` if the command itself
+ * failed, and follows it if a check rejected the request.
  */
 function* withCommand(fields: Steps<Field>, name: string, isRefusal: boolean): Generator<Field | undefined> {
   if (isRefusal) yield ["command", name];

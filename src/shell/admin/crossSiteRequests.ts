@@ -6,14 +6,14 @@ import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
 
 /**
- * Tells whether a web page of another site has sent a request, by what browsers add to it. They leave out
- * Sec-Fetch-Site for plain HTTP to other machines, and Origin for links and images. Then the Referer tells.
+ * Returns true if the browser-supplied headers indicate a cross-site request. Browsers omit Sec-Fetch-Site
+ * for plain HTTP to remote hosts, and omit Origin for links and images, so Referer is the fallback.
  *
- * @param isTrusted Whether pages of a host may send requests.
+ * @param isTrusted Returns true if pages from the given host may send requests.
  */
 export function isFromOtherSite(headers: IncomingHttpHeaders, isTrusted: (host: string) => boolean): boolean {
   const site = headers["sec-fetch-site"];
-  // `none`: somebody has typed the address.
+  // `none` means that the user typed the URL.
   if (site === "same-origin" || site === "none") return false;
   const written = headers.origin ?? headers.referer;
   if (written === undefined) return site !== undefined;
@@ -23,10 +23,11 @@ export function isFromOtherSite(headers: IncomingHttpHeaders, isTrusted: (host: 
 }
 
 /**
- * Tells whether pages of an origin may open WebSockets to this server: those of a loopback address, and of a
- * host that the configuration names. A page whose own name leads to this server has another origin.
+ * Returns true if pages from this origin may open WebSockets to this server. Loopback addresses and hosts
+ * listed in the configuration are allowed. A page that points its own host name at this server (DNS
+ * rebinding) has a different origin.
  *
- * @param members As in `isServerName`.
+ * @param members See `isServerName`.
  */
 export function isKnownOrigin(
   origin: string,
@@ -37,23 +38,23 @@ export function isKnownOrigin(
   const { protocol, hostname: host } = new URL(origin);
   if (protocol !== "http:" && protocol !== "https:") return false;
   const name = nameIn(host);
-  // A browser writes addresses in their plain form. A name such as 127.0.0.1.example is none.
+  // Browsers serialize IP addresses in canonical form. A name such as 127.0.0.1.example is not an IP address.
   const isOwnMachine =
     name === "localhost" || name === "::1" || (isIP(name) === 4 && name.startsWith("127."));
   return isOwnMachine || isListed(name, config) || configuredNames(config, members).includes(name);
 }
 
 /**
- * Tells whether a Host header names this server: an address, `localhost`, this machine's host name or one of
- * its aliases in /etc/hosts, a name in `server.N`, or one of `admin.serverAddress` and `admin.hostNames`. So
- * does an empty one, since HTTP/1.0 has none. Names must match exactly, because anybody can register
- * `<host name>.<their domain>`.
+ * Returns true if a Host header refers to this server: an IP address, `localhost`, this machine's host name
+ * or one of its /etc/hosts aliases, a host in `server.N`, or a name in `admin.serverAddress` or
+ * `admin.hostNames`. An empty value is also accepted because HTTP/1.0 has no Host header. Names must match
+ * exactly because anyone can register `<host name>.<their domain>`.
  *
- * @param members Those of the configuration in force, which may have changed since the start.
+ * @param members Members of the active configuration, which may have changed since startup.
  */
 export function isServerName(host: string, config: ServerConfig, members: readonly QuorumServer[]): boolean {
   const name = nameIn(host);
-  // As in browsers, a name whose last part is a number is an IPv4 address, such as 127.1.
+  // As in browsers, a name whose last label is a number, such as 127.1, is an IPv4 address.
   if (name === "" || name === "localhost" || isIP(name) !== 0 || /(^|\.)(\d+|0x[\da-f]*)$/.test(name))
     return true;
   const own = hostname().toLowerCase();
@@ -63,7 +64,7 @@ export function isServerName(host: string, config: ServerConfig, members: readon
 
 let aliases: ReadonlySet<string> | null = null;
 
-/** Returns the names on this machine's lines of /etc/hosts. They include the FQDN of a Kubernetes pod. */
+/** Returns the names in this machine's /etc/hosts entries. In Kubernetes, these include the pod's FQDN. */
 function machineAliases(): ReadonlySet<string> {
   try {
     aliases ??= parseAliases(readFileSync("/etc/hosts", "utf8"), hostname());
@@ -73,7 +74,7 @@ function machineAliases(): ReadonlySet<string> {
   return aliases;
 }
 
-/** Returns the names on those lines of a hosts file that contain `hostName` or `localhost`, in lower case. */
+/** Returns the lowercased names from all hosts file entries that contain `hostName` or `localhost`. */
 export function parseAliases(hostsFile: string, hostName: string): ReadonlySet<string> {
   const own = hostName.toLowerCase();
   const lines = hostsFile.toLowerCase().split("\n");
@@ -85,12 +86,12 @@ export function parseAliases(hostsFile: string, hostName: string): ReadonlySet<s
   );
 }
 
-/** Tells whether `admin.hostNames` has the name of a host. */
+/** Returns true if the host name is listed in `admin.hostNames`. */
 export function isListed(name: string, { admin, metrics }: ServerConfig): boolean {
   return (admin ?? metrics)?.hostNames?.includes(name) === true;
 }
 
-/** Returns the name or the address in a Host header, without its port, in lower case. */
+/** Returns the lowercased host name or address from a Host header, without the port. */
 export function nameIn(host: string): string {
   return host
     .toLowerCase()

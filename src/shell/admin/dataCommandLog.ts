@@ -11,25 +11,27 @@ const texts = {
 } as const;
 
 /**
- * Notes the beginning of a command. If it takes or replaces all data, the returned function logs who has done
- * it, once the command has ended. The audit log has a line, too, if it is on. DIFFERS: Apache logs neither.
+ * Called when a command starts. If the command exports or replaces all data, the returned function logs which
+ * client ran it once the command finishes. An entry is also written to the audit log, if enabled. DIFFERS:
+ * ZooKeeper writes neither entry.
  *
- * @returns A function that is told whether the command has sent the answer itself: the data.
+ * @returns A completion callback. Its argument indicates whether the command sent the response (the snapshot
+ *   data) itself.
  */
 export function noteDataCommand(name: string, asked: CommandRequest): (isSent: boolean) => void {
   const { request, response, source, login } = asked;
   if ((name !== "snapshot" && name !== "restore") || login === null) return () => undefined;
-  // A restore may leave the server without a role.
+  // Capture the audit log up front because a restore may leave the server without a role.
   const auditLog = source.machines.core?.options.auditLog;
   const { socket } = request;
   const writtenBefore = socket.bytesWritten;
   return (isSent) => {
     const { statusCode: status } = response;
-    // A client that asks too often gets nothing, and would fill the log.
+    // Rate-limited requests receive no data, and logging them would flood the log.
     if (status === 429) return;
     const isRestore = name === "restore";
     const bytes = Number(isRestore ? request.headers["content-length"] : response.getHeader("snapshot_size"));
-    // A client that has all bytes may close before the answer counts as ended.
+    // A client that has received all bytes may disconnect before the response is marked as ended.
     const hasLeft = isSent && !response.writableEnded && socket.bytesWritten - writtenBefore < bytes;
     const isDone = status === 200 && !hasLeft;
     const fields = {

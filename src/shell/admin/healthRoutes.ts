@@ -3,8 +3,8 @@ import type { OperationsSource } from "../http/operationsSource.ts";
 import { healthStatus, healthText, liveness, readiness, type HealthAnswer } from "../views/healthAnswer.ts";
 
 /**
- * Answers `/livez` and `/readyz` with the status 200 or 503 and the reasons: as JSON with `?format=json` or
- * `Accept: application/json`, else as text.
+ * Serves `/livez` and `/readyz`, which respond with status 200 or 503 and the reasons. The body is JSON for
+ * `?format=json` or `Accept: application/json`, and plain text otherwise.
  */
 export function addHealthRoutes(routes: HttpRoutes, source: OperationsSource): void {
   routes.onHealthCheck("/livez", (exchange) => sendHealth(exchange, liveness(source.health())));

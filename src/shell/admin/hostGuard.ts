@@ -6,18 +6,18 @@ import type { OperationsSource } from "../http/operationsSource.ts";
 import { callerOf } from "./callerAddress.ts";
 import { isServerName, nameIn } from "./crossSiteRequests.ts";
 
-/** Names that nobody can register in the public DNS, such as `zk` or `host.docker.internal`. */
+/** Matches names that cannot be registered in public DNS, such as `zk` or `host.docker.internal`. */
 const privateName = /^[^.]+$|\.(localhost|localdomain|local|internal|svc)$/;
 
 /**
- * Returns the check that protects read-only routes from DNS rebinding, where a web page points its own name
- * at this server to read the responses. DIFFERS: ZooKeeper does not check the Host header.
+ * Returns the check that protects read-only routes from DNS rebinding, in which a web page points its own
+ * host name at this server to read the responses. DIFFERS: ZooKeeper does not check the Host header.
  *
- * Probes and scrapers use names that the server cannot know, such as those of services and load balancers.
- * So an unknown Host is rejected only if the request comes from a browser, or if it is a public name on a
- * port that listens on the loopback alone.
+ * Probes and scrapers use names that the server cannot know, such as service and load balancer names. An
+ * unknown Host is therefore rejected only if the request comes from a browser, or if the Host is a public
+ * name and the port listens only on loopback.
  *
- * @param listenHost The address that the port listens on. Null for all addresses.
+ * @param listenHost The address that the port listens on, or null for all interfaces.
  */
 export function createHostCheck(source: OperationsSource, listenHost: string | null): HostCheck {
   const isLoopbackOnly = listenHost !== null && isLoopback(listenHost);
@@ -37,8 +37,9 @@ export function createHostCheck(source: OperationsSource, listenHost: string | n
 }
 
 /**
- * Tells whether a program on another machine addresses this one by its host name and a domain. The server
- * cannot know its domains, so it trusts this form only where the request cannot come from a web page.
+ * Returns true if a remote non-browser client addresses this machine as its host name followed by a domain.
+ * The server cannot know its own domains, so it trusts such names only if the request cannot have come from a
+ * web page.
  */
 export function isRemoteProgramUsingFqdn(request: Pick<IncomingMessage, "headers" | "socket">): boolean {
   const [shortName] = hostname().toLowerCase().split(".");

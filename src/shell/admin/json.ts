@@ -5,13 +5,16 @@ import type { ServerResponse } from "node:http";
 import { inPieces } from "../fourLetter/textPieces.ts";
 import { sendPieces } from "../net/sendPieces.ts";
 
-/** A value of an answer. Lists and objects may be long: their elements are made while they are written. */
+/**
+ * A JSON value in a response. Arrays and objects can be large, so their elements are generated lazily during
+ * serialization.
+ */
 export type Json = null | boolean | number | bigint | string | JsonDouble | JsonArray | JsonObject;
 
-/** A member of an object. */
+/** A name-value pair in a JSON object. */
 export type Field = readonly [name: string, value: Json];
 
-/** A number that Java keeps as a double. It has a fraction, even if that is `.0`. */
+/** A number that Java represents as a double. It is always serialized with a fractional part, even `.0`. */
 export interface JsonDouble {
   readonly double: number;
 }
@@ -24,7 +27,7 @@ export interface JsonObject {
   readonly fields: Steps<Field>;
 }
 
-/** Returns the fields of a plain object, whose values may be of all kinds that JSON has. */
+/** Converts a plain object to a list of fields. Its values may be of any JSON type. */
 export function fieldsOf(object: object): Field[] {
   return Object.entries(object).map(([name, value]: [string, unknown]) => [name, jsonOf(value)]);
 }
@@ -37,8 +40,9 @@ function jsonOf(value: unknown): Json {
 }
 
 /**
- * Writes an object as Apache's AdminServer does: Jackson's pretty printer, with a blank before each colon.
- * Bigints keep all their digits. The caller joins the lines; an empty one is a pause (see `Lines`).
+ * Serializes an object in the format of ZooKeeper's AdminServer: Jackson's pretty printer, with a space
+ * before each colon. Bigints keep full precision. The caller concatenates the output; an empty string marks a
+ * yield point (see `Lines`).
  */
 export function jsonLines(fields: Steps<Field>): Generator<string> {
   return objectLines(fields, "");
@@ -75,7 +79,7 @@ function* arrayLines(elements: Steps<Json>, indent: string): Generator<string> {
   yield " ]";
 }
 
-/** @param head Text in front of the value. */
+/** @param head Text to write before the value. */
 function* valueLines(value: Json, indent: string, head: string): Generator<string> {
   if (typeof value !== "object" || value === null) {
     yield head + (typeof value === "bigint" ? value.toString() : visibleText(JSON.stringify(value)));
@@ -87,19 +91,19 @@ function* valueLines(value: Json, indent: string, head: string): Generator<strin
   }
 }
 
-/** JSON has no NaN and no infinity. Jackson writes them as strings. */
+/** JSON cannot represent NaN or infinity, so Jackson writes them as strings. */
 function doubleText(value: number): string {
   const text = javaDoubleText(value);
   return Number.isFinite(value) ? text : `"${text}"`;
 }
 
 /**
- * Sends fields as an object, in pieces. Rejects if one of them cannot be made. The connection's time limit
- * bounds how long a client may take.
+ * Streams the fields as a JSON object, in chunks. Rejects if generating a field throws. The connection
+ * timeout limits how long a slow client can take.
  */
 export function sendJson(response: ServerResponse, fields: Steps<Field>): Promise<void> {
   response.setHeader("Content-Type", "application/json");
-  // The answer may have texts that clients have stored, which a browser must not take for HTML.
+  // The response may contain client-supplied text, which a browser must not interpret as HTML.
   response.setHeader("X-Content-Type-Options", "nosniff");
   response.setHeader("Cache-Control", "no-store");
   return new Promise((resolve, reject) => {
@@ -114,7 +118,7 @@ export function sendJson(response: ServerResponse, fields: Steps<Field>): Promis
       }
       return "";
     }
-    // A short answer has its length in the head, because nothing is written before its end.
+    // A short response is written with a single `end` call, so it gets a Content-Length header.
     sendPieces(response, pieces(), () => last !== null && response.end(last));
   });
 }

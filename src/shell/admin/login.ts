@@ -2,34 +2,34 @@ import { Perms } from "../../../protocol/flags.ts";
 import type { AuthId } from "../../core/auth/authId.ts";
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 
-/** Why a client may not run a command: status and error text of the answer. */
+/** The HTTP status and error message for a rejected command. */
 export interface Refusal {
   readonly status: number;
   readonly error: string;
 }
 
-/** Somebody who may do everything at `/`. */
+/** An authenticated client that has all permissions on `/`. */
 export interface Login {
   readonly scheme: string;
-  /** Name for logs. Null if the client has given none. */
+  /** User name for logs, or null if the client did not provide one. */
   readonly user: string | null;
   /**
-   * To whom the ACL of `/` grants everything: this user, the client's address, or everybody. A super user
-   * needs no ACL.
+   * The identity to which the ACL of `/` grants all permissions: this user, the client's IP address, or
+   * everyone. A superuser bypasses the ACL.
    */
   readonly grantedTo: "user" | "address" | "everybody";
-  /** Whether it names the super user with another password. */
+  /** Whether the credentials contain the superuser's name with a wrong password. */
   readonly isWrongSuper: boolean;
 }
 
-/** The header `Authorization: <scheme> [data]`, such as `digest super:secret`. */
+/** A parsed `Authorization: <scheme> [data]` header, such as `digest super:secret`. */
 export interface Credentials {
   readonly scheme: string;
-  /** Null if there is none. */
+  /** Null if the header contains only the scheme. */
   readonly data: Buffer | null;
 }
 
-/** Schemes that can judge an HTTP request. The others need a connection of a ZooKeeper client. */
+/** Schemes that can authenticate an HTTP request. All other schemes require a ZooKeeper client connection. */
 const schemes: ReadonlySet<string> = new Set(["digest", "x509", "ip"]);
 
 const notAuthenticated: Refusal = { status: 401, error: "Not authenticated" };
@@ -40,19 +40,20 @@ const noCertificate: Refusal = {
     "admin.needClientAuth=true is it asked for one",
 };
 
-/** Returns the login that a request asks for, or null if the header has another form. */
+/** Parses an Authorization header. Returns null if the format or scheme is not supported. */
 export function credentialsIn(authorization: string): Credentials | null {
   const [scheme = "", data, ...more] = authorization.replace(/(?<! ) +$/, "").split(" ");
   if (more.length > 0 || !schemes.has(scheme)) return null;
-  // Node gives each byte of a header as one character.
+  // Node decodes each header byte as one character (latin1).
   return { scheme, data: data === undefined ? null : Buffer.from(data, "latin1") };
 }
 
 /**
- * Checks a login as Apache does (Commands.handleAuthentication). The client needs every permission on `/`.
+ * Authenticates a request as ZooKeeper does (Commands.handleAuthentication). The client must have all
+ * permissions on `/`.
  *
- * @param credentials Undefined if the request has no such header.
- * @param identities Ids that the client's certificate gives it.
+ * @param credentials Undefined if the request has no Authorization header.
+ * @param identities Identities derived from the client certificate.
  */
 export function checkLogin(
   credentials: Credentials | null | undefined,
@@ -65,13 +66,13 @@ export function checkLogin(
   const { scheme, data } = credentials;
   const result = access.authenticate(scheme, data, { remoteAddress, authIds: identities });
   if (!result.ok) return scheme === "x509" && identities.length === 0 ? noCertificate : notAuthenticated;
-  // A certificate may also make its owner the super user.
+  // A certificate can also identify the client as the superuser.
   const ids = [...(scheme === "x509" ? identities : []), ...result.add];
   const acl = tree.acl(tree.find("/"));
   const each = [Perms.READ, Perms.WRITE, Perms.CREATE, Perms.DELETE, Perms.ADMIN];
   if (!each.every((perm) => access.allows(acl, perm, ids))) return { status: 403, error: "Not authorized" };
   const own = ids.find((id) => id.scheme === scheme);
-  // A name without a colon may be a password.
+  // A value without a colon could be a password, so it must not be logged as a user name.
   const isSecret = scheme === "digest" && data?.includes(":") !== true;
   return {
     scheme,

@@ -1,4 +1,4 @@
-/** Allows a command once per interval (Apache's RateLimiter with a rate of 1). */
+/** Allows a command once per interval (ZooKeeper's RateLimiter with a rate of 1). */
 export class RateLimit {
   readonly #intervalMs: number;
   #lastMs = Number.NEGATIVE_INFINITY;
@@ -7,20 +7,20 @@ export class RateLimit {
     this.#intervalMs = intervalMs;
   }
 
-  /** Returns whether the command may run now. If so, the interval begins. */
+  /** Returns true and starts a new interval if the command is allowed to run. */
   take(nowMs: number): boolean {
     if (nowMs < this.#lastMs + this.#intervalMs) return false;
     this.#lastMs = nowMs;
     return true;
   }
 
-  /** Allows the next call at once, because the last one has changed nothing. */
+  /** Allows the next call immediately. Used when the previous call had no effect. */
   giveBack(): void {
     this.#lastMs = Number.NEGATIVE_INFINITY;
   }
 }
 
-/** The limits of one server's commands. */
+/** Per-server rate limits for commands. */
 export interface RateLimits {
   readonly snapshot: RateLimit;
   readonly restore: RateLimit;

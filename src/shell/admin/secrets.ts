@@ -1,18 +1,18 @@
 import { isContinued, parseJavaProperties } from "../config/propertiesSyntax.ts";
 
-/** What answers show instead of a secret, as Apache's LogRedactor does. */
+/** Placeholder for secrets in responses, as in ZooKeeper's LogRedactor. */
 const redacted = "***";
 
-/** Names of settings whose values are secret, also of unknown and misspelt ones. */
+/** Matches the names of settings with secret values, including unknown and misspelled settings. */
 const secretName =
   /(pass(word|wd|phrase)?|superDigest|secret|token|credentials?|private.?key)$|^(zookeeper\.)?sasl\.user\./i;
 
-/** Returns the value of a setting for display. */
+/** Returns a setting's value for display, redacted if it is a secret. */
 export function shownValue(name: string, value: string): string {
   return secretName.test(name) && value !== "" ? redacted : value;
 }
 
-/** Returns the text of a zoo.cfg without its secrets. Those in comments are replaced, too. */
+/** Returns the contents of a zoo.cfg file with secrets redacted, including secrets in comments. */
 export function withoutSecrets(text: string): string {
   const shown: string[] = [];
   let logical: string[] = [];
@@ -27,14 +27,14 @@ export function withoutSecrets(text: string): string {
   return shown.join("\n");
 }
 
-/** @param line A logical line, which may have several physical ones. */
+/** @param line A logical line, which may span multiple physical lines. */
 function shownLine(line: string): string {
   if (/^\s*[#!]/.test(line)) return shownComment(line);
   const key = parseJavaProperties(line).at(0)?.key;
   return key !== undefined && secretName.test(key) ? `${key}=${redacted}` : line;
 }
 
-/** A comment often has a line that was in force once. */
+/** Redacts secrets in a comment, which is often a commented-out setting. */
 function shownComment(line: string): string {
   for (const { index, 0: head, 1: name } of line.matchAll(
     /(?<![\w.-])([\w.-]+)(?:[ \t]*[=:][ \t]*|[ \t]+)(?=\S)/g,

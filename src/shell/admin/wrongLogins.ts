@@ -1,37 +1,45 @@
 import { isIPv6 } from "node:net";
 import { delay, setTimeout } from "../../node/realTime.ts";
 
-/** Wrong logins that an address has before it must wait, and for how long the last one counts. */
+/**
+ * Number of failed attempts allowed before an address is throttled, and how long the last failure is
+ * remembered.
+ */
 const freeMax = 5;
 const memoryMs = 60_000;
-/** Time between two logins of an address that must wait. */
+/** Minimum interval between attempts from a throttled address. */
 const stepMs = 1000;
-/** Longest wait, and most logins that wait at a time. Others are refused at once. */
+/**
+ * Maximum delay and maximum number of concurrently delayed attempts. Attempts beyond either limit are
+ * rejected immediately.
+ */
 const waitMsMax = 3000;
 const waitingMax = 10;
-/** Most addresses that are remembered. */
+/** Maximum number of tracked addresses. */
 const addressesMax = 1000;
 
-/** What is remembered of an address. */
+/** Throttling state for one address. */
 interface Guesser {
   readonly wrong: number;
   readonly lastMs: number;
-  /** When its next login may be checked. */
+  /** Earliest time at which the next attempt may be checked. */
   readonly nextMs: number;
 }
 
 /**
- * Slows down guesses at a password: after five wrong ones, an address has one login a second. Requests
- * without a password never wait, and neither do other addresses. A right login ends it.
+ * Throttles password guessing. After five failures, an address is limited to one attempt per second. Requests
+ * without a password and requests from other addresses are never delayed. A successful authentication resets
+ * the limit.
  */
 export class LoginPace {
   readonly #guessers = new Map<string, Guesser>();
   #waiting = 0;
 
   /**
-   * Waits for the turn of a login. Resolves to false if too many wait already: the login is then refused.
+   * Waits until an authentication attempt may proceed. Resolves to false if too many attempts are already
+   * waiting, in which case the attempt is rejected.
    *
-   * @param pause Resolves after a number of milliseconds.
+   * @param pause Resolves after the given number of milliseconds.
    */
   async turn(address: string, nowMs: number, pause = pauseFor): Promise<boolean> {
     const network = networkOf(address);
@@ -51,7 +59,8 @@ export class LoginPace {
     const network = networkOf(address);
     const old = this.#guessers.get(network);
     const before = old === undefined || nowMs - old.lastMs > memoryMs ? 0 : old.wrong;
-    // The map keeps the order of the last wrong logins, and forgets the oldest.
+    // Reinsert the entry so that the map is ordered by most recent failure and the oldest entry is evicted
+    // first.
     this.#guessers.delete(network);
     const nextMs = Math.max(old?.nextMs ?? 0, nowMs + stepMs);
     this.#guessers.set(network, { wrong: before + 1, lastMs: nowMs, nextMs });
@@ -64,7 +73,10 @@ export class LoginPace {
   }
 }
 
-/** One client may have all addresses of an IPv6 network of 64 bits. The address has eight groups. */
+/**
+ * Groups IPv6 addresses by /64 prefix, because a single client may control an entire /64. Expects the
+ * uncompressed format with eight groups.
+ */
 function networkOf(address: string): string {
   return isIPv6(address) ? address.split(":").slice(0, 4).join(":") : address;
 }
@@ -74,10 +86,13 @@ function pauseFor(ms: number): Promise<void> {
 }
 
 const pauseMs = 10_000;
-/** Most addresses in one line. */
+/** Maximum number of addresses listed in one log message. */
 const namedMax = 10;
 
-/** Logs wrong and refused logins: the first one at once, and then every ten seconds how many there were. */
+/**
+ * Logs failed and rejected authentication attempts. The first is logged immediately, and later attempts are
+ * summarized every ten seconds.
+ */
 export class WrongLoginLines {
   readonly #warn: (text: string) => void;
   readonly #isOver: () => boolean;
@@ -86,7 +101,7 @@ export class WrongLoginLines {
   #others = 0;
   #isPausing = false;
 
-  /** @param isOver Whether the server has ended. Its log may then be closed. */
+  /** @param isOver Returns true once the server has stopped, after which its log may be closed. */
   constructor(warn: (text: string) => void, isOver: () => boolean, later = runLater) {
     this.#warn = warn;
     this.#isOver = isOver;

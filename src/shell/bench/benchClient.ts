@@ -15,16 +15,16 @@ import type { Codec } from "../../../protocol/jute/schema.ts";
 export interface Address {
   readonly host: string;
   readonly port: number;
-  /** Options of Node's `tls.connect`. Without them, the connection is a plain one. */
+  /** Options for Node's `tls.connect`. If omitted, the connection is unencrypted. */
   readonly tls?: ConnectionOptions;
 }
 
-/** Requests to send: how many at a time, and until when or how many in total. */
+/** A workload: the requests to send, the concurrency, and either a deadline or a total count. */
 export interface LoadOrder {
-  /** Returns the request with this number, counted from 0. */
+  /** Returns the request at the given zero-based index. */
   readonly request: (index: number) => LoadRequest;
   readonly outstanding: number;
-  /** Time to stop, as in `performance.now`. */
+  /** Deadline, on the `performance.now` clock. */
   readonly untilMs?: number;
   readonly count?: number;
   readonly latencies?: Durations;
@@ -34,14 +34,17 @@ const replyHeaderBytes = 16;
 const replyBytesMax = 64 * 1024 * 1024;
 const eventXid = -1;
 const sessionTimeoutMs = 60_000;
-/** A server that is silent for this long with requests outstanding has ended the session. */
+/**
+ * If the server is unresponsive for this long with requests outstanding, the session is considered expired.
+ */
 const silentMsMax = sessionTimeoutMs;
-/** Time limit for creating a session. A server may lose that request, as Apache sometimes does. */
+/** Timeout for creating a session. A server may drop the connect request, as ZooKeeper occasionally does. */
 const patienceMs = 10_000;
 
 /**
- * A session that keeps many requests in flight, at a few hundred nanoseconds each. It checks the xid, zxid
- * and error code of each reply, and its body if the request expects a certain one. Any error ends the client.
+ * A load-generating client that pipelines many requests on one session, at a cost of a few hundred
+ * nanoseconds per request. It verifies each reply's xid, zxid and error code, and also the body if the
+ * request specifies an expected body. Any error closes the client.
  */
 export class LoadClient {
   readonly #socket: Socket;
@@ -55,13 +58,13 @@ export class LoadClient {
   onEvent: (() => void) | null = null;
 
   #order: LoadOrder = { request: () => ends, outstanding: 0, count: 0 };
-  /** Both numbers refer to the current order. */
+  /** Both counters apply to the current workload. */
   #sent = 0;
   #answered = 0;
-  /** Requests in flight, by their number modulo `outstanding`, and the times when they were sent. */
+  /** In-flight requests and their send times, indexed by request number modulo `outstanding`. */
   #pending: LoadRequest[] = [];
   #sentMs = new Float64Array(1);
-  /** The time is read once for each chunk of input. */
+  /** The clock is read once per input chunk. */
   #nowMs = 0;
   #xidBase = 1;
   #lastZxid = -1n;
@@ -81,7 +84,7 @@ export class LoadClient {
     socket.on("timeout", () => this.#fail(new Error(`no answer within ${silentMsMax / 1000} s`)));
   }
 
-  /** Rejects if nobody listens, or if the connection ends before the session exists. */
+  /** Rejects if the connection is refused or closes before the session is established. */
   static async open({ host, port, tls }: Address): Promise<LoadClient> {
     const connectTls = tls === undefined ? null : (await import("node:tls")).connect;
     const socket = connectTls === null ? connect(port, host) : connectTls({ ...tls, host, port });
@@ -139,7 +142,10 @@ export class LoadClient {
     return this.#body;
   }
 
-  /** Carries out one order at a time. Resolves with the number of requests when all are answered. */
+  /**
+   * Runs a workload. Only one workload can run at a time. Resolves with the number of requests once all
+   * replies have arrived.
+   */
   async run(order: LoadOrder): Promise<number> {
     this.#xidBase = (this.#xidBase + this.#sent) & 0x3fffffff || 1;
     this.#order = order;
@@ -150,14 +156,14 @@ export class LoadClient {
     await this.#settled(() => {
       this.#nowMs = steadyMs();
       this.#send();
-      // Among thousands of clients, the time may be over before the last one has begun.
+      // With thousands of clients, the deadline may pass before the last client starts.
       if (this.#sent === 0) this.#onDone();
     });
     this.#socket.setTimeout(0);
     return this.#answered;
   }
 
-  /** Sends as many requests as may be in flight, in a single write. */
+  /** Sends as many requests as the concurrency limit allows, in a single write. */
   #send(): void {
     const { request, outstanding, untilMs = Number.POSITIVE_INFINITY, count } = this.#order;
     const first = this.#sent;
@@ -212,7 +218,7 @@ export class LoadClient {
     return null;
   }
 
-  /** Checks a reply. Returns what is wrong with it, or null. */
+  /** Validates a reply. Returns an error message, or null if the reply is valid. */
   #reply(reader: JuteReader, bytes: Uint8Array, start: number, end: number): string | null {
     if (end - start < replyHeaderBytes) return `a reply has ${end - start} bytes`;
     const xid = reader.readInt();
@@ -244,7 +250,7 @@ export class LoadClient {
     return null;
   }
 
-  /** Stops reading until `listen`. */
+  /** Pauses reading until `listen` is called. */
   lookAway(): void {
     this.#socket.pause();
   }
@@ -253,19 +259,19 @@ export class LoadClient {
     this.#socket.resume();
   }
 
-  /** Ends the session and waits for the server to confirm it. */
+  /** Closes the session and waits for the server to confirm. */
   async close(): Promise<void> {
     if (this.#error === null) await this.ask(ends).catch(() => undefined);
     this.drop();
   }
 
-  /** Closes the connection. The session stays until it expires. */
+  /** Closes the connection, leaving the session open until it expires. */
   drop(): void {
     this.#fail(new Error("closed"));
   }
 }
 
-/** Position of the xid in a request's frame, after the length. */
+/** Offset of the xid in a request frame, after the length prefix. */
 export const xidOffset = 4;
 
 /** Expected body of a reply. */
@@ -276,14 +282,17 @@ export interface ExpectedBody {
   readonly prefix: Uint8Array;
 }
 
-/** A request as bytes, created once and sent many times, with its expected reply. */
+/** A pre-encoded request that can be sent many times, along with its expected reply. */
 export class LoadRequest {
-  /** Operation and znode, for messages. */
+  /** Operation and znode path, for error messages. */
   readonly name: string;
-  /** Length, xid (still 0), opcode and body. */
+  /** Length, xid (0 as a placeholder), opcode and body. */
   readonly frame: Uint8Array;
   readonly expected: ExpectedBody;
-  /** The prefix in words of four bytes, without a remainder of up to three. They are compared much faster. */
+  /**
+   * The expected prefix as 32-bit words, which are much faster to compare. Excludes up to three trailing
+   * bytes.
+   */
   readonly words: Int32Array;
 
   constructor(name: string, frame: Uint8Array, expected: ExpectedBody) {

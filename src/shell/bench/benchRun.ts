@@ -14,15 +14,15 @@ import {
 import { steadyMs } from "../../node/realTime.ts";
 
 export interface LoadPlan {
-  /** Servers, among which the connections are distributed in turn. */
+  /** Servers to connect to. Connections are distributed round-robin. */
   readonly servers: readonly Address[];
   readonly connections: number;
   /** Number of requests that each connection keeps in flight. */
   readonly outstanding: number;
   readonly seconds: number;
-  /** Length of a znode's data. */
+  /** Size of each znode's data, in bytes. */
   readonly bytes: number;
-  /** A path that does not exist yet. All znodes are created below it and deleted at the end. */
+  /** A path that must not exist yet. All znodes are created under it and deleted afterward. */
   readonly root: string;
 }
 
@@ -30,13 +30,16 @@ export interface LoadResult {
   readonly perSecond: number;
   readonly requests: number;
   readonly latencies: Durations;
-  /** Share of one processor that this process used. Near 1, the generator was the limit, not the server. */
+  /**
+   * Fraction of one CPU core used by this process. A value near 1 means that the load generator was the
+   * bottleneck, not the server.
+   */
   readonly generatorCpu: number;
 }
 
 const deletesOutstanding = 500;
 
-/** Sessions that generate load, with the znodes that they use. */
+/** A benchmark run: the load-generating sessions and the znodes that they use. */
 export class LoadRun {
   readonly #plan: LoadPlan;
   readonly #clients: readonly LoadClient[];
@@ -63,7 +66,7 @@ export class LoadRun {
     }
     try {
       for (const path of paths) await first.ask(createRequest(path, run.#data));
-      // Another server may not have the znodes yet.
+      // The other servers may not have applied the creates yet.
       for (const client of run.#clients) await client.ask(syncRequest(root));
       run.#children = await first.ask(childrenRequest(root));
       return run;
@@ -72,7 +75,7 @@ export class LoadRun {
     }
   }
 
-  /** Runs one kind of work on all connections, for `seconds`. */
+  /** Runs one workload on all connections for `seconds`. */
   async measure(work: Work, seconds = this.#plan.seconds): Promise<LoadResult> {
     const latencies = this.#clients.map(() => new Durations());
     const cpuBefore = process.cpuUsage();
@@ -105,18 +108,21 @@ export class LoadRun {
     };
   }
 
-  /** Ends the current measurement when the requests in flight are answered. Later ones end at once. */
+  /**
+   * Stops the current measurement once the in-flight requests complete. Later measurements return
+   * immediately.
+   */
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** Deletes all created znodes and ends the sessions. */
+  /** Deletes all znodes created by the run and closes the sessions. */
   async end(): Promise<void> {
     await removeTree(this.#clients[0], this.#plan.root);
     await Promise.all(this.#clients.map((client) => client.close()));
   }
 
-  /** Cleans up after an error, in a new session. Returns an error to report. */
+  /** Cleans up after an error, using a new session. Returns the error to report. */
   async failed(error: unknown): Promise<Error> {
     this.drop();
     const { servers, root } = this.#plan;
@@ -149,15 +155,18 @@ async function openAll({ servers, connections }: LoadPlan): Promise<LoadClient[]
   }
 }
 
-/** Returns an error's reason. If several addresses failed, Node reports several errors without a text. */
+/**
+ * Returns an error's message. When connections to multiple addresses fail, Node reports an aggregate error
+ * with an empty message, so the first nested error is used.
+ */
 export function reasonOf(error: unknown): string {
   const parts = errorParts(error);
   return parts.length === 0 ? errorText(error) : reasonOf(parts[0]);
 }
 
-/** Deletes the root, the znodes below it, and those that the connections created below these. */
+/** Deletes the root, its children, and the znodes that the connections created under those children. */
 async function removeTree(client: LoadClient, root: string): Promise<void> {
-  // This server may not yet have what was created through others.
+  // This server may not have applied the creates that were sent through other servers yet.
   await client.ask(syncRequest(root));
   const paths = await childrenOf(client, root);
   for (const path of paths) await removeAll(client, await childrenOf(client, path));

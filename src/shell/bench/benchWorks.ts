@@ -13,7 +13,7 @@ import {
 import { MultiRequest, type MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
 import { anyBody, LoadRequest, type ExpectedBody } from "./benchClient.ts";
 
-/** Kinds of work for the clients, with their descriptions. */
+/** Available workloads and their descriptions. */
 export const works = {
   get: "reads of one znode for each connection",
   exists: "the same, without its data",
@@ -56,7 +56,10 @@ export function setRequest(path: string, data: Uint8Array): LoadRequest {
   return LoadRequest.of(`setData ${path}`, OpCode.setData, SetDataRequest, record, aStat);
 }
 
-/** The server appends a number to the path of a sequential znode. */
+/**
+ * Builds a create request. For a sequential znode, the expected reply includes the sequence number that the
+ * server appends.
+ */
 export function createRequest(
   path: string,
   data: Uint8Array,
@@ -80,12 +83,17 @@ export function deleteRequest(path: string): LoadRequest {
   return LoadRequest.of(`delete ${path}`, OpCode.delete, DeleteRequest, record, expected);
 }
 
-/** The answer arrives when the server has applied everything that was committed before. */
+/**
+ * Builds a sync request. The reply arrives once the server has applied all previously committed transactions.
+ */
 export function syncRequest(path: string): LoadRequest {
   return LoadRequest.of(`sync ${path}`, OpCode.sync, SyncRequest, { path }, anyBody);
 }
 
-/** `answer` is the whole expected body. Without it, any body is valid. */
+/**
+ * Builds a getChildren request. `answer` is the complete expected reply body. If it is omitted, any body is
+ * accepted.
+ */
 export function childrenRequest(path: string, answer?: Uint8Array): LoadRequest {
   const expected: ExpectedBody = { length: answer?.length ?? null, prefix: answer ?? none };
   const record = { path, watch: false };
@@ -108,12 +116,15 @@ function multiRequest(path: string, data: Uint8Array): LoadRequest {
   return LoadRequest.of(`multi on ${path}`, OpCode.multi, MultiRequest, ops, { length, prefix });
 }
 
-/** Returns the znodes that the clients need: the root, and one for each connection below it. */
+/** Returns the paths that the clients need: the root, and one child per connection. */
 export function workPaths(root: string, connections: number): string[] {
   return [root, ...Array.from({ length: connections }, (_, index) => `${root}/c${index}`)];
 }
 
-/** Returns the requests that connection `index` repeats. `children` answers getChildren of the root. */
+/**
+ * Returns the requests that connection `index` repeats. `children` is the expected getChildren reply for the
+ * root.
+ */
 export function cycleOf(
   work: Work,
   root: string,
@@ -136,7 +147,7 @@ export function cycleOf(
     case "mix": {
       const read = getRequest(path, data);
       const cycle = [...Array.from({ length: readsInMix }, () => read), setRequest(path, data)];
-      // Each connection starts at another position, so that they do not all write at the same time.
+      // Stagger the starting positions so that the connections do not all write at the same time.
       return [...cycle.slice(index % cycle.length), ...cycle.slice(0, index % cycle.length)];
     }
     case "multi":

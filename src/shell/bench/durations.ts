@@ -1,9 +1,9 @@
-/** Number of buckets for each doubling. Values are accurate to about one percent. */
+/** Number of buckets per power of two. Values are accurate to about one percent. */
 const bucketsPerOctave = 64;
-/** The range ends at 2^27 microseconds, about two minutes. Longer times count as that. */
+/** The histogram covers up to 2^27 microseconds, about two minutes. Longer durations are clamped. */
 const octaves = 27;
 
-/** Durations of many requests, in little memory and at a few nanoseconds each. */
+/** A compact latency histogram. Recording a value takes a few nanoseconds. */
 export class Durations {
   readonly #counts = new Float64Array(octaves * bucketsPerOctave + 1);
   #count = 0;
@@ -24,14 +24,14 @@ export class Durations {
     if (ms > this.#maxMs) this.#maxMs = ms;
   }
 
-  /** Adds the durations of another instance. */
+  /** Merges another histogram into this one. */
   addAll(other: Durations): void {
     for (let i = 0; i < this.#counts.length; i++) this.#counts[i] += other.#counts[i];
     this.#count += other.#count;
     this.#maxMs = Math.max(this.#maxMs, other.#maxMs);
   }
 
-  /** Returns the time in ms that this share of the requests did not exceed. NaN without requests. */
+  /** Returns the latency in ms at the given quantile, or NaN if the histogram is empty. */
   quantileMs(share: number): number {
     if (this.#count === 0) return Number.NaN;
     let left = Math.max(1, Math.ceil(share * this.#count));

@@ -1,7 +1,7 @@
 import { slowDiskMs, type BreakOrder, type StagedMember } from "../../core/stats/breakForm.ts";
 import type { Stage } from "./stageDoor.ts";
 
-/** What the stage needs of a test server (src/testing/testServer.ts). */
+/** The subset of the test server API (src/testing/testServer.ts) that the fault controller uses. */
 export interface StagedTestServer {
   readonly console: string | null;
   readonly servers: readonly (Readonly<
@@ -19,7 +19,10 @@ export interface StagedTestServer {
   liftFault(id: string): Promise<void>;
 }
 
-/** The servers of `zabra dev`. The state is their own, so the page also shows what the control has done. */
+/**
+ * Fault controller for `zabra dev`. State is read directly from the test server, so the console also reflects
+ * changes made through the control API.
+ */
 export class DevStage implements Stage {
   readonly #server: StagedTestServer;
 
@@ -56,7 +59,10 @@ export class DevStage implements Stage {
       await this.#server.fault({ do: "slow-disk", on: { server: id }, ms: slowDiskMs, times: 0 });
   }
 
-  /** A member rejoins on all of its lines. So the others are cut again, before anybody can use them. */
+  /**
+   * Restores the link between two members. `rejoin` restores all of a member's links, so any other partitions
+   * are reapplied before traffic can cross them.
+   */
   async #mend(ends: readonly number[]): Promise<void> {
     const { servers } = this.#server;
     const members = servers.filter(({ id }) => ends.includes(id));
@@ -71,7 +77,7 @@ export class DevStage implements Stage {
     ]);
   }
 
-  /** Returns the ids of the faults that slow the disk of one member until they are lifted. */
+  /** Returns the IDs of a member's slow-disk faults that stay active until cleared. */
   async #slowFaults(server: number): Promise<string[]> {
     return (await this.#server.faults())
       .filter(({ fault }) => fault["do"] === "slow-disk" && fault["times"] === 0)

@@ -3,13 +3,13 @@ import { MemberProcess, type MemberPlan } from "./memberProcess.ts";
 import type { MemberTrouble } from "./stagedServer.ts";
 import type { Stage } from "./stageDoor.ts";
 
-/** The members of `zabra ensemble`. A slow disk and a cut line outlast a stop. */
+/** Fault controller for `zabra ensemble`. Slow-disk faults and partitions persist across member restarts. */
 export class EnsembleStage implements Stage {
-  /** In the order of their ids. */
+  /** Ordered by server ID. */
   readonly processes: readonly MemberProcess[];
   readonly #consoles: readonly string[];
   readonly #slow = new Set<number>();
-  /** For each member, the ids of those to which its lines are cut. */
+  /** For each member, the IDs of the members that it is partitioned from. */
   readonly #cut: readonly Set<number>[];
   #url = "";
 
@@ -19,7 +19,7 @@ export class EnsembleStage implements Stage {
     this.#consoles = consoles;
   }
 
-  /** Starts all members. `url` is that of the stage's port. */
+  /** Starts all members. `url` is the fault controller's URL. */
   begin(url: string): void {
     this.#url = url;
     for (const member of this.processes) member.start(this.#troubleOf(member.plan.sid));
@@ -49,13 +49,13 @@ export class EnsembleStage implements Stage {
       this.#change(this.#slow, id, order.do === "slow", id);
     else if (order.do !== "start") await member[order.do]();
     else {
-      // It may still be stopping.
+      // The previous process may still be shutting down.
       if (member.mayReturn) await member.gone;
       member.start(this.#troubleOf(id));
     }
   }
 
-  /** Puts an id into a set or takes it out, and tells the member `told`. */
+  /** Adds an ID to a set or removes it, and then sends the updated fault state to member `told`. */
   #change(ids: Set<number>, id: number, isIn: boolean, told: number): void {
     if (isIn) ids.add(id);
     else ids.delete(id);

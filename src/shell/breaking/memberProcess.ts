@@ -6,36 +6,36 @@ import type { StagedMember } from "../../core/stats/breakForm.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { MemberTrouble, ParentMessage } from "./stagedServer.ts";
 
-/** What starts one member of `zabra ensemble`. */
+/** Launch parameters for one member of `zabra ensemble`. */
 export interface MemberPlan {
   readonly sid: number;
-  /** For clients. */
+  /** Client port. */
   readonly port: number;
-  /** Its quorum port and its election port. */
+  /** Quorum and election ports. */
   readonly peerPorts: readonly number[];
   /** The program and its arguments. */
   readonly words: readonly string[];
   readonly logFile: string;
 }
 
-/** How long a member may take to stop in good order. */
+/** Timeout for a member's graceful shutdown. */
 const patienceMs = 10_000;
 const roles = ["leader", "follower", "standalone"] as const;
 
-/** The process of one server, and the next one after it. */
+/** Manages one member's process across restarts. */
 export class MemberProcess {
   readonly plan: MemberPlan;
-  /** Resolves when the present process has ended. */
+  /** Resolves when the current process exits. */
   gone: Promise<unknown> = Promise.resolve();
   isRunning = false;
-  /** Whether a button has stopped it, so that another one may start it again. */
+  /** Whether the member was stopped from the console and can therefore be restarted from there. */
   mayReturn = false;
-  /** What it has told last. */
+  /** The role that the member last reported. */
   role: StagedMember["role"] = null;
   #process: ChildProcess | null = null;
   #isPaused = false;
   #isOver = false;
-  /** Ends the question that it is being asked. */
+  /** Aborts the status query in progress. */
   #asking = new AbortController();
 
   constructor(plan: MemberPlan) {
@@ -47,13 +47,13 @@ export class MemberProcess {
     return this.#isPaused ? "paused" : "running";
   }
 
-  /** Starts a process, unless one runs or the command ends. */
+  /** Starts the process, unless it is already running or the ensemble is shutting down. */
   start(trouble: MemberTrouble): void {
     if (this.isRunning || this.#isOver) return;
     const [program, ...words] = this.plan.words;
     const log = openSync(this.plan.logFile, "a");
     const env = { ...process.env, ZABRA_STAGE: JSON.stringify(trouble) };
-    // A forked process ends when its parent is gone, for whatever reason.
+    // The forked process exits when its parent terminates for any reason.
     const child = fork(program, words, { stdio: ["pipe", log, log, "ipc"], env });
     closeSync(log);
     child.stdin?.on("error", () => undefined);
@@ -63,7 +63,7 @@ export class MemberProcess {
     this.gone = once(child, "exit").finally(() => (this.isRunning = false));
   }
 
-  /** Resolves when it has ended. */
+  /** Stops the process and resolves once it has exited. */
   async stop(): Promise<void> {
     if (this.mayReturn) return void (await this.gone);
     this.mayReturn = true;
@@ -73,7 +73,7 @@ export class MemberProcess {
     clearTimeout(late);
   }
 
-  /** Ends it for good. */
+  /** Terminates the process and prevents restarts. */
   end(signal: "SIGTERM" | "SIGKILL"): void {
     this.#isOver = true;
     this.#signal(signal);
@@ -82,8 +82,8 @@ export class MemberProcess {
   #signal(signal: "SIGTERM" | "SIGKILL"): void {
     if (!this.isRunning) return;
     this.resume();
-    // On Windows, any signal ends a program at once. If its parent disconnects instead, the server stops in
-    // good order.
+    // On Windows, any signal kills the process immediately. Disconnecting the IPC channel instead lets the
+    // server shut down gracefully.
     if (signal === "SIGKILL" || process.platform !== "win32") this.#process?.kill(signal);
     else if (this.#process?.connected === true) this.#process.disconnect();
   }
@@ -101,12 +101,12 @@ export class MemberProcess {
     this.#process?.stdin?.write("\n");
   }
 
-  /** Sends a message. A process that ends meanwhile needs none. */
+  /** Sends an IPC message. Errors are ignored because a process that has exited does not need the message. */
   tell(message: ParentMessage): void {
     if (this.isRunning) this.#process?.send(message, () => undefined);
   }
 
-  /** Asks it for its state. Returns its line of the table: server, port, role, epoch, zxid, process. */
+  /** Queries the member's status and returns its table row: server ID, port, role, epoch, zxid and PID. */
   async row(): Promise<string[]> {
     const { sid, port } = this.plan;
     this.#asking = new AbortController();
@@ -120,7 +120,10 @@ export class MemberProcess {
   }
 }
 
-/** Asks a server for its state with the word srvr, like any operator. Empty if it does not answer. */
+/**
+ * Queries a server's status with the srvr four-letter command, as an operator would. Returns an empty string
+ * if the server does not respond.
+ */
 async function askStatus(port: number, signal: AbortSignal): Promise<string> {
   const socket = connect({ port, host: "127.0.0.1", signal });
   const chunks: Buffer[] = [];

@@ -15,28 +15,32 @@ import { pageFileNames, sendPageFile, sendPageJson } from "../console/consoleFil
 import { isLoopbackHost, isSecret, refuseWebSocket } from "../console/ownPages.ts";
 import { stageAddress } from "../console/stageAddress.ts";
 
-/** Servers that the buttons of the console may break. */
+/** A fault controller: lets the console's buttons inject faults into a set of servers. */
 export interface Stage {
-  /** URLs of the consoles that have the buttons. */
+  /** URLs of the consoles that display the fault injection buttons. */
   consoles(): readonly string[];
   members(): Promise<readonly StagedMember[]>;
-  /** Carries out an order whose members exist. An order that changes nothing is no error. */
+  /**
+   * Executes a command whose member IDs are already validated. A command that has no effect is not an error.
+   */
   obey(order: BreakOrder): Promise<void>;
 }
 
 const orderBytesMax = 1024;
-/** Members also change by themselves, and by other hands. */
+/** Polling interval. Member state can also change spontaneously or through other tools. */
 const lookMs = 250;
 const refusal = "only the consoles of these servers may break them";
 
-/** Lets the consoles of a stage in, tells them its state, and passes their orders on. */
+/**
+ * Accepts console connections to a fault controller, sends them state updates, and forwards their commands.
+ */
 export class StageDoor {
   readonly #stage: Stage;
   readonly #path: string;
   readonly #pages = new WebSocketServer({ noServer: true, maxPayload: orderBytesMax });
   readonly #http = createServer((_request, response) => response.writeHead(403).end(`${refusal}\n`));
   readonly #page = createServer((request, response) => {
-    // The next request may find a server.
+    // Close the connection so that the next request can reach a server if one is running by then.
     response.setHeader("Connection", "close");
     if (isLoopbackHost(request.headers.host)) sendPage(request, response).catch(() => response.destroy());
     else response.writeHead(403).end("no server is running, and the Host is not localhost or 127.0.0.1\n");
@@ -56,7 +60,7 @@ export class StageDoor {
     this.#http.emit("connection", socket);
   }
 
-  /** Serves a connection to a console in place of its server. */
+  /** Serves a console connection on behalf of an unavailable server. */
   standIn(socket: Socket): void {
     this.#page.emit("connection", socket);
   }
@@ -107,7 +111,9 @@ async function sendPage(request: IncomingMessage, response: ServerResponse): Pro
   else response.destroy();
 }
 
-/** Reads an order for one of `size` members. Throws an error that says what is wrong with it. */
+/**
+ * Parses a command for an ensemble of `size` members. Throws a descriptive error if the command is invalid.
+ */
 function orderOf(text: string, size: number): BreakOrder {
   const found: { do?: unknown; id?: unknown; other?: unknown } = Object(JSON.parse(text));
   const member = (id: unknown): number => {

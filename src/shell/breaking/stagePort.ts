@@ -3,18 +3,18 @@ import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import type { Stage, StageDoor } from "./stageDoor.ts";
 
-/** The open port of a stage. */
+/** A fault controller's listener. */
 export interface StagePort {
-  /** For `PagePlace.breaking`. */
+  /** The value for `PagePlace.breaking`. */
   readonly url: string;
-  /** Takes a connection to a console whose servers are all stopped or paused, and answers with the page. */
+  /** Serves the console page on a connection that arrives while all servers are stopped or paused. */
   readonly standIn: (socket: Socket) => void;
   close(): void;
 }
 
 const connectionsMax = 100;
 
-/** Opens any free port of the loopback. What answers there is loaded with the first connection. */
+/** Listens on a free loopback port. The connection handler is loaded lazily on the first connection. */
 export async function openStagePort(stage: Stage): Promise<StagePort> {
   const path = `/${randomBytes(16).toString("hex")}`;
   const sockets = new Set<Socket>();

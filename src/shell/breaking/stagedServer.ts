@@ -16,23 +16,27 @@ import { Server, type RunHooks } from "../server/server.ts";
 import type { TestSeams } from "../server/testSeams.ts";
 import { ServerClock } from "../time/serverClock.ts";
 
-/** What is broken in a member of `zabra ensemble`. Its parent sends it again after each change. */
+/**
+ * The faults injected into a member of `zabra ensemble`. The parent process resends this state after every
+ * change.
+ */
 export interface MemberTrouble {
-  /** For `PagePlace.breaking`. */
+  /** The value for `PagePlace.breaking`. */
   readonly url: string;
   readonly isSlow: boolean;
-  /** Quorum and election ports of the members to which its lines are cut. */
+  /** Quorum and election ports of the members that this member is partitioned from. */
   readonly cutPorts: readonly number[];
 }
 
 /**
- * A message of the parent. After `pause`, the member stands still until a byte comes to its standard input.
+ * A message from the parent process. After `pause`, the member blocks until a byte arrives on its standard
+ * input.
  */
 export type ParentMessage = MemberTrouble | "pause";
 
 /**
- * Starts a server that obeys the `zabra ensemble` that has forked it. The variable ZABRA_STAGE has its first
- * `MemberTrouble`.
+ * Starts a server controlled by the parent `zabra ensemble` process. The ZABRA_STAGE environment variable
+ * contains the initial `MemberTrouble`.
  */
 export async function runServer(config: ServerConfig, hooks: RunHooks): Promise<Server> {
   let trouble: MemberTrouble = JSON.parse(process.env["ZABRA_STAGE"] ?? "");
@@ -80,17 +84,17 @@ function hostsOf({ config }: EnsembleConfig): string[] {
   return Array.from(config.servers.values()).flatMap(({ addresses }) => addresses.map(({ host }) => host));
 }
 
-/** Blocks the process until its parent writes a byte, or is gone. */
+/** Blocks the process until the parent writes a byte or exits. */
 function standStill(): void {
   try {
     readSync(0, Buffer.alloc(1));
   } catch (error) {
-    // A signal has come, which has to wait like everything else.
+    // A signal interrupted the read. Keep blocking; the signal is handled after the pause.
     if (errorCode(error) === "EINTR") standStill();
   }
 }
 
-/** Returns the same file system, in which each sync of a log ends late while `isSlow` says so. */
+/** Wraps a file system so that transaction log syncs complete with a delay while `isSlow` returns true. */
 function slowed(real: FileSystem, isSlow: () => boolean): FileSystem {
   return {
     ...real,
@@ -105,7 +109,8 @@ function slowed(real: FileSystem, isSlow: () => boolean): FileSystem {
 }
 
 /**
- * Keeps the open sockets of a transport in `dialled`, with their ports. A dial to a port that is cut fails.
+ * Tracks a transport's open outgoing sockets and their target ports in `dialled`. Connection attempts to a
+ * partitioned port fail.
  */
 function watchDials(
   transport: PeerTransport,

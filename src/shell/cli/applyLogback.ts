@@ -20,7 +20,7 @@ import { whyUnwritable } from "../log/writableFile.ts";
 import { readTextFile } from "../textFile.ts";
 
 interface Context {
-  /** Path of zoo.cfg. */
+  /** Path to zoo.cfg. */
   readonly file: string | null;
   readonly properties: LoadedConfig["properties"];
   readonly environment: Environment;
@@ -28,9 +28,9 @@ interface Context {
 }
 
 /**
- * Takes the log files that `log.file` and `audit.file` do not name from ZooKeeper's logback.xml. Only the
- * program does this, so an embedded server does not load the parser. DIFFERS: nothing else in that file has
- * an effect, such as the format of the lines on standard output.
+ * Takes the log and audit log files from ZooKeeper's logback.xml unless `log.file` and `audit.file` specify
+ * them. Only the CLI does this, so an embedded server does not load the parser. DIFFERS: The rest of
+ * logback.xml, such as the format for standard output, is ignored.
  */
 export function applyLogback(loaded: LoadedConfig, environment: Environment): LoadedConfig {
   const { config, properties } = loaded;
@@ -63,7 +63,7 @@ export function applyLogback(loaded: LoadedConfig, environment: Environment): Lo
   };
 }
 
-/** Whether logback.xml, or a file that it includes, refers to a property. */
+/** Returns true if logback.xml or any file that it includes references the property. */
 export function isUsedByLogback({ file, properties, environment }: Settings, property: string): boolean {
   // applyLogback reports any problems with these files.
   const context = { file, properties, environment, notices: new ConfigNotices() };
@@ -73,12 +73,16 @@ export function isUsedByLogback({ file, properties, environment }: Settings, pro
   return texts.some((text) => text.includes(`\${${property}}`) || text.includes(`\${${property}:-`));
 }
 
-/** Returns the file that logback would read, which Apache's scripts look for in the folder of zoo.cfg. */
+/**
+ * Returns the file that logback would read. ZooKeeper's scripts look for it in the directory that contains
+ * zoo.cfg.
+ */
 function logbackPath(context: Context): string | null {
   const written = context.properties.get("logback.configurationFile")?.value;
   const named = written === undefined ? undefined : stripFileScheme(written);
   if (named !== undefined && existsSync(named)) return named;
-  // A plain name may mean the file beside zoo.cfg, where Apache's scripts let Java look.
+  // A bare file name may refer to a file next to zoo.cfg, because ZooKeeper's scripts put that directory on
+  // the classpath.
   const found =
     beside(context, named !== undefined && named === basename(named) ? named : "logback.xml") ?? null;
   if (named !== undefined && (found === null || basename(found) !== named))
@@ -89,7 +93,7 @@ function logbackPath(context: Context): string | null {
   return found;
 }
 
-/** Finds a file of Apache's configuration folder. */
+/** Finds a file in ZooKeeper's configuration directory. */
 function beside({ environment, file }: Context, name: string): string | undefined {
   const folders = [file === null ? "" : dirname(file), environment["ZOOCFGDIR"] ?? ""];
   return folders
@@ -97,13 +101,13 @@ function beside({ environment, file }: Context, name: string): string | undefine
     .find((path) => existsSync(path));
 }
 
-/** Parses a logback.xml. Adds the text of each file that is read to `texts`. */
+/** Parses a logback.xml file. Appends the contents of every file read to `texts`. */
 function readFile(
   { properties, environment, notices }: Context,
   path: string,
   texts: string[] = [],
 ): Logback | null {
-  // Apache's scripts make these properties of the variables.
+  // ZooKeeper's scripts set these properties from environment variables.
   const ofScripts: Readonly<Record<string, string | undefined>> = {
     "zookeeper.log.dir": environment["ZOO_LOG_DIR"],
     "zookeeper.log.file": environment["ZOO_LOG_FILE"],
@@ -139,7 +143,10 @@ function textOf(path: string): string | null {
   }
 }
 
-/** Tells which file of logback.xml is used, or why not. Such a file never prevents a start, as in Apache. */
+/**
+ * Validates a log file from logback.xml and reports that it is used, or why it cannot be. As in ZooKeeper, an
+ * unusable log file never prevents startup.
+ */
 function taken(
   { notices }: Context,
   key: "log.file" | "audit.file",

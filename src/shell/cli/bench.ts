@@ -7,15 +7,18 @@ import { wallMs } from "../../node/realTime.ts";
 
 const usualWorks: readonly Work[] = ["get", "set", "create", "mix", "multi"];
 const portDefault = 2181;
-/** Longest data for a multi, which has it ten times. Servers accept a megabyte at once (jute.maxbuffer). */
+/**
+ * Maximum data size for the multi workload, whose requests contain the data ten times. Servers limit a
+ * request to one megabyte (jute.maxbuffer).
+ */
 const multiBytesMax = 100_000;
-/** Above this share of a processor, the result may show the limit of the generator. */
+/** Above this fraction of a CPU core, the load generator may be the bottleneck. */
 const busyGenerator = 0.9;
 
 /**
- * `zabra bench`: measures a running server of any make and prints the results. All znodes are created below a
- * single one, which is deleted at the end, even after an early stop by `stopped`. Resolves with the exit
- * code.
+ * Implements `zabra bench`: benchmarks any running ZooKeeper-compatible server and prints the results. All
+ * znodes are created under a single root, which is deleted afterward even if `stopped` aborts the run.
+ * Resolves with the exit code.
  */
 export async function runBench(
   options: BenchOptions,
@@ -84,7 +87,7 @@ interface BenchPlace {
   readonly path: string;
 }
 
-/** Parses a connect string of clients, with an optional path at the end. IPv6 addresses are in brackets. */
+/** Parses a client connect string with an optional trailing path. IPv6 addresses must be in brackets. */
 function placeOf(text: string): BenchPlace | null {
   const slash = text.indexOf("/");
   const path = slash < 0 ? "" : text.slice(slash).replace(/\/$/, "");

@@ -16,10 +16,10 @@ import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { checkWritable } from "../log/writableFile.ts";
 
 /**
- * Checks everything but the data that could make a start fail. This covers key and trust stores, their
- * passwords, the JAAS file, settings with the same port, and unusable addresses. Throws the same error as the
- * start. Returns the warnings that the start would log. Ignores whether other programs use the ports. Writes
- * nothing.
+ * Checks everything that could prevent startup, except for the data itself: key and trust stores, their
+ * passwords, the JAAS file, conflicting port settings, and unusable addresses. Throws the same error that
+ * startup would throw, and returns the warnings that it would log. Does not check whether other processes are
+ * using the ports, and writes nothing.
  */
 export async function checkStart(config: ServerConfig): Promise<readonly Notice[]> {
   checkVolumes(config, process.env);
@@ -39,14 +39,17 @@ export async function checkStart(config: ServerConfig): Promise<readonly Notice[
   return warnings;
 }
 
-/** Finds the library and the keys by which clients log in, if they do so by Kerberos. */
+/** If clients authenticate with Kerberos, checks that the library and the keys are available. */
 async function checkKerberos(config: ServerConfig): Promise<void> {
   if (clientKerberos(config.sasl) === null) return;
   const { KerberosLogins } = await import("../kerberos/kerberosLogins.ts");
   (await KerberosLogins.open(config))?.close();
 }
 
-/** Opens the stores for HTTPS of the AdminServer. The server starts without it if they are unusable. */
+/**
+ * Opens the AdminServer's key and trust stores for HTTPS. If they are unusable, the server starts without the
+ * AdminServer.
+ */
 function adminWarnings({ admin }: ServerConfig): readonly Notice[] {
   if (admin === null || admin.tls === null) return [];
   try {
@@ -61,7 +64,7 @@ function noticeOf(beginning: string, error: unknown): Notice {
   return new Notice("warn", `${beginning}${reason}`, advice);
 }
 
-/** Checks the addresses of the AdminServer and of the metrics. Without them, a server starts all the same. */
+/** Checks the AdminServer and metrics addresses. The server still starts if they are unusable. */
 async function httpWarnings(config: ServerConfig): Promise<readonly Notice[]> {
   const claims = [...adminClaims(config), ...metricsClaims(config)];
   const warnings = claims.map(async (claim) => {
@@ -74,7 +77,10 @@ async function httpWarnings(config: ServerConfig): Promise<readonly Notice[]> {
   return (await Promise.all(warnings)).flat();
 }
 
-/** Tells where a reconfiguration stores the members if the server may not write beside zoo.cfg. */
+/**
+ * If the directory containing zoo.cfg is not writable, returns a warning that says where a reconfiguration
+ * will store the membership instead.
+ */
 function memberWarnings({ disk, ensemble }: ServerConfig): readonly Notice[] {
   if (ensemble === null || !ensemble.reconfigEnabled || ensemble.configFile === null) return [];
   const folder = dirname(ensemble.configFile);
@@ -92,8 +98,8 @@ function memberWarnings({ disk, ensemble }: ServerConfig): readonly Notice[] {
 }
 
 /**
- * Checks whether there is a database, by file names only. With db.autocreate=false, a standalone server needs
- * one, or the permission to begin an empty one.
+ * Checks whether a database exists, based only on file names. With db.autocreate=false, a standalone server
+ * requires either an existing database or an `initialize` marker file that allows it to create an empty one.
  */
 function checkDatabase({ disk, ensemble }: ServerConfig): void {
   if (ensemble !== null || disk.memoryOnly || disk.dbAutocreate) return;
@@ -121,7 +127,8 @@ function namesIn(folder: string): readonly string[] {
 }
 
 /**
- * Checks the election port; one address is enough. With electionPortBindRetry=0, a start waits for it.
+ * Checks that the election port can be bound on at least one address. With electionPortBindRetry=0, startup
+ * waits for the port instead of failing.
  */
 async function checkElectionPort(config: ServerConfig): Promise<void> {
   if (config.ensemble === null || config.ensemble.electionPortBindRetry === 0) return;
@@ -132,7 +139,7 @@ async function checkElectionPort(config: ServerConfig): Promise<void> {
     throw electionRefusal(claims[0], first.reason);
 }
 
-/** Opens the stores for TLS between servers. */
+/** Opens the key and trust stores for quorum TLS. */
 async function checkTransport({ ensemble, disk }: ServerConfig): Promise<Notice[]> {
   if (ensemble === null) return [];
   const warnings: Notice[] = [];

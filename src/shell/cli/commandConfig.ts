@@ -9,16 +9,16 @@ import type { Command } from "./commandLine.ts";
 
 type ServeCommand = Extract<Command, { kind: "serve" }> & Pick<ConfigInput, "isReadOnly">;
 
-/** Rejects with the ZabraError that a start would end with. */
+/** Rejects with the ZabraError that startup would fail with. */
 type Check = (config: ServerConfig) => Promise<unknown>;
 
-/** Loads the check only when it is needed. Most starts do without it. */
+/** Loads the check lazily because most startups do not need it. */
 const checkLater: Check = async (config) => (await import("./checkStart.ts")).checkStart(config);
 
 /**
- * Loads the configuration that the command line and the environment describe. Rejects with ZabraError.
- * Variables such as JAVA_TOOL_OPTIONS may be meant for other Java programs. If only their options would make
- * the start fail, they are ignored.
+ * Loads the configuration specified by the command line and the environment. Rejects with ZabraError.
+ * Variables such as JAVA_TOOL_OPTIONS may be intended for other Java programs, so their options are ignored
+ * if they alone would cause startup to fail.
  */
 export async function loadCommandConfig(
   { positional, options, defines, isReadOnly }: ServeCommand,
@@ -42,7 +42,10 @@ function loadWithLogback(input: ConfigInput): LoadedConfig {
   return applyLogback(loadConfig(input), input.env ?? {});
 }
 
-/** Ignores options in shared variables that would make a start fail, and reports them. */
+/**
+ * Loads the configuration, ignoring and reporting any options in shared environment variables that would
+ * cause startup to fail.
+ */
 async function loadWithoutHarm(
   input: ConfigInput,
   shared: readonly string[],
@@ -92,14 +95,14 @@ function withoutWords(
   return changed;
 }
 
-/** Returns the names of the -D options that concern a server. */
+/** Returns the names of the -D options that apply to a server. */
 function definedNames(text = ""): string[] {
   const names = splitShellWords(text).map((word) => /^-D([^=]+)/.exec(word)?.[1] ?? "");
   return names.filter((name) => name !== "" && concernsServer(name));
 }
 
 interface Judgement {
-  /** Error with which a start would end. Null if there is none. */
+  /** The error that startup would fail with, or null. */
   readonly problem: ZabraError | null;
   /** Returns the configuration, or throws if it cannot be loaded. */
   load(): LoadedConfig;

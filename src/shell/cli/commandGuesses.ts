@@ -1,6 +1,6 @@
 import { existsSync, statSync } from "node:fs";
 
-/** What people type to start a server, although that needs no command. */
+/** Subcommands that users try in order to start a server, although no subcommand is needed. */
 const startAliases: ReadonlySet<string> = new Set(["start", "serve"]);
 
 /** Removes a leading `start` or `serve`, unless it is the only argument and names a file. */
@@ -10,7 +10,7 @@ export function withoutStartAlias(positional: readonly string[]): readonly strin
   return rest.length === 0 && existsSync(first) && statSync(first).isFile() ? positional : rest;
 }
 
-/** Returns the error message for a single word that is neither a command nor a file, or else null. */
+/** Returns an error message if the only argument is neither a command nor a file. Otherwise returns null. */
 export function describeUnknownCommand([first = "", ...rest]: readonly string[]): string | null {
   if (rest.length > 0 || !/^[a-z][a-z-]*$/i.test(first) || existsSync(first)) return null;
   const advice =

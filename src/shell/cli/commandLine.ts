@@ -3,7 +3,7 @@ import type { DevOptions } from "./dev.ts";
 import type { PurgeOptions } from "./purgeData.ts";
 import { toolCall, type ToolName } from "./toolNames.ts";
 
-/** Options for starting a server, as texts. They are checked where they are used. */
+/** Unparsed server options. Each option is validated where it is used. */
 export interface ServeOptions {
   readonly port?: string | undefined;
   readonly host?: string | undefined;
@@ -14,34 +14,34 @@ export interface ServeOptions {
   readonly checkConfig?: boolean | undefined;
   /** PID of the Apache ZooKeeper server to compare the configuration with. */
   readonly compare?: string | undefined;
-  /** That server's charset if it cannot be determined, or `ignore`. */
+  /** The charset of that server, for when it cannot be detected, or `ignore`. */
   readonly compareCharset?: string | undefined;
   readonly printConfig?: boolean | undefined;
 }
 
-/** Options of `zabra bench`. The numbers are already checked. */
+/** Options for `zabra bench`. Numeric values are already validated. */
 export interface BenchOptions {
-  /** Connect string: host:port, more servers after commas, and an optional path to work below. */
+  /** Connect string: a comma-separated list of host:port pairs, optionally followed by a parent path. */
   readonly server: string;
   readonly works: readonly string[];
   readonly connections: number;
   readonly outstanding: number;
   readonly seconds: number;
-  /** Seconds of each work before it is measured. */
+  /** Warm-up time for each workload, in seconds. */
   readonly warmUp: number;
-  /** Length of each znode's data. */
+  /** Size of each znode's data, in bytes. */
   readonly bytes: number;
   readonly json: boolean;
 }
 
-/** The command that a command line requests. For `exit`, everything has already been printed. */
+/** A parsed command line. For `exit`, all output has already been printed. */
 export type Command =
   | {
       readonly kind: "serve";
-      /** Empty, or a zoo.cfg, or port, dataDir and so on. */
+      /** Empty, the path to zoo.cfg, or the port followed by dataDir and optional further arguments. */
       readonly positional: readonly string[];
       readonly options: ServeOptions;
-      /** Options -Dname=value. */
+      /** The -Dname=value options. */
       readonly defines: readonly string[];
     }
   | {
@@ -55,25 +55,28 @@ export type Command =
       /** Client port of the first server. */
       readonly port: number;
       readonly folder: string;
-      /** Options -Dname=value for each server. */
+      /** The -Dname=value options to pass to each server. */
       readonly defines: readonly string[];
     }
   | { readonly kind: "dev"; readonly options: DevOptions }
   | { readonly kind: "bench"; readonly options: BenchOptions }
   | {
       readonly kind: "healthcheck";
-      /** As for `serve`. */
+      /** Same as for `serve`. */
       readonly positional: readonly string[];
       readonly defines: readonly string[];
-      /** Address of the AdminServer. Null: the configured one. */
+      /** AdminServer address, or null to use the configured address. */
       readonly host: string | null;
       readonly port: number | null;
-      /** Whether to ask /livez instead of /readyz. */
+      /** Whether to query /livez instead of /readyz. */
       readonly live: boolean;
     }
   | { readonly kind: "purge"; readonly options: PurgeOptions }
   | { readonly kind: "status"; readonly file: string; readonly defines: readonly string[] }
-  /** A client of a running server, with the words after its name. -D words before the name come first. */
+  /**
+   * A client tool and the arguments that follow its name. Any -D options that preceded the name are listed
+   * first.
+   */
   | { readonly kind: "tool"; readonly name: ToolName; readonly words: readonly string[] }
   | { readonly kind: "observe" | "console"; readonly words: readonly string[] }
   | { readonly kind: "exit"; readonly exitCode: ExitCode };
@@ -92,8 +95,9 @@ const SUBCOMMANDS = [
 ];
 
 /**
- * Parses the arguments after the program's name. `-Dname=value` may occur anywhere before `--`, because
- * people append it. A plain `zabra zoo.cfg` skips the option parser, which would take a tenth of the start.
+ * Parses the command-line arguments. `-Dname=value` is accepted anywhere before `--` because users often
+ * append it. A plain `zabra zoo.cfg` bypasses the option parser, which would account for a tenth of the
+ * startup time.
  */
 export async function parseCommand(words: readonly string[]): Promise<Command> {
   const tool = toolCall(words);
@@ -103,7 +107,7 @@ export async function parseCommand(words: readonly string[]): Promise<Command> {
   const defines = words.filter(isDefine);
   const rest = words.filter((word, index) => !isDefine(word, index));
   if (rest[0] === "observe") return { kind: "observe", words: [...defines, ...rest.slice(1)] };
-  // The place of a -D word says for which ensemble it holds.
+  // The position of a -D option determines which ensemble it applies to.
   if (rest[0] === "console") return { kind: "console", words: words.toSpliced(words.indexOf("console"), 1) };
   const plain = rest.every((word) => !word.startsWith("-")) && !SUBCOMMANDS.includes(rest.at(0) ?? "");
   if (plain) return { kind: "serve", positional: rest, options: {}, defines };

@@ -23,7 +23,10 @@ zoo.cfg is read, too.
 Exit codes: 0 stopped, 1 error, 2 bad arguments or configuration, 3 data folder, 10 snapshot,
 14 election port, 20 transaction log cannot be written, 21 damaged data, 22 observe has found a difference.`;
 
-/** Parses the arguments with commander. Help, version and errors are printed here and give `exit`. */
+/**
+ * Parses the arguments with commander. Help, version and error output is printed here, and the result is then
+ * an `exit` command.
+ */
 export function parseWithOptions(words: readonly string[], defines: readonly string[]): Command {
   let command: Command = { kind: "exit", exitCode: ExitCode.EXECUTION_FINISHED };
   const parser = createParser(defines, (parsed) => {
@@ -44,7 +47,8 @@ function createParser(defines: readonly string[], found: (command: Command) => v
     .description("A server for clients of Apache ZooKeeper 3.9.")
     .usage("[start] [options] [zoo.cfg | <port> <dataDir> [tickTime] [maxClientCnxns]]")
     .exitOverride()
-    // Options after a command belong to the command, even if the server has one of the same name.
+    // Options after a subcommand belong to that subcommand, even if the server has an option with the same
+    // name.
     .enablePositionalOptions()
     .argument("[args...]", "a configuration file, or port and dataDir; without, a local server")
     .option("--port <n>", "client port, 0 for any free one")
@@ -83,7 +87,7 @@ function createParser(defines: readonly string[], found: (command: Command) => v
     .description("ask the server of a configuration for its role: Mode: leader")
     .argument("<zoo.cfg>", "the configuration that the server was started with")
     .action((file: string) => found({ kind: "status", file, defines }));
-  // These read their options themselves, and parseCommand gives them their words before it comes here.
+  // These commands parse their own options, and parseCommand dispatches them before this parser runs.
   parser
     .command("observe")
     .description("follow a running ensemble without a change there, and compare trees");
@@ -98,10 +102,13 @@ function createParser(defines: readonly string[], found: (command: Command) => v
   return parser;
 }
 
-/** Commands that read no -D options. */
+/** Commands that ignore -D options. */
 const withoutDefines = new Set(["bench", "txnlog", "snapshot", "purge", "version"]);
 
-/** Gives a command the options before its name that it has, too, and names those without effect. */
+/**
+ * Forwards options that precede a subcommand's name if the subcommand supports them, and warns about the
+ * rest.
+ */
 function takeEarly(server: Parser, command: Parser, defines: readonly string[]): void {
   const idle = withoutDefines.has(command.name()) ? defines.map((define) => define.split("=")[0]) : [];
   for (const early of server.options) {
@@ -125,7 +132,7 @@ function earlyValue(server: Parser, { flags, parseArg }: Option, text: unknown):
   }
 }
 
-/** Reads `--host` and `--port`. People also write both into `--host`. */
+/** Parses `--host` and `--port`. Also accepts host:port in `--host`, which users often pass. */
 function adminPlace(
   host = "",
   port?: number,
@@ -172,7 +179,7 @@ function addDev(parser: Parser, defines: readonly string[], found: (command: Com
 
 const clocks = ["real", "virtual"];
 
-/** Returns the keys that options such as -Dzookeeper.tickTime=100 set. */
+/** Converts options such as -Dzookeeper.tickTime=100 to settings. */
 function configIn(defines: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     defines.map((define) => {
@@ -182,7 +189,7 @@ function configIn(defines: readonly string[]): Record<string, string> {
   );
 }
 
-/** Takes a whole number in these bounds. */
+/** Returns a parser for an integer within the given bounds. */
 function count(
   least: number,
   most: number,

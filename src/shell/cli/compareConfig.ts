@@ -5,8 +5,9 @@ import { inspectApache } from "../config/runningApache.ts";
 import { printedNotices } from "./printConfig.ts";
 
 /**
- * Implements `--compare`: prints how the settings of a running Apache ZooKeeper server differ from Zabra's.
- * Throws {@link ZabraError} for an important difference, and if the evidence is incomplete.
+ * Implements `--compare`: prints the differences between the settings of a running Apache ZooKeeper server
+ * and Zabra's. Throws {@link ZabraError} if there is a significant difference or if the settings cannot be
+ * fully determined.
  */
 export async function compareConfig(pid: string, loaded: LoadedConfig, charset?: string): Promise<void> {
   const apache = await inspectApache(pid);

@@ -10,7 +10,7 @@ import type { MessageFirst, MessageFirstLog } from "../log/embeddingLog.ts";
 import { delay } from "../../node/realTime.ts";
 import { stopSignals } from "./signals.ts";
 
-/** Options of `zabra dev`. The numbers are already checked. */
+/** Options for `zabra dev`. Numeric values are already validated. */
 export interface DevOptions {
   readonly servers?: number;
   readonly port?: number;
@@ -19,11 +19,11 @@ export interface DevOptions {
   readonly token?: string;
   readonly clock?: "real" | "virtual";
   readonly chaos?: string;
-  /** Keys of zoo.cfg, from the options -Dname=value. */
+  /** zoo.cfg settings from the -Dname=value options. */
   readonly config: Readonly<Record<string, string>>;
 }
 
-/** A running test server, as src/testing/startTestServer.ts has it. */
+/** A running test server, as returned by src/testing/startTestServer.ts. */
 interface DevServer extends StagedTestServer {
   readonly connectString: string;
   readonly control: string;
@@ -31,12 +31,12 @@ interface DevServer extends StagedTestServer {
   stop(): Promise<void>;
 }
 
-/** Longest wait for the servers to stop. Their data is lost anyway. */
+/** Timeout for stopping the servers. Their data is discarded anyway. */
 const patienceMs = 1000;
 
 /**
- * `zabra dev`: runs a test server until a signal comes, or until whoever started it has closed its standard
- * input. Prints one line of JSON when a write would succeed. Resolves with the exit code.
+ * Implements `zabra dev`: runs a test server until a signal arrives or the parent process closes standard
+ * input. Prints one line of JSON once writes can succeed. Resolves with the exit code.
  */
 export async function runDev(
   options: DevOptions,
@@ -63,15 +63,15 @@ export async function runDev(
   return exitCode;
 }
 
-/** Resolves at the first signal that stops a program. */
+/** Resolves on the first termination signal. */
 async function signalled(): Promise<ExitCode> {
   await Promise.race(stopSignals.map((signal) => new Promise((resolve) => process.once(signal, resolve))));
   return ExitCode.EXECUTION_FINISHED;
 }
 
 /**
- * Resolves when the other end of standard input is closed, as by the end of the test run that has started
- * this program. A file, a terminal and /dev/null have no other end.
+ * Resolves when the other end of the standard input pipe closes, for example when the parent test run exits.
+ * Never resolves if standard input is a file, a terminal or /dev/null.
  */
 async function inputClosed(): Promise<ExitCode> {
   if (!hasOtherEnd()) return new Promise(() => undefined);
@@ -82,7 +82,7 @@ async function inputClosed(): Promise<ExitCode> {
   return ExitCode.EXECUTION_FINISHED;
 }
 
-/** Resolves when the line cannot be written, because whoever has started this program is gone. */
+/** Resolves when writing to standard output fails because the parent process has exited. */
 function outputGone(): Promise<ExitCode> {
   return new Promise((resolve) => {
     process.stdout.on("error", () => resolve(ExitCode.EXECUTION_FINISHED));

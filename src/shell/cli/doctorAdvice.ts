@@ -4,10 +4,10 @@ import type { Command } from "./commandLine.ts";
 type ServeCommand = Extract<Command, { kind: "serve" }>;
 
 /**
- * Returns the words that follow the reason of a refused start: the command that examines the same
- * configuration or data. Empty if the server has neither.
+ * Returns the hint to append to a startup error: the `zabra doctor` command that diagnoses the same
+ * configuration or data. Returns an empty string if the server has neither.
  *
- * @param dataDir The folder that the configuration has led to, if it could be loaded.
+ * @param dataDir The data directory from the configuration, if the configuration could be loaded.
  */
 export function doctorAdvice({ positional, options }: ServeCommand, dataDir = ""): string {
   const [first, second] = positional;

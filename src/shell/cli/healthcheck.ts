@@ -13,20 +13,20 @@ import { clientAddressOf, connectAsClient, placeOf } from "./status.ts";
 
 type HealthcheckCommand = Extract<Command, { kind: "healthcheck" }>;
 
-/** Time in which the server must answer, in ms. */
+/** Response timeout, in ms. */
 const answerMsMax = 1000;
-/** The reason if the port is open and nothing comes. */
+/** Error message for a server that accepts the connection but does not respond. */
 const silence = `no answer within ${answerMsMax} ms, so the server is frozen or overloaded`;
-/** No answer to /readyz or `srvr` is longer. */
+/** Upper bound on the length of a /readyz or `srvr` response. */
 const answerCharactersMax = 64 * 1024;
 
-/** What a check has found out, for standard error. */
+/** The result of a health check and the message to print. */
 interface Verdict {
   readonly isWell: boolean;
   readonly text: string;
 }
 
-/** Where the AdminServer listens, according to the configuration. */
+/** The AdminServer's address according to the configuration. */
 interface AdminAddress {
   readonly host: string;
   readonly port: number;
@@ -35,9 +35,9 @@ interface AdminAddress {
 }
 
 /**
- * `zabra healthcheck [zoo.cfg]`: asks the server that the configuration describes whether it is ready.
- * Resolves with the exit code: 0, 1 with the reasons on `errors`, or 2 for an unusable configuration. Docker
- * reserves 2, so its health checks end with `|| exit 1`.
+ * Implements `zabra healthcheck [zoo.cfg]`: checks whether the configured server is ready. Resolves with the
+ * exit code: 0 if it is ready, 1 if it is not (the reasons are written to `errors`), or 2 if the
+ * configuration is invalid. Docker reserves exit code 2, so Docker health checks append `|| exit 1`.
  */
 export async function runHealthcheck(
   command: HealthcheckCommand,
@@ -62,7 +62,7 @@ export async function runHealthcheck(
   }
 }
 
-/** Asks the server with this configuration whether it is ready. */
+/** Checks whether the server with this configuration is ready. */
 export function checkHealth(config: ServerConfig): Promise<Verdict> {
   const nothing = { positional: [], defines: [] };
   return judge({ kind: "healthcheck", ...nothing, host: null, port: null, live: false }, config);
@@ -81,7 +81,7 @@ async function judge(command: HealthcheckCommand, config: ServerConfig): Promise
     const { status, body } = await ask(admin, `/${question}?format=json`);
     return judgeAnswer(url, status, body, config);
   } catch (error) {
-    // The AdminServer may not trust the certificate of its own server.
+    // The AdminServer may not trust the server's own certificate, so fall back to the client port.
     if (needsCertificate(admin) && command.port === null) return askClientPort(config);
     return { isWell: false, text: `${url} does not answer: ${reasonOf(error)}` };
   }
@@ -93,14 +93,14 @@ function reasonOf(error: unknown): string {
 }
 
 /**
- * Returns the address to ask. Null if `port` is null and the AdminServer is off, or on a port that the
- * configuration does not tell.
+ * Returns the AdminServer address to query. Returns null if `port` is null and the AdminServer is disabled or
+ * its port cannot be determined from the configuration.
  */
 function adminAddress({ host, port }: HealthcheckCommand, { admin }: ServerConfig): AdminAddress | null {
   const known = port ?? (hasFixedPort(admin) ? admin.address.port : 0);
   if (known === 0) return null;
   return {
-    // A server that listens on all addresses can be reached on the loopback.
+    // A server that listens on all interfaces is reachable over loopback.
     host: host ?? admin?.address.host ?? "127.0.0.1",
     port: known,
     tls: admin?.tls?.takesPlain === false ? admin.tls : null,
@@ -115,7 +115,7 @@ function needsCertificate({ tls }: AdminAddress): boolean {
   return tls?.settings.clientAuth === "NEED";
 }
 
-/** Returns the server's own certificate and key, for an AdminServer that demands a certificate. */
+/** Returns the server's own certificate and key, for an AdminServer that requires a client certificate. */
 async function ownCertificate({ settings }: AdminTlsConfig): Promise<SecureContextOptions> {
   const { buildSecureContextOptions } = await import("../tls/secureContext.ts");
   return buildSecureContextOptions(settings, readStoreFile, undefined, "client").context;
@@ -123,7 +123,8 @@ async function ownCertificate({ settings }: AdminTlsConfig): Promise<SecureConte
 
 async function ask(admin: AdminAddress, path: string): Promise<{ status: number; body: string }> {
   const { host, port, tls } = admin;
-  // The certificate is not checked: nothing secret is sent, and the answer names its server.
+  // The server certificate is not verified: the request contains no secrets, and the response identifies the
+  // server.
   const request = tls === null ? requestHttp : (await import("node:https")).request;
   const own = tls !== null && needsCertificate(admin) ? await ownCertificate(tls) : {};
   const options = { ...own, host, port, path, agent: false, rejectUnauthorized: false };
@@ -145,7 +146,7 @@ async function ask(admin: AdminAddress, path: string): Promise<{ status: number;
   });
 }
 
-/** Believes only an answer of the server that the configuration describes. */
+/** Evaluates a health response, accepting it only if it comes from the configured server. */
 function judgeAnswer(url: string, status: number, body: string, config: ServerConfig): Verdict {
   const answer = parsed(body);
   if (answer === null)
@@ -169,14 +170,14 @@ function judgeAnswer(url: string, status: number, body: string, config: ServerCo
         "own admin.serverPort",
     };
   const word = url.endsWith("livez") ? "live" : "ready";
-  // Balancers may send clients to a server in read-only mode. But whoever restarts one server after the other
-  // waits for this command, and must not go on while there is no leader.
+  // Load balancers may route clients to a read-only server. However, rolling restarts wait on this command
+  // and must not proceed while there is no leader.
   const isWell = answer.isWell && !answer.isReadOnly;
   return { isWell, text: [isWell ? word : `not ${word}`, ...reasons].join("\n") };
 }
 
 function isPort(configured: ListenAddress | null, port: number): boolean {
-  // With port 0 the server has taken any free one.
+  // Port 0 means that the server picked a free port, so any port matches.
   return configured === null ? port === -1 : configured.port === 0 || configured.port === port;
 }
 
@@ -200,7 +201,7 @@ interface ParsedAnswer {
   readonly secureClientPort: number;
 }
 
-/** Returns null if the text is no answer of /readyz or /livez. */
+/** Parses a /readyz or /livez response. Returns null if the body is anything else. */
 function parsed(body: string): ParsedAnswer | null {
   let value: unknown;
   try {
@@ -231,8 +232,9 @@ function remedyOf(admin: ServerConfig["admin"]): string {
 }
 
 /**
- * Asks the client port with the four-letter word `srvr`, which every server allows. The answer proves less
- * than /readyz: it has the role, but not whether a quorum answers, nor which server it is.
+ * Queries the client port with the `srvr` four-letter command, which is always allowed. This check is weaker
+ * than /readyz: the response includes the server's role, but not its identity or whether a quorum is
+ * reachable.
  */
 async function askClientPort(config: ServerConfig): Promise<Verdict> {
   const { admin } = config;

@@ -2,9 +2,12 @@ import type { ReadableFile } from "../../core/storage/fileSystem.ts";
 import { errorCode, errorText } from "../../core/thrown.ts";
 import { visibleText } from "../../core/visibleText.ts";
 
-/** Writes lines to a stream. Uses little memory if the reader is slow, and stops silently if it is gone. */
+/**
+ * Writes lines to a stream. Respects backpressure to limit memory use, and stops silently if the reader
+ * closes the stream.
+ */
 export class LineOutput {
-  /** True when the reader is gone (`| head`). Nothing more needs to be printed. */
+  /** True once the reader has closed the stream (`| head`). Further output is discarded. */
   closed = false;
   readonly #out: NodeJS.WritableStream;
   #pending: string[] = [];
@@ -26,7 +29,7 @@ export class LineOutput {
     out.on("error", this.#onGone);
   }
 
-  /** Characters of the text that could end the line, or hide or reorder a part of it, are escaped. */
+  /** Writes a line, escaping any characters that could break the line or hide or reorder its text. */
   line(text: string): void {
     if (this.closed) return;
     const shown = visibleText(text);
@@ -43,13 +46,13 @@ export class LineOutput {
     if (!this.#out.write(text)) this.#full = true;
   }
 
-  /** Resolves when the stream accepts more. */
+  /** Resolves when the stream can accept more data. */
   async ready(): Promise<void> {
     this.#flush();
     if (this.#full && !this.closed) await new Promise<void>((resolve) => (this.#release = resolve));
   }
 
-  /** Returns a file that is read only as fast as its lines are printed. */
+  /** Wraps a file so that it is read only as fast as the output is consumed. */
   paced(file: ReadableFile): ReadableFile {
     return {
       size: () => file.size(),
@@ -63,12 +66,15 @@ export class LineOutput {
   async end(): Promise<void> {
     await this.ready();
     this.#out.off("drain", this.#onDrain);
-    // After the reader is gone, a late error still needs a handler.
+    // If the reader has closed the stream, keep the handler to catch late errors.
     if (!this.closed) this.#out.off("error", this.#onGone);
   }
 }
 
-/** Prints files in order until the reader is gone. Resolves with 0, or 1 if any `print` returned false. */
+/**
+ * Prints the files in order, stopping if the reader closes the stream. Resolves with 0, or with 1 if any
+ * `print` call returned false.
+ */
 export async function printFiles(
   files: readonly string[],
   out: NodeJS.WritableStream,
@@ -84,7 +90,7 @@ export async function printFiles(
   return exitCode;
 }
 
-/** Says why a file cannot be printed. */
+/** Returns a message explaining why a file cannot be printed. */
 export function problemText(error: unknown): string {
   return errorCode(error) === "EISDIR" ? "it is a folder; name the files in it" : errorText(error);
 }

@@ -2,7 +2,9 @@ import type { LoadedConfig } from "../config/loadConfig.ts";
 import { knownKey } from "../config/findKey.ts";
 import { Notice } from "../../core/zabraError.ts";
 
-/** Returns a line for each key: its effective value and, after a #, its origin. Secrets are masked. */
+/**
+ * Returns one line per setting with its effective value, followed by # and its source. Secrets are masked.
+ */
 export function printedConfig({ config }: LoadedConfig): string {
   const lines = [...config.source.effective].map(([name, { value, origin }]) => {
     const shown = knownKey(name).secret && value !== "" ? "******" : value;
@@ -11,7 +13,7 @@ export function printedConfig({ config }: LoadedConfig): string {
   return lines.join("");
 }
 
-/** Returns a line for each notice, preceded by its level. */
+/** Returns one line per notice, prefixed with its level. */
 export function printedNotices(notices: readonly Notice[]): string {
   return notices.map(({ level, text }) => `${level}: ${text}\n`).join("");
 }

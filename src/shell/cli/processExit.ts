@@ -3,18 +3,21 @@ import { delay, setImmediate } from "../../node/realTime.ts";
 import { ExitCode } from "../exitCodes.ts";
 import { stopSignals } from "./signals.ts";
 
-/** How long a process that was told to stop waits for a reader of its output. */
+/** How long a process that is shutting down waits for its output to be read. */
 export const stopFlushTimeoutMs = 5000;
 
-/** Errors that mean that the reader has all it wants, as with `| head`. The command keeps its exit code. */
+/**
+ * Errors indicating that the reader closed the pipe early, as with `| head`. They do not affect the exit
+ * code.
+ */
 const readerClosedCodes: ReadonlySet<unknown> = new Set(["EPIPE", "ECONNRESET"]);
 
 /**
- * Runs a command and exits with its exit code once its output is written. Node queues what does not fit into
- * a pipe, and `process.exit` discards that queue. If standard output cannot be written, for example on a full
- * disk, the command fails.
+ * Runs a command, flushes its output, and exits with its exit code. The flush is needed because Node buffers
+ * output that does not fit in a pipe, and `process.exit` discards that buffer. If standard output cannot be
+ * written, for example because the disk is full, the command fails.
  *
- * @param flushTimeoutMs Limits the wait for the reader. By default there is no limit, as for `cat`.
+ * @param flushTimeoutMs Maximum time to wait for the reader. By default there is no limit, as with `cat`.
  */
 export async function runAndExit(run: () => Promise<number>, flushTimeoutMs = Infinity): Promise<never> {
   let writeError: unknown;
@@ -27,7 +30,7 @@ export async function runAndExit(run: () => Promise<number>, flushTimeoutMs = In
   try {
     exitCode = await run();
   } finally {
-    // The command's handlers would keep Ctrl-C from interrupting the wait.
+    // The command's signal handlers would prevent Ctrl-C from interrupting the flush.
     for (const signal of stopSignals) process.removeAllListeners(signal);
     await flushOutput(flushTimeoutMs);
   }
@@ -39,11 +42,14 @@ export async function runAndExit(run: () => Promise<number>, flushTimeoutMs = In
   process.exit(exitCode);
 }
 
-/** Resolves when standard output and standard error have written everything or failed, or on timeout. */
+/**
+ * Resolves once standard output and standard error have each been flushed or have failed, or when the timeout
+ * expires.
+ */
 export async function flushOutput(timeoutMs: number): Promise<void> {
   const flushed = Promise.all([process.stdout, process.stderr].map(flush));
   await (timeoutMs === Infinity ? flushed : Promise.race([flushed, delay(timeoutMs, null, { ref: false })]));
-  // A stream emits its error after the callback of the failed write.
+  // A stream emits its error event only after the failed write's callback has run.
   await new Promise((resolve) => setImmediate(resolve));
 }
 

@@ -6,7 +6,7 @@ import { nodeFileSystem } from "../disk/nodeFileSystem.ts";
 import { ExitCode, exitCodeOf } from "../exitCodes.ts";
 
 export interface PurgeOptions {
-  /** As in zoo.cfg. The files lie in `version-2` below it. */
+  /** Same as in zoo.cfg. The files are in its `version-2` subdirectory. */
   readonly dataLogDir: string;
   readonly dataDir: string;
   /** Number of snapshots to keep. */
@@ -14,8 +14,8 @@ export interface PurgeOptions {
 }
 
 /**
- * `zabra purge`: deletes old snapshots and logs, and prints the path of each. A server may use the folders
- * meanwhile. Resolves with the exit code.
+ * Implements `zabra purge`: deletes old snapshots and transaction logs, and prints each deleted path. It is
+ * safe to run while a server is using the directories. Resolves with the exit code.
  */
 export async function runPurge(
   { dataLogDir, dataDir, retain }: PurgeOptions,
@@ -39,7 +39,10 @@ export async function runPurge(
   }
 }
 
-/** Says why a folder cannot be the dataDir or dataLogDir of a server that has run. Null if it can. */
+/**
+ * Returns an error message if the directory cannot be an existing server's dataDir or dataLogDir. Otherwise
+ * returns null.
+ */
 function problemOf(folder: string): string | null {
   const isFolder = (path: string): boolean | undefined =>
     statSync(path, { throwIfNoEntry: false })?.isDirectory();

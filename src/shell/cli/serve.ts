@@ -22,7 +22,10 @@ import { setGcFlag } from "../../node/nodeInternals.ts";
 
 type ServeCommand = Extract<Command, { kind: "serve" }>;
 
-/** What a start needs of src/shell/server/server.ts, which is loaded once the configuration is checked. */
+/**
+ * The part of src/shell/server/server.ts needed for startup. The module is loaded after the configuration has
+ * been validated.
+ */
 export interface ServerModule {
   runServer(
     config: ServerConfig,
@@ -31,7 +34,9 @@ export interface ServerModule {
   ): Promise<RunningServer>;
 }
 
-/** Checks, prints or serves a configuration. Resolves with the exit code when everything is done. */
+/**
+ * Checks or prints the configuration, or runs a server with it. Resolves with the exit code on completion.
+ */
 export async function serve(typed: ServeCommand, loadServer: () => Promise<ServerModule>): Promise<ExitCode> {
   const command = { ...typed, positional: withoutStartAlias(typed.positional) };
   const unknown = describeUnknownCommand(command.positional);
@@ -49,7 +54,7 @@ export async function serve(typed: ServeCommand, loadServer: () => Promise<Serve
     const isReadOnly = printConfig === true && checkConfig !== true && compare === undefined;
     loaded = await loadCommandConfig({ ...command, isReadOnly });
     checkWriteAccess(loaded.config);
-    // That a start begins with an empty tree is no remark on the configuration.
+    // The notice about starting with an empty tree is not a configuration issue, so --check-config omits it.
     const folders = checkLastingFolders(loaded.config).filter(
       ({ level }) => checkConfig !== true || level !== "info",
     );
@@ -83,13 +88,16 @@ export async function serve(typed: ServeCommand, loadServer: () => Promise<Serve
   return runUntilClosed(command, loaded, log, loadServer);
 }
 
-/** Returns the text that follows a startup error. A Kubernetes pod needs other commands than `usual`. */
+/**
+ * Returns the hint to append to a startup error. In a Kubernetes pod, the hint needs different commands than
+ * those in `usual`.
+ */
 async function adviceFor(error: unknown, usual: string): Promise<string> {
   if (!process.env["ZABRA_STATEFULSET"]) return usual;
   return (await import("../scaling/podAdvice.ts")).startupAdviceForPod(error, process.env) ?? usual;
 }
 
-/** Prints the warnings that a start would log. Throws the ZabraError that it would end with. */
+/** Prints the warnings that startup would log, and throws the ZabraError that startup would fail with. */
 async function check({ config, notices }: LoadedConfig): Promise<void> {
   const [{ checkStart }, { printedNotices }] = await Promise.all([
     import("./checkStart.ts"),
@@ -100,8 +108,9 @@ async function check({ config, notices }: LoadedConfig): Promise<void> {
 }
 
 /**
- * Returns the log level from the option, the property zookeeper.log.level or LOG_LEVEL, in this order. The
- * default is that of a logback.xml whose file is used, or else info. An invalid name stops the start.
+ * Returns the log level from the command-line option, the zookeeper.log.level property or LOG_LEVEL, in that
+ * order of precedence. Defaults to the level in logback.xml if its log file is used, and to info otherwise.
+ * An invalid level aborts startup.
  */
 function logLevel(option: string | undefined, { config, properties }: LoadedConfig): LogLevel {
   const places: readonly (readonly [string, string | undefined])[] = [
@@ -122,7 +131,8 @@ function logLevel(option: string | undefined, { config, properties }: LoadedConf
 }
 
 /**
- * Returns the form from the option, the key log.format or ZABRA_LOG_FORMAT, in this order. Null: the default.
+ * Returns the log format from the command-line option, the log.format setting or ZABRA_LOG_FORMAT, in that
+ * order of precedence. Returns null for the default format.
  */
 function logFormat(option: string | undefined, { config }: LoadedConfig): LogFormat | null {
   for (const [place, text] of [
@@ -151,7 +161,7 @@ async function runUntilClosed(
   for (const { level, text } of loaded.notices)
     log[level](pod === null || level === "info" ? text : pod.adaptWarningToPod(text, process.env));
   let atWork: RunHooks["atWork"];
-  // The format may also come from an option or a variable.
+  // The format may also come from a command-line option or an environment variable.
   const withFormat = ({ config }: LoadedConfig): ServerConfig => ({
     ...config,
     log: { ...config.log, format: options.format ?? null },
@@ -172,7 +182,7 @@ async function runUntilClosed(
     const { exitCode } = await server.closed;
     return exitCode;
   } catch (error) {
-    // A ZabraError explains itself. Only an unexpected error needs its stack trace.
+    // A ZabraError is self-explanatory. Only unexpected errors need a stack trace.
     const fields = error instanceof ZabraError ? { code: error.code } : { err: error };
     log.fatal(fields, `the server could not start: ${errorText(error)}${await adviceFor(error, advice)}`);
     return exitCodeOf(error, ExitCode.UNEXPECTED_ERROR);
@@ -183,11 +193,11 @@ async function runUntilClosed(
 }
 
 /**
- * Makes V8 mark its whole heap less often. By default, it starts as soon as new objects might fill the rest
- * of its limit. With a small heap, that is six times a second when clients write znodes of a kilobyte. This
- * gains nothing, because those bytes are released with the new objects anyway. With these flags, marking
- * starts when nine tenths are used. They are set after the start, because the compiled code of the program
- * only fits the initial flags.
+ * Makes V8 run full-heap marking less often. By default, marking starts as soon as new objects could fill the
+ * remaining heap limit. With a small heap and clients writing one-kilobyte znodes, that happens six times per
+ * second. The work is wasted because young-generation collections free that memory anyway. With these flags,
+ * marking starts at 90% usage. The flags are set after startup because the program's code cache is valid only
+ * for the initial flags.
  */
 function collectLater(): void {
   setGcFlag("incremental-marking-soft-trigger", 90);

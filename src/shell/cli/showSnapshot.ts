@@ -12,12 +12,12 @@ import { nodeFileSystem } from "../disk/nodeFileSystem.ts";
 import { printFiles, problemText, type LineOutput } from "./lineOutput.ts";
 import { aclRow, aclText, dataText, type Row, type RowValue } from "./txnText.ts";
 
-/** Accepts records of any server, whatever its jute.maxbuffer. */
+/** Large enough to accept records from any server, regardless of its jute.maxbuffer. */
 const juteLengthMax = 1 << 30;
 
 /**
- * `zabra snapshot FILE…`: prints the sessions, ACLs and nodes of snapshot files, as text or JSON lines,
- * followed by a summary. Resolves with the exit code: 0, or 1 if a file is not a usable snapshot.
+ * Implements `zabra snapshot FILE…`: prints the sessions, ACLs and nodes in each snapshot file as text or
+ * JSON Lines, followed by a summary. Resolves with exit code 0, or 1 if any file is not a valid snapshot.
  */
 export async function runSnapshot(
   files: readonly string[],
@@ -75,7 +75,7 @@ class SnapshotPrinter implements SnapshotSink {
   }
 
   reset(): void {
-    // Each file has its own printer.
+    // Nothing to reset, because each file gets a new printer.
   }
 
   session(id: bigint, timeoutMs: number): void {
@@ -134,7 +134,7 @@ class SnapshotPrinter implements SnapshotSink {
   }
 
   snapshotLoaded(): void {
-    // The caller prints the summary, because it knows the file.
+    // The caller prints the summary because it has the file name.
   }
 
   sumUp(name: string): void {

@@ -11,12 +11,12 @@ import { nodeFileSystem } from "../disk/nodeFileSystem.ts";
 import { printFiles, problemText, type LineOutput } from "./lineOutput.ts";
 import { txnLine, txnRow } from "./txnText.ts";
 
-/** Accepts records of any server, whatever its jute.maxbuffer. */
+/** Large enough to accept records from any server, regardless of its jute.maxbuffer. */
 const bodyBytesMax = 1 << 30;
 
 /**
- * `zabra txnlog FILE…`: prints the transactions of log files, as text or JSON lines, and how each file ends.
- * Resolves with the exit code: 0, or 1 if a file could not be read to its end.
+ * Implements `zabra txnlog FILE…`: prints the transactions in each log file as text or JSON Lines, followed
+ * by the state of the file's tail. Resolves with exit code 0, or 1 if any file could not be read completely.
  */
 export async function runTxnlog(
   files: readonly string[],
@@ -26,7 +26,10 @@ export async function runTxnlog(
   return printFiles(files, out, (file, output) => printLog(file, options.json, output));
 }
 
-/** Returns whether the file is intact. A torn end counts as intact, because servers can start with it. */
+/**
+ * Prints a log file and returns whether it is intact. A torn write at the tail counts as intact because it
+ * does not prevent a server from starting.
+ */
 async function printLog(path: string, json: boolean, output: LineOutput): Promise<boolean> {
   const say = (problem: string): void => {
     output.line(

@@ -5,17 +5,20 @@ import { reopenLogFiles } from "../log/logFile.ts";
 import type { Server } from "../server/server.ts";
 
 export interface HangupActions {
-  /** Called when the terminal has closed. Shell and system may both send the signal, so maybe twice. */
+  /**
+   * Called when the terminal closes. May be called twice because both the shell and the OS can send the
+   * signal.
+   */
   stop(): void;
-  /** Called when the program has no terminal and continues. */
+  /** Called when the process has no terminal and keeps running. */
   goOn(message: string): void;
 }
 
 /**
- * Handles SIGHUP until the returned function is called. A shell sends it to its jobs when their terminal
- * closes. A program started with nohup should ignore it, but Node resets that at its start. Such a program is
- * recognised by its standard streams, none of which is a terminal. Windows sends the signal when the
- * program's window closes, and ends the program soon afterwards.
+ * Handles SIGHUP until the returned function is called. A shell sends SIGHUP to its jobs when the terminal
+ * closes. A process started with nohup should ignore the signal, but Node resets the signal disposition at
+ * startup. Such a process is detected by checking that none of its standard streams is a terminal. Windows
+ * sends SIGHUP when the console window closes and terminates the process shortly afterward.
  */
 export function handleHangup({ stop, goOn }: HangupActions, platform: string = process.platform): () => void {
   const hasTerminal = platform === "win32" || [0, 1, 2].some((fd) => isatty(fd));
@@ -27,23 +30,23 @@ export function handleHangup({ stop, goOn }: HangupActions, platform: string = p
   return () => void process.off("SIGHUP", onHangup);
 }
 
-/** Signals that stop the program in good order. SIGBREAK (Ctrl-Break) replaces SIGTERM on Windows. */
+/** Signals that trigger a graceful shutdown. On Windows, SIGBREAK (Ctrl-Break) replaces SIGTERM. */
 export const stopSignals = ["SIGTERM", "SIGINT", "SIGBREAK"] as const;
 type StopSignal = (typeof stopSignals)[number];
 
 export type RunningServer = Pick<Server, "stop" | "closed">;
 
 interface StopSignals {
-  /** Resolves if a signal arrives before the server serves. */
+  /** Resolves if a signal arrives before startup completes. */
   readonly leaving: Promise<null>;
   /** Removes the signal handlers. */
   forget(): void;
 }
 
 /**
- * Handles signals. The first one stops a running server in good order. A server that is still loading its
- * data is not waited for: it has acknowledged nothing, and its repairs on disk can be interrupted anywhere. A
- * second signal ends the process at once.
+ * Installs the shutdown signal handlers. The first signal stops a running server gracefully. If the server is
+ * still loading its data, the process exits without waiting: nothing has been acknowledged yet, and on-disk
+ * repairs can safely be interrupted at any point. A second signal terminates the process immediately.
  */
 export function stopOnSignals(starting: Promise<RunningServer>, log: Log): StopSignals {
   let server: RunningServer | null = null;
@@ -52,7 +55,7 @@ export function stopOnSignals(starting: Promise<RunningServer>, log: Log): StopS
   const leaving = new Promise<null>((resolve) => (leave = resolve));
   starting.then(
     (started) => (server = started),
-    () => undefined, // whoever waits for the start reports it
+    () => undefined, // the caller reports startup errors
   );
   const stop = (signal: string): void => {
     stopping = true;
@@ -75,7 +78,7 @@ export function stopOnSignals(starting: Promise<RunningServer>, log: Log): StopS
       log.info(reopenLogFiles() === 0 ? message : "SIGHUP: log files are opened again; SIGTERM stops"),
   });
   for (const signal of stopSignals) process.on(signal, onSignal);
-  // The parent process is gone, so nobody else would end this one.
+  // The parent process has exited, so nothing else would stop this process.
   const onOrphaned = (): void => onSignal("SIGTERM");
   process.on("disconnect", onOrphaned);
   const forget = (): void => {

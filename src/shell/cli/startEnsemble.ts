@@ -13,25 +13,28 @@ import { clearTimeout, delay, setTimeout } from "../../node/realTime.ts";
 
 export interface EnsembleOptions {
   readonly size: number;
-  /** Client port of the first server; the others follow. Quorum and election ports: 707 and 1707 higher. */
+  /**
+   * Client port of the first server; the remaining servers use consecutive ports. The quorum and election
+   * ports are 707 and 1707 higher, respectively.
+   */
   readonly port: number;
   readonly folder: string;
-  /** Options -Dname=value for each server. */
+  /** The -Dname=value options to pass to each server. */
   readonly defines: readonly string[];
 }
 
-/** These offsets lead from 2181 to 2888 and 3888, the ports in ZooKeeper's own examples. */
+/** These offsets map 2181 to 2888 and 3888, the ports used in ZooKeeper's examples. */
 const quorumPortsAbove = 707;
 const electionPortsAbove = 1707;
-/** Where the search for the ports of the consoles begins, which is also the AdminServer's default. */
+/** First port to try for the consoles. This is also the AdminServer's default port. */
 const firstConsolePort = 8080;
 const lookMs = 250;
 const patienceMs = 10_000;
 
 /**
- * `zabra ensemble`: runs several servers on this machine, each in its own process and folder, and shows their
- * state in a table. A killed server is shown as gone. The buttons of the consoles break them for real. All
- * servers end with this process. Resolves with the exit code.
+ * Implements `zabra ensemble`: runs several local servers, each with its own process and directory, and
+ * displays their state in a table. A killed server is listed as `gone`. The console buttons inject real
+ * faults into the servers. All servers exit with this process. Resolves with the exit code.
  */
 export async function runEnsemble(options: EnsembleOptions, out: NodeJS.WriteStream): Promise<ExitCode> {
   const wrong = await findBadPort(options);
@@ -56,7 +59,7 @@ export async function runEnsemble(options: EnsembleOptions, out: NodeJS.WriteStr
   let isStopped = false;
   const stop = (): void => {
     stagePort.close();
-    // The second signal kills the servers at once.
+    // A second signal kills the servers immediately.
     for (const member of members) member.end(isStopped ? "SIGKILL" : "SIGTERM");
     isStopped = true;
     stopping.abort();
@@ -68,7 +71,7 @@ export async function runEnsemble(options: EnsembleOptions, out: NodeJS.WriteStr
     },
     goOn: (message) => void process.stderr.write(`zabra: ${message}\n`),
   });
-  // The reader of the table is gone, as with `| head`.
+  // The output pipe was closed, for example by `| head`.
   out.on("error", () => {
     if (!isStopped) stop();
   });
@@ -89,8 +92,8 @@ export async function runEnsemble(options: EnsembleOptions, out: NodeJS.WriteStr
 }
 
 /**
- * Returns the reason why the first unusable port cannot be bound, with the remedy. Without this check, the
- * table would show whoever else answers there.
+ * Returns an error message with a suggested fix for the first port that cannot be bound. Without this check,
+ * the table would show the status of whichever other process is listening on that port.
  */
 async function findBadPort({ size, port }: EnsembleOptions): Promise<string | null> {
   for (const above of [0, quorumPortsAbove, electionPortsAbove]) {
@@ -104,20 +107,20 @@ async function findBadPort({ size, port }: EnsembleOptions): Promise<string | nu
   return null;
 }
 
-/** Returns the host for clients: localhost, or 127.0.0.1 if another program has one of the ports on ::1. */
+/** Returns the client host: localhost, or 127.0.0.1 if another process is using one of the ports on ::1. */
 async function clientHostOf({ size, port }: EnsembleOptions): Promise<string> {
   for (let i = 0; i < size; i++) if ((await refusalOf(port + i, "::1")) === "EADDRINUSE") return "127.0.0.1";
   return "localhost";
 }
 
-/** Where the members are reached. */
+/** The members' client host and console ports. */
 interface Places {
   readonly clientHost: string;
-  /** In the order of the server ids. */
+  /** Ordered by server ID. */
   readonly consolePorts: readonly number[];
 }
 
-/** Returns a free port for the console of each server. */
+/** Returns a free console port for each server. */
 async function consolePortsOf({ size, port }: EnsembleOptions): Promise<number[]> {
   const own = [0, quorumPortsAbove, electionPortsAbove].map((above) => port + above);
   const found: number[] = [];
@@ -134,7 +137,7 @@ function urlOfConsole(port: number): string {
   return `http://127.0.0.1:${port}/`;
 }
 
-/** Returns the system's error code for listening on a port, or null if that works. */
+/** Tries to listen on a port. Returns the system error code, or null on success. */
 export async function refusalOf(port: number, host: string): Promise<string | null> {
   const server = createServer();
   try {
@@ -148,13 +151,16 @@ export async function refusalOf(port: number, host: string): Promise<string | nu
   return null;
 }
 
-/** Returns the arguments that make the executable start this program. None if it contains the program. */
+/**
+ * Returns the arguments that the executable needs to run this program. Empty if the program is built into the
+ * executable.
+ */
 export function programWords(): string[] {
   const script = process.argv[1];
   return script === process.execPath ? [] : [script];
 }
 
-/** Writes the folder of one server. Returns what starts it. */
+/** Creates a server's directory and configuration, and returns its launch parameters. */
 async function prepareMember(
   sid: number,
   { size, port, folder, defines }: EnsembleOptions,
@@ -190,7 +196,10 @@ async function prepareMember(
 
 const heads = ["server", "port", "role", "epoch", "zxid", "process"];
 
-/** A table that stays in place on a terminal. Elsewhere it is printed whenever a role changes. */
+/**
+ * A status table that is redrawn in place on a terminal. On other outputs, it is reprinted whenever a role
+ * changes.
+ */
 class Table {
   readonly #out: NodeJS.WriteStream;
   #shown = "";

@@ -12,12 +12,12 @@ import type { Command } from "./commandLine.ts";
 import { loadCommandConfig } from "./commandConfig.ts";
 
 const answerMsMax = 5000;
-/** The reason if the port is open and nothing comes. */
+/** Error message for a server that accepts the connection but does not respond. */
 const silence = `silent for ${answerMsMax / 1000} s, so the server is frozen or overloaded`;
 
 /**
- * `zabra status`: asks the server of a configuration for its role, and prints it as `Mode: follower`.
- * Resolves with 1 if the server does not answer or has no role.
+ * Implements `zabra status`: queries the configured server for its role and prints it, for example `Mode:
+ * follower`. Resolves with exit code 1 if the server does not respond or has no role.
  */
 export async function runStatus(
   { file, defines }: Extract<Command, { kind: "status" }>,
@@ -53,36 +53,40 @@ export async function runStatus(
   return ExitCode.UNEXPECTED_ERROR;
 }
 
-/** Returns where a server can be asked as clients do, without TLS if possible. Null without such a port. */
+/** Returns the server's client address, preferring the non-TLS port, or null if it has no client port. */
 export function clientAddressOf({ network }: ServerConfig): ListenAddress | null {
   return network.clientAddress ?? network.secureClientAddress;
 }
 
-/** Returns an address as text. A server on all addresses can be reached on the loopback. */
+/** Formats an address as host:port. A server that listens on all interfaces is reachable over loopback. */
 export function placeOf({ host, port }: ListenAddress): string {
   return hostAndPort(host ?? "127.0.0.1", port);
 }
 
 /**
- * Connects to an address of `clientAddressOf`. With TLS, it shows the certificate of `ssl.client.keyStore`
- * or the server's own, because the server may demand one. Rejects with ZabraError if the stores are unusable.
+ * Connects to an address returned by `clientAddressOf`. With TLS, presents the certificate from
+ * `ssl.client.keyStore` or the server's own certificate, because the server may require client
+ * authentication. Rejects with ZabraError if the key or trust store is unusable.
  */
 export async function connectAsClient(config: ServerConfig, address: ListenAddress): Promise<Socket> {
   if (address === config.network.clientAddress) return connect(optionsOf(address));
   const { context } = await openClientStores(config, "client");
-  // The question and its answer are no secret, so it does not matter who answers.
+  // Neither the request nor the response is confidential, so the server certificate is not verified.
   return connectTls({ ...context, ...optionsOf(address), rejectUnauthorized: false });
 }
 
 /**
- * A server on all addresses, or on localhost, listens on 127.0.0.1. The machine may not know the name
- * localhost.
+ * Uses 127.0.0.1 for a server that listens on all interfaces or on localhost, because the machine may not be
+ * able to resolve localhost.
  */
 function optionsOf({ host, port }: ListenAddress): { readonly host: string; readonly port: number } {
   return { host: host === null || host.toLowerCase() === "localhost" ? "127.0.0.1" : host, port };
 }
 
-/** Sends a four-letter word. Resolves with the whole answer, which is empty if the server is silent. */
+/**
+ * Sends a four-letter command. Resolves with the full response, which is empty if the server closes the
+ * connection without responding.
+ */
 async function answerTo(word: string, socket: Socket): Promise<string> {
   const chunks: Buffer[] = [];
   socket.on("data", (chunk: Buffer) => chunks.push(chunk));

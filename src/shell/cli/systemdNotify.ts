@@ -2,8 +2,8 @@ import { errorText } from "../../core/thrown.ts";
 import type { Log } from "../log/log.ts";
 
 /**
- * Tells systemd that the server runs, if the unit has Type=notify. Node cannot send to the socket of systemd,
- * so its program `systemd-notify` does. Resolves when that has ended.
+ * Notifies systemd that the server is ready if the unit has Type=notify. Node cannot write to systemd's
+ * notification socket, so this runs `systemd-notify`. Resolves when that process exits.
  */
 export async function tellServiceManager(log: Log, env: NodeJS.ProcessEnv = process.env): Promise<void> {
   if (!env["NOTIFY_SOCKET"]) return;

@@ -1,6 +1,6 @@
 /**
- * The commands beside the server itself, with a line of help for each. Most are clients of a running server.
- * src/tools/runTool.ts runs them. They read their options themselves.
+ * The CLI tools, each with a one-line description. Most are clients of a running server. The tools are run by
+ * src/tools/runTool.ts and parse their own options.
  */
 export const toolHelp = {
   backup: "take a backup of a running server or ensemble, check it, and delete old ones",
@@ -17,7 +17,10 @@ function isToolName(word: string): word is ToolName {
   return Object.hasOwn(toolHelp, word);
 }
 
-/** Returns the tool that a command line calls, with all other words; -D words may come first. Null: none. */
+/**
+ * Returns the tool that a command line invokes and the remaining arguments, or null if it does not invoke a
+ * tool. -D options may precede the tool name.
+ */
 export function toolCall(
   line: readonly string[],
 ): { readonly name: ToolName; readonly words: readonly string[] } | null {

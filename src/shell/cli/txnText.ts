@@ -4,12 +4,15 @@ import type { ACL } from "../../../protocol/records/client.ts";
 import { permsText } from "../../core/auth/aclText.ts";
 import type { DecodedTxn, TxnOp } from "../../core/writes/txnOp.ts";
 
-/** A value in JSON: data in hexadecimal digits, ids and zxids as 0x…, an ACL as [perms, scheme, id]. */
+/**
+ * A value in JSON output. Data is hex-encoded, IDs and zxids are formatted as 0x…, and an ACL entry is
+ * [perms, scheme, id].
+ */
 export type RowValue =
   string | number | boolean | null | readonly RowValue[] | { readonly [name: string]: RowValue };
 export type Row = Record<string, RowValue>;
 
-/** Returns a transaction as a JSON object with the field names of its records. */
+/** Converts a transaction to a JSON object that uses the field names of its records. */
 export function txnRow(txn: DecodedTxn, offset: number, length: number): Row {
   const { header, op, digest } = txn;
   const row: Row = {
@@ -45,13 +48,15 @@ function fieldValue(value: unknown): RowValue {
   return null;
 }
 
-/** Returns a number if JSON can represent it exactly, otherwise its digits as text. */
+/** Returns a number if JSON can represent the value exactly, and a decimal string otherwise. */
 function exactNumber(value: bigint): number | string {
   const number = Number(value);
   return Number.isSafeInteger(number) ? number : String(value);
 }
 
-/** Formats a time as ISO 8601. A damaged time outside the calendar is shown as a number. */
+/**
+ * Formats a timestamp as ISO 8601. A corrupt timestamp outside the valid date range is printed as a number.
+ */
 function timeText(timeMs: number): string {
   const date = new Date(timeMs);
   return Number.isNaN(date.getTime()) ? `time ${timeMs}` : date.toISOString();
@@ -65,7 +70,7 @@ export function aclRow({ perms, id }: ACL): RowValue {
   return [perms, id.scheme, id.id];
 }
 
-/** Formats a transaction for people, in one line. Data is shown as text if possible. */
+/** Formats a transaction as one human-readable line. Data is displayed as text if possible. */
 export function txnLine(row: Row): string {
   const { clientId, cxid, zxid, time, type, txn, digest } = row;
   const when = timeText(Number(time));
@@ -94,7 +99,7 @@ function recordText(record: RowValue): string {
   return parts.join(" ");
 }
 
-/** Formats data for people: quoted text or hexadecimal digits, at most 64 bytes. */
+/** Formats up to 64 bytes of data for display, as quoted text or hex. */
 export function dataText(hex: RowValue): string {
   if (typeof hex !== "string") return "data null";
   const bytes = Buffer.from(hex, "hex");

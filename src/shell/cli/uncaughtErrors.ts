@@ -3,9 +3,9 @@ import { ExitCode } from "../exitCodes.ts";
 import type { Log } from "../log/log.ts";
 
 /**
- * Logs errors that nothing has caught, and warnings of Node, until the returned function is called. Node
- * would write them to standard error, and wait there if its reader stands still. After such an error, the
- * process ends.
+ * Logs uncaught exceptions and Node warnings until the returned function is called. By default, Node writes
+ * them to standard error, which blocks if the reader has stalled. The process exits after an uncaught
+ * exception.
  */
 export function logProcessErrors(log: Log): () => void {
   const onError = (error: unknown): void => {
@@ -13,7 +13,7 @@ export function logProcessErrors(log: Log): () => void {
     process.exit(ExitCode.UNEXPECTED_ERROR);
   };
   const onWarning = (warning: Error): void => log.warn(`Node: ${warning.name}: ${warning.message}`);
-  // With --no-warnings there are none.
+  // With --no-warnings, there are no listeners.
   const printers = process.listeners("warning");
   for (const printer of printers) process.off("warning", printer);
   if (printers.length > 0) process.on("warning", onWarning);

@@ -3,15 +3,16 @@ import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import { setGcFlag } from "../../node/nodeInternals.ts";
 
-/** Requests and transactions in a second from which a server is under load. */
+/** Number of requests and transactions per second at which a server is considered to be under load. */
 const loadPerSecond = 3000;
 
 /**
- * Keeps V8's young generation at 2 MB until there is load. V8 takes the objects of new connections, which all
- * survive, for a reason to make it 32 MB, and they stay. Under load, a small one costs sets 5 to 12 %.
+ * Keeps V8's young generation at 2 MB until the server is under load. Objects for new connections all survive
+ * collection, which would cause V8 to grow the young generation to 32 MB permanently. Under load, a small
+ * young generation slows down setData by 5 to 12%.
  *
- * Returns a function to call now and then while the server works. It has to be called after the start,
- * because the compiled code of the program only fits the initial flags.
+ * Returns a function to call periodically while the server is busy. Call `keepYoungGenerationSmall` only
+ * after startup, because the program's code cache is valid only for the initial flags.
  */
 export function keepYoungGenerationSmall(): (core: ZooKeeperServer) => void {
   let isSmall = true;
@@ -23,7 +24,7 @@ export function keepYoungGenerationSmall(): (core: ZooKeeperServer) => void {
     if (atMs - before.atMs < 250) return;
     const work = metrics.ops.total + counterOf(lastProcessedZxid);
     const clients = timeouts.size + connections.size;
-    // Clients that come or go are no load.
+    // Client connects and disconnects do not count as load.
     const done = work - before.work - 2 * Math.abs(clients - before.clients);
     isSmall = (done * 1000) / (atMs - before.atMs) < loadPerSecond;
     before = { atMs, work, clients };

@@ -4,54 +4,57 @@ import { isLoopback, listenHost, type ListenAddress } from "./listenAddress.ts";
 import { describe, type Settings } from "./typedValues.ts";
 import type { TlsSettings } from "../tls/tlsDefaults.ts";
 
-/** The AdminServer (`admin.*`). */
+/** AdminServer configuration (`admin.*`). */
 export interface AdminConfig {
   readonly address: ListenAddress;
-  /** Path below which the commands are, such as `/commands`. Empty for the root. */
+  /** URL path prefix for the commands, such as `/commands`. Empty for the root. */
   readonly commandUrl: string;
   readonly idleTimeoutMs: number;
   /** Null for plain HTTP. */
   readonly tls: AdminTlsConfig | null;
   readonly snapshotEnabled: boolean;
   readonly restoreEnabled: boolean;
-  /** Least time between two restores. */
+  /** Minimum interval between restores. */
   readonly restoreIntervalMs: number;
-  /** Least time between two snapshots. */
+  /** Minimum interval between snapshots. */
   readonly snapshotIntervalMs: number;
   /**
-   * Whether clients on other machines may run commands that need a login if the ACL of `/` lets everybody do
-   * everything, or their address.
+   * Whether remote clients may run privileged commands when the ACL of `/` grants all permissions to everyone
+   * or to their IP address.
    */
   readonly openToAnyone: boolean;
-  /** More names of this server, in lower case, by which proxies and browsers ask for it. */
+  /** Additional host names, in lowercase, that proxies and browsers use to reach this server. */
   readonly hostNames: readonly string[];
-  /** Whether the port also has the console and the client protocol over WebSocket. */
+  /** Whether the port also serves the console and the client protocol over WebSocket. */
   readonly console: boolean;
-  /** Whether the server refuses every write that comes over WebSocket (`zabra.console=read`). */
+  /** Whether the server rejects all writes over WebSocket (`zabra.console=read`). */
   readonly consoleOnlyReads: boolean;
-  /** URLs of the members' consoles, in the order of their ids. Empty if nobody wrote them down. */
+  /** URLs of the members' consoles, ordered by server ID. Empty if not configured. */
   readonly consoles: readonly string[];
-  /** Whether nobody wrote a port down, so that the console may take the next free one. */
+  /** True if no port is configured, in which case the console may fall back to the next free port. */
   readonly mayMove: boolean;
 }
 
-/** HTTPS of the AdminServer, which uses the stores of `ssl.quorum.*`, or of the metrics. */
+/**
+ * HTTPS configuration for the AdminServer, which uses the `ssl.quorum.*` stores, or for the metrics endpoint.
+ */
 export interface AdminTlsConfig {
   readonly settings: TlsSettings;
-  /** True if plain HTTP is answered on the same port. */
+  /** True if the same port also accepts plain HTTP. */
   readonly takesPlain: boolean;
-  /** True if the stores are read again when their files change. */
+  /** True if the key and trust stores are reloaded when their files change. */
   readonly reload: boolean;
 }
 
-/** The address that the AdminServer listens on until somebody writes admin.serverAddress down. */
+/** The AdminServer's default address when admin.serverAddress is not set. */
 const loopback = "127.0.0.1";
 const commandUrlDefault = "/commands";
 const portMax = 65_535;
 
 /**
- * Reads `admin.*`. As in Apache 3.9, the AdminServer is on with a zoo.cfg. Without one it is off, unless a
- * key asks for it. A value that cannot be used gives a warning, because the server works without it.
+ * Reads the `admin.*` settings. As in ZooKeeper 3.9, the AdminServer is enabled by default when there is a
+ * zoo.cfg. Without a zoo.cfg, it is disabled unless a setting requires it. Invalid values produce only a
+ * warning because the server can run without the AdminServer.
  */
 export function buildAdmin(settings: Settings, hasFile: boolean): AdminConfig | null {
   const host = settings.text("admin.serverAddress", loopback);
@@ -70,7 +73,7 @@ export function buildAdmin(settings: Settings, hasFile: boolean): AdminConfig | 
     snapshotEnabled: settings.boolean("admin.snapshot.enabled"),
     restoreEnabled: settings.boolean("admin.restore.enabled"),
     restoreIntervalMs: intervalMs,
-    // Apache takes the number for microseconds here, and backup tools rely on that.
+    // ZooKeeper interprets this value as microseconds for snapshots, and backup tools rely on that behavior.
     snapshotIntervalMs: Math.trunc(intervalMs / 1000),
     openToAnyone: settings.boolean("admin.openToAnyone"),
     hostNames: hostNames(settings),
@@ -92,13 +95,13 @@ export function buildAdmin(settings: Settings, hasFile: boolean): AdminConfig | 
   return admin;
 }
 
-/** By itself, the console is on only where nobody but this machine reaches it. */
+/** Unless explicitly enabled, the console runs only when the AdminServer listens on loopback. */
 function isConsoleOn(settings: Settings, host: string): boolean {
   const isByItself = settings.find("zabra.console")?.origin === friendlyOrigin;
   return settings.boolean("zabra.console") && (!isByItself || isLoopback(host));
 }
 
-/** Returns the origins in `zabra.consoles`, each with a slash at its end. */
+/** Returns the origins listed in `zabra.consoles`, each with a trailing slash. */
 function consoleUrls(settings: Settings): readonly string[] {
   const written = (settings.text("zabra.consoles") ?? "").split(",").map((url) => url.trim());
   const urls = written.filter((url) => url !== "");
@@ -108,13 +111,13 @@ function consoleUrls(settings: Settings): readonly string[] {
   return [];
 }
 
-/** Returns the names of `admin.hostNames`. As in requests, a trailing dot and a port are ignored. */
+/** Returns the names in `admin.hostNames`. As with Host headers, a trailing dot and a port are ignored. */
 export function hostNames(settings: Settings): readonly string[] {
   const names = (settings.text("admin.hostNames") ?? "").toLowerCase().split(",");
   return names.map((name) => name.trim().replace(/\.?(:\d+)?$/, "")).filter((name) => name !== "");
 }
 
-/** Returns the path without a slash at its end. */
+/** Returns the command path without a trailing slash. */
 function commandUrl(settings: Settings): string {
   const written = settings.text("admin.commandURL", commandUrlDefault);
   const path = `/${written.replace(/^\/+|(?<!\/)\/+$/g, "")}`;
@@ -127,7 +130,10 @@ function commandUrl(settings: Settings): string {
   return commandUrlDefault;
 }
 
-/** HTTPS uses the stores of the quorum ports. As in Apache, clients show a certificate if they have to. */
+/**
+ * HTTPS uses the quorum key and trust stores. As in ZooKeeper, client certificates are requested only if they
+ * are required.
+ */
 function adminTls(settings: Settings): AdminTlsConfig | null {
   const isForced = settings.boolean("admin.forceHttps");
   const takesBoth = settings.boolean("admin.portUnification");
@@ -142,7 +148,7 @@ function adminTls(settings: Settings): AdminTlsConfig | null {
       serverTrustStore: undefined,
       clientAuth: needsCertificate ? "NEED" : "NONE",
       superUser: settings.text("X509AuthenticationProvider.superUser"),
-      // Operators may come from any address.
+      // Operators may connect from any address.
       clientHostnameVerification: false,
     },
   };

@@ -2,22 +2,22 @@ import { DOCUMENTED_ALIASES, findKey } from "./findKey.ts";
 import type { Words } from "../../core/zabraError.ts";
 import type { Settings } from "./typedValues.ts";
 
-/** One key of zoo.cfg or of another source. Blanks around key and value have been removed. */
+/** A setting from zoo.cfg or another source. The key and value are trimmed. */
 export interface ConfigEntry {
   readonly key: string;
   readonly value: string;
   readonly origin: string;
-  /** Warning about how the value was written in a file. */
+  /** A warning about the value's syntax in the file. */
   readonly remark?: Words;
-  /** Why the value is unusable. It is ignored if another place overrides the key. */
+  /** The reason that the value is invalid. Ignored if another source overrides the setting. */
   readonly problem?: Words;
 }
 
 /**
- * Applies the keys of zoo.cfg to the settings. Some count by name. Others become the property
- * `zookeeper.<key>` and replace one from the command line, because `QuorumPeerConfig.parseProperties` calls
- * System.setProperty. Spellings that only Zabra accepts rank below those that Apache accepts. So no
- * configuration that works with Apache changes its meaning.
+ * Applies zoo.cfg entries to the settings. Some entries are recognized by name. The rest become the property
+ * `zookeeper.<key>` and override the command line, because `QuorumPeerConfig.parseProperties` calls
+ * System.setProperty. Names that only Zabra accepts have lower precedence than names that ZooKeeper accepts,
+ * so a configuration that works with ZooKeeper keeps its meaning.
  */
 export function applyEntries(settings: Settings, entries: readonly ConfigEntry[]): void {
   const ours: ConfigEntry[] = [];
@@ -49,7 +49,9 @@ function applyOurSpelling(settings: Settings, { key, value, origin }: ConfigEntr
   settings.notices.info(`${origin}: ${key} works here; Apache ZooKeeper takes ${instead}`);
 }
 
-/** Moves properties under a documented name that Apache ignores to the name that works. */
+/**
+ * Renames properties that use a documented name that ZooKeeper ignores to the name that it actually reads.
+ */
 export function applyAliasProperties(settings: Settings): void {
   for (const alias of DOCUMENTED_ALIASES.keys()) {
     const written = settings.properties.get(`zookeeper.${alias}`);

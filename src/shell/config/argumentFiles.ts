@@ -1,8 +1,9 @@
 const ESCAPES: Readonly<Record<string, string | undefined>> = { n: "\n", r: "\r", t: "\t", f: "\f" };
 
 /**
- * Splits an argument file of the `java` launcher into options. Quotes keep whitespace and end at the end of
- * the line. A backslash is an escape inside quotes only, where it can also continue a line.
+ * Splits a `java` launcher argument file into options. Quotes preserve whitespace and are implicitly closed
+ * at the end of the line. A backslash is an escape character only inside quotes, where it can also continue a
+ * line.
  */
 export function parseArgumentFile(text: string): string[] {
   const options = [""];
@@ -25,7 +26,7 @@ export function parseArgumentFile(text: string): string[] {
   return options.filter((option) => option !== "");
 }
 
-/** Replaces `@file` and `-XX:VMOptionsFile=file` by the options in those files, as a JVM does. */
+/** Replaces `@file` and `-XX:VMOptionsFile=file` with the options in those files, as the JVM does. */
 export function expandArgumentFiles(words: readonly string[], read: (file: string) => string): string[] {
   const expand = (list: readonly string[], reference: RegExp): string[] =>
     list.flatMap((word) => {

@@ -1,40 +1,43 @@
 import { findCharset, isApproximated } from "../../node/jvmCharsets.ts";
 import { describe, type Settings } from "./typedValues.ts";
 
-/** Authentication schemes that exist here. */
+/** Supported authentication schemes. */
 export type AuthProviderScheme = "ip" | "digest" | "x509" | "sasl" | "ensemble" | "key";
 
-/** ACLs and authentication, except SASL and TLS. */
+/** ACL and authentication settings, excluding SASL and TLS. */
 export interface AuthConfig {
   readonly skipAcl: boolean;
   readonly enableEagerAclCheck: boolean;
-  /** Schemes in Apache's order: ip, digest unless disabled, those of `authProvider.*`, x509 with TLS. */
+  /**
+   * Enabled schemes, in ZooKeeper's order: ip, digest (unless disabled), the `authProvider.*` schemes, and
+   * x509 (with TLS).
+   */
   readonly schemes: ReadonlySet<AuthProviderScheme>;
-  /** Java's name of the hash, such as SHA1 or SHA-256. */
+  /** Java name of the hash algorithm, such as SHA1 or SHA-256. */
   readonly digestAlg: string;
   /** `-Dfile.encoding`, the charset in which digest credentials are decoded. */
   readonly fileEncoding: string | undefined;
   /** Secret: `super:<hash>`. */
   readonly superDigest: string | undefined;
   readonly x509SuperUser: string | undefined;
-  /** SASL users with super rights, from `superUser` and all `superUser.<x>`. */
+  /** SASL superusers, from `superUser` and all `superUser.<x>` settings. */
   readonly saslSuperUsers: readonly string[];
   readonly letAnySaslUserDoX: string | undefined;
   readonly useXForwardedFor: boolean;
-  /** Null if the key is not set. Any name is then accepted. */
+  /** Null if not set, in which case any name is accepted. */
   readonly ensembleAuthNames: readonly string[] | null;
-  /** True if a session must authenticate by one of the schemes before it may send other requests. */
+  /** True if a session must authenticate with one of the enforced schemes before sending other requests. */
   readonly enforceAuthEnabled: boolean;
   readonly enforceAuthSchemes: readonly string[];
   readonly allowSaslFailedClients: boolean;
 }
 
-/** Prefix of the properties that the keys `sasl.user.<name>` become. */
+/** Prefix of the properties that `sasl.user.<name>` settings are mapped to. */
 export const saslUserPrefix = "zookeeper.sasl.user.";
 
 const AUTH_PACKAGE = "org.apache.zookeeper.server.auth.";
 
-/** Schemes by the class names of Apache's providers, which the keys `authProvider.*` contain. */
+/** Maps the ZooKeeper provider class names used in `authProvider.*` settings to schemes. */
 const SCHEME_BY_CLASS: ReadonlyMap<string, AuthProviderScheme> = new Map([
   ["IPAuthenticationProvider", "ip"],
   ["DigestAuthenticationProvider", "digest"],
@@ -51,14 +54,14 @@ export function findProviderScheme(className: string): AuthProviderScheme | unde
     : undefined;
 }
 
-/** Ports on which clients may show a certificate, which adds the scheme x509. */
+/** Ports on which clients can present a certificate, which enables the x509 scheme. */
 export interface CertificatePorts {
   readonly secureClientPort: boolean;
-  /** The AdminServer, or the client port with unification. */
+  /** The AdminServer port, or the client port with port unification. */
   readonly others: boolean;
 }
 
-/** Reads the keys of ACLs and authentication. */
+/** Reads the ACL and authentication settings. */
 export function buildAuth(settings: Settings, ports: CertificatePorts): AuthConfig {
   const schemes = providerSchemes(settings, ports.secureClientPort);
   if (ports.others) schemes.add("x509");
@@ -92,9 +95,9 @@ function fileEncoding(settings: Settings): string | undefined {
 }
 
 /**
- * Returns the schemes that clients can use. An unknown provider class gives a warning and no scheme, as in
- * Apache, because platforms write such lines for their own plug-ins. A setting that needs the missing scheme
- * stops the start.
+ * Returns the schemes available to clients. As in ZooKeeper, an unknown provider class is skipped with a
+ * warning, because platforms add such entries for their own plugins. Startup fails only if another setting
+ * requires the missing scheme.
  */
 function providerSchemes(settings: Settings, secure: boolean): Set<AuthProviderScheme> {
   const schemes = new Set<AuthProviderScheme>(["ip"]);
@@ -118,7 +121,7 @@ function providerSchemes(settings: Settings, secure: boolean): Set<AuthProviderS
     schemes.add(scheme);
   }
   if (secure) addTlsScheme(settings, configured, schemes);
-  // Users given by `sasl.user.*` are meant to log in, so the scheme needs no second key.
+  // Defining users with `sasl.user.*` implicitly enables the sasl scheme.
   if ([...settings.properties.keys()].some((property) => property.startsWith(saslUserPrefix)))
     schemes.add("sasl");
   return schemes;
@@ -168,7 +171,7 @@ function enforceAuth(
   return { enforceAuthEnabled, enforceAuthSchemes };
 }
 
-/** Splits a text at its commas and trims the parts. Like `String.split`, an empty text gives one part. */
+/** Splits a setting at commas and trims each part. As with `String.split`, an empty value yields one part. */
 function commaList(settings: Settings, name: string): readonly string[] | null {
   return (
     settings

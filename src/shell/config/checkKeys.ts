@@ -2,19 +2,22 @@ import { findKey, type KeySpec } from "./findKey.ts";
 import { describe, remedyFor, valueComplaint, type OriginatedValue, type Settings } from "./typedValues.ts";
 import { FOUR_LETTER_WORDS } from "../fourLetter/wordNames.ts";
 
-/** A key that is set, with the place where it was written. */
+/** An explicitly configured setting and its source. */
 interface WrittenKey {
   readonly name: string;
   readonly spec: KeySpec;
   readonly found: OriginatedValue;
 }
 
-/** Applies the classes of the key table: refuses class R, and warns about keys without effect. */
+/**
+ * Enforces each setting's class from the settings table: rejects class R and warns about settings that have
+ * no effect.
+ */
 export function checkKeyClasses(settings: Settings): void {
   for (const { name, spec, found } of writtenKeys(settings)) {
     if (isHarmless(spec, found.value)) continue;
     if (spec.keyClass === "R") throw settings.refusal(name, `refused: ${spec.reason}`);
-    // Keys of class H also have a reason if their value changes nothing here.
+    // A class H setting also has a `reason` if its value has no effect in Zabra.
     if (spec.reason !== undefined) {
       settings.notices.warn(`${describe(name, found)} has no effect: ${spec.reason}`);
     }
@@ -23,8 +26,8 @@ export function checkKeyClasses(settings: Settings): void {
 }
 
 /**
- * Checks the values of keys that nothing has read. As in Apache, an invalid value stops the start for a key
- * that is read by name, and gives a warning for others.
+ * Validates the settings that have not been read. As in ZooKeeper, an invalid value aborts startup if the
+ * setting is read by name, and otherwise produces a warning.
  */
 export function checkUnreadValues(settings: Settings): void {
   for (const { name, spec, found } of writtenKeys(settings)) {
@@ -56,7 +59,7 @@ function writtenKeys(settings: Settings): WrittenKey[] {
   return keys;
 }
 
-/** Whether a key only asks for what applies anyway, such as `ssl.crl=false`. */
+/** Returns true if the value only restates the default, such as `ssl.crl=false`. */
 function isHarmless(spec: KeySpec, value: string): boolean {
   if (value === "" || value === spec.defaultText) return true;
   return spec.value === "boolean" && spec.defaultText === "false" && value.toLowerCase() !== "true";
@@ -83,11 +86,13 @@ function isWordOfSwitch(value: string): boolean {
   return value === "" || TRUE_WORDS.test(value) || FALSE_WORDS.test(value);
 }
 
-/** Switches that Apache compares with a single word, so `true` or `false` does not change them. */
+/**
+ * Flags that ZooKeeper compares against one specific string, so `true` and `false` have no effect on them.
+ */
 const ON_FOR_YES = ["skipACL"];
 const OFF_FOR_NO = ["forceSync", "leaderServes"];
 
-/** Warns about values that do not do what they say, and names values that do. */
+/** Warns about values that do not have their apparent effect, and suggests values that do. */
 export function warnIdleValues(settings: Settings): void {
   const warn = (name: string, reason: string, advice: string): void =>
     settings.notices.warn(`${describe(name, settings.find(name))} ${reason}`, advice);
@@ -126,14 +131,20 @@ function isWord(text: string): boolean {
   return FOUR_LETTER_WORDS.some((word) => word === text);
 }
 
-/** Returns the length of a hash in bytes. A number at the end of the name tells it, as in SHA3-256. */
+/**
+ * Returns a hash algorithm's output size in bytes. A trailing number in the name, as in SHA3-256, is the size
+ * in bits.
+ */
 function hashBytes(algorithm: string): number | undefined {
   const [, bits] = /(\d{3})$/.exec(algorithm) ?? [];
   if (bits !== undefined) return Number(bits) / 8;
   return /^sha-?1?$/i.test(algorithm) ? 20 : /^md[25]$/i.test(algorithm) ? 16 : undefined;
 }
 
-/** Warns about a superDigest that is not a hash. With a plain password there, nobody can log in. */
+/**
+ * Warns if superDigest is not a hash. If it contains a plaintext password, superuser authentication always
+ * fails.
+ */
 function warnSuperDigest(settings: Settings): void {
   const name = "DigestAuthenticationProvider.superDigest";
   const found = settings.find(name);

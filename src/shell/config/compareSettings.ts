@@ -10,25 +10,30 @@ import { REDACTED, stripPathPrefix, type ApacheServer } from "./runningApache.ts
 import { isSecuritySetting } from "./securitySettings.ts";
 import { decodeJavaLong, parseJavaDouble, parseJavaLong, type OriginatedValue } from "./typedValues.ts";
 
-/** Settings for logging and tuning. A difference in any other setting that has an effect is an error. */
+/** Logging and tuning settings. A mismatch in any other setting that has an effect is an error. */
 const HARMLESS =
   /^(jvm\.pause\.|log\.|snap(Count|SizeLimitInKb|shotSizeFactor|shot\.compression)|preAllocSize|commitLogCount|(fsync|request)\.warning|leader\.ackLogging|metricsProvider\.exportJvmInfo|(clientT|t)cpKeepAlive)/;
-/** JVM security properties that restrict nothing, or that ZooKeeper sets for itself. */
+/** JVM security properties that impose no restrictions or that ZooKeeper sets itself. */
 const HARMLESS_JVM = /debug$|^java\.security\.egd$|^jdk\.tls\.rejectClientInitiatedRenegotiation$/i;
-/** Settings that load a class, and ZooKeeper's own classes for them. Startup checks cover the rest. */
+/**
+ * Settings that load a class, mapped to ZooKeeper's built-in implementations. Startup checks cover all other
+ * such settings.
+ */
 const BUILT_IN_CLASSES: ReadonlyMap<string, RegExp> = new Map([
   ["zookeeper.serverCnxnFactory", /^(org\.apache\.zookeeper\.server\.)?(NIO|Netty)ServerCnxnFactory$/],
   ["zookeeper.watchManagerName", /^(org\.apache\.zookeeper\.server\.watch\.)?WatchManager(Optimized)?$/],
 ]);
 const megabyte = 1024 * 1024;
-/** The heap that Apache's zkEnv.sh sets unless told otherwise. */
+/** The default heap size in ZooKeeper's zkEnv.sh. */
 const defaultHeapBytes = 1000 * megabyte;
 
 /** Result of a comparison. */
 export interface Comparison {
-  /** Number of settings that at least one side sets. */
+  /** Number of settings that are set on at least one side. */
   readonly compared: number;
-  /** Errors for differences in security, limits or behavior, warnings for others. Secrets are omitted. */
+  /**
+   * Differences in security, limits or behavior are errors, and all others are warnings. Secrets are omitted.
+   */
   readonly differences: readonly Notice[];
 }
 
@@ -69,7 +74,7 @@ function compareSetting(name: string, apache: ApacheServer, zabra: LoadedConfig)
     ({ byName, properties }) =>
       byName.get(name) ?? (spec.kind === "cfg" ? undefined : properties.get(property)),
   );
-  // Zabra's defaults are Apache's, with exceptions that only the effective value shows.
+  // Zabra's defaults match ZooKeeper's, with a few exceptions that are visible only in the effective value.
   const effective = ours?.value ?? zabra.config.source.effective.get(name)?.value;
   const isSame =
     normalize(spec, theirs?.value, apache.workingDirectory) === normalize(spec, effective, process.cwd());
@@ -91,7 +96,7 @@ function compareSetting(name: string, apache: ApacheServer, zabra: LoadedConfig)
   );
 }
 
-/** Returns a value in a form that is equal for all spellings with the same meaning. */
+/** Normalizes a value so that equivalent spellings compare equal. */
 function normalize(spec: KeySpec, written: string | undefined, directory: string): string | undefined {
   if (written === undefined && /^(none|-)$/.test(spec.defaultText)) return undefined;
   const value = written ?? spec.defaultText;
@@ -122,7 +127,7 @@ function normalize(spec: KeySpec, written: string | undefined, directory: string
   }
 }
 
-/** Reports a property of the JVM that Zabra cannot apply. Its value is omitted, as it may be a secret. */
+/** Reports a JVM property that Zabra cannot apply. The value is omitted because it may be a secret. */
 function checkUnsupported(property: string, found: OriginatedValue, zabra: LoadedConfig): Notice | null {
   if (concernsServer(property) || HARMLESS_JVM.test(property)) return null;
   const reason = `Apache ZooKeeper runs with ${property} (${found.origin}), which Zabra does not apply`;
@@ -130,7 +135,7 @@ function checkUnsupported(property: string, found: OriginatedValue, zabra: Loade
   const advice = javaSecurityAdvice(property, found.value);
   if (advice !== undefined) return new Notice("error", reason, `${advice}; ${remove}`);
   const name = /^zookeeper\.(.+)/.exec(property)?.[1];
-  // The check of Zabra's own configuration has already judged the properties that both sides have.
+  // Properties that are set on both sides were already checked when Zabra's configuration was loaded.
   if (name === undefined || zabra.properties.has(property)) return null;
   if (findKey(name) !== undefined || isForeignKey(name) || /^(log|root|console|tracelog)\./.test(name))
     return null;
@@ -138,7 +143,7 @@ function checkUnsupported(property: string, found: OriginatedValue, zabra: Loade
   return new Notice(isImportant ? "error" : "warn", reason, remove);
 }
 
-/** Reports a Java class that Zabra does not implement, even if both sides name it. */
+/** Reports a Java class that Zabra does not implement, even if both sides configure it. */
 function checkPlugin(property: string, { value, origin }: OriginatedValue): Notice | null {
   const isPlugin = property.startsWith("zookeeper.authProvider.")
     ? findProviderScheme(value) === undefined
@@ -168,8 +173,8 @@ function compareJaasProperty(
 }
 
 /**
- * Compares the charset in which digest credentials are decoded. It matters only for non-ASCII credentials,
- * which the settings do not reveal, so only the user can waive a difference.
+ * Compares the charsets used to decode digest credentials. A mismatch matters only for non-ASCII credentials,
+ * which cannot be detected from the settings, so only the user can waive it.
  */
 function compareCharset(found: string | null, { config }: LoadedConfig, stated?: string): Notice | null {
   const isIgnored = stated === "ignore";

@@ -1,6 +1,6 @@
 import { Notice } from "../../core/zabraError.ts";
 
-/** Collects the notices of one load. Each text appears once. */
+/** Collects the notices from one configuration load, deduplicated by text. */
 export class ConfigNotices {
   readonly #noticeByText = new Map<string, Notice>();
 

@@ -1,23 +1,23 @@
 import type { ServerConfig } from "./serverConfig.ts";
 
-/** Purpose of a port: clients without or with TLS, other servers, observers, metrics, or the AdminServer. */
+/** The purpose of a port: plaintext clients, TLS clients, peers, observers, metrics, or the AdminServer. */
 export type PortKind = "plain" | "tls" | "peers" | "observers" | "admin" | "metrics";
 
-/** A port that a setting asks this server to listen on. */
+/** A port that this server is configured to listen on. */
 export interface PortClaim {
   readonly kind: PortKind;
-  /** Host name or address, or null for all addresses of the machine. */
+  /** Host name or address, or null for all interfaces. */
   readonly host: string | null;
   readonly port: number;
-  /** Setting that contains the port, such as `zoo.cfg line 3: clientPort=2181`. */
+  /** The setting that specifies the port, such as `zoo.cfg line 3: clientPort=2181`. */
   readonly setting: string;
-  /** Setting that contains the host. Equal to `setting` for a part of server.N. */
+  /** The setting that specifies the host. Same as `setting` if the address comes from a server.N line. */
   readonly hostSetting: string;
 }
 
 /**
- * Returns the ports that a configuration asks for. Port 0 is left out, as any free port satisfies it. So is
- * the port of an AdminServer that may take the next one.
+ * Returns the ports that a configuration requires. Excludes port 0, which any free port satisfies, and the
+ * AdminServer port if the AdminServer may fall back to another port.
  */
 export function portClaims(config: ServerConfig): readonly PortClaim[] {
   const claims = [
@@ -29,7 +29,7 @@ export function portClaims(config: ServerConfig): readonly PortClaim[] {
   return claims.filter(({ port }) => port !== 0);
 }
 
-/** Returns the ports for clients, without and with TLS. */
+/** Returns the plaintext and TLS client ports. */
 export function clientClaims(config: ServerConfig): readonly PortClaim[] {
   const { clientAddress, secureClientAddress } = config.network;
   const claims: PortClaim[] = [];
@@ -47,9 +47,9 @@ export function clientClaims(config: ServerConfig): readonly PortClaim[] {
 }
 
 /**
- * Returns the ports for other servers. An observer never leads, so its quorum port stays closed. The quorum
- * port is open while a server leads, and observerMasterPort while it follows. So both may have the same
- * number.
+ * Returns the ports for server-to-server traffic. An observer never leads, so it does not open its quorum
+ * port. A server listens on the quorum port only while leading and on observerMasterPort only while
+ * following, so the two can share a port number.
  */
 function memberClaims(config: ServerConfig): readonly PortClaim[] {
   const { ensemble } = config;
@@ -87,7 +87,7 @@ export function electionClaims({ ensemble, source }: ServerConfig): PortClaim[] 
   }));
 }
 
-/** Returns the port of the AdminServer, if it is on. */
+/** Returns the AdminServer port, if the AdminServer is enabled. */
 export function adminClaims(config: ServerConfig): readonly PortClaim[] {
   if (config.admin === null) return [];
   const setting = settingOf(config, "admin.serverPort");
@@ -95,7 +95,7 @@ export function adminClaims(config: ServerConfig): readonly PortClaim[] {
   return [{ kind: "admin", ...config.admin.address, setting, hostSetting }];
 }
 
-/** Returns the ports of the Prometheus exporter, if it is on. */
+/** Returns the Prometheus exporter's ports, if the exporter is enabled. */
 export function metricsClaims(config: ServerConfig): readonly PortClaim[] {
   if (config.metrics === null) return [];
   const hostSetting = settingOf(config, "metricsProvider.httpHost");
@@ -107,7 +107,10 @@ export function metricsClaims(config: ServerConfig): readonly PortClaim[] {
   }));
 }
 
-/** Describes a key with its place. clientPort may come from the client part of this server's own line. */
+/**
+ * Formats a setting with its source. clientPort may come from the client address in this server's server.N
+ * line.
+ */
 function settingOf({ source }: Pick<ServerConfig, "source">, name: string): string {
   const found = source.effective.get(name);
   if (found === undefined) return name;
@@ -115,7 +118,9 @@ function settingOf({ source }: Pick<ServerConfig, "source">, name: string): stri
   return `${found.origin}: ${name}=${found.value}`;
 }
 
-/** Describes a line server.N with its place, or only its file if the line is missing. */
+/**
+ * Formats a server.N line with its source. If the line is not available, includes only the file name and key.
+ */
 function serverLine({ source }: Pick<ServerConfig, "source">, name: string): string {
   const found = source.effective.get(name);
   if (found !== undefined) return `${found.origin}: ${name}=${found.value}`;

@@ -4,23 +4,23 @@ import { isContinued } from "./propertiesSyntax.ts";
 import { workingName, findKey } from "./findKey.ts";
 import { doubleQuotes, singleQuotes, wideSeparators } from "./correctedPath.ts";
 
-/** Describes a change to a line, for a warning. It omits the value, which may be a password. */
+/** Describes a correction to a line, for use in a warning. Omits the value, which may be a password. */
 export interface LineRemark {
-  /** Line number, counted from 1. */
+  /** One-based line number. */
   readonly line: number;
   readonly words: Words;
 }
 
-/** Text of a properties file. It has as many lines as the original file. */
+/** The normalized text of a properties file, with the same number of lines as the original. */
 export interface PlainLines {
   readonly text: string;
   readonly remarks: readonly LineRemark[];
 }
 
 /**
- * Rewrites lines that set a known key in another syntax, so that Java's rules apply: `export key=`, `"key"=`,
- * a whole line in quotes, `key,value` from a spreadsheet, or a full-width `=`. A backslash at the end of a
- * line is dropped if the next line sets a key. All other lines stay unchanged.
+ * Normalizes lines that set a known setting in a nonstandard syntax so that they parse as Java properties:
+ * `export key=`, `"key"=`, a fully quoted line, `key,value` from a spreadsheet, or a full-width `=`. A
+ * trailing backslash is removed if the next line defines a setting. All other lines are left unchanged.
  */
 export function plainLines(text: string): PlainLines {
   const lines = text.split("\n");
@@ -50,10 +50,10 @@ export function plainLines(text: string): PlainLines {
 
 const LEADING_BLANKS = new RegExp(`^${blankClass}+`);
 const BLANK = new RegExp(blankClass, "g");
-/** Separator after the key in almost every file. */
+/** The standard key-value separator, used in almost all files. */
 const DIRECT = /^[ \t]*[=:]/;
 const QUOTES = `${doubleQuotes}${singleQuotes}`;
-/** Words before a key in a shell script, a command line or a list. */
+/** Prefixes that precede a key in a shell script, on a command line or in a list. */
 const PREFIX = /^(?:export\s+|set\s+|-D|-\s+|\$(?:env:)?)/i;
 const WHOLE_IN_QUOTES = new RegExp(`^[${QUOTES}](.*)[${QUOTES}][\\s,;]*$`);
 const SEPARATOR = new RegExp(`^[${QUOTES}]?${blankClass}*[=:${wideSeparators},;]|^${blankClass}+`);
@@ -76,7 +76,10 @@ function plainLine(line: string): { text: string; found: Words | null } {
   };
 }
 
-/** Finds a known key, quoted or not, at the start of a text. Null without a key or separator. */
+/**
+ * Matches a known key, optionally quoted, at the start of the text. Returns null if there is no known key or
+ * no separator.
+ */
 function namedKey(text: string, separators: RegExp): { key: string; separator: string; rest: string } | null {
   const start = text.replace(LEADING_BLANKS, "").replace(new RegExp(`^[${QUOTES}]`), "");
   const word = WORD.exec(start)?.[0] ?? "";

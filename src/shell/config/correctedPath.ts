@@ -2,19 +2,25 @@ import { existsSync } from "node:fs";
 import { sep } from "node:path";
 import type { Words } from "../../core/zabraError.ts";
 
-/** Characters that a backslash escapes, as in a shell. Before letters and digits it separates folders. */
+/**
+ * Characters that a backslash escapes, as in a shell. Before a letter or digit, a backslash is a path
+ * separator.
+ */
 const KEPT = /^[\s:=#!"'~$%(){}[\]<>@,;&*?|^]$/;
-/** Characters that are escaped without need. On Windows, a folder name may begin with them instead. */
+/**
+ * Characters that are sometimes escaped unnecessarily. On Windows, the backslash is a path separator instead,
+ * because a directory name can start with one of these characters.
+ */
 const KEPT_ELSEWHERE = /^[-._/]$/;
 const WINDOWS = /^[A-Za-z]\\?:(?=[\\/]|$)|^\\\\/;
-/** Full-width forms of the characters that a path may begin with: /, ~ and the dot. */
+/** Full-width variants of the characters that a path can start with: slash, tilde and dot. */
 const WIDE_BEGINNING = /^[\uff0f\uff5e\uff0e]/;
-/** Invisible characters, except for the two joiners that some scripts need. */
+/** Invisible characters, except for the two zero-width joining controls that some writing systems require. */
 const INVISIBLE = /[\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060-\u2069\ufeff]/g;
 
 /**
- * Converts a written path, including its escapes. ~ is the home folder, a backslash separates folders, and a
- * file URL becomes a path. `reasons` collects each correction.
+ * Normalizes a configured path and resolves its escapes. Expands ~ to the home directory, treats backslashes
+ * as path separators, and converts file URLs to paths. Each correction is appended to `reasons`.
  */
 export function plainPath(
   written: string,
@@ -67,7 +73,7 @@ export function plainPath(
   };
 }
 
-/** Escapes a path for zoo.cfg, so that Apache, too, reads it character by character. */
+/** Escapes a path for zoo.cfg so that both Zabra and ZooKeeper read it literally. */
 export function escapedPath(path: string): string {
   return path.replaceAll(sep, "/").replace(/[^A-Za-z0-9/._+-]/g, (char) => {
     const code = char.charCodeAt(0);
@@ -77,20 +83,20 @@ export function escapedPath(path: string): string {
   });
 }
 
-/** Result of reading a value that may not follow the rules of Java's properties. */
+/** The result of parsing a value that may not follow the Java properties syntax. */
 export interface PlainValue {
   readonly value: string;
-  /** What was removed or replaced, and why. Null if the value counts as written. */
+  /** What was removed or replaced, and why. Null if the value is used as written. */
   readonly reason: string | null;
-  /** Why the value is unusable. Null if it is usable. */
+  /** The reason that the value is invalid, or null if it is valid. */
   readonly problem: Words | null;
 }
 
-/* Characters that word processors, chats and other keyboards write in place of ASCII ones. */
+/* Characters that word processors, chat tools and non-US keyboards substitute for ASCII characters. */
 
 export const doubleQuotes = '"“”„‟«»';
 export const singleQuotes = "'‘’‚";
 /** Hyphens and dashes, except for the ASCII hyphen. */
 export const dashes = /[‐‑‒–—−]/g;
-/** Full-width forms of = and :. */
+/** Full-width variants of = and :. */
 export const wideSeparators = "＝：";

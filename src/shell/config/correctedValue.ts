@@ -16,17 +16,22 @@ import {
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Keys whose values may contain quotes, # and ; on purpose: passwords, names of people, and rules for them.
+ * Settings whose values can legitimately contain quotes, # and ;: passwords, user names, and name mapping
+ * rules.
  */
 const FREE = /password$|auth_to_local$|superUser|letAnySaslUserDoX|ensembleAuthName|^sasl\.user\./i;
 
-/** Longer values are read literally, as by Apache, because the search for a comment is quadratic. */
+/**
+ * Longer values are read literally, as ZooKeeper reads them, because searching for a trailing comment takes
+ * quadratic time.
+ */
 const correctedCharsMax = 8192;
 
 /**
- * Reads a value as its author means it. Removes a comment after it, quotes around it and separators at its
- * end. Replaces environment variables, and characters that only look like ASCII. Escaped characters stay as
- * they are. Passwords and names are not changed; a suspicious one gives a reason for a warning.
+ * Parses a value leniently, correcting common mistakes. Strips trailing comments, surrounding quotes and
+ * trailing separators, expands environment variables, and replaces ASCII look-alike characters. Escaped
+ * characters are preserved. Passwords and user names are not corrected, but a suspicious value produces a
+ * warning in `reason`.
  */
 export function plainValue(spec: KeySpec, entry: PropertyEntry, env: Environment): PlainValue {
   if (entry.rawValue.length > correctedCharsMax)
@@ -52,7 +57,9 @@ export function plainValue(spec: KeySpec, entry: PropertyEntry, env: Environment
   return { value, reason: reasons.length === 0 ? null : reasons.join(", "), problem: null };
 }
 
-/** Finds a known key inside a value: line ends were lost, or written as the letters \n. */
+/**
+ * Finds a known key embedded in a value, which happens when line breaks were lost or written as a literal \n.
+ */
 function nextKey(rawValue: string): string | null {
   for (const [, name] of rawValue.matchAll(/(?:\s|\\[rn])([A-Za-z][\w.]*)\s*=/g))
     if (/[a-z][A-Z.]/.test(name) && findKey(name) !== undefined) return name;
@@ -65,7 +72,7 @@ const QUOTED = new RegExp(
 
 const HALF_QUOTED = new RegExp(`^[${DOUBLE}${SINGLE}]|(?<!\\\\)[${DOUBLE}${SINGLE}]$`, "g");
 
-/** Removes quotes, a comment after the value, and separators at its end. */
+/** Strips quotes, a trailing comment and trailing separators. */
 function withoutComment(text: string, spec: KeySpec, reasons: string[]): string {
   const begun = text.replace(/^[=>][=>\s]*/, "");
   if (begun !== text && spec.name !== "java.security.auth.login.config") {
@@ -81,7 +88,7 @@ function withoutComment(text: string, spec: KeySpec, reasons: string[]): string 
   const isMember = /^(server|group|weight)\./.test(spec.name);
   const hasOneWord = !["path", "list", "text", "class", "secret"].includes(spec.value);
   const comment = /(?<!\\)\s+(?:#|\/[/*]|!\s)(?:\s.*|[^/]*)$/.exec(text)?.index;
-  // In a line server.N, a ; also separates the client port.
+  // In a server.N line, a semicolon also introduces the client port.
   const ini = (isMember ? /\s+;\s[^\d:]*$/ : /(?<!\\)\s+;\s.*$/).exec(text)?.index;
   const close = hasOneWord || isMember ? /(?<=.)#.*$/.exec(text)?.index : undefined;
   const end = Math.min(...[comment, ini, close].map((index) => index ?? text.length));
@@ -95,7 +102,7 @@ function withoutComment(text: string, spec: KeySpec, reasons: string[]): string 
 }
 
 const VARIABLE = /(?<!\\)(?:\$\{([\w.]+)(?::?[-=:]([^{}]*))?\}|\$([A-Za-z_]\w*)|%([A-Za-z_]\w*)%)/g;
-/** Placeholders of shells, templates and manuals, where a value should be. */
+/** Matches unexpanded placeholders from shell scripts, templates and documentation. */
 const PLACEHOLDER = /(?<!\\)(?:\$[{(]|`|\{\{|#\{|<[^<>]*>|@[A-Z_]+@|&(?:quot|amp|nbsp|lt|gt|#\w+)\b)/;
 
 function withVariables(
@@ -128,7 +135,7 @@ function withVariables(
   return { text: replaced, problem: null };
 }
 
-/** Values that have no variable of their own in each environment. */
+/** Fallback values for variables that are not set in every environment. */
 const OTHERS: ReadonlyMap<string, () => string> = new Map([
   ...javaProperties,
   ["HOME", () => ownUser().home],
@@ -139,7 +146,7 @@ const INVISIBLE = new RegExp(`(?!\\s)${blankClass}`, "g");
 
 /**
  * Replaces full-width digits and typographic dashes, and removes invisible characters. Only host names may
- * contain letters beyond ASCII.
+ * contain non-ASCII letters.
  */
 function inAscii(text: string, reasons: string[]): string {
   const ascii = text.replace(INVISIBLE, "").normalize("NFKC").replace(dashes, "-");
@@ -147,14 +154,14 @@ function inAscii(text: string, reasons: string[]): string {
   return ascii;
 }
 
-/** Removes blanks around separators. No part of a line server.N contains any. */
+/** Removes whitespace around separators. No component of a server.N line contains whitespace. */
 function withoutBlanks(text: string, reasons: string[]): string {
   const close = text.replace(/\s*([:;|])\s*/g, "$1");
   if (close !== text) reasons.push("blanks are a part of the value for Apache");
   return close;
 }
 
-/** Reads a text that may contain quotes and similar characters on purpose. */
+/** Parses a value that can legitimately contain quotes and similar characters. */
 function freeText({ value: written }: PropertyEntry, isSecret: boolean, env: Environment): PlainValue {
   const value = trimBlanks(written);
   const variable = /^\$\{(\w+)\}$/.exec(value)?.[1];

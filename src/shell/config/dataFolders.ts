@@ -7,7 +7,10 @@ import { fileError } from "../textFile.ts";
 import type { ServerConfig } from "./serverConfig.ts";
 import type { Settings } from "./typedValues.ts";
 
-/** Checks the data folders before anything is written. Exit code 3, like Apache's DatadirException. */
+/**
+ * Validates the data directories before anything is written. Failures exit with code 3, like ZooKeeper's
+ * DatadirException.
+ */
 export function checkDataFolders(config: ServerConfig, settings: Settings): void {
   const { dataDir, dataLogDir } = config.disk;
   const logKey = settings.find("dataLogDir") === undefined ? "dataDir" : "dataLogDir";
@@ -15,7 +18,10 @@ export function checkDataFolders(config: ServerConfig, settings: Settings): void
   if (dataDir !== dataLogDir) checkFolder(config, settings, "dataDir", dataDir);
 }
 
-/** Refuses a dataDir without access rights. Otherwise the error would say that a file in it is missing. */
+/**
+ * Rejects a dataDir that this process has no permission to access. Otherwise, the error would misleadingly
+ * report a missing file.
+ */
 export function checkReach(settings: Settings, dataDir: string, stat = statSync): void {
   try {
     stat(join(dataDir, "myid"), { throwIfNoEntry: false });
@@ -26,8 +32,8 @@ export function checkReach(settings: Settings, dataDir: string, stat = statSync)
 }
 
 /**
- * Without a recorded ID, only the missing directory shows that the logs are lost, and creating it hides
- * that.
+ * Returns advice for a missing data directory. If no directory ID has been recorded, the missing directory is
+ * the only evidence that the logs are lost, and creating it would hide that.
  */
 function adviseOnMissing({ ensemble, disk }: ServerConfig): string {
   const snapshots = join(disk.dataDir, "version-2");
@@ -75,8 +81,8 @@ function kindOf(path: string, where: string): "folder" | "missing" | "other" {
 }
 
 /**
- * Refuses data folders in which the server cannot create files, or which it cannot create. Checks access
- * rights only and writes nothing.
+ * Rejects data directories that the server cannot create or write to. Only checks permissions and does not
+ * write anything.
  */
 export function checkWriteAccess({ disk, source }: ServerConfig, access = accessSync): void {
   if (disk.memoryOnly) return;
@@ -88,7 +94,7 @@ export function checkWriteAccess({ disk, source }: ServerConfig, access = access
     const where = `${source.effective.get(key)?.origin ?? key}: ${key}=${folder}`;
     const wanted = resolve(folder, "version-2");
     let path = wanted;
-    // On Windows, even the root can be missing: a drive letter that is not assigned.
+    // On Windows, even the root can be missing if the drive letter is not assigned.
     while (statSync(path, { throwIfNoEntry: false }) === undefined && dirname(path) !== path)
       path = dirname(path);
     try {

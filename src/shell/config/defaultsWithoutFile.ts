@@ -1,18 +1,20 @@
 import type { ConfigEntry } from "./applyKeys.ts";
 import { isLoopback } from "./listenAddress.ts";
 
-/** Origin of values that nobody wrote, without a zoo.cfg. */
+/** The source label for default values that apply when there is no zoo.cfg. */
 export const friendlyOrigin = "default without a zoo.cfg";
 
 /**
- * Returns the defaults for a start without a zoo.cfg, where they differ from Apache's:
- * - The host is 127.0.0.1 and ::1. Other machines cannot connect until somebody decides so. Clients told to
- *   use localhost connect at once, whichever address they try.
- * - tickTime is 2000, as in Apache's sample file and container image. Sessions can last 4 to 40 s.
- * - Old snapshots are purged each hour, and 3 are kept. An unattended folder must not fill the disk.
- * - On the loopback, all four-letter words are allowed. Connections per address are unlimited, because all
- *   clients share one address. On any other host Apache's defaults apply (only srvr; 60 connections).
- * - On the loopback, a program has the console. A server in another process opens no more ports by itself.
+ * Returns the defaults that differ from ZooKeeper's when the server starts without a zoo.cfg:
+ * - The server listens on 127.0.0.1 and ::1. Remote access must be enabled explicitly, and clients that use
+ *   localhost connect immediately, whichever address they try first.
+ * - tickTime is 2000, as in ZooKeeper's sample configuration and container image. Session timeouts can range
+ *   from 4 to 40 s.
+ * - Old snapshots are purged hourly, and 3 are retained, so that an unattended data directory does not fill
+ *   the disk.
+ * - On loopback, all four-letter commands are allowed, and connections per address are unlimited because all
+ *   clients share one address. On any other host, ZooKeeper's defaults apply (srvr only, 60 connections).
+ * - On loopback, the CLI enables the console. An embedded server does not open additional ports by default.
  */
 export function friendlyDefaults(written: readonly ConfigEntry[], isProgram: boolean): ConfigEntry[] {
   const last = (key: string): string | undefined => written.findLast((entry) => entry.key === key)?.value;

@@ -1,22 +1,25 @@
 import { logFolder } from "./misreadFolders.ts";
 import { parseJavaInt, remedyFor, type Settings } from "./typedValues.ts";
 
-/** Data folders, and when data is written. */
+/** Data directory and persistence settings. */
 export interface DiskConfig {
-  /** True if all data is kept in memory and lost at the end (`--memory`). The folders are then unused. */
+  /**
+   * True if all data is stored in memory and lost on shutdown (`--memory`). The directories are unused in
+   * this mode.
+   */
   readonly memoryOnly: boolean;
-  /** Folder as written in the configuration. A relative path stays relative. */
+  /** The path exactly as configured. Relative paths are not resolved. */
   readonly dataDir: string;
   readonly dataLogDir: string;
   readonly datadirAutocreate: boolean;
   readonly dbAutocreate: boolean;
-  /** True if the members follow a number. See `RecoveryOptions`. */
+  /** True if membership is scaled automatically to a replica count. See `RecoveryOptions`. */
   readonly joinsEmpty?: boolean;
   /** At least 2. */
   readonly snapCount: number;
-  /** Turned off by 0 or less. */
+  /** Disabled if 0 or negative. */
   readonly snapSizeLimitBytes: number;
-  /** Turned off by -1. */
+  /** Disabled if -1. */
   readonly txnLogSizeLimitBytes: number;
   readonly preAllocSizeBytes: number;
   readonly forceSync: boolean;
@@ -28,7 +31,7 @@ export interface DiskConfig {
   readonly serializeLastProcessedZxid: boolean;
   /** At least 3. */
   readonly autopurgeSnapRetainCount: number;
-  /** May be a fraction. Turned off by 0 or less. */
+  /** May be fractional. Purging is disabled if the interval is 0 or negative. */
   readonly autopurgePurgeIntervalHours: number;
 }
 
@@ -36,7 +39,7 @@ export type SnapshotCompression = "none" | "gz" | "snappy";
 
 const KIB = 1024;
 
-/** Reads the keys of the data folders, except `dataDir`. Source: spec/disk.md#settings. */
+/** Reads the storage settings other than `dataDir`. See spec/disk.md#settings. */
 export function buildDisk(settings: Settings, dataDir: string, memoryOnly: boolean): DiskConfig {
   const flushDelayMs = settings.long("flushDelay");
   const txnLogSizeLimitKib = settings.long("txnLogSizeLimitInKb");
@@ -77,8 +80,9 @@ const MS_BY_UNIT: Readonly<Record<string, number>> = {
 };
 
 /**
- * Reads hours, or a number with a unit as ZooKeeper 3.10 does (`Time.parseTimeInterval`). DIFFERS: 3.10
- * overflows from 25 days on, which turns purging off or shortens the interval.
+ * Parses the interval as hours, or as a number with a unit, as ZooKeeper 3.10 does
+ * (`Time.parseTimeInterval`). DIFFERS: In 3.10, intervals of 25 days or more overflow, which disables purging
+ * or shortens the interval.
  */
 function purgeIntervalHours(settings: Settings): number {
   const name = "autopurge.purgeInterval";
@@ -98,7 +102,10 @@ export function atLeast(settings: Settings, name: string, fallback: number, mini
   return value < minimum ? settings.replace(name, minimum, `must be at least ${minimum}`) : value;
 }
 
-/** Reads the only property that Apache also accepts without the prefix `zookeeper.`. */
+/**
+ * Reads fsync.warningthresholdms, the only property that ZooKeeper also accepts without the `zookeeper.`
+ * prefix.
+ */
 function fsyncWarningThreshold(settings: Settings): number {
   const name = "fsync.warningthresholdms";
   const bare = settings.properties.get(name);

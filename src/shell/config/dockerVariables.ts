@@ -3,10 +3,13 @@ import { letters } from "./similarName.ts";
 import type { Environment } from "./jvmOptionPlaces.ts";
 import type { Settings } from "./typedValues.ts";
 
-/** Prefix in the images zookeeper, bitnami/zookeeper and confluentinc/cp-zookeeper. */
+/** Variable prefix used by the zookeeper, bitnami/zookeeper and confluentinc/cp-zookeeper images. */
 const PREFIX = /^(ZOO|ZOOKEEPER)_/;
 
-/** Variables whose name differs from their key, as {@link letters} without the prefix. */
+/**
+ * Variables whose names differ from the corresponding setting. Names have the prefix removed and are
+ * normalized with {@link letters}.
+ */
 const KEYS_BY_NAME: ReadonlyMap<string, string> = new Map([
   ["port", "clientPort"],
   ["portnumber", "clientPort"],
@@ -14,7 +17,7 @@ const KEYS_BY_NAME: ReadonlyMap<string, string> = new Map([
   ["listenallipsenabled", "quorumListenOnAllIPs"],
 ]);
 
-/** Lines for switches of images that stand for several keys. */
+/** Equivalent zoo.cfg lines for image flags that expand to multiple settings. */
 const LINES_BY_SWITCH: ReadonlyMap<string, readonly string[]> = new Map([
   ["enableauth", ["sessionRequireClientSASLAuth=true", "sasl.user.<name>=<password>"]],
   [
@@ -24,11 +27,11 @@ const LINES_BY_SWITCH: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /**
- * Warns about variables that start scripts of container images write into zoo.cfg, if no script has done so.
- * Their values have no effect. Kubernetes creates variables with the same names for its services; those
- * contain addresses and are skipped.
+ * Warns about environment variables that container image entrypoints normally copy into zoo.cfg, if they have
+ * not been copied. Such variables have no effect. Kubernetes creates service variables with the same names;
+ * those contain addresses and are skipped.
  *
- * @param sid The number of this member, or null for a server alone.
+ * @param sid This member's server ID, or null for a standalone server.
  */
 export function warnImageVariables(settings: Settings, env: Environment, sid: bigint | null): void {
   const names: string[] = [];
@@ -53,7 +56,7 @@ export function warnImageVariables(settings: Settings, env: Environment, sid: bi
   );
 }
 
-/** Returns what to write into zoo.cfg. Null if it is already there, or would change nothing. */
+/** Returns the lines to add to zoo.cfg, or null if they are already present or would have no effect. */
 function remedyFor(settings: Settings, name: string, value: string): string | null {
   if (name === "servers") {
     const hasServers = [...settings.byName.keys()].some((key) => /^(server\.|dynamicConfigFile$)/.test(key));
@@ -69,7 +72,7 @@ function remedyFor(settings: Settings, name: string, value: string): string | nu
     KEYS_BY_NAME.get(name) ?? [...serverKeyNames()].find((candidate) => letters(candidate) === name);
   const spec = key === undefined ? undefined : findKey(key);
   if (key === undefined || spec?.keyClass !== "H") return null;
-  // Only keys that this server reads matter. A standalone server does not use initLimit, for example.
+  // Only settings that this server reads matter. For example, a standalone server does not use initLimit.
   const inEffect =
     settings.effective().get(key)?.value ?? (key.startsWith("4lw.") ? spec.defaultText : undefined);
   const meant = spec.value === "boolean" ? value.replace(/^yes$/i, "true").replace(/^no$/i, "false") : value;
@@ -78,7 +81,7 @@ function remedyFor(settings: Settings, name: string, value: string): string | nu
   return `${key}=${spec.secret ? "…" : meant}`;
 }
 
-/** Returns the keys that nobody has set, from a text with one or more `key=value`. */
+/** Given one or more `key=value` pairs, returns those whose setting is not configured. */
 function missingLines(settings: Settings, text: string): string | null {
   const missing = text.split(/\s+/).flatMap((line) => {
     const key = line.split("=")[0];

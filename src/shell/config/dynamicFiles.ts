@@ -16,20 +16,21 @@ import { plainLines } from "./correctedLines.ts";
 import { escapedPath } from "./correctedPath.ts";
 
 /**
- * Stores the configurations of a member beside its zoo.cfg, as Apache does
+ * Stores a member's dynamic configurations next to its zoo.cfg, as ZooKeeper does
  * (spec/peer.md#dynamic-files).
  *
- * - A proposed configuration goes to `.dynamic.next`.
- * - A committed one goes to `.dynamic.<version>`. zoo.cfg then names that file instead of its own lines
- *   server.N.
+ * - A proposed configuration is written to `.dynamic.next`.
+ * - A committed configuration is written to `.dynamic.<version>`. zoo.cfg is then rewritten to reference that
+ *   file instead of containing server.N lines.
  *
- * Each file is written under a temporary name, synced and renamed. Without a zoo.cfg nothing is stored, and
- * the next start uses the server's options again.
+ * Each file is written under a temporary name, synced, and renamed. Without a zoo.cfg, nothing is stored, and
+ * the next startup uses the server's options again.
  *
- * DIFFERS: dataDir gets the same files, where the next start finds them if zoo.cfg is read-only, comes from a
- * template, or is written again for each container. Apache goes by the old members then. And zoo.cfg keeps
- * its list if this server is not in the new one: the list tells where the server listens. Apache replaces
- * it, and refuses the next start.
+ * DIFFERS: The files are also copied to dataDir, so that the next startup finds them even if zoo.cfg is
+ * read-only, generated from a template, or recreated for each container. In those cases, ZooKeeper reverts to
+ * the old membership. In addition, zoo.cfg keeps its member list if this server is not in the new
+ * configuration, because that list specifies the server's listen addresses. ZooKeeper replaces the list and
+ * then fails to restart.
  */
 export class DynamicFiles implements ConfigFiles {
   readonly #configFile: string | null;
@@ -39,8 +40,8 @@ export class DynamicFiles implements ConfigFiles {
   readonly #dataDir: string | null;
 
   /**
-   * @param rewritten Values for keys of zoo.cfg that must not be copied as they are.
-   * @param dataDir Folder that gets the same files; null for none.
+   * @param rewritten Replacement values for zoo.cfg settings that must not be copied verbatim.
+   * @param dataDir Directory that receives copies of the files, or null for no copies.
    */
   constructor(
     configFile: string | null,
@@ -88,11 +89,11 @@ export class DynamicFiles implements ConfigFiles {
   }
 
   /**
-   * Stores a configuration in dataDir, then beside zoo.cfg. Throws if both fail. DIFFERS: ZooKeeper
-   * continues, acknowledges a configuration that it forgets at a restart, and may then help to split the
-   * ensemble.
+   * Stores a configuration in dataDir and then next to zoo.cfg. Throws if both writes fail. DIFFERS:
+   * ZooKeeper continues and acknowledges a configuration that it loses on restart, which can lead to split
+   * brain.
    *
-   * @param isForDataOnly Whether zoo.cfg keeps its list.
+   * @param isForDataOnly Whether to leave the member list in zoo.cfg unchanged.
    */
   #save(
     save: (configFile: string) => void,
@@ -123,7 +124,7 @@ export class DynamicFiles implements ConfigFiles {
   }
 }
 
-/** Returns what the call throws, or null. */
+/** Runs the function and returns the error that it throws, or null. */
 function errorOf(run: () => void): unknown {
   try {
     run();
@@ -134,8 +135,8 @@ function errorOf(run: () => void): unknown {
 }
 
 /**
- * Copies zoo.cfg to `.bak` before the server changes it for the first time. DIFFERS: Apache does not start if
- * it cannot. Here the file is not changed then, see {@link DynamicFiles}.
+ * Copies zoo.cfg to `.bak` before the server modifies it for the first time. DIFFERS: ZooKeeper fails to
+ * start if the backup cannot be written. Zabra leaves zoo.cfg unchanged instead; see {@link DynamicFiles}.
  */
 export function backUpConfig(configFile: string, log: Pick<Log, "warn">): void {
   try {
@@ -146,8 +147,8 @@ export function backUpConfig(configFile: string, log: Pick<Log, "warn">): void {
 }
 
 /**
- * Returns the new text of zoo.cfg. It keeps the keys that concern this server alone, in the order of Apache's
- * hash table. Comments are lost. Values keep their escapes, so they are read as before.
+ * Returns the new contents of zoo.cfg. Only the settings local to this server are retained, in ZooKeeper's
+ * hash table order. Comments are dropped. Escapes are preserved so that values parse the same way.
  */
 function pointingTo(
   configFile: string,
@@ -171,9 +172,9 @@ function pointingTo(
 }
 
 /**
- * Replaces the content of a file as a whole or not at all. The new content is written under a temporary name,
- * synced and renamed; then the folder is synced. If a step fails, the old file stays and the temporary one is
- * removed. The call blocks for a few milliseconds, which is acceptable because it is rare.
+ * Atomically replaces a file's contents: writes a temporary file, syncs and renames it, and then syncs the
+ * directory. If a step fails, the old file remains and the temporary file is removed. The call blocks for a
+ * few milliseconds, which is acceptable because it is rare.
  */
 export function replaceFile(file: string, bytes: Uint8Array, warn?: Warn, write?: WriteSome): void {
   const temporary = `${file}.tmp`;
@@ -193,11 +194,11 @@ export function replaceFile(file: string, bytes: Uint8Array, warn?: Warn, write?
   syncFolderNow(dirname(file), warn);
 }
 
-/** Removes the temporary file. Errors are ignored, because the original fault is the one to report. */
+/** Removes the temporary file. Errors are ignored so that they do not mask the original error. */
 function removeRemains(temporary: string): void {
   try {
     rmSync(temporary, { force: true });
   } catch {
-    // Nothing reads a file of this name, and the next write replaces it.
+    // The temporary file is never read, and the next write overwrites it.
   }
 }

@@ -18,85 +18,104 @@ import { keptBase } from "./membersInDataDir.ts";
 import { isLoopback } from "./listenAddress.ts";
 import type { Settings } from "./typedValues.ts";
 
-/** Configuration of a member of an ensemble. */
+/** Configuration of an ensemble member. */
 export interface EnsembleConfig {
   readonly sid: bigint;
   readonly config: QuorumConfig;
-  /** Where this server listens for the others, even if it is no member yet. */
+  /** Addresses on which this server listens for peers, even if it is not a member yet. */
   readonly addresses: readonly ServerAddress[];
-  /** The last proposed configuration, from the file `.dynamic.next`. Null without one. */
+  /** The last proposed configuration, from the `.dynamic.next` file, or null if there is none. */
   readonly lastSeenConfig: QuorumConfig | null;
   readonly reconfigEnabled: boolean;
-  /** Fewest voters that a configuration may have: 2, or 1 with standaloneEnabled=false. */
+  /** Minimum number of voters in a configuration: 2, or 1 with standaloneEnabled=false. */
   readonly votersMin: number;
-  /** Path of zoo.cfg; configurations are stored beside it. Null without one. */
+  /** Path to zoo.cfg, or null if there is none. Dynamic configurations are stored next to it. */
   readonly configFile: string | null;
-  /** Values that the server writes into zoo.cfg in place of the existing ones, by key. */
+  /** Replacement values, by key, for the server to use when it rewrites zoo.cfg. */
   readonly rewritten: ReadonlyMap<string, string>;
-  /** True if zoo.cfg itself lists the members, instead of a dynamic file. */
+  /** True if the members are listed in zoo.cfg rather than in a dynamic configuration file. */
   readonly isStatic: boolean;
   /** False for an observer. */
   readonly isParticipant: boolean;
-  /** Both limits are in ticks. */
+  /** `initLimit` and `syncLimit` are both in ticks. */
   readonly initLimit: number;
   readonly syncLimit: number;
-  /** How long a learner tries to reach its leader, in ticks. It pauses at most `connectDelayMs` each time. */
+  /**
+   * How long a learner tries to connect to its leader, in ticks. The delay between attempts is at most
+   * `connectDelayMs`.
+   */
   readonly connectLimit: number;
   readonly connectDelayMs: number;
-  /** Time limit for a connection attempt to an election port. */
+  /** Timeout for connecting to an election port. */
   readonly cnxTimeoutMs: number;
-  /** Time limit for the first message on a new election connection. */
+  /** Timeout for the first message on a new election connection. */
   readonly openingMsMax: number;
-  /** Number of tries to bind the election port, one each second. 0 means no limit. */
+  /** Number of attempts to bind the election port, one per second. 0 means no limit. */
   readonly electionPortBindRetry: number;
   readonly tcpKeepAlive: boolean;
-  /** True if the election and quorum ports listen on all addresses, not only on the configured one. */
+  /**
+   * True if the election and quorum ports listen on all interfaces rather than only the configured address.
+   */
   readonly listenOnAllIps: boolean;
   readonly forceSnapshotSync: boolean;
-  /** Most learners that may synchronise at a time, by kind. Beyond that, observers are refused. */
+  /** Maximum number of concurrent learner syncs of each type. Observers are rejected beyond this limit. */
   readonly concurrentSyncsMax: { readonly SNAP: number; readonly DIFF: number };
-  /** A leader measures the ACKs of every n-th zxid (`ack_latency`). 0 or less turns that off. */
+  /** The leader samples ACK latency (`ack_latency`) on every nth zxid. Disabled if 0 or negative. */
   readonly ackLoggingFrequency: number;
-  /** Whether each read shows every write that was acknowledged before it, as after a sync. */
+  /** Whether every read reflects all previously acknowledged writes, as if it were preceded by a sync. */
   readonly linearizableReads: boolean;
   readonly notificationIntervalMsMin: number;
   readonly notificationIntervalMsMax: number;
   readonly observerDelayMs: number;
-  /** How long an elected leader waits for a quorum while others look for a leader. Unset if negative. */
+  /**
+   * How long an elected leader waits for a quorum while other servers are still LOOKING. Negative means
+   * unset.
+   */
   readonly maxTimeToWaitForEpochMs: number;
-  /** Longest wait of an observer before it connects. */
+  /** Maximum delay before an observer connects. */
   readonly observerReconnectDelayMs: number;
-  /** Port on which followers accept observers. Null if observers learn from the leader. */
+  /**
+   * Port on which followers accept observer connections. Null if observers replicate directly from the
+   * leader.
+   */
   readonly observerMasterPort: number | null;
-  /** True with multiAddress.enabled: servers tell each other all their addresses. */
+  /**
+   * True if multiAddress.enabled is set, in which case servers advertise all of their addresses to each
+   * other.
+   */
   readonly hasManyAddresses: boolean;
-  /** True if election connections are closed once the other end is unreachable. Needs `hasManyAddresses`. */
+  /**
+   * True if election connections are closed when the peer becomes unreachable. Requires `hasManyAddresses`.
+   */
   readonly checksReach: boolean;
-  /** Security between servers. Null if it is off. */
+  /** Quorum TLS and SASL settings. Each is null if disabled. */
   readonly tls: QuorumTlsConfig | null;
   readonly sasl: QuorumSaslConfig | null;
   readonly readOnlyModeEnabled: boolean;
-  /** File of the oracle for two voters: with a 1 in it, this server decides alone. Null without one. */
+  /**
+   * Path to the oracle file for a two-voter ensemble, or null if there is none. If the file contains 1, this
+   * server can form a quorum on its own.
+   */
   readonly oraclePath: string | null;
-  /** Whether a leader serves clients. */
+  /** Whether the leader serves clients. */
   readonly leaderServes: boolean;
 }
 
-/** Files that contain the members. */
+/** Locations of the files that define the membership. */
 export interface MembershipFiles {
-  /** Path of zoo.cfg, or null without one. */
+  /** Path to zoo.cfg, or null if there is none. */
   readonly configFile: string | null;
-  /** Value of the key dynamicConfigFile, or null if zoo.cfg itself lists the members. */
+  /** Value of the dynamicConfigFile setting, or null if the members are listed in zoo.cfg. */
   readonly dynamicFile: string | null;
-  /** Has what could not be written beside zoo.cfg. */
+  /** Fallback location for files that could not be written next to zoo.cfg. */
   readonly dataDir: string;
 }
 
 /**
- * Reads the configuration that only a member of an ensemble has (QuorumPeerConfig.setupQuorumPeerConfig).
- * `entries` are the lines server.N, group.N and weight.N.
+ * Reads the settings specific to an ensemble member (QuorumPeerConfig.setupQuorumPeerConfig). `entries`
+ * contains the server.N, group.N and weight.N lines.
  *
- * @param outside This server's own line if `entries` lack it; null for a member.
+ * @param outside This server's own line if it is not in `entries`. Null if the server is a member.
  */
 export function buildEnsemble(
   settings: Settings,
@@ -159,7 +178,10 @@ export function buildEnsemble(
   };
 }
 
-/** Where this server listens for the others, and whether it votes. Its own line counts more than the keys. */
+/**
+ * Reads this server's peer addresses and whether it votes. Its server.N line takes precedence over other
+ * settings.
+ */
 function readOwnPlace(
   settings: Settings,
   origin: string,
@@ -182,8 +204,8 @@ function readOwnPlace(
 }
 
 /**
- * Refuses several addresses of one server without multiAddress.enabled. Warns about a line that was copied
- * with its address: those two servers would never both take part.
+ * Rejects a server with multiple addresses unless multiAddress.enabled is set. Warns if two servers share an
+ * address, as happens when a line is copied, because they could never both participate.
  */
 function checkAddresses(
   settings: Settings,
@@ -216,9 +238,9 @@ function checkAddresses(
 }
 
 /**
- * Reads the configuration that was proposed last. As in Apache, it exists only beside a dynamic file. An
- * invalid text is ignored with a warning. An unreadable file stops the start, because a quorum of that
- * configuration may be needed.
+ * Reads the last proposed configuration. As in ZooKeeper, it is only used together with a dynamic
+ * configuration file. Invalid contents are ignored with a warning. An unreadable file aborts startup because
+ * a quorum of that configuration may be required.
  */
 function readLastSeen(
   settings: Settings,
@@ -253,8 +275,8 @@ function readConfig(entries: readonly ConfigEntry[]): QuorumConfig {
 }
 
 /**
- * Reads the path of the oracle file. Apache silently lets an oracle replace groups and weights, and never
- * asks it if there are more than two voters. Here the first is refused, and the second gives a warning.
+ * Reads the oracle file path. ZooKeeper silently lets an oracle override groups and weights, and ignores the
+ * oracle if there are more than two voters. Zabra rejects the first case and warns about the second.
  */
 function oraclePathOf(settings: Settings, config: QuorumConfig, origin: string): string | null {
   const path = settings.text("oraclePath", "");

@@ -1,24 +1,26 @@
 import { APACHE_3_10_ROWS, APACHE_ROWS, OWN_ROWS } from "./keyTable.ts";
 import type { KeyClass, KeyKind, KeyRow, ValueKind } from "./keyTable.ts";
 
-/** Description of one configuration key of Apache. */
+/** Describes a ZooKeeper configuration setting. */
 export interface KeySpec {
   readonly name: string;
   readonly kind: KeyKind;
-  /** Documented default: a value, or a word such as `none`, `cores` or `2*tickTime`. */
+  /**
+   * The documented default: either a literal value or a description such as `none`, `cores` or `2*tickTime`.
+   */
   readonly defaultText: string;
   readonly keyClass: KeyClass;
   readonly value: ValueKind;
-  /** Reason for the class, if the key has no effect or is refused. */
+  /** Why the setting is rejected or has no effect, if applicable. */
   readonly reason?: string | undefined;
   /** True if the value must never appear in the log. */
   readonly secret: boolean;
 }
 
-/** All rows of keys.tsv. A name may occur twice: clientPortAddress is also an internal name. */
+/** All rows of keys.tsv. Names are not unique: clientPortAddress is also an internal name. */
 export const KEYS: readonly KeySpec[] = APACHE_ROWS.map(keySpec);
 
-/** Prefixes of keys that end in .N or .X. As in Apache, group and weight also match without a dot. */
+/** Prefixes of settings that end in .N or .X. As in ZooKeeper, group and weight also match without a dot. */
 const PATTERNS: readonly (readonly [string, string])[] = [
   ["server.", "server.N"],
   ["group", "group.N"],
@@ -37,17 +39,19 @@ for (const spec of ALL_KEYS) {
   if (isServerKind(spec.kind)) serverKeyByName.set(spec.name, spec);
 }
 
-/** The names that Apache reads, by documented ones that it does not. */
+/** Maps documented names that ZooKeeper ignores to the names that it actually reads. */
 export const DOCUMENTED_ALIASES: ReadonlyMap<string, string> = new Map(
   APACHE_ROWS.flatMap(([name, , , , , notes]) => (notes?.alias === undefined ? [] : [[notes.alias, name]])),
 );
 
-/** Returns the name that Apache reads for a documented one. Other names are returned unchanged. */
+/**
+ * Resolves a documented alias to the name that ZooKeeper actually reads. Other names are returned unchanged.
+ */
 export function workingName(name: string): string {
   return DOCUMENTED_ALIASES.get(name) ?? name;
 }
 
-/** Returns the description of a key that a server reads. `name` has no prefix `zookeeper.`. */
+/** Returns the spec for a server setting. `name` must not include the `zookeeper.` prefix. */
 export function findKey(name: string): KeySpec | undefined {
   const exact = serverKeyByName.get(name);
   if (exact !== undefined) return exact;
@@ -55,29 +59,35 @@ export function findKey(name: string): KeySpec | undefined {
   return pattern === undefined ? undefined : serverKeyByName.get(pattern[1]);
 }
 
-/** Like {@link findKey}, for names in our own code. A name that is not in the table is a bug. */
+/**
+ * Like {@link findKey}, but for hard-coded names. Throws if the name is not in the table, which indicates a
+ * bug.
+ */
 export function knownKey(name: string): KeySpec {
   const spec = findKey(name);
   if (spec === undefined) throw new Error(`bug: no key ${name} in the table of keys`);
   return spec;
 }
 
-/** Whether Apache has no such key. */
+/** Returns true if the setting is specific to Zabra. */
 export function isOwnKey(name: string): boolean {
   return OWN_KEYS.includes(knownKey(name));
 }
 
-/** Whether only clients, tests or Apache itself use this name, so it means nothing on a server. */
+/**
+ * Returns true if the name is used only by clients, tests or ZooKeeper internals, and is therefore not a
+ * server setting.
+ */
 export function isForeignKey(name: string): boolean {
   return findKey(name) === undefined && ALL_KEYS.some((spec) => spec.name === name);
 }
 
-/** Returns the name of the system property for a key. */
+/** Returns the system property name for a setting. */
 export function propertyName(spec: KeySpec, name: string = spec.name): string {
   return spec.kind === "jvm" ? name : `zookeeper.${name}`;
 }
 
-/** Returns the names of all keys that a server reads, for suggestions. */
+/** Returns the names of all server settings, for use in suggestions. */
 export function serverKeyNames(): Iterable<string> {
   return serverKeyByName.keys();
 }

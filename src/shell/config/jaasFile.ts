@@ -10,21 +10,27 @@ import { effectivePasswords } from "../../core/auth/sasl/saslNegotiation.ts";
 import { readKrb5Service, type Krb5Login } from "../../core/auth/sasl/krb5LoginModule.ts";
 import { buildKerberos, kerberosLogin, type KerberosConfig } from "./kerberosConfig.ts";
 
-/** SASL for clients. */
+/** SASL settings for client authentication. */
 export interface SaslConfig {
-  /** Path of the JAAS file (`java.security.auth.login.config`). It need not contain this server's section. */
+  /**
+   * Path to the JAAS file (`java.security.auth.login.config`). The file does not have to contain this
+   * server's section.
+   */
   readonly jaasFile: string | undefined;
-  /** Java properties that the file may use as `${name}`. Some are secret. */
+  /** Java properties that the file can reference as `${name}`. May include secrets. */
   readonly properties: ReadonlyMap<string, string>;
   /** Name of the server's section (`sasl.serverconfig`). */
   readonly section: string;
-  /** True if the name was configured. A missing section is then an error. */
+  /** True if the section name was set explicitly, in which case a missing section is an error. */
   readonly sectionConfigured: boolean;
-  /** Secret: password of the user `super`. */
+  /** Secret: the password of the `super` user. */
   readonly superPassword: string | undefined;
-  /** Secret: passwords from the keys `sasl.user.<name>`, by user. The JAAS file may have more. */
+  /**
+   * Secret: passwords from the `sasl.user.<name>` settings, keyed by user. The JAAS file may define
+   * additional users.
+   */
   readonly users: ReadonlyMap<string, string>;
-  /** Counts if the server's section logs in by Kerberos. */
+  /** Applies only if the server's section uses Kerberos. */
   readonly kerberos: KerberosConfig;
 }
 
@@ -33,9 +39,9 @@ const FILE_KEY = "java.security.auth.login.config";
 type Sections = ReadonlyMap<string, readonly JaasEntry[]>;
 
 /**
- * Returns the path of the JAAS file, or undefined without one. As in the JVM, a leading = means that only
- * this file counts, the rest may be a URL, and `${name}` is a Java property. Here it may also be an
- * environment variable.
+ * Returns the path to the JAAS file, or undefined if none is configured. As in the JVM, a leading = means
+ * that only this file is used, the value may be a URL, and `${name}` expands to a Java property. Zabra also
+ * expands environment variables.
  */
 export function jaasPath(settings: Settings): string | undefined {
   const written = settings.nonEmpty(FILE_KEY);
@@ -53,7 +59,10 @@ export function jaasPath(settings: Settings): string | undefined {
   return path;
 }
 
-/** Whether the JAAS file or its path refers to a property. An unreadable file gets its error elsewhere. */
+/**
+ * Returns true if the JAAS file or its path references the property. An unreadable file is reported
+ * elsewhere.
+ */
 export function isUsedByJaas(settings: Settings, property: string): boolean {
   const reference = `\${${property}}`;
   if (settings.find(FILE_KEY)?.value.includes(reference) === true) return true;
@@ -73,7 +82,10 @@ function pathOfUrl(url: string, settings: Settings): string {
   }
 }
 
-/** Reads the sections of a JAAS file. Throws {@link ZabraError} with the file and, if possible, the line. */
+/**
+ * Reads the sections of a JAAS file. Throws a {@link ZabraError} that includes the file name and, if known,
+ * the line number.
+ */
 export function readJaasSections(file: string, properties: ReadonlyMap<string, string>): Sections {
   try {
     return parseJaas(plainQuotes(readTextFile(file)), file, properties).sections;
@@ -86,13 +98,16 @@ export function readJaasSections(file: string, properties: ReadonlyMap<string, s
 }
 
 const quotes = doubleQuotes.replace('"', "");
-/** A quoted text; a full-width ; = { or }; or a text in typographic quotes. */
+/** Matches a quoted string, a full-width ; = { or }, or a string in typographic quotes. */
 const PIECES = new RegExp(
   `"(?:[^"\\\\\\n]|\\\\.)*"|[${"；＝｛｝"}]|[${quotes}]([^${doubleQuotes}\\n]*)[${quotes}]`,
   "g",
 );
 
-/** Replaces typographic quotes and full-width characters with those of JAAS, except within a quoted text. */
+/**
+ * Replaces typographic quotes and full-width characters with their ASCII equivalents, except inside quoted
+ * strings.
+ */
 function plainQuotes(text: string): string {
   return text.replace(PIECES, (all, inner: string | undefined) => {
     if (inner !== undefined) return `"${inner}"`;
@@ -101,9 +116,9 @@ function plainQuotes(text: string): string {
 }
 
 /**
- * Checks the users of the JAAS file, or its login by Kerberos. Sections for clients and peers are not
- * checked. Warns if clients should log in but no user is known, or if Apache would refuse the logins. A file
- * that cannot be read or parsed gives an error later, when SASL needs it.
+ * Validates the users or the Kerberos configuration in the JAAS file's server section. Client and quorum
+ * sections are not checked. Warns if SASL is enabled but no users are defined, or if ZooKeeper would reject
+ * the authentication. An unreadable or malformed file is reported later, when SASL needs it.
  */
 export function checkJaasUsers(settings: Settings, auth: AuthConfig, sasl: SaslConfig): void {
   const { jaasFile: file, section } = sasl;
@@ -140,7 +155,7 @@ export function checkJaasUsers(settings: Settings, auth: AuthConfig, sasl: SaslC
   );
 }
 
-/** Warns of a password that a template has left empty, and of a user whose option has another form. */
+/** Warns about empty passwords left by templates and about malformed user options. */
 function warnOddUsers(settings: Settings, place: string, entries: readonly JaasEntry[]): void {
   for (const [user, password] of digestPasswords(entries))
     if (password === "")
@@ -152,7 +167,10 @@ function warnOddUsers(settings: Settings, place: string, entries: readonly JaasE
   }
 }
 
-/** DIFFERS: since 3.9.6, Apache refuses logins of clients in fips-mode. Here they always work. */
+/**
+ * DIFFERS: As of 3.9.6, ZooKeeper rejects DIGEST-MD5 client authentication in fips-mode. Zabra always allows
+ * it.
+ */
 function warnFipsMode(settings: Settings): void {
   if (!settings.boolean("fips-mode")) return;
   const found = settings.find("fips-mode");
@@ -164,14 +182,17 @@ function warnFipsMode(settings: Settings): void {
   );
 }
 
-/** Returns the properties for `${name}` in a JAAS file: -D options, keys of zoo.cfg, the JVM's folders. */
+/**
+ * Returns the properties available as `${name}` in a JAAS file: -D options, zoo.cfg settings and the JVM's
+ * standard directory properties.
+ */
 export function jaasProperties(settings: Settings): ReadonlyMap<string, string> {
   const properties = new Map([...javaProperties].map(([name, read]) => [name, read()]));
   for (const [name, { value }] of settings.properties) properties.set(name, value);
   return properties;
 }
 
-/** Reads the keys of logins by SASL. The JAAS file itself is read when they are needed. */
+/** Reads the SASL settings. The JAAS file itself is read on demand. */
 export function buildSasl(settings: Settings): SaslConfig {
   return {
     jaasFile: jaasPath(settings),
@@ -184,14 +205,14 @@ export function buildSasl(settings: Settings): SaslConfig {
   };
 }
 
-/** Reads the users of the keys `sasl.user.<name>=<password>`. */
+/** Reads the users defined by `sasl.user.<name>=<password>` settings. */
 function saslUsers(settings: Settings): ReadonlyMap<string, string> {
   const users = new Map<string, string>();
   for (const [property, { value }] of settings.properties) {
     if (!property.startsWith(saslUserPrefix)) continue;
     const key = property.slice("zookeeper.".length);
     const user = property.slice(saslUserPrefix.length);
-    // Templates leave empty values behind, and anybody could log in by such a password.
+    // Templates can leave values empty, and an empty password would let anyone authenticate.
     if (user === "" || value === "")
       throw settings.refusal(
         key,
@@ -205,8 +226,8 @@ function saslUsers(settings: Settings): ReadonlyMap<string, string> {
 }
 
 /**
- * Passwords of the SASL users from the JAAS section and from the keys `sasl.user.*`. Null if neither has any:
- * SASL is then off for clients.
+ * Returns the SASL user passwords from the JAAS section and the `sasl.user.*` settings. Returns null if there
+ * is neither a section nor such a setting, in which case SASL is disabled for clients.
  */
 export function saslPasswords(sasl: SaslConfig): ReadonlyMap<string, string> | null {
   const { users, superPassword } = sasl;
@@ -215,7 +236,10 @@ export function saslPasswords(sasl: SaslConfig): ReadonlyMap<string, string> | n
   return effectivePasswords(new Map([...(section ?? []), ...users]), superPassword ?? null);
 }
 
-/** How this server checks tickets of clients. Null if its section does not log in by Kerberos. */
+/**
+ * Returns the Kerberos configuration for verifying client tickets, or null if the server's section does not
+ * use Kerberos.
+ */
 export function clientKerberos(sasl: SaslConfig): Krb5Login | null {
   const entries = serverEntries(sasl);
   return entries === null
@@ -223,13 +247,15 @@ export function clientKerberos(sasl: SaslConfig): Krb5Login | null {
     : kerberosLogin(entries, sasl.jaasFile ?? FILE_KEY, sasl.section, readKrb5Service);
 }
 
-/** Passwords from the server's section of the JAAS file, or null if there is no such section. */
+/**
+ * Returns the passwords from the server's section of the JAAS file, or null if the section does not exist.
+ */
 function jaasUsers(sasl: SaslConfig): ReadonlyMap<string, string> | null {
   const entries = serverEntries(sasl);
   return entries === null ? null : digestPasswords(entries);
 }
 
-/** The server's section, or null without one. An empty file is valid and has no section. */
+/** Returns the server's section, or null if there is none. An empty file is valid and has no sections. */
 function serverEntries(sasl: SaslConfig): readonly JaasEntry[] | null {
   if (sasl.jaasFile === undefined) return null;
   const section = readJaasSections(sasl.jaasFile, sasl.properties).get(sasl.section);

@@ -1,32 +1,32 @@
 import { ZabraError } from "../../core/zabraError.ts";
 
-/** A variable that a shell file sets, with the line of its last assignment. */
+/** The value of a variable set by a shell script, and the line of its last assignment. */
 export interface Assignment {
   readonly value: string;
   readonly line: number;
 }
 
-/** Content of a shell file. */
+/** The result of parsing a shell script. */
 export interface Assignments {
   readonly variables: ReadonlyMap<string, Assignment>;
-  /** Commands that only a shell can run, or whose effect depends on one. */
+  /** Commands that were skipped because they require a real shell. */
   readonly unread: readonly UnreadCommand[];
 }
 
 export interface UnreadCommand {
   readonly line: number;
-  /** Beginning of the command. */
+  /** The start of the command text. */
   readonly text: string;
 }
 
 /**
- * Encloses the parts of a value that only a shell could compute. Blanks in them become {@link unknownBlank},
- * so that the value stays one word.
+ * Delimits the parts of a value that only a real shell could evaluate. Whitespace within them is replaced
+ * with {@link unknownBlank} so that the value is not split into multiple arguments.
  */
 export const unknownMark = "\u0000";
 const unknownBlank = "\u0001";
 
-/** Returns a value with such parts as they were written. */
+/** Restores the original text of a value's unevaluated parts. */
 export function writtenText(value: string): string {
   return value.replaceAll(unknownMark, "").replaceAll(unknownBlank, " ");
 }
@@ -38,7 +38,7 @@ interface Word {
 
 interface Command {
   readonly words: readonly Word[];
-  /** True if the command only runs depending on the result of the previous one. */
+  /** True if the command runs conditionally on the result of the previous command. */
   readonly isConditional: boolean;
 }
 
@@ -46,16 +46,16 @@ const OPENING = new Set(["if", "case", "for", "while", "until", "{", "select"]);
 const CLOSING = new Set(["fi", "esac", "done", "}"]);
 /** Commands that do not change variables. */
 const HARMLESS = new Set([":", "true", "echo", "printf", "set", "[", "test", "then", "else", "do"]);
-/** Limits the total size of expanded variables, which each line `A=$A$A` doubles. */
+/** Limits the total size of variable expansions, because each `A=$A$A` line doubles the size. */
 const expandedCharsMax = 4 * 1024 * 1024;
 const DECLARING = new Set(["export", "readonly", "declare", "typeset"]);
 
 /**
- * Reads the assignments of a shell file such as java.env without running anything. Understands `NAME=value`
- * and `export NAME=value`, with quotes, continued lines, `$NAME` and `${NAME:-value}`. Ignores assignments
- * inside an `if` or a loop, or after `&&`.
+ * Extracts the variable assignments from a shell script such as java.env without executing it. Supports
+ * `NAME=value` and `export NAME=value`, including quotes, line continuations, `$NAME` and `${NAME:-value}`.
+ * Ignores assignments inside an `if` or a loop, or after `&&`.
  *
- * @param outside Returns the values of variables that the file does not set itself.
+ * @param outside Looks up variables that the script does not set.
  */
 export function readAssignments(text: string, outside: (name: string) => string | undefined): Assignments {
   const variables = new Map<string, Assignment>();
@@ -107,7 +107,7 @@ function describe({ words }: Command): UnreadCommand {
   return { line: words[0].line, text: text.length > 60 ? `${text.slice(0, 57)}...` : text };
 }
 
-/** Splits a shell text into commands and words. Replaces variables and removes quotes. */
+/** Tokenizes a shell script into commands and their arguments, expanding variables and removing quotes. */
 class ShellScanner {
   readonly #text: string;
   readonly #valueOf: (name: string, line: number) => string | undefined;
@@ -145,7 +145,10 @@ class ShellScanner {
     }
   }
 
-  /** Consumes the end of a command, "" at the end of the text. Returns null if a word follows. */
+  /**
+   * Consumes and returns a command separator. Returns "" at the end of the input, or null if the command
+   * continues.
+   */
   #separator(): string | null {
     if (this.#at >= this.#text.length) return "";
     const found = this.#take(/&&|\|\||;;|[\n;|&]/y);
@@ -169,7 +172,7 @@ class ShellScanner {
     }
   }
 
-  /** Reads a text in double quotes, where a backslash only escapes a few characters. */
+  /** Reads a double-quoted string, in which a backslash escapes only a few characters. */
   #quoted(): string {
     let word = "";
     this.#take(/"/y);
@@ -203,7 +206,7 @@ class ShellScanner {
     return unknownMark + unknown.replace(/\s/g, unknownBlank) + unknownMark;
   }
 
-  /** Consumes and returns the match of a sticky pattern, or "" without one. */
+  /** Consumes and returns the match of a sticky pattern, or returns "" if there is no match. */
   #take(pattern: RegExp): string {
     pattern.lastIndex = this.#at;
     const [found] = pattern.exec(this.#text) ?? [""];

@@ -1,7 +1,9 @@
 import { tmpdir } from "node:os";
 import { ownUser } from "../ownUser.ts";
 
-/** Properties that every JVM has and files refer to by `${name}`, as they are for this process. */
+/**
+ * Standard JVM properties that configuration files can reference as `${name}`, evaluated for this process.
+ */
 export const javaProperties: ReadonlyMap<string, () => string> = new Map([
   ["user.name", () => ownUser().name],
   ["user.home", () => ownUser().home],

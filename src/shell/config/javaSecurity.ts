@@ -1,4 +1,7 @@
-/** What to write in place of properties by which Java's own checks of certificates and logins are set. */
+/**
+ * Suggested replacements for the properties that configure Java's built-in certificate validation and
+ * authentication.
+ */
 const replacements: readonly (readonly [RegExp, string])[] = [
   [
     /^ocsp\.enable$/,
@@ -22,8 +25,8 @@ const isJavas =
   /^(ocsp|com\.sun\.(security|net\.ssl)|sun\.security|jdk\.(tls|security)|javax\.net|java\.security)\./;
 
 /**
- * Says why a property has no effect here that has one on the security of a JVM. Undefined for others, and for
- * those that switch something off.
+ * Explains why a JVM security property has no effect in Zabra. Returns undefined for all other properties and
+ * for values that disable a feature.
  */
 export function javaSecurityAdvice(property: string, value: string): string | undefined {
   if (!isJavas.test(property) || /^(false|)$/i.test(value)) return undefined;

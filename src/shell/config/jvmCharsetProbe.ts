@@ -5,11 +5,12 @@ import { basename } from "node:path";
 const probeTimeoutMs = 20_000;
 
 /**
- * Returns the default charset of a running JVM, or null if it cannot be determined. Starts the same `java`
- * with the same locale variables, because the locale may not be installed, and Java 18 and later ignore it.
+ * Returns the default charset of a running JVM, or null if it cannot be determined. Runs the same `java`
+ * binary with the same locale variables rather than trusting the variables, because the locale may not be
+ * installed and Java 18 and later ignore it.
  *
- * @param environment The JVM's variables as `name=value`.
- * @param options `-Dfile.encoding=COMPAT`, if the JVM has that option.
+ * @param environment The JVM's environment variables, as `name=value`.
+ * @param options `-Dfile.encoding=COMPAT`, if the JVM was started with that option.
  */
 export function probeJvmCharset(
   pid: string,
@@ -19,16 +20,17 @@ export function probeJvmCharset(
   const directory = `/proc/${pid}`;
   try {
     const java = readlinkSync(`${directory}/exe`);
-    // Never run another user's program. In a container, the program and the locales are different files.
+    // Never run another user's binary. If the JVM runs in a container, its binary and locales are different
+    // files from ours.
     const isEquivalent =
       statSync(directory).uid === process.getuid?.() &&
       [0, process.getuid()].includes(statSync(java).uid) &&
-      // The process may have changed its owner and its program since the first lookup.
+      // The process may have changed its owner and executable since the first lookup.
       readlinkSync(`${directory}/exe`) === java &&
       ["ns/mnt", "root"].every(
         (name) => readlinkSync(`${directory}/${name}`) === readlinkSync(`/proc/self/${name}`),
       );
-    // The name of a program that was replaced ends in " (deleted)".
+    // If the executable has been replaced, its name ends in " (deleted)".
     if (!isEquivalent || basename(java) !== "java") return null;
     const variables = environment.flatMap((entry) => {
       const match = /^(LANG|LC_\w+|LOCPATH)=(.*)$/s.exec(entry);

@@ -10,27 +10,28 @@ import { readAssignments, unknownMark, writtenText, type Assignment, type Assign
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Variables that other Java programs read as well. All but the first are read by every JVM. */
+/** Environment variables shared with other Java programs. All but the first are read by every JVM. */
 const JVM_VARIABLES = ["KAFKA_HEAP_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
 /** Variables that zkServer.sh passes to the server, in this order. */
 const SERVER_VARIABLES = ["SERVER_JVMFLAGS", "JVMFLAGS"];
-/** Variables from which the start scripts make -Xmx, in MB. */
+/** Variables that the start scripts convert to -Xmx, in MB. */
 const HEAP_VARIABLES = ["ZK_SERVER_HEAP", "ZOO_HEAP_SIZE"];
-/** Files beside zoo.cfg that zkEnv.sh runs, in this order. */
+/** Files next to zoo.cfg that zkEnv.sh sources, in this order. */
 const SHELL_FILES = ["zookeeper-env.sh", "java.env"];
-/** Variables that concern clients only. */
+/** Variables that apply only to clients. */
 const OF_CLIENTS = new Set(["CLIENT_JVMFLAGS", "ZK_CLIENT_HEAP", "NODE_OPTIONS"]);
 
 /**
- * Returns all places where people write -D options, from the lowest rank to the highest:
+ * Returns all sources of -D options, from lowest to highest precedence:
  *
- * - variables for every JVM
- * - the variables from which the start scripts make -Xmx
- * - the files that zkServer.sh runs. If it has run them, their variables are in the environment
- * - the variables of zkServer.sh
- * - the arguments
+ * - variables read by every JVM
+ * - the variables that the start scripts convert to -Xmx
+ * - the files that zkServer.sh sources (if it has already sourced them, their variables are in the
+ *   environment)
+ * - the zkServer.sh variables
+ * - the command-line arguments
  *
- * Warns about options in places that no script passes on, and says where they belong.
+ * Warns about options in variables that no script passes to the server, and suggests where to put them.
  */
 export function optionPlaces(
   { file, env = {}, defines = [] }: ConfigInput,
@@ -38,7 +39,7 @@ export function optionPlaces(
 ): FlagWords[] {
   const shared = sharedVariables(file).map((name) => {
     const { words } = placeOf(name, env[name]);
-    // Apache's scripts always pass -Xmx themselves, so that of other programs never counts.
+    // ZooKeeper's scripts always pass their own -Xmx, so a value intended for other programs never applies.
     const isOfServer = name.startsWith("KAFKA_") && isOfKafka(file);
     const kept = isOfServer ? words : words.filter((word) => !setsMemory(word));
     return { origin: name, words: kept, isShared: true };
@@ -59,7 +60,9 @@ export function optionPlaces(
   );
 }
 
-/** Adds the options of `@file`. An unreadable file stops the start, unless it may be for another program. */
+/**
+ * Expands `@file` arguments. An unreadable file aborts startup unless it may be intended for another program.
+ */
 function withArgumentFiles(place: FlagWords, notices: ConfigNotices): FlagWords {
   const words = expandArgumentFiles(place.words, (file) => {
     try {
@@ -89,7 +92,7 @@ function isOfKafka(file: string | undefined): boolean {
   return file !== undefined && basename(file) === "zookeeper.properties";
 }
 
-/** Whether Node's heap size is set. Options for Java's heap then have no effect. */
+/** Returns true if Node's heap size is set, in which case Java heap options have no effect. */
 function isHeapSet(env: Environment): boolean {
   return /max[-_](old[-_]space|heap)[-_]size/.test(env["NODE_OPTIONS"] ?? "");
 }
@@ -98,19 +101,25 @@ function placeOf(origin: string, text: string | undefined): FlagWords {
   return { origin, words: splitOptions(text ?? "") };
 }
 
-/** Returns the property that the start script makes of this variable. */
+/** Returns the property that the start script derives from this variable. */
 function autocreatePlaces(value: string | undefined, origin: string): FlagWords[] {
   return value ? [{ origin, words: ["-Dzookeeper.datadir.autocreate=false"] }] : [];
 }
 
-/** Returns the option that the start script makes of a number of MB. A size may also have its unit. */
+/**
+ * Returns the -Xmx option that the start script derives from a size in MB. A size with an explicit unit is
+ * also accepted.
+ */
 function heapPlaces(value: string | undefined, origin: string): FlagWords[] {
   if (!value) return [];
   const size = value.trim().replace(/^-Xmx/, "");
   return [{ origin, words: [/^\d+$/.test(size) && size === value.trim() ? `-Xmx${size}m` : `-Xmx${size}`] }];
 }
 
-/** Reads the options in a shell file. `$JVMFLAGS` in it is empty, as that variable is read separately. */
+/**
+ * Reads the options from a shell script. `$JVMFLAGS` expands to an empty string because that variable is read
+ * separately.
+ */
 function filePlaces(file: string, env: Environment, notices: ConfigNotices): FlagWords[] {
   const text = readShellFile(file, notices);
   if (text === null) return [];
@@ -156,7 +165,7 @@ function readShellFile(file: string, notices: ConfigNotices): string | null {
   }
 }
 
-/** Leaves out words that depend on a running shell, with a warning. */
+/** Drops options that only a real shell could evaluate, with a warning. */
 function knownWords(origin: string, { value }: Assignment, notices: ConfigNotices): FlagWords {
   const words = splitOptions(value);
   for (const word of words.filter((one) => one.includes(unknownMark)))
@@ -168,8 +177,8 @@ function knownWords(origin: string, { value }: Assignment, notices: ConfigNotice
 }
 
 /**
- * Warns about variables of other products and images, such as SOLR_OPTS. Apache's scripts do not read them,
- * but their options may be meant for this server.
+ * Warns about server options in variables that belong to other products and images, such as SOLR_OPTS.
+ * ZooKeeper's scripts do not read those variables, but the options may be intended for this server.
  */
 function warnUnreadVariables(env: Environment, places: readonly FlagWords[], notices: ConfigNotices): void {
   const read = new Set(places.map(({ origin }) => origin));

@@ -4,21 +4,21 @@ import type { ConfigNotices } from "./configNotices.ts";
 import type { OriginatedValue } from "./typedValues.ts";
 import { machineMemoryBytes, type MemoryLimit } from "../limits/memoryUse.ts";
 
-/** System properties by full name, from words `-Dname=value`. The last word for a name wins. */
+/** System properties from `-Dname=value` options, keyed by full name. The last option for a name wins. */
 export type SystemProperties = Map<string, OriginatedValue>;
 
-/** Words from one place, such as the command line or SERVER_JVMFLAGS. */
+/** Options from a single source, such as the command line or SERVER_JVMFLAGS. */
 export interface FlagWords {
   readonly origin: string;
   readonly words: readonly string[];
-  /** True for variables of all Java programs. Words that do not concern ZooKeeper are ignored. */
+  /** True for variables shared by all Java programs. Options unrelated to ZooKeeper are ignored. */
   readonly isShared?: boolean;
 }
 
 /**
- * Splits a variable into words, as a shell does: blanks separate words, and quotes keep blanks. A backslash
- * is kept unless it stands before a blank, a quote or a backslash, because an unquoted variable keeps it,
- * too.
+ * Splits a variable into arguments as a shell does: whitespace separates arguments, and quotes preserve
+ * whitespace. A backslash is preserved, as it is in an unquoted variable expansion, unless it precedes
+ * whitespace, a quote or another backslash.
  */
 export function splitShellWords(text: string): string[] {
   const words: string[] = [];
@@ -37,8 +37,8 @@ export function splitShellWords(text: string): string[] {
 }
 
 /**
- * Splits a variable into options. Compose files and tools that run no shell leave quotes around several
- * options, which then look like one.
+ * Splits a variable into options. Compose files and other tools that bypass the shell can leave quotes around
+ * a group of options, which would otherwise be parsed as a single option.
  */
 export function splitOptions(text: string): string[] {
   return splitShellWords(text).flatMap((word) =>
@@ -46,7 +46,10 @@ export function splitOptions(text: string): string[] {
   );
 }
 
-/** Collects the -D words of all places; later places rank higher. Reports what happens to other words. */
+/**
+ * Collects the -D options from all sources, with later sources taking precedence. Reports how any other
+ * options are handled.
+ */
 export function collectSystemProperties(
   places: readonly FlagWords[],
   notices: ConfigNotices,
@@ -85,12 +88,15 @@ export function collectSystemProperties(
   return properties;
 }
 
-/** Whether an option loads an agent that shows JMX, such as jmx_exporter, into a JVM. */
+/** Returns true if the option loads a Java agent that exports JMX metrics, such as jmx_exporter. */
 function isMetricsAgent(word: string): boolean {
   return /^-javaagent:.*(jmx|prometheus|jolokia)/i.test(word);
 }
 
-/** Says how metrics get out here. jmx_exporter has its port before the name of its file of rules. */
+/**
+ * Returns advice on exporting metrics from Zabra. In a jmx_exporter option, the port precedes the name of the
+ * rules file.
+ */
 function metricsAdvice(agent: string): string {
   const [, port = "7000"] = /=(?:[^=]*:)?(\d{1,5}):[^:]*$/.exec(agent) ?? [];
   return (
@@ -99,26 +105,28 @@ function metricsAdvice(agent: string): string {
   );
 }
 
-/** Hides what follows a `=`. An agent's options, or a -D option whose -D is missing, may hold a password. */
+/**
+ * Redacts everything after `=`. Agent options, or a property that is missing its -D, may contain a password.
+ */
 function withoutValue(word: string): string {
   return word.startsWith("-XX:") ? word : word.replace(/=[\s\S]*$/, "=…");
 }
 
-/** Whether a ZooKeeper server reads a property, given by its full name. */
+/** Returns true if a ZooKeeper server reads the property with this full name. */
 export function concernsServer(property: string): boolean {
   const name = property.replace(/^zookeeper\./, "");
   const spec = findKey(name);
   return spec !== undefined && spec.kind !== "cfg" && propertyName(spec, name) === property;
 }
 
-/** Whether a JVM option sets the size of its memory. */
+/** Returns true if the JVM option sets a memory size. */
 export function setsMemory(word: string): boolean {
   return /^-X(m[sxn]|ss|X:(Max|Min|Initial)(RAM|Heap))/.test(word);
 }
 
 const JMX_VARIABLES = ["JMXPORT", "JMXAUTH", "JMXSSL", "JMXLOG4J", "JMXHOSTNAME", "JMXLOCALONLY"];
 
-/** Warns that the variables which configure JMX in the start scripts have no effect here. */
+/** Warns that the start scripts' JMX variables have no effect in Zabra. */
 export function warnJmxVariables(
   env: Readonly<Record<string, string | undefined>>,
   notices: ConfigNotices,
@@ -129,7 +137,10 @@ export function warnJmxVariables(
 }
 
 const megabyte = 1024 * 1024;
-/** An idle server uses a good part of less memory, and would refuse everything. */
+/**
+ * Minimum memory limit. With a lower limit, an idle server would already use much of its budget and reject
+ * all requests.
+ */
 const limitBytesMin = 64 * megabyte;
 
 const BYTES_BY_UNIT: Readonly<Record<string, number>> = {
@@ -141,8 +152,8 @@ const BYTES_BY_UNIT: Readonly<Record<string, number>> = {
 };
 
 /**
- * Returns the memory that options of Java allow for the heap of a server: the last -Xmx or -XX:MaxHeapSize,
- * else the last -XX:MaxRAMPercentage. Null without one. Later places rank higher.
+ * Returns the heap limit set by the JVM options: the last -Xmx or -XX:MaxHeapSize, or else the last
+ * -XX:MaxRAMPercentage. Returns null if none is set. Later sources take precedence.
  */
 export function javaHeapLimit(places: readonly FlagWords[], notices: ConfigNotices): MemoryLimit | null {
   const options = places.flatMap(({ origin, words }) => words.map((word) => ({ origin, word })));

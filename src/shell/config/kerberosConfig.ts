@@ -3,33 +3,38 @@ import type { Krb5Login } from "../../core/auth/sasl/krb5LoginModule.ts";
 import { ZabraError, type Words } from "../../core/zabraError.ts";
 import type { Settings } from "./typedValues.ts";
 
-/** Settings of Kerberos that do not belong to one login. */
+/** Kerberos settings that are not specific to a login context. */
 export interface KerberosConfig {
-  /** Path of krb5.conf (java.security.krb5.conf). Null for the one of the system, or of KRB5_CONFIG. */
+  /** Path to krb5.conf (java.security.krb5.conf), or null to use KRB5_CONFIG or the system default. */
   readonly krb5Config: string | null;
-  /** Rules for the short names of clients (security.auth_to_local). */
+  /** Rules that map client principals to short names (security.auth_to_local). */
   readonly authToLocal: string;
   readonly removesHost: boolean;
   readonly removesRealm: boolean;
-  /** True if a server without a default realm must not start (requireKerberosConfig). */
+  /** True if startup must fail when there is no default realm (requireKerberosConfig). */
   readonly needsRealm: boolean;
 }
 
-/** Logins by Kerberos between servers. */
+/** Kerberos settings for quorum authentication. */
 export interface QuorumKerberosConfig extends KerberosConfig {
-  /** How this server logs in at others. Null if it does not, or by a password. */
+  /**
+   * Credentials for authenticating to peers. Null if this server does not authenticate or uses a password.
+   */
   readonly learner: Krb5Login | null;
-  /** How it checks the others. Null if they log in by passwords. */
+  /** Credentials for verifying peers. Null if peers authenticate with passwords. */
   readonly server: Krb5Login | null;
-  /** Principal of the others; `_HOST` stands for the name of each (quorum.auth.kerberos.servicePrincipal). */
+  /**
+   * The peers' service principal, in which `_HOST` is replaced with each peer's host name
+   * (quorum.auth.kerberos.servicePrincipal).
+   */
   readonly servicePrincipal: string;
-  /** Realm of the others (server.realm). Null if it is that of this server. */
+  /** The peers' realm (server.realm), or null if it is the same as this server's. */
   readonly serverRealm: string | null;
-  /** True if members count by the names that the DNS has for them (kerberos.canonicalizeHostNames). */
+  /** True if members are identified by their canonical DNS names (kerberos.canonicalizeHostNames). */
   readonly canonicalizes: boolean;
-  /** Path of kinit, which renews the tickets of a ticket cache. */
+  /** Path to kinit, which renews the tickets in a ticket cache. */
   readonly kinit: string;
-  /** Shortest time between two renewals, in ms. */
+  /** Minimum interval between renewals, in ms. */
   readonly renewalMsMin: number;
 }
 
@@ -44,9 +49,10 @@ export function buildKerberos(settings: Settings): KerberosConfig {
 }
 
 /**
- * Reads how this server logs in at others, and how it checks them. Null if both go by passwords.
+ * Reads the Kerberos settings for authenticating to peers and verifying them. Returns null if neither
+ * direction uses Kerberos.
  *
- * @param learner Null if this server does not log in.
+ * @param learner Null if this server does not authenticate to peers with Kerberos.
  */
 export function buildQuorumKerberos(
   settings: Settings,
@@ -73,7 +79,8 @@ export function buildQuorumKerberos(
 }
 
 /**
- * Returns the login by Kerberos of a section, or null if it has none. Throws ZabraError if it is unusable.
+ * Returns a section's Kerberos login configuration, or null if it has none. Throws ZabraError if the
+ * configuration is invalid.
  */
 export function kerberosLogin(
   entries: readonly JaasEntry[],

@@ -1,21 +1,21 @@
 /**
- * Place where a key may be written:
+ * Where a setting can be specified:
  *
- * - `cfg`: only zoo.cfg, by name.
- * - `prop`: the system property `zookeeper.<name>`, and therefore also zoo.cfg.
- * - `jvm`: a system property without prefix. Apache reads it only from the JVM's options; here zoo.cfg works,
- *   too.
- * - `client`, `internal`, `test`: no setting of a server.
+ * - `cfg`: only in zoo.cfg, where it is read by name.
+ * - `prop`: as the system property `zookeeper.<name>`, and therefore also in zoo.cfg.
+ * - `jvm`: as a system property without the prefix. ZooKeeper reads it only from the JVM options, but Zabra
+ *   also accepts it in zoo.cfg.
+ * - `client`, `internal`, `test`: not a server setting.
  */
 export type KeyKind = "cfg" | "cfg+prop" | "prop" | "jvm" | "client" | "internal" | "test";
 
-/** H: honoured. W: accepted with a warning. R: refused. N: accepted silently. -: not a key of a server. */
+/** H: honored. W: accepted with a warning. R: rejected. N: accepted silently. -: not a server setting. */
 export type KeyClass = "H" | "W" | "R" | "N" | "-";
 
 /**
- * Type of a value. A `boolean` key that is read by name must be true or false, in any case; a property counts
- * as false unless it is true. `yes` is on only for "yes", and `notNo` is off only for "no". A `secret` is a
- * text that must never appear in the log.
+ * The type of a setting's value. A `boolean` setting that is read by name must be true or false
+ * (case-insensitive), whereas a `boolean` property is false unless it is set to true. `yes` is enabled only
+ * by "yes", and `notNo` is disabled only by "no". A `secret` is a string that must never be logged.
  */
 export type ValueKind =
   | "int"
@@ -32,15 +32,15 @@ export type ValueKind =
   | "text"
   | "secret";
 
-/** What only some rows say. */
+/** Optional metadata for a row. */
 interface KeyNotes {
-  /** Why the key is refused or has no effect. Class H has a reason, too, if the value changes nothing. */
+  /** Why the setting is rejected or has no effect. Also set for class H if the value makes no difference. */
   readonly reason?: string;
-  /** A documented name that Apache never reads from zoo.cfg. It works here. */
+  /** A documented name that ZooKeeper never reads from zoo.cfg but Zabra accepts. */
   readonly alias?: string;
 }
 
-/** Name, kind, documented default, class and type of value. The first three are a row of keys.tsv. */
+/** Name, kind, documented default, class and value type. The first three fields match a row of keys.tsv. */
 export type KeyRow = readonly [
   name: string,
   kind: KeyKind,
@@ -50,7 +50,7 @@ export type KeyRow = readonly [
   notes?: KeyNotes,
 ];
 
-/** Reasons of keys that are refused or have no effect. */
+/** Explanations for settings that are rejected or have no effect. */
 const why = {
   observersLog: "an observer always has a log and snapshots here, as a voter has",
   noTracker: "the message tracker is a debugging aid of Apache's leader that does not exist here",
@@ -71,7 +71,7 @@ const why = {
     "a Java class cannot run here; name stores by ssl.quorum.keyStore.* and ssl.quorum.trustStore.*",
 };
 
-/** Every row of keys.tsv. A name may occur twice: clientPortAddress is also an internal name. */
+/** All rows of keys.tsv. Names are not unique: clientPortAddress is also an internal name. */
 export const APACHE_ROWS: readonly KeyRow[] = [
   // Read from zoo.cfg by name.
   ["dataDir", "cfg", "required", "H", "path"],
@@ -294,7 +294,7 @@ export const APACHE_ROWS: readonly KeyRow[] = [
   ["watcherCleanIntervalInSeconds", "prop", "600", "N", "int"],
   ["watcherCleanThreadsNum", "prop", "2", "N", "int"],
   ["watcherCleanThreshold", "prop", "1000", "N", "int"],
-  // The same for TLS: `ssl.*` for clients and `ssl.quorum.*` for other servers.
+  // TLS system properties: `ssl.*` for clients and `ssl.quorum.*` for peers.
   ["ssl.authProvider", "prop", "x509", "H", "text"],
   ["ssl.sslProvider", "prop", "JDK", "N", "text"],
   ["ssl.protocol", "prop", "TLSv1.3-or-1.2", "H", "text"],
@@ -335,7 +335,7 @@ export const APACHE_ROWS: readonly KeyRow[] = [
   ["ssl.quorum.ocsp", "prop", "false", "H", "boolean"],
   ["ssl.quorum.clientAuth", "prop", "NEED", "H", "text"],
   ["ssl.quorum.handshakeDetectionTimeoutMillis", "prop", "5000", "H", "int"],
-  // Properties without the prefix `zookeeper.`, and names that no server reads.
+  // Properties without the `zookeeper.` prefix, and names that servers do not read.
   ["jute.maxbuffer", "jvm", "1048575", "H", "int"],
   ["readonlymode.enabled", "jvm", "false", "H", "boolean"],
   ["znode.container.checkIntervalMs", "jvm", "60000", "H", "int"],
@@ -360,15 +360,15 @@ export const APACHE_ROWS: readonly KeyRow[] = [
   ["version", "internal", "-", "-", "text"],
 ];
 
-/** Keys that only Zabra has. `sasl.user.<name>=<password>` adds a DIGEST-MD5 user without a JAAS file. */
+/** Zabra-specific settings. `sasl.user.<name>=<password>` adds a DIGEST-MD5 user without a JAAS file. */
 export const OWN_ROWS: readonly KeyRow[] = [
   ["sasl.user.X", "prop", "none", "H", "secret"],
-  // Java's own name for what the system calls KRB5_CONFIG.
+  // Java's equivalent of the KRB5_CONFIG environment variable.
   ["java.security.krb5.conf", "jvm", "none", "H", "path"],
   ["admin.hostNames", "prop", "none", "H", "list"],
   ["admin.openToAnyone", "prop", "false", "H", "boolean"],
   ["audit.file", "prop", "none", "H", "path"],
-  // Not a property, since Apache's scripts give logback one of this name.
+  // Not a system property, because ZooKeeper's scripts already pass a property with this name to logback.
   ["log.file", "cfg", "none", "H", "path"],
   ["log.format", "prop", "json", "H", "text"],
   ["request.warningthresholdms", "prop", "1000", "H", "int"],
@@ -377,9 +377,9 @@ export const OWN_ROWS: readonly KeyRow[] = [
   ["zabra.linearizableReads", "prop", "false", "H", "boolean"],
 ];
 
-/** Settings that Apache ZooKeeper 3.10 added. */
+/** Settings added in Apache ZooKeeper 3.10. */
 export const APACHE_3_10_ROWS: readonly KeyRow[] = [
-  // DIFFERS: no limits by default, as in 3.9. The defaults of 3.10 are 1000 operations and 64 MiB.
+  // DIFFERS: Unlimited by default, as in 3.9. ZooKeeper 3.10 defaults to 1000 operations and 64 MiB.
   ["multiRead.maxOps", "prop", "0", "H", "int"],
   ["multiRead.maxResponseBytes", "prop", "0", "H", "long"],
   ["kerberos.shutdownTimeoutMs", "prop", "5000", "N", "long"],

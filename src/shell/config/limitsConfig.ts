@@ -3,19 +3,19 @@ import type { Settings } from "./typedValues.ts";
 
 /** Limits on connections and requests. */
 export interface LimitsConfig {
-  /** Most connections from one client address. 0 means no limit. */
+  /** Maximum number of connections per client address. 0 means no limit. */
   readonly maxClientCnxns: number;
-  /** Most connections in total. 0 means no limit. */
+  /** Maximum total number of connections. 0 means no limit. */
   readonly maxCnxns: number;
   readonly globalOutstandingLimit: number;
-  /** Longest frame from a client, and longest record in a log. */
+  /** Maximum size of a client frame or a transaction log record. */
   readonly juteMaxBufferBytes: number;
-  /** Bytes by which a record in a log or snapshot may exceed that limit. */
+  /** Number of bytes by which a log or snapshot record may exceed `juteMaxBufferBytes`. */
   readonly juteMaxBufferExtraBytes: number;
   readonly largeRequestMaxBytes: number;
-  /** Requests above this length count as large. With -1, none does. */
+  /** Requests above this size are considered large. Disabled if -1. */
   readonly largeRequestThresholdBytes: number;
-  /** Limits of one multiRead request. 0 or less means no limit. */
+  /** Limits for a single multiRead request. 0 or less means no limit. */
   readonly multiReadMaxOps: number;
   readonly multiReadMaxResponseBytes: number;
 }

@@ -19,23 +19,23 @@ import { optionPlaces } from "./jvmOptionPlaces.ts";
 import { friendlyDefaults } from "./defaultsWithoutFile.ts";
 import { isLoopback } from "./listenAddress.ts";
 
-/** A configuration that a server can start with. */
+/** A validated server configuration. */
 export interface LoadedConfig {
   readonly config: ServerConfig;
-  /** Messages for the operator, in the order in which they were found. */
+  /** Messages for the operator, in the order in which they were generated. */
   readonly notices: readonly Notice[];
-  /** Texts of all notices of the levels warn and error. */
+  /** The text of all warn-level and error-level notices. */
   readonly warnings: readonly string[];
-  /** Origin of each key's value, such as "zoo.cfg line 3" or "default". */
+  /** The source of each setting's value, such as "zoo.cfg line 3" or "default". */
   readonly origins: ReadonlyMap<string, string>;
-  /** Settings that are read by name and not as system properties, as they were written. */
+  /** Raw values of the settings that are read by name rather than as system properties. */
   readonly byName: ReadonlyMap<string, OriginatedValue>;
   /** System properties by full name, including those that zoo.cfg sets. */
   readonly properties: ReadonlyMap<string, OriginatedValue>;
 }
 
 /**
- * Reads and checks a configuration as Apache does. Throws {@link ZabraError}.
+ * Reads and validates a configuration as ZooKeeper does. Throws {@link ZabraError}.
  *
  * Source: spec/operations.md#configuration-file.
  */
@@ -44,7 +44,7 @@ export function loadConfig(input: ConfigInput): LoadedConfig {
   try {
     return load(input, notices);
   } catch (error) {
-    // Earlier warnings often name the cause of the error.
+    // Earlier warnings often explain the cause of the error.
     if (error instanceof ZabraError) error.notices = notices.all();
     throw error;
   }
@@ -70,7 +70,8 @@ function load(input: ConfigInput, notices: ConfigNotices): LoadedConfig {
   judgeValues(settings, written);
   checkUnknownNames(settings, input);
   checkKeyClasses(settings);
-  // Some of them make the start fail, for a reason that does not name the unit.
+  // Warn first, because some implausible values make startup fail with an error that does not mention the
+  // unit.
   warnUnlikelyNumbers(settings);
   const config = resolve(settings, input, written, memoryLimit);
   checkUnreadValues(settings);
@@ -90,20 +91,23 @@ function load(input: ConfigInput, notices: ConfigNotices): LoadedConfig {
   };
 }
 
-/** Applies the friendly defaults. They rank below everything else, even a -D for the same property. */
+/**
+ * Applies the defaults for running without a zoo.cfg. They have the lowest precedence, below even a -D option
+ * for the same property.
+ */
 function applyFriendly(settings: Settings, friendly: readonly ConfigEntry[]): void {
   const unset = friendly.filter(({ key }) => !settings.properties.has(`zookeeper.${key}`));
   applyEntries(settings, unset);
 }
 
 /**
- * Reports values of zoo.cfg that were corrected or are unusable, unless another place overrides the key. A
- * corrected value gives a warning, an unusable one stops the start.
+ * Reports zoo.cfg values that were corrected or are invalid, unless another source overrides the setting. A
+ * corrected value produces a warning, and an invalid value aborts startup.
  */
 function judgeValues(settings: Settings, { entries }: Written): void {
   for (const { key, origin, remark, problem } of entries) {
     if (remark === undefined && problem === undefined) continue;
-    // For these two keys, `settleFolders` decides by what the folders contain.
+    // `settleFolders` handles these two settings based on the directories' contents.
     if (key === "dataDir" || key === "dataLogDir") continue;
     if (settings.find(workingName(key))?.origin !== origin) continue;
     if (problem !== undefined) throw new ZabraError(`${origin}: ${problem[0]}`, problem[1]);
@@ -144,7 +148,7 @@ function resolve(
   return config;
 }
 
-/** Checks keys whose value a standalone server does not use, but which can still stop the start. */
+/** Validates settings that a standalone server does not use but that can still abort startup. */
 function checkFixedKeys(settings: Settings): void {
   if (settings.int("electionAlg") !== 3)
     throw settings.refusal("electionAlg", "only 3 exists", "remove the key");
@@ -165,7 +169,10 @@ function checkFixedKeys(settings: Settings): void {
   }
 }
 
-/** Warns if others can connect: friendly defaults suit a private machine; an open port needs a zoo.cfg. */
+/**
+ * Warns if remote clients can connect. The defaults without a zoo.cfg are meant for local use, so an exposed
+ * server should have a zoo.cfg.
+ */
 function warnOpenServer(settings: Settings): void {
   const host = settings.find("clientPortAddress");
   if (host === undefined || isLoopback(host.value)) return;

@@ -4,17 +4,20 @@ import type { RollingFileConfig } from "../log/logFile.ts";
 import type { Settings } from "./typedValues.ts";
 import type { LogLevel } from "../log/logLevel.ts";
 
-/** The log of the program. An embedded server has the log that it was given. */
+/** Logging configuration for the CLI. An embedded server uses the logger passed to it. */
 export interface LogConfig {
-  /** Null: JSON lines, but short ones on a terminal. */
+  /** Null selects the default: JSON lines, or a compact format on a terminal. */
   readonly format: LogFormat | null;
-  /** File of the log. With null, it goes to standard output. */
+  /** The log file, or null to log to standard output. */
   readonly file: RollingFileConfig | null;
-  /** Level in a logback.xml whose file is used. */
+  /** The level from logback.xml, if its log file is used. */
   readonly level: LogLevel | null;
 }
 
-/** Reads the keys `log.*` and `audit.*`. The program adds logback.xml (src/shell/cli/applyLogback.ts). */
+/**
+ * Reads the `log.*` and `audit.*` settings. The CLI applies logback.xml on top of them
+ * (src/shell/cli/applyLogback.ts).
+ */
 export function buildLog(settings: Settings): { readonly log: LogConfig; readonly audit: AuditConfig } {
   const logFile = settings.nonEmpty("log.file");
   const enabled = settings.boolean("audit.enable");

@@ -1,13 +1,13 @@
 import type { RollingFileConfig } from "../log/logFile.ts";
 import type { XmlElement } from "./xmlSyntax.ts";
 
-/** Logback's own defaults. */
+/** Logback's defaults. */
 const fileBytesDefault = 10 * 1024 * 1024;
 const olderFilesDefault = 7;
-/** Each rotation renames every older file. */
+/** Capped because each rotation renames every older file. */
 const olderFilesMax = 1000;
 
-/** Elements that are applied or harmless, with the values or classes for which that holds. */
+/** Elements that are supported or safe to ignore, with a pattern for the accepted values or classes. */
 const supported = new Map<string, RegExp>([
   ["encoder", /^$|(PatternLayout|LayoutWrapping)Encoder$/],
   ["layout", /^$|PatternLayout$/],
@@ -20,16 +20,17 @@ const supported = new Map<string, RegExp>([
   ["minindex", /^1$/],
   ["maxindex", /^\+?0*([1-9]\d{0,2}|1000)$/],
   ["maxfilesize", /^0*[1-9]\d*\s*([KMG]?B?|[KMG]Bs)$/i],
-  // Files that rotate by time, or are compressed, have other names.
+  // Time-based rotation and compression use other file name patterns, which are not supported.
   ["filenamepattern", /^[^%]*%i[^%]*(?<!\.gz|\.zip|\.xz)$/],
   ...["file", "pattern", "level", "immediateflush", "buffersize"].map((name) => [name, /^/] as const),
 ]);
 
 /**
- * Reads a file appender of a logback.xml. Returns the reason as text if the appender names no usable file.
+ * Parses a file appender from logback.xml. Returns an error message if the appender does not specify a usable
+ * file.
  *
- * @param resolve Replaces the variables in a value.
- * @param warn Called with the settings that have no effect.
+ * @param resolve Expands the variables in a value.
+ * @param warn Called with a warning that lists the ignored settings.
  */
 export function readFileAppender(
   appender: XmlElement,

@@ -6,49 +6,49 @@ import { readFileAppender } from "./logbackAppender.ts";
 import { parseJavaProperties } from "./propertiesSyntax.ts";
 import { parseXml, type XmlElement } from "./xmlSyntax.ts";
 
-/** What a `logback.xml` says about one log. */
+/** The `logback.xml` configuration for one log. */
 export interface LogbackTarget {
-  /** Null if the log has no file, and the reason as text if its appender cannot be used. */
+  /** Null if the log has no file, or an error message if its appender is unusable. */
   readonly file: RollingFileConfig | string | null;
   readonly level: LogLevel | null;
-  /** What the file asks for and Zabra does not do. */
+  /** Warnings about features that the file uses but Zabra does not support. */
   readonly warnings: readonly string[];
 }
 
-/** What a `logback.xml` says about the server's log and the audit log. */
+/** The `logback.xml` configuration for the server log and the audit log. */
 export interface Logback {
   readonly log: LogbackTarget;
   readonly audit: LogbackTarget;
-  /** Warnings that may concern either log. */
+  /** Warnings that may apply to either log. */
   readonly warnings: readonly string[];
 }
 
-/** Values of `${name}` that the file does not set itself. */
+/** Looks up `${name}` variables that the file does not define. */
 export type Lookup = (name: string) => string | undefined;
 
-/** What a logback.xml takes from elsewhere. */
+/** The external inputs needed to evaluate a logback.xml file. */
 export interface LogbackWorld {
-  /** System properties, then variables. */
+  /** Searches system properties first, then environment variables. */
   readonly lookup: Lookup;
   readonly hostName: string;
-  /** Time of the start, for names of files that have it. */
+  /** Startup time, for file names that include a timestamp. */
   readonly now: Date;
   /** Returns the text of an included file or a properties file, or null if it cannot be read. */
   readonly readFile: (path: string) => string | null;
 }
 
-/** The loggers that receive all of ZooKeeper's lines, from the most specific one to the root. */
+/** The loggers that receive all of ZooKeeper's log messages, from the most specific to the root. */
 const SERVER_LOGGERS = ["org.apache.zookeeper", "org.apache", "org", "root"];
 const AUDIT_LOGGERS = ["org.apache.zookeeper.audit.slf4jauditlogger", "org.apache.zookeeper.audit"];
-/** Elements that only concern logback itself. */
+/** Elements that affect only logback's internals. */
 const HARMLESS = /^(import|statuslistener|contextlistener|shutdownhook|jmxconfigurator|conversionrule)$/;
 const includesMax = 32;
 const valueLengthMax = 10_000;
 
 /**
- * Reads the properties, includes, file appenders and loggers of a logback.xml, and reports everything else
- * that would affect the log. As in logback, a property of the file overrides a system property. Throws a
- * ZabraError for malformed XML.
+ * Reads the properties, includes, file appenders and loggers from a logback.xml file, and warns about any
+ * other element that would affect logging. As in logback, a property defined in the file overrides a system
+ * property. Throws a ZabraError if the XML is malformed.
  */
 export function readLogback(xml: string, world: LogbackWorld): Logback {
   const reader = new LogbackReader(world);
@@ -64,14 +64,14 @@ class LogbackReader {
   readonly #world: LogbackWorld;
   readonly #properties: Map<string, string>;
   readonly #appenders = new Map<string, XmlElement>();
-  /** By name in lower case. A logger may be configured more than once. */
+  /** Keyed by lowercase name. A logger may be configured more than once. */
   readonly #loggers = new Map<string, XmlElement[]>();
   readonly warnings: string[] = [];
   #includeCount = 0;
 
   constructor(world: LogbackWorld) {
     this.#world = world;
-    // Logback knows these two by itself.
+    // These two properties are built into logback.
     this.#properties = new Map(Object.entries({ HOSTNAME: world.hostName, CONTEXT_NAME: "default" }));
   }
 
@@ -116,7 +116,7 @@ class LogbackReader {
     this.read(root);
   }
 
-  /** Reads the file that an element refers to. Returns null, with a warning, if that fails. */
+  /** Reads the file that an element references. On failure, adds a warning and returns null. */
   #readSource(element: XmlElement): { readonly path: string; readonly text: string } | null {
     const url = this.#attribute(element, "url");
     const path =
@@ -148,7 +148,10 @@ class LogbackReader {
     return true;
   }
 
-  /** Returns the file and the level of a chain of loggers. The least filtered file is used. */
+  /**
+   * Returns the log file and level for a chain of loggers. If there are multiple file appenders, the one with
+   * the least restrictive filter is used.
+   */
   target(chain: readonly string[]): LogbackTarget {
     const warnings: string[] = [];
     const warn = (text: string): void => void warnings.push(text);
@@ -165,7 +168,7 @@ class LogbackReader {
       warn(
         `appender ${this.#attribute(appender, "name")} is ignored: a log has one file, that of ${usedName}`,
       );
-    // The level also applies to standard output, which must keep the lines of the start.
+    // The level also applies to standard output, which must still show the startup messages.
     const threshold = LOG_LEVELS.at(used.rank) ?? "trace";
     const rank = Math.max(
       LOG_LEVELS.indexOf(level ?? "info"),
@@ -185,7 +188,7 @@ class LogbackReader {
     return level;
   }
 
-  /** Returns the position in LOG_LEVELS of an appender's threshold. Any other filter ranks last. */
+  /** Returns the index of an appender's threshold in LOG_LEVELS. Any other type of filter ranks last. */
   #filterRank({ children }: XmlElement): number {
     const filter = children.find(({ name }) => name === "filter");
     if (filter === undefined) return 0;
@@ -194,7 +197,7 @@ class LogbackReader {
     return LOG_LEVELS.indexOf(parseLogLevel(this.#resolve(text.trim())) ?? "trace");
   }
 
-  /** Returns the file appenders of loggers, also those behind an AsyncAppender. */
+  /** Returns the loggers' file appenders, including those wrapped in an AsyncAppender. */
   #fileAppenders(loggers: readonly XmlElement[], warn: (text: string) => void): XmlElement[] {
     const files: XmlElement[] = [];
     const namesIn = ({ children }: XmlElement): string[] =>
@@ -218,10 +221,7 @@ class LogbackReader {
     return this.#resolve(attributes.get(name) ?? "");
   }
 
-  /**
-   * Replaces `${name}` and `${name:-default}`, from the innermost to the outermost. A name without a value
-   * stays as it is written.
-   */
+  /** Expands `${name}` and `${name:-default}`, innermost first. Undefined variables are left unexpanded. */
   #resolve(text: string): string {
     let after = text;
     for (let depth = 0; depth < 10; depth++) {

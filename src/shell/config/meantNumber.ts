@@ -1,4 +1,4 @@
-/** Milliseconds of units of time. */
+/** Milliseconds per time unit. */
 const TIMES: Readonly<Record<string, number>> = {
   ms: 1,
   s: 1000,
@@ -9,13 +9,16 @@ const TIMES: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 
-/** Bytes of units of size. */
+/** Bytes per size unit. */
 const SIZES: Readonly<Record<string, number>> = { k: 1024, m: 1024 ** 2, g: 1024 ** 3 };
 
-/** Keys for which 0 means that there is no limit, or that nothing is done. */
+/** Settings for which 0 means unlimited or disabled. */
 const ZERO_IS_OFF = new Set(["maxClientCnxns", "maxCnxns", "autopurge.purgeInterval"]);
 
-/** Returns what a key counts: the milliseconds or bytes of one. Null for a plain number, such as of ticks. */
+/**
+ * Returns a setting's unit, with `one` as the size of that unit in milliseconds or bytes. Returns null for a
+ * plain count, such as ticks.
+ */
 function unitOf(
   name: string,
 ): { readonly units: Readonly<Record<string, number>>; readonly one: number } | null {
@@ -29,8 +32,8 @@ function unitOf(
 }
 
 /**
- * Returns the number that somebody meant by a value with a unit, such as 2000 by `tickTime=2s`,
- * or by a word such as `unlimited`. Null if it cannot be told.
+ * Infers the intended number from a value with a unit (2000 for `tickTime=2s`) or from a keyword such as
+ * `unlimited`. Returns null if it cannot be inferred.
  */
 export function meantNumber(name: string, text: string): number | null {
   if (ZERO_IS_OFF.has(name) && /^(unlimited|infinite|none|off|no|never|disabled|false)$/i.test(text))

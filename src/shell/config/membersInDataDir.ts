@@ -9,30 +9,33 @@ import { plainLines } from "./correctedLines.ts";
 import { readPropertiesFile } from "./zooCfg.ts";
 
 /*
- * The list of members in dataDir. The members belong to the data: a zoo.cfg may come from a template, or be
- * written again for each container, and then has the members from before the last reconfiguration. The first
- * line of the file tells which list of zoo.cfg it replaces. Once somebody changes the list of zoo.cfg, that
- * one counts again.
+ * Stores the member list in dataDir. Membership belongs with the data: a zoo.cfg that is generated from a
+ * template or recreated for each container still lists the members from before the last reconfiguration. The
+ * first line of the stored file identifies the zoo.cfg member list that it supersedes. If an operator changes
+ * the list in zoo.cfg, that list takes effect again.
  */
 
 const markStart = "# instead of the list ";
 const ancestorsStart = "# replaces";
 const ancestorsMax = 100;
 
-/** Returns the path in dataDir that stands for zoo.cfg, and to which `.dynamic.<version>` is added. */
+/** Returns the base path for the copies in dataDir, to which `.dynamic.<version>` is appended. */
 export function keptBase(configFile: string, dataDir: string): string {
   return join(dataDir, basename(configFile));
 }
 
-/** Whether zoo.cfg is in dataDir, so that the files beside it have the names of those that are kept there. */
+/**
+ * Returns true if zoo.cfg is in dataDir, in which case its dynamic files have the same paths as the dataDir
+ * copies.
+ */
 export function isBeside(configFile: string, dataDir: string): boolean {
   return resolve(configFile) === resolve(keptBase(configFile, dataDir));
 }
 
 /**
- * Returns the first line of a list that replaces the one of zoo.cfg. After a reconfiguration, zoo.cfg names a
- * list that the server has written. The mark stays that of the list before, which a template would bring
- * back.
+ * Returns the first line of a stored list: a marker that identifies the zoo.cfg list it supersedes. After a
+ * reconfiguration, zoo.cfg references a list written by the server. The marker continues to identify the
+ * original list, which is what a template would restore.
  */
 export function markFor(configFile: string, dataDir: string): string {
   const members = membersOf(configFile);
@@ -42,8 +45,8 @@ export function markFor(configFile: string, dataDir: string): string {
 }
 
 /**
- * Returns the second line of a stored list: the checksums of the dynamic files that it has replaced. The
- * first line covers only the path of such a file, which another ensemble may use, too.
+ * Returns the second line of a stored list: the checksums of the dynamic files that it supersedes. The first
+ * line covers only the path of a dynamic file, and another ensemble may use the same path.
  */
 export function formatAncestors(configFile: string, dataDir: string): string {
   const known = new Set([
@@ -54,7 +57,10 @@ export function formatAncestors(configFile: string, dataDir: string): string {
   return [ancestorsStart, first, ...later.slice(-ancestorsMax)].join(" ").trim();
 }
 
-/** Returns the checksum of the dynamic file that zoo.cfg names, or nothing if there is no such file. */
+/**
+ * Returns the checksum of the dynamic file that zoo.cfg references, or an empty array if there is no such
+ * file.
+ */
 function hashDynamicFile(configFile: string): string[] {
   const { entries } = readPropertiesFile(configFile, process.env);
   const file = entries.findLast(({ key }) => key === "dynamicConfigFile")?.value;
@@ -72,7 +78,10 @@ function markOf(members: readonly string[]): string {
   return markStart + createHash("sha256").update(members.join("\n")).digest("hex");
 }
 
-/** Lists without a common address most likely belong to an ensemble and its copy. */
+/**
+ * Returns true if two member lists share an address. Lists that do not most likely belong to an ensemble and
+ * a clone of it.
+ */
 export function haveCommonAddress(first: QuorumConfig, second: QuorumConfig): boolean {
   const others = [...second.servers.values()];
   return [...first.servers.values()].some((server) =>
@@ -80,20 +89,20 @@ export function haveCommonAddress(first: QuorumConfig, second: QuorumConfig): bo
   );
 }
 
-/** A list of members in dataDir. */
+/** A member list stored in dataDir. */
 export interface KeptMembers {
   readonly file: string;
   readonly version: bigint;
-  /** Whether zoo.cfg still has the list that this one replaces. */
+  /** Whether zoo.cfg still contains the list that this list supersedes. */
   readonly isInForce: boolean;
   /**
-   * Whether zoo.cfg names a dynamic file that this list never replaced. Earlier releases did not record
-   * that.
+   * Whether zoo.cfg references a dynamic file that this list never superseded. Always false for lists written
+   * by earlier releases, which did not record this information.
    */
   readonly isUnrelated: boolean;
 }
 
-/** Returns the newest list of members in dataDir, or null without one. */
+/** Returns the newest member list in dataDir, or null if there is none. */
 export function findKeptMembers(configFile: string, dataDir: string): KeptMembers | null {
   const kept = newestKept(configFile, dataDir);
   if (kept === null) return null;
@@ -103,7 +112,7 @@ export function findKeptMembers(configFile: string, dataDir: string): KeptMember
   return { file, version, isInForce: mark === markOf(membersOf(configFile)), isUnrelated };
 }
 
-/** Removes the lists in dataDir that are older than `version`. */
+/** Deletes the member lists in dataDir that are older than `version`. */
 export function removeOlderKept(configFile: string, dataDir: string, version: bigint): void {
   for (const each of keptFiles(configFile, dataDir))
     if (each.version < version && readHeader(each.file) !== null) rmSync(each.file, { force: true });
@@ -115,12 +124,12 @@ function newestKept(
 ): ({ file: string; version: bigint } & Header) | null {
   const [newest] = keptFiles(configFile, dataDir);
   if (newest === undefined) return null;
-  // If zoo.cfg is in dataDir, too, the files beside it have the same names.
+  // If zoo.cfg is also in dataDir, its own dynamic files match the same names but have no header.
   const header = readHeader(newest.file);
   return header === null ? null : { ...newest, ...header };
 }
 
-/** Returns the files with the names of kept lists, newest first. */
+/** Returns the files whose names match those of stored member lists, newest first. */
 function keptFiles(configFile: string, dataDir: string): { file: string; version: bigint }[] {
   const start = `${basename(configFile)}.dynamic.`;
   return namesIn(dataDir)

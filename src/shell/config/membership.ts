@@ -13,17 +13,20 @@ import { dynamicFileOf, versionOfFile } from "./dynamicFileNames.ts";
 import { findOwnLine } from "./ownLine.ts";
 import { describe, type Settings } from "./typedValues.ts";
 
-/** What the lines server.N and the file myid tell a server about itself. */
+/** A server's own identity and addresses, derived from the server.N lines and the myid file. */
 export interface Membership {
-  /** Content of the file myid in dataDir, or null without one. */
+  /** The ID from the myid file in dataDir, or null if there is none. */
   readonly myid: bigint | null;
-  /** Client part of this server's own line. */
+  /** The client address from this server's server.N line. */
   readonly clientAddress: ListenAddress | null;
-  /** Secure client part of this server's own line. */
+  /** The secure client address from this server's server.N line. */
   readonly secureClientAddress: ListenAddress | null;
   /** Null for a standalone server. */
   readonly ensemble: EnsembleConfig | null;
-  /** Whether a list in dataDir replaces the one of zoo.cfg, which then may have an older clientPort, too. */
+  /**
+   * Whether a member list in dataDir supersedes the list in zoo.cfg. If so, the clientPort in zoo.cfg may
+   * also be stale.
+   */
   readonly isReplaced: boolean;
 }
 
@@ -35,9 +38,9 @@ interface ServerLine {
 }
 
 /**
- * Reads myid, and server.N from zoo.cfg or the dynamic file. A single voter runs as a standalone server and
- * warns, unless standaloneEnabled=false. Without a `dataDir` (memory only) there is no
- * myid. Source: `QuorumPeerConfig.parseDynamicConfig`.
+ * Reads myid, and the server.N lines from zoo.cfg or the dynamic file. A single voter runs in standalone mode
+ * with a warning unless standaloneEnabled=false. There is no myid without a `dataDir` (memory-only mode).
+ * Source: `QuorumPeerConfig.parseDynamicConfig`.
  *
  * @param member See `ConfigInput.member`.
  */
@@ -61,7 +64,8 @@ export function readMembership(
     settings.note(entry.key, entry.value, entry.origin);
     warnOfEmptyHosts(settings, entry);
   }
-  // Alone, a server that is not in the list would go on with a copy of the ensemble's data.
+  // A server that is not in the list must not run standalone, or it would continue serving a copy of the
+  // ensemble's data.
   const isEnsemble = outside !== null || checkCounts(settings, lines, origin);
   const myid = dataDir === null ? member : readMyid(settings, dataDir, isEnsemble);
   const own = outside === null ? lines.find(({ sid }) => sid === myid) : parseServerLine(outside);
@@ -90,8 +94,8 @@ export function readMembership(
 }
 
 /**
- * Returns this server's own line if the list of a reconfiguration lacks it. It then follows without a vote.
- * Null for a member, and for a server that has no such line.
+ * Returns this server's own server.N line if the reconfigured member list does not include it. The server
+ * then joins as a non-voting follower. Returns null if the server is a member or has no such line.
  */
 function lineOutside(
   settings: Settings,
@@ -114,8 +118,8 @@ function lineOutside(
 }
 
 /**
- * Returns the list in dataDir if it is newer than the one that zoo.cfg has or names. Warns in every case,
- * because somebody who reads zoo.cfg would not expect it.
+ * Returns the member list in dataDir if it is newer than the list that zoo.cfg contains or references. Warns
+ * about a conflict whichever list wins, because an operator reading zoo.cfg would not expect a second list.
  */
 function keptMembers(
   settings: Settings,
@@ -126,13 +130,13 @@ function keptMembers(
   const kept = findKeptMembers(configFile, dataDir);
   const namedVersion = versionOfFile(settings.text("dynamicConfigFile", "")) ?? 0n;
   if (kept === null || kept.version <= namedVersion) return null;
-  // Where the members follow a number, nobody changes them in zoo.cfg.
+  // With automatic scaling, the members are never edited in zoo.cfg.
   if (settings.environment["ZABRA_MEMBER_ADDRESS"] || namesMembersOf(settings, kept.file)) return kept;
   if (kept.isUnrelated) rejectForeignList(settings, configFile, kept.file);
   const isInForce = (namedVersion > 0n || kept.isInForce) && !isWrittenBack(settings, configFile, kept);
   if (isInForce && settings.boolean("reconfigEnabled")) {
     const own = `server.${readMyid(settings, dataDir, false)}`;
-    // A server that is about to join has a longer list, and keeps it.
+    // A server that is about to join is configured with a longer list and keeps it, so no warning is needed.
     if (!readDynamicFile(settings, kept.file, kept.file).some(({ key }) => key === own)) return kept;
   }
   settings.notices.warn(
@@ -145,7 +149,7 @@ function keptMembers(
 }
 
 /**
- * Throws if a stored list has no address in common with the configured one. The data directory was then
+ * Throws if a stored list shares no address with the configured list. In that case, the data directory was
  * copied from another ensemble, which this server must not join.
  */
 function rejectForeignList(settings: Settings, configFile: string, file: string): void {
@@ -162,21 +166,22 @@ function configOf(entries: readonly ConfigEntry[]): QuorumConfig {
   return QuorumConfig.fromEntries(entries.map(({ key, value }) => [key, value]));
 }
 
-/** Whether zoo.cfg, or the file that it names, has the same members as the given file. */
+/** Returns true if zoo.cfg or its dynamic file lists the same members as the given file. */
 function namesMembersOf(settings: Settings, file: string): boolean {
   try {
     return (
       configOf(memberEntries(settings)).fileText === configOf(readDynamicFile(settings, file, file)).fileText
     );
   } catch {
-    // Only the list that counts has to be right.
+    // Only the list that takes effect needs to be valid.
     return false;
   }
 }
 
 /**
- * Whether somebody has written an older list into zoo.cfg by hand: the server's own file is still beside it.
- * This only counts without reconfigEnabled, where lists are changed by hand.
+ * Returns true if an operator has manually restored an older list in zoo.cfg, which is detected by the
+ * server-written dynamic file still being next to it. Applies only without reconfigEnabled, when membership
+ * is changed manually.
  */
 function isWrittenBack(settings: Settings, configFile: string, { version }: KeptMembers): boolean {
   return !settings.boolean("reconfigEnabled") && existsSync(dynamicFileOf(configFile, version));
@@ -185,7 +190,8 @@ function isWrittenBack(settings: Settings, configFile: string, { version }: Kept
 function memberEntries(settings: Settings): ConfigEntry[] {
   const entries = writtenMembers(settings);
   for (const { key, value, origin } of entries) {
-    // Apache refuses group1. It ignores server1 as an unknown key, so that member would be missing.
+    // ZooKeeper rejects group1 but ignores server1 as an unknown setting, which would silently drop that
+    // member.
     if (!/^(server|group|weight)\./.test(key))
       throw new ZabraError(
         `${origin}: ${key} lacks its dot`,
@@ -231,7 +237,7 @@ function writtenMembers(settings: Settings): readonly ConfigEntry[] {
 function readDynamicFile(settings: Settings, file: string, title: string): readonly ConfigEntry[] {
   const { entries, warnings } = readPropertiesFile(file, settings.environment, title);
   for (const warning of warnings) settings.notices.warn(...warning);
-  // Without its members, this server would run standalone on the data of its ensemble.
+  // With an empty member list, this server would run standalone on its ensemble's data.
   if (entries.length === 0)
     throw new ZabraError(
       `${title}: this file names no server`,
@@ -250,7 +256,7 @@ function readDynamicFile(settings: Settings, file: string, title: string): reado
   return entries;
 }
 
-/** Returns whether the lines form an ensemble. Throws if their number makes no sense. */
+/** Returns true if the lines define an ensemble. Throws if the number of voters or observers is invalid. */
 function checkCounts(settings: Settings, lines: readonly ServerLine[], origin: string): boolean {
   const observers = lines.filter(({ observer }) => observer).length;
   const voters = lines.length - observers;
@@ -269,7 +275,7 @@ function checkCounts(settings: Settings, lines: readonly ServerLine[], origin: s
           `${voters === 1 ? "there is one voter, which must not fail" : "there are two voters, and neither may fail"}`,
         "with three voters, one may fail",
       );
-    // Members that follow a number pass through the even ones.
+    // With automatic scaling, the ensemble temporarily passes through even sizes.
     else if (voters % 2 === 0 && !settings.environment["ZABRA_MEMBER_ADDRESS"])
       settings.notices.warn(
         `${origin}: there are ${voters} voters, and no more of them may fail than of ${voters - 1}`,
@@ -283,7 +289,10 @@ function checkCounts(settings: Settings, lines: readonly ServerLine[], origin: s
   return false;
 }
 
-/** Warns about an empty host, which Apache accepts. A template with an unset variable produces it. */
+/**
+ * Warns about an empty host, which ZooKeeper accepts. This typically comes from a template with an unset
+ * variable.
+ */
 function warnOfEmptyHosts(settings: Settings, { key, value, origin }: ConfigEntry): void {
   if (!key.startsWith("server.") || !/(^|[|;]):/.test(value)) return;
   settings.notices.warn(

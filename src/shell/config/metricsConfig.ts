@@ -4,13 +4,13 @@ import { listenHost, type ListenAddress } from "./listenAddress.ts";
 import { describe, type Settings } from "./typedValues.ts";
 import { hostNames, type AdminTlsConfig } from "./adminConfig.ts";
 
-/** Settings of PrometheusMetricsProvider. */
+/** PrometheusMetricsProvider settings. */
 export interface MetricsConfig {
-  /** One port, or one without and one with TLS. */
+  /** Either a single port, or separate HTTP and HTTPS ports. */
   readonly ports: readonly MetricsPortConfig[];
-  /** Whether the process is shown as well, by the names `jvm_*` and `process_*`. */
+  /** Whether to also export process metrics (`jvm_*` and `process_*`). */
   readonly exportJvmInfo: boolean;
-  /** `admin.hostNames`, which also applies while the AdminServer is off. */
+  /** `admin.hostNames`, which applies even if the AdminServer is disabled. */
   readonly hostNames?: readonly string[];
 }
 
@@ -18,13 +18,15 @@ export interface MetricsConfig {
 export interface MetricsPortConfig {
   readonly key: "metricsProvider.httpPort" | "metricsProvider.httpsPort";
   readonly address: ListenAddress;
-  /** Null for plain HTTP alone. */
+  /** Null if the port serves only plain HTTP. */
   readonly tls: AdminTlsConfig | null;
 }
 
 const prometheus = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 
-/** Reads `metricsProvider.*`. Returns null if the provider exports nothing, as by default. */
+/**
+ * Reads the `metricsProvider.*` settings. Returns null if the provider exports nothing, which is the default.
+ */
 export function buildMetrics(settings: Settings): MetricsConfig | null {
   if (!isPrometheusProvider(settings)) {
     warnUnused(settings);
@@ -38,18 +40,18 @@ export function buildMetrics(settings: Settings): MetricsConfig | null {
 }
 
 /**
- * Tells whether the configured class is a Prometheus exporter. The package does not matter, because Pulsar
- * and others ship copies of ZooKeeper's classes. DIFFERS: ZooKeeper does not start if it cannot load the
+ * Returns true if the configured class is a Prometheus exporter. The package is ignored because Pulsar and
+ * other projects ship copies of ZooKeeper's classes. DIFFERS: ZooKeeper fails to start if it cannot load the
  * class. Metrics are not worth an outage, so an unknown class only causes a warning.
  */
 function isPrometheusProvider(settings: Settings): boolean {
   const name = "metricsProvider.className";
   const found = settings.find(name);
   const className = settings.text(name, "");
-  // `mntr` has all metrics with either of these.
+  // With either provider, `mntr` still reports all metrics.
   if (found === undefined || /(^|\.)(Default|Null)MetricsProvider$/.test(className)) return false;
   if (/(^|\.)PrometheusMetricsProvider$/.test(className)) return true;
-  // An unknown class opens only a port that was configured explicitly.
+  // For an unknown class, open a port only if one was configured explicitly.
   const hasPort = ["httpPort", "httpsPort"].some(
     (key) => settings.find(`metricsProvider.${key}`) !== undefined,
   );
@@ -62,8 +64,8 @@ function isPrometheusProvider(settings: Settings): boolean {
 }
 
 /**
- * Returns the ports for HTTP and HTTPS. If both are the same, it answers both. With httpsPort alone, there is
- * no plain HTTP, as in ZooKeeper 3.10.
+ * Returns the HTTP and HTTPS ports. If they are the same, that port serves both protocols. As in ZooKeeper
+ * 3.10, setting only httpsPort disables plain HTTP.
  */
 function buildPorts(settings: Settings): readonly MetricsPortConfig[] {
   const host = listenHost(settings.text("metricsProvider.httpHost", "0.0.0.0"));
@@ -76,7 +78,7 @@ function buildPorts(settings: Settings): readonly MetricsPortConfig[] {
     ports.push({
       key: "metricsProvider.httpsPort",
       address: { host, port: https },
-      // Stores are read again when they change, as Apache does.
+      // As in ZooKeeper, the key and trust stores are reloaded when they change.
       tls: { settings: tlsSettings(settings), takesPlain: http === https, reload: true },
     });
   if (ports.length === 0)
@@ -112,7 +114,7 @@ function tlsSettings(settings: Settings): TlsSettings {
   };
 }
 
-/** Warns about a port that nobody listens on, since an operator expects the exporter there. */
+/** Warns if a metrics port is configured but unused, because the operator expects an exporter there. */
 function warnUnused(settings: Settings): void {
   const name = "metricsProvider.httpPort";
   const found = settings.find(name);

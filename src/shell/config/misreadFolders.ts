@@ -9,10 +9,11 @@ import type { Settings } from "./typedValues.ts";
 import type { Written } from "./startArguments.ts";
 
 /**
- * Decides which folders dataDir and dataLogDir mean if Apache and an earlier release read them differently
- * from what the author meant. For them, `/x # note` includes the comment, and `~/x` is below a folder named
- * `~`. If only the misread folder holds data, it is used with a warning. Throws ZabraError if both folders
- * hold data, or if the value has no usable meaning.
+ * Resolves dataDir and dataLogDir when ZooKeeper and an earlier Zabra release would interpret them
+ * differently than the operator intended. Both treat the comment in `/x # note` as part of the path, and
+ * `~/x` as relative to a directory literally named `~`. If only the literal directory contains data, it is
+ * used with a warning. Throws ZabraError if both directories contain data or if the value has no valid
+ * interpretation.
  */
 export function settleFolders(settings: Settings, { entries, literal }: Written): void {
   const written = (key: string): ConfigEntry | undefined =>
@@ -22,13 +23,16 @@ export function settleFolders(settings: Settings, { entries, literal }: Written)
   if (dataDir !== undefined) settle(settings, dataDir, literalDataDir, contentOfDataDir);
   const dataLogDir = written("dataLogDir");
   if (dataLogDir === undefined || (dataLogDir.value === "" && dataLogDir.problem === undefined)) return;
-  // An earlier release did not recognise the key in every form that is accepted here. It then wrote the logs
-  // into dataDir.
+  // An earlier release did not recognize all of the syntax variants accepted for this setting. In those
+  // cases, it wrote the logs to dataDir.
   const own = literal.get("dataLogDir");
   settle(settings, dataLogDir, own ?? literalDataDir, (folder) => contentOfLogDir(folder, own !== undefined));
 }
 
-/** Evidence for a folder, from weak to strong. An existing absolute folder may be meant as written. */
+/**
+ * Evidence that a directory is in use, from weakest to strongest. An absolute path that exists may be
+ * intended literally.
+ */
 const Content = { none: 0, folder: 1, myid: 2, data: 3, unknown: 4 } as const;
 type Content = (typeof Content)[keyof typeof Content];
 
@@ -79,7 +83,7 @@ function contentOfLogDir(folder: string, isNamed: boolean): Content {
   return isNamed && isAbsolute(folder) && existsSync(folder) ? Content.folder : Content.none;
 }
 
-/** Lists a folder. Returns no names for a missing folder, and null for an unreadable one. */
+/** Lists a directory. Returns an empty array if it does not exist, or null if it is unreadable. */
 function namesIn(folder: string): readonly string[] | null {
   try {
     return readdirSync(folder);
@@ -90,9 +94,9 @@ function namesIn(folder: string): readonly string[] | null {
 }
 
 /**
- * Returns the folder for the transaction logs. An empty dataLogDir is refused, as in Apache. An earlier
- * release used the working directory for it. If that server's logs are there and nowhere else, they are used
- * with a warning.
+ * Returns the transaction log directory. As in ZooKeeper, an empty dataLogDir is rejected. However, an
+ * earlier release treated it as the working directory, so if the server's logs exist only there, they are
+ * used with a warning.
  */
 export function logFolder(settings: Settings, dataDir: string): string {
   const written = settings.text("dataLogDir", dataDir);
@@ -108,18 +112,19 @@ export function logFolder(settings: Settings, dataDir: string): string {
   );
 }
 
-/** A value that an earlier release read as another folder. */
+/** A value that an earlier release resolved to a different directory. */
 interface Misreading {
   readonly key: string;
-  /** The folder that the earlier release used. */
+  /** The directory that the earlier release used. */
   readonly misread: string;
-  /** The folder that contains the logs if the value is read correctly. */
+  /** The directory that contains the logs if the value is interpreted correctly. */
   readonly right: string;
 }
 
 /**
- * Returns the misread folder if it alone contains transaction logs, because the server would otherwise start
- * without them. Returns null if it contains none. Throws ZabraError if both folders contain logs.
+ * Returns the directory that the earlier release used if it is the only one with transaction logs, because
+ * the server would otherwise start without them. Returns null if it has no logs. Throws ZabraError if both
+ * directories contain logs.
  */
 function misreadFolder(settings: Settings, { key, misread, right }: Misreading): string | null {
   const isOneFolder = isSame(misread, right);
@@ -143,9 +148,9 @@ function misreadFolder(settings: Settings, { key, misread, right }: Misreading):
 }
 
 /**
- * Whether a folder has logs in its version-2. If it also has snapshots, it is another server's data folder
- * and does not count, unless it is this server's dataDir. A dataDir that cannot be read counts as having
- * logs.
+ * Returns true if the directory's version-2 subdirectory contains transaction logs. A directory that also
+ * contains snapshots is assumed to belong to another server and is ignored, unless it is this server's
+ * dataDir. An unreadable dataDir is assumed to contain logs.
  */
 function holdsLogs(folder: string, isDataDir: boolean): boolean {
   try {
@@ -157,7 +162,10 @@ function holdsLogs(folder: string, isDataDir: boolean): boolean {
   }
 }
 
-/** Whether a data folder has snapshots and no logs. Its logs are elsewhere, and a start would miss them. */
+/**
+ * Returns true if a data directory has snapshots but no logs, which means that its logs are elsewhere and
+ * startup would miss them.
+ */
 function lacksLogs(dataDir: string): boolean {
   try {
     const names = readdirSync(join(dataDir, "version-2"));

@@ -1,7 +1,10 @@
 import { similarName } from "./similarName.ts";
 import type { Settings } from "./typedValues.ts";
 
-/** Explains why a required key is missing: a misspelt name or another file format. Null if unknown. */
+/**
+ * Returns the likely reason that a required setting is missing, such as a misspelled name or the wrong file
+ * format. Returns null if the reason is unknown.
+ */
 export function missingKey(key: string, settings: Settings, text: string | null): string | null {
   if (text !== null && foreignFormat(text) !== null) return formatProblem(text);
   for (const [property, { origin }] of settings.properties) {
@@ -16,7 +19,10 @@ export function missingKey(key: string, settings: Settings, text: string | null)
     : `line ${line + 1} has other characters before it; write ${key}=<value> alone on a line`;
 }
 
-/** Formats without lines key=value, by their first characters. YAML may have some and is checked last. */
+/**
+ * File formats that have no key=value lines, detected by their first characters. YAML can contain such lines,
+ * so it is checked last.
+ */
 const FORMATS: readonly (readonly [name: string, pattern: RegExp])[] = [
   ["RTF", /^\s*\{\\rtf/],
   ["JSON", /^\s*[{[]\s*(["{[\]}]|$)/],
@@ -24,12 +30,15 @@ const FORMATS: readonly (readonly [name: string, pattern: RegExp])[] = [
 ];
 const YAML = /^(---.*|[ \t]*-\s.*|[ \t]*[\w.-]+:\s*)$/m;
 
-/** Returns the format of a text that cannot contain any of our keys, or null. */
+/** Returns the name of the text's format if that format cannot contain settings. Otherwise returns null. */
 export function foreignFormat(text: string): string | null {
   return FORMATS.find(([, pattern]) => pattern.test(text))?.[0] ?? null;
 }
 
-/** Explains why a text contains no usable keys, as the end of a sentence. Null if its format is fine. */
+/**
+ * Returns a sentence fragment explaining why the text contains no usable settings, or null if its format is
+ * valid.
+ */
 export function formatProblem(text: string): string | null {
   const lines = text.split("\n").map((line) => line.trim());
   const hint = "write lines key=value, dataDir=<folder> and clientPort=2181 at least";

@@ -8,9 +8,9 @@ import type { Settings } from "./typedValues.ts";
 const about = { code: "MEMBERS" } as const;
 
 /**
- * Returns this server's number from the first line of myid with content, or null without the file. A member
- * of an ensemble needs the number, so a missing or invalid file throws ZabraError. A standalone server does
- * not need it, so an invalid file only gives a warning.
+ * Returns the server ID from the first nonblank, non-comment line of myid, or null if the file does not
+ * exist. An ensemble member requires an ID, so a missing or invalid file throws ZabraError. A standalone
+ * server does not, so an invalid file only produces a warning.
  */
 export function readMyid(settings: Settings, dataDir: string, isMember: boolean): bigint | null {
   const file = join(dataDir, "myid");
@@ -67,15 +67,15 @@ function missing(file: string): string {
 }
 
 /**
- * Parses the number. Also accepts forms that spreadsheets and templates produce, such as `1.0`, `"1"` and
- * `myid=1`, because they are unambiguous.
+ * Parses the server ID. Also accepts unambiguous variants produced by spreadsheets and templates, such as
+ * `1.0`, `"1"` and `myid=1`.
  */
 function numberIn(line: string): bigint | null {
   const form = /^(?:(?:my)?id\s*[=:]\s*|server\.)?(["']?)([+-]?\d+)(?:\.0*)?\1[,;]*\s*(?:#.*)?$/i;
   return parseSid(form.exec(line.normalize("NFKC"))?.[2] ?? "");
 }
 
-/** Parses a server number as a 64-bit integer, like `Long.parseLong`. Null for other texts. */
+/** Parses a server ID as a 64-bit integer, like `Long.parseLong`. Returns null if the text is invalid. */
 function parseSid(text: string): bigint | null {
   if (!/^[+-]?[0-9]+$/.test(text)) return null;
   const sid = BigInt(text.replace("+", ""));

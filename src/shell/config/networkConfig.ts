@@ -5,20 +5,22 @@ import { listenHost, type ListenAddress } from "./listenAddress.ts";
 import type { Membership } from "./membership.ts";
 import { describe, type Settings } from "./typedValues.ts";
 
-/** Ports and sockets. At least one client address is set, except on a member without clients. */
+/**
+ * Port and socket settings. At least one client address is set, except on a member that serves no clients.
+ */
 export interface NetworkConfig {
   readonly clientAddress: ListenAddress | null;
   readonly secureClientAddress: ListenAddress | null;
-  /** -1 selects the system's default. */
+  /** -1 selects the system default. */
   readonly clientPortListenBacklog: number;
   readonly clientTcpKeepAlive: boolean;
-  /** How long a new connection may take to create or renew a session. */
+  /** Timeout for a new connection to create or renew a session. */
   readonly sessionlessCnxnTimeoutMs: number;
-  /** True if clientPort accepts clients with and without TLS (`client.portUnification`). */
+  /** True if clientPort accepts both TLS and plaintext clients (`client.portUnification`). */
   readonly portUnification: boolean;
-  /** Most TLS handshakes at a time. -1 means no limit. */
+  /** Maximum number of concurrent TLS handshakes. -1 means no limit. */
   readonly outstandingHandshakeLimit: number;
-  /** True if a client of the TLS port is turned away before its handshake while nothing is served. */
+  /** True if connections to the TLS port are dropped before the handshake while the server is not serving. */
   readonly earlyDropSecureConnectionHandshakes: boolean;
 }
 
@@ -51,7 +53,10 @@ export function buildNetwork(settings: Settings, membership: Membership): Networ
   };
 }
 
-/** Names a line server.N whose client part would count if myid had its number. Null without one. */
+/**
+ * Returns a hint about a server.N line whose client address would apply if myid matched its ID, or null if
+ * there is no such line.
+ */
 function lineOfOthers({ byName }: Settings, { myid, ensemble }: Membership): string | null {
   if (ensemble !== null) return null;
   const key = [...byName].find(([name, { value }]) => name.startsWith("server.") && value.includes(";"))?.[0];
@@ -62,8 +67,8 @@ function lineOfOthers({ byName }: Settings, { myid, ensemble }: Membership): str
 }
 
 /**
- * Returns the address of a client port. If this server's own line server.N names the port, the line must
- * agree with the setting, or replaces a missing one (`setupClientPort`, `setupSecureClientPort`).
+ * Returns the listen address for a client port. If this server's server.N line specifies the port, it must
+ * match the setting, or it is used if the setting is absent (`setupClientPort`, `setupSecureClientPort`).
  */
 function clientListenAddress(
   settings: Settings,
@@ -89,7 +94,10 @@ function clientListenAddress(
   return ofLine;
 }
 
-/** Whether two hosts certainly differ. A name may stand for any address, so it never does. */
+/**
+ * Returns true if two hosts are definitely different. A host name can resolve to any address, so it is never
+ * considered different from another specific host.
+ */
 function areOtherHosts(written: string | null, ofLine: string | null): boolean {
   const [one, other] = [written, ofLine].map((host) => (host === "localhost" ? "127.0.0.1" : host));
   if (one === null || one === other) return false;

@@ -5,16 +5,16 @@ import { ZabraError } from "../../core/zabraError.ts";
 import { fileError } from "../textFile.ts";
 
 /**
- * Returns the content of an optional file such as myid, or null if it is missing. A file only counts as
- * missing if its folder does not list it either. Throws ZabraError for a file that exists but cannot be
- * read. Without its content, the server would run with a different configuration.
+ * Returns the contents of an optional file such as myid, or null if it does not exist. A file is considered
+ * missing only if it is also absent from the directory listing. Throws ZabraError if the file exists but
+ * cannot be read, because the server would otherwise run with a different configuration.
  */
 export function readMemberFile(file: string): Buffer | null {
   try {
     return readFileSync(file);
   } catch (error) {
     const code = errorCode(error);
-    // Apache also treats a folder of that name, or a path below a file, as a missing file.
+    // ZooKeeper also treats the file as missing if the path is a directory or has a regular file as a parent.
     if (code === "EISDIR" || code === "ENOTDIR" || (code === "ENOENT" && !isNamed(file))) return null;
     const what = `${file} is there and cannot be read`;
     if (code !== "ENOENT") throw fileError(what, error, "MEMBERS");
@@ -30,7 +30,7 @@ function isNamed(file: string): boolean {
   try {
     return readdirSync(dirname(file)).includes(basename(file));
   } catch {
-    // Some folders cannot be listed.
+    // Some directories cannot be listed.
     return lstatSync(file, { throwIfNoEntry: false }) !== undefined;
   }
 }

@@ -4,11 +4,12 @@ import type { Settings } from "./typedValues.ts";
 import { readPropertiesFile } from "./zooCfg.ts";
 
 /**
- * Returns this server's line server.N if the members of its ensemble do not include it: it is about to join,
- * or has been removed. The line tells where it listens. It stands in the list that a newer one has replaced,
- * or in the copy of zoo.cfg from before that. Null if there is none.
+ * Returns the server.N line of a server that is not in its ensemble's member list because it is about to join
+ * or has been removed. The line specifies the server's listen addresses. It is taken from the superseded
+ * member list, or from the backup of zoo.cfg made before the reconfiguration. Returns null if there is no
+ * such line.
  *
- * @param replaced The lines of the replaced list.
+ * @param replaced The lines of the superseded list.
  */
 export function findOwnLine(
   settings: Settings,

@@ -3,13 +3,13 @@ import { ZabraError } from "../../core/zabraError.ts";
 /** One logical line of a properties file. */
 export interface PropertyEntry {
   readonly key: string;
-  /** Value without escapes. As in Java, blanks at its end are kept; the reader of zoo.cfg trims them. */
+  /** The unescaped value. As in Java, trailing whitespace is preserved; the zoo.cfg reader trims it. */
   readonly value: string;
-  /** Value with its escapes, as written in the file. */
+  /** The value as written in the file, with escapes intact. */
   readonly rawValue: string;
-  /** First line of the logical line, counted from 1. */
+  /** One-based number of the physical line on which the entry starts. */
   readonly line: number;
-  /** Earlier lines with the same key, which this one replaces. */
+  /** Earlier lines with the same key, which this entry overrides. */
   readonly replacedLines: readonly number[];
 }
 
@@ -19,13 +19,13 @@ interface LogicalLine {
 }
 
 /**
- * Reads a Java properties file from its text, or from its bytes as ISO-8859-1. Source:
+ * Parses a Java properties file from a string, or from bytes decoded as ISO-8859-1. Source:
  * `java.util.Properties.load`.
  *
- * - Lines that begin with # or ! are comments.
- * - An odd number of backslashes at the end continues a line.
- * - =, : or blanks separate key and value.
- * - Each key gives one entry, in the order of first appearance. The last line with the key gives the value.
+ * - Lines that start with # or ! are comments.
+ * - A line that ends with an odd number of backslashes continues on the next line.
+ * - The key and value are separated by =, : or whitespace.
+ * - Each key produces one entry, in order of first appearance. The last value for a key wins.
  */
 export function parseJavaProperties(source: string | Uint8Array): PropertyEntry[] {
   const text = typeof source === "string" ? source : Buffer.from(source).toString("latin1");
@@ -49,7 +49,7 @@ function logicalLines(text: string): LogicalLine[] {
   let continued = false;
   for (const [index, natural] of lines.entries()) {
     const rest = dropLeadingBlanks(natural);
-    // So far the logical line is empty. Java still skips comments and empty lines here.
+    // While the logical line is still empty, Java continues to skip comments and blank lines.
     if (joined === "") {
       if (rest === "" || rest.startsWith("#") || rest.startsWith("!")) {
         continued = false;
@@ -63,8 +63,8 @@ function logicalLines(text: string): LogicalLine[] {
     logical.push({ text: joined, line });
     joined = "";
   }
-  // A backslash at the end of the file also ends a line. If that line is empty, it counts unless the file
-  // ends in CR LF.
+  // A backslash at the end of the file also terminates the line. If that line is empty, it still produces an
+  // entry unless the file ends in CR LF.
   if (continued && (joined !== "" || !text.endsWith("\r\n"))) logical.push({ text: joined, line });
   return logical;
 }
@@ -74,7 +74,7 @@ function dropLeadingBlanks(text: string): string {
   return text.replace(/^[ \t\f]+/, "");
 }
 
-/** Whether a line ends in an odd number of backslashes, so that the next line continues it. */
+/** Returns true if a line ends with an odd number of backslashes and therefore continues on the next line. */
 export function isContinued(text: string): boolean {
   let backslashes = 0;
   while (text[text.length - 1 - backslashes] === "\\") backslashes += 1;

@@ -10,30 +10,38 @@ import type { TlsSettings } from "../tls/tlsDefaults.ts";
 
 /** TLS on the election and quorum ports. */
 export interface QuorumTlsConfig {
-  /** True if this server connects with TLS (sslQuorum). */
+  /** True if this server uses TLS for outgoing connections (sslQuorum). */
   readonly dials: boolean;
-  /** True if connections without TLS are accepted as well (portUnification). */
+  /** True if plaintext connections are also accepted (portUnification). */
   readonly takesPlain: boolean;
-  /** True if the stores are read again when their files change (sslQuorumReloadCertFiles). */
+  /** True if the key and trust stores are reloaded when their files change (sslQuorumReloadCertFiles). */
   readonly reload: boolean;
   readonly settings: TlsSettings;
 }
 
-/** Logins on the election and quorum ports (quorum.auth.*). */
+/** SASL authentication on the election and quorum ports (quorum.auth.*). */
 export interface QuorumSaslConfig {
-  /** Secret: login of this server at others. Null if it does not log in. */
+  /**
+   * Secret: the credentials that this server presents to peers. Null if it does not authenticate with a
+   * password.
+   */
   readonly learner: { readonly user: string; readonly password: string } | null;
-  /** Secret: passwords of the servers that log in here, by user. */
+  /** Secret: passwords of the peers that authenticate to this server, keyed by user. */
   readonly users: ReadonlyMap<string, string>;
-  /** True if servers without a login are refused. */
+  /** True if unauthenticated peers are rejected. */
   readonly isRequired: boolean;
-  /** Counts in place of the two above where it says how to log in. Null if all of it goes by passwords. */
+  /**
+   * Replaces `learner` and `users` for each direction that uses Kerberos. Null if only passwords are used.
+   */
   readonly kerberos: QuorumKerberosConfig | null;
 }
 
 const fileKey = "java.security.auth.login.config";
 
-/** Reads TLS between servers: sslQuorum dials with it, portUnification accepts both. Null without either. */
+/**
+ * Reads the quorum TLS settings. sslQuorum enables TLS for outgoing connections, and portUnification accepts
+ * both TLS and plaintext. Returns null if neither is set.
+ */
 export function buildQuorumTls(settings: Settings): QuorumTlsConfig | null {
   const dials = settings.boolean("sslQuorum");
   const takesPlain = settings.boolean("portUnification");
@@ -45,7 +53,10 @@ export function buildQuorumTls(settings: Settings): QuorumTlsConfig | null {
   return { dials, takesPlain: takesPlain, reload, settings: readTls(settings, "ssl.quorum.") };
 }
 
-/** Reads logins between servers from a JAAS file. Null without quorum.auth.enableSasl. */
+/**
+ * Reads the quorum authentication configuration from the JAAS file. Returns null unless
+ * quorum.auth.enableSasl is set.
+ */
 export function buildQuorumSasl(settings: Settings): QuorumSaslConfig | null {
   const learnerSection = settings.text("quorum.auth.learner.saslLoginContext", "QuorumLearner");
   const serverSection = settings.text("quorum.auth.server.saslLoginContext", "QuorumServer");
@@ -72,14 +83,20 @@ export function buildQuorumSasl(settings: Settings): QuorumSaslConfig | null {
   return { learner, users, isRequired, kerberos };
 }
 
-/** Whether another server has to show a certificate or to log in before this one listens to it. */
+/**
+ * Returns true if peers must present a certificate or authenticate with SASL before their messages are
+ * accepted.
+ */
 export function requiresLogin(tls: QuorumTlsConfig | null, sasl: QuorumSaslConfig | null): boolean {
   const asksForCertificates =
     tls !== null && !tls.takesPlain && /^(need)?$/i.test(tls.settings.clientAuth ?? "");
   return asksForCertificates || sasl?.isRequired === true;
 }
 
-/** Warns that other machines can reach the ports between servers, of which none requires a login. */
+/**
+ * Returns the warning that the quorum and election ports are reachable from other machines without
+ * authentication.
+ */
 export function openPortsText(
   myid: bigint,
   { quorumPort, electionPort }: ServerAddress,

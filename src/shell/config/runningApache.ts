@@ -15,7 +15,7 @@ import { Settings, type OriginatedValue } from "./typedValues.ts";
 /** The configuration that a running Apache ZooKeeper server was started with. */
 export interface ApacheServer {
   readonly settings: Settings;
-  /** Relative paths in the settings start here. */
+  /** Base directory for relative paths in the settings. */
   readonly workingDirectory: string;
   readonly jvmOptions: readonly string[];
   readonly heapBytes: number | null;
@@ -23,9 +23,12 @@ export interface ApacheServer {
   readonly charset: string | null;
   /** Properties that the JAAS file or its path refers to. Some are secret. */
   readonly jaasProperties: ReadonlyMap<string, string | undefined>;
-  /** What the settings were read from. */
+  /** The sources that the settings were read from. */
   readonly sources: readonly string[];
-  /** Gaps in the evidence. With an error among them, the settings may not be the ones in use. */
+  /**
+   * Problems encountered while reading the settings. If any is an error, the settings may differ from those
+   * actually in use.
+   */
   readonly notices: readonly Notice[];
 }
 
@@ -34,7 +37,7 @@ const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeerMain|Zoo
 const DERIVED =
   /^zookeeper\.authProvider\.x509$|\.(checkRevocation|enableCRLDP|enableStatusRequestExtension)$/;
 const JAR_OF_3_10 = /\bzookeeper-3\.10\.[^/:]*\.jar/;
-/** Defaults that ZooKeeper 3.10 changed. Zabra keeps those of 3.9. */
+/** Defaults that changed in ZooKeeper 3.10. Zabra keeps the 3.9 defaults. */
 const DEFAULTS_OF_3_10 = {
   "multiRead.maxOps": "1000",
   "multiRead.maxResponseBytes": "67108864",
@@ -43,12 +46,12 @@ const DEFAULTS_OF_3_10 = {
   "ssl.quorum.allowReverseDnsLookup": "false",
 };
 const adminTimeoutMs = 5000;
-/** The number of symbolic links that Linux follows in one path. */
+/** Maximum number of symbolic links that Linux follows when resolving a path. */
 const linksMax = 40;
 /** USER_HZ, the unit of times in /proc on every Linux architecture that Node supports. */
 const ticksPerSecond = 100;
 
-/** The value of a secret that the AdminServer does not reveal. */
+/** The placeholder that the AdminServer returns instead of a secret. */
 export const REDACTED = "***";
 
 /**
@@ -78,7 +81,7 @@ export async function inspectApache(pid: string): Promise<ApacheServer> {
   if (args.length === 1) applyConfigFile(settings, args[0], jvm.readStartupFile(args[0], "latin1"));
   else for (const { key, ...value } of argumentEntries(args)) settings.byName.set(key, value);
   const sources = ["command line", "environment", ...jvm.files];
-  // A class path with a wildcard does not name the jar, but the JVM keeps the jar open.
+  // A wildcard classpath does not include the JAR's name, but the JVM keeps the JAR open.
   const is310 = [...command, ...jvm.openFiles()].some((text) => JAR_OF_3_10.test(text));
   if (
     settings.boolean("admin.enableServer", !is310) &&
@@ -113,7 +116,8 @@ function readJaasProperties(jvm: JvmProcess, settings: Settings): Map<string, st
   const expand = (text: string): string =>
     text.replace(/\$\{([^${}]+)\}/g, (reference, name: string) => {
       if (name === "/") return name;
-      // The comparison runs as the JVM's user, so the other built-in properties are those of this process.
+      // The comparison runs as the JVM's user, so the other built-in properties have the same values in this
+      // process.
       const builtIn = name === "user.dir" ? jvm.workingDirectory : javaProperties.get(name)?.();
       used.set(name, settings.properties.get(name)?.value ?? builtIn);
       return used.get(name) ?? reference;
@@ -141,8 +145,8 @@ function applyConfigFile(settings: Settings, file: string, text: string): void {
 }
 
 /**
- * Replaces the system properties by those that the AdminServer reports, which include properties that were
- * set by code. Returns false if the AdminServer is unavailable.
+ * Replaces the system properties with those reported by the AdminServer, which include properties set
+ * programmatically. Returns false if the AdminServer is unavailable.
  */
 async function applyAdminProperties(
   settings: Settings,
@@ -175,7 +179,10 @@ async function applyAdminProperties(
   return true;
 }
 
-/** A process as /proc shows it. Files are read through its own root, so it may run in a container. */
+/**
+ * Inspects a process through /proc. Files are read through the process's own root directory, so it can be
+ * running in a container.
+ */
 class JvmProcess {
   readonly notices = new ConfigNotices();
   /** Files that {@link readStartupFile} has read. */
@@ -219,7 +226,7 @@ class JvmProcess {
     });
   }
 
-  /** Returns the options in an environment variable that the JVM reads by itself. */
+  /** Returns the options from an environment variable that the JVM reads automatically. */
   readOptions(variable: string): FlagWords {
     const entry = this.readList("environ").find((each) => each.startsWith(`${variable}=`));
     // Quotes work as in an argument file, but backslashes and # are ordinary characters.
@@ -230,7 +237,7 @@ class JvmProcess {
     return { origin: variable, words };
   }
 
-  /** Reads a file that the JVM read at startup. Records an error if its content may have been different. */
+  /** Reads a file that the JVM read at startup. Records an error if the file may have changed since then. */
   readStartupFile(name: string, encoding: BufferEncoding = "utf8"): string {
     const file = resolve(this.workingDirectory, name);
     const advice = "restart Apache ZooKeeper and compare again";
@@ -252,8 +259,9 @@ class JvmProcess {
   }
 
   /**
-   * Resolves a path as the process would, and returns its location in /proc. Reports the file, and each
-   * symbolic link or directory on the way, if it was changed or replaced after the start.
+   * Resolves a path as the process would, and returns its location under /proc. Calls `onChanged` for the
+   * file, and for each symbolic link or directory along the path, that was modified or replaced after the
+   * process started.
    */
   #follow(path: string, onChanged: (path: string) => void): string {
     const root = `/proc/${this.#pid}/root`;
@@ -264,11 +272,12 @@ class JvmProcess {
       current = join(current, name);
       if (/^\.{0,2}$/.test(name)) continue;
       const stats = lstatSync(root + current);
-      // A new entry sets both times of a directory. Moving the directory sets its change time only.
+      // Adding an entry updates both a directory's mtime and its ctime. Moving the directory updates only its
+      // ctime.
       const isEntryChange =
         stats.isDirectory() &&
         (stats.ctimeMs <= stats.mtimeMs || statSync(root + dirname(current)).mtimeMs <= this.#startedMs);
-      // Unlike the modification time, the change time also reveals a file that was moved into place.
+      // Unlike mtime, ctime also detects a file that was moved into place.
       if (!(stats.ctimeMs <= this.#startedMs) && !isEntryChange) onChanged(current);
       if (!stats.isSymbolicLink()) continue;
       if (++linkCount > linksMax) throw Object.assign(new Error("too many links"), { code: "ELOOP" });

@@ -1,23 +1,23 @@
 import { concernsServer } from "./jvmOptions.ts";
 
-/** Lines that pass nothing to the server: comments, help texts and client options. */
+/** Lines that pass nothing to the server: comments, help text and client options. */
 const IRRELEVANT_LINE = /^(#|echo\b|(export\s+)?(CLIENT_JVMFLAGS|ZOO_DATADIR_AUTOCREATE)=)/;
 const ASSIGNMENT = /^(?:(?:export|readonly|declare(?:\s+-\w+)?)\s+)?(\w+)\+?=(.*)/;
 const SOURCED_FILE = /(?:^|[;&|{]|\b(?:then|else|do))\s*(?:\.|source)\s+((?:"[^"]*"|[^\s;&|"]){1,999})/g;
 const ARGUMENT_FILE = /(?:(?<=^|[\s"'=(])@|-XX:VMOptionsFile=)([^\s;&|)`]+)/g;
 const SUBSTITUTED_FILE = /(?:\$\(|`)(?:cat\s|<)\s*([^\s;&|)`]+)/g;
 
-/** `$NAME`, `${NAME}` and the start of other expansions of a variable. */
+/** Matches `$NAME`, `${NAME}` and the start of other variable expansions. */
 const VARIABLE = /\$\{?([A-Za-z_]\w*)/g;
 
-/** The parts of a line of a shell script through which JVM options can reach the server. */
+/** The parts of a shell script line that can pass JVM options to the server. */
 export interface ScriptLine {
   readonly line: number;
   /** The server's system properties that the line sets with `-D`. */
   readonly properties: readonly string[];
   /** Variables that the line expands. */
   readonly variables: readonly string[];
-  /** Sourced scripts and files with options, as written but without quotes. */
+  /** Sourced scripts and option files, as written but with quotes removed. */
   readonly files: readonly string[];
   readonly assignment: { readonly name: string; readonly value: string } | null;
 }
@@ -39,7 +39,8 @@ function parseLine(code: string, line: number): ScriptLine {
   const find = (pattern: RegExp): string[] => Array.from(code.matchAll(pattern), ([, found]) => found);
   const unquote = (word: string): string => word.replace(/["']/g, "");
   const assignment = ASSIGNMENT.exec(code);
-  // Apache's scripts also use cat, to read the PID file and myid.
+  // Check only lines that mention options, because ZooKeeper's scripts also use cat to read the PID file and
+  // myid.
   const substituted = /FLAGS|OPT|ARGS/.test(code) ? find(SUBSTITUTED_FILE) : [];
   return {
     line,

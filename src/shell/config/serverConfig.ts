@@ -26,7 +26,7 @@ export type { ListenAddress } from "./listenAddress.ts";
 export type { EnsembleConfig } from "./ensembleConfig.ts";
 export type { QuorumTlsConfig } from "./quorumSecurityConfig.ts";
 
-/** Configuration of one server. All values are parsed and in effect. Names include the units. */
+/** A server's parsed, effective configuration. Field names include their units. */
 export interface ServerConfig {
   readonly source: ConfigSource;
   readonly network: NetworkConfig;
@@ -44,27 +44,27 @@ export interface ServerConfig {
   readonly audit: AuditConfig;
   readonly log: LogConfig;
   readonly misc: MiscConfig;
-  /** Null if the AdminServer is off. */
+  /** Null if the AdminServer is disabled. */
   readonly admin: AdminConfig | null;
-  /** Null without a Prometheus exporter. */
+  /** Null if the Prometheus exporter is disabled. */
   readonly metrics: MetricsConfig | null;
   /** Null for a standalone server. */
   readonly ensemble: EnsembleConfig | null;
-  /** Null if only the machine and Node's own options limit the memory. */
+  /** Null if memory is limited only by the machine and Node's own options. */
   readonly memoryLimit: MemoryLimit | null;
 }
 
-/** Origin of the configuration. */
+/** Where the configuration came from. */
 export interface ConfigSource {
-  /** Path of zoo.cfg, or null without one. */
+  /** Path to zoo.cfg, or null if there is none. */
   readonly file: string | null;
-  /** Text of zoo.cfg for the admin command initial_configuration. Null without a file. */
+  /** Contents of zoo.cfg, for the initial_configuration admin command. Null if there is no file. */
   readonly initialConfig: string | null;
-  /** Names and effective values in the order of their groups. Secrets are included. */
+  /** Effective values by setting name, ordered by settings group. Includes secrets. */
   readonly effective: ReadonlyMap<string, { readonly value: string; readonly origin: string }>;
 }
 
-/** What the tree allows and stores. */
+/** Data tree feature flags. */
 export interface TreeConfig {
   readonly digestEnabled: boolean;
   readonly enforceQuota: boolean;
@@ -72,24 +72,24 @@ export interface TreeConfig {
   readonly emulate353TTLNodes: boolean;
 }
 
-/** Four-letter words. */
+/** Four-letter command settings. */
 export interface FourLetterWordsConfig {
-  /** Comma-separated list or `*`. Null if the key is not set; only srvr is then allowed. */
+  /** A comma-separated list or `*`. Null if not set, in which case only srvr is allowed. */
   readonly whitelist: string | null;
   /** See `FourLetterOptions`. Only `zabra observe` sets it. */
   readonly allowsMntr?: () => boolean;
   readonly readOnlyModeEnabled: boolean;
 }
 
-/** Settings of ContainerManager. */
+/** ContainerManager settings. */
 export interface ContainersConfig {
   readonly checkIntervalMs: number;
   readonly maxPerMinute: number;
-  /** With 0, containers that never had a child are kept. */
+  /** If 0, containers that never had a child are not deleted. */
   readonly maxNeverUsedIntervalMs: number;
 }
 
-/** Settings of JvmPauseMonitor, which watches the event loop here. */
+/** JvmPauseMonitor settings. In Zabra, the monitor measures event loop pauses. */
 export interface JvmPauseConfig {
   readonly enabled: boolean;
   readonly sleepTimeMs: number;
@@ -100,11 +100,11 @@ export interface JvmPauseConfig {
 /** Other settings. */
 export interface MiscConfig {
   readonly reconfigEnabled: boolean;
-  /** Duration from which a request is logged as slow. 0 or less logs none. */
+  /** Threshold for logging a request as slow. Disabled if 0 or negative. */
   readonly slowRequestMs: number;
 }
 
-/** Values that do not come from the keys themselves. */
+/** Inputs that do not come directly from the settings. */
 export interface BuildInput {
   readonly memoryOnly: boolean;
   readonly dataDir: string;
@@ -113,7 +113,7 @@ export interface BuildInput {
   readonly memoryLimit: MemoryLimit | null;
 }
 
-/** Reads every key that a server honours, with Apache's defaults, limits and corrections. */
+/** Reads all supported server settings, applying ZooKeeper's defaults, limits and corrections. */
 export function buildServerConfig(settings: Settings, input: BuildInput): ServerConfig {
   const network = buildNetwork(settings, input.membership);
   const admin = buildAdmin(settings, input.source.file !== null);
@@ -166,7 +166,9 @@ export function buildServerConfig(settings: Settings, input: BuildInput): Server
   };
 }
 
-/** Reads the interval for container checks. Apache's timer does not start with 0 or less either. */
+/**
+ * Reads the container check interval. ZooKeeper's timer also fails to start if the interval is 0 or negative.
+ */
 function containerCheckInterval(settings: Settings): number {
   const name = "znode.container.checkIntervalMs";
   const intervalMs = settings.int(name, 60_000);

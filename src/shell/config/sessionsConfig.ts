@@ -1,6 +1,6 @@
 import type { Settings } from "./typedValues.ts";
 
-/** Time and sessions. */
+/** Tick time and session settings. */
 export interface SessionsConfig {
   readonly tickTimeMs: number;
   readonly minSessionTimeoutMs: number;
@@ -32,7 +32,7 @@ export function buildSessions(settings: Settings): SessionsConfig {
   };
 }
 
-/** Reads a session timeout. -1 selects the default, even if it is written in the file. */
+/** Reads a session timeout. -1 selects the default, even when set explicitly. */
 function ticks(settings: Settings, name: string, fallback: number): number {
   const value = settings.int(name, -1);
   if (value !== -1) return value;

@@ -1,22 +1,25 @@
 import { serverKeyNames } from "./findKey.ts";
 
-/** A longer name resembles no key, and would be slow to compare. */
+/** Longer names cannot resemble any setting and would be slow to compare. */
 const nameCharsMax = 200;
 
-/** Returns the known key that a misspelt name probably means, if there is one. */
+/** Returns the known setting that a misspelled name most likely refers to, if any. */
 export function similarName(name: string): string | undefined {
   if (name.length > nameCharsMax) return undefined;
   return nearName(name) ?? misspelt(name) ?? sameWords(name);
 }
 
-/** Returns the known key with the same letters, or at most two others in a long name. */
+/**
+ * Returns the known setting that matches the name ignoring case and separators or, for a long name, is within
+ * two edits of it.
+ */
 export function misspeltName(name: string): string | undefined {
   const wanted = letters(name);
   for (const candidate of serverKeyNames()) if (letters(candidate) === wanted) return candidate;
   return wanted.length < 10 ? undefined : misspelt(name);
 }
 
-/** Names that people use for keys of ZooKeeper, in the form of {@link letters}. */
+/** Common incorrect names for ZooKeeper settings, normalized with {@link letters}. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["port", "clientPort"],
   ["listenport", "clientPort"],
@@ -39,8 +42,8 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Returns the key with the same letters, as for max_client_cnxns, or one that ends in the name, as for
- * purgeInterval. Undefined without one.
+ * Returns the setting that matches the name ignoring case and separators (such as max_client_cnxns), or that
+ * ends with the name (such as purgeInterval). Returns undefined if there is no match.
  */
 function nearName(name: string): string | undefined {
   const wanted = letters(name);
@@ -55,12 +58,12 @@ function nearName(name: string): string | undefined {
   return ending;
 }
 
-/** Returns a name in lower case, without dots, dashes, underscores and blanks. */
+/** Lowercases a name and removes dots, hyphens, underscores and whitespace. */
 export function letters(name: string): string {
   return name.toLowerCase().replace(/[._\-\s]/g, "");
 }
 
-/** Returns the key that differs from a name by two letters at most. */
+/** Returns the closest setting within an edit distance of two. */
 function misspelt(name: string): string | undefined {
   const lower = name.toLowerCase();
   let best: { name: string; distance: number } | undefined;
@@ -71,7 +74,7 @@ function misspelt(name: string): string | undefined {
   return best?.name;
 }
 
-/** Returns the number of letters to change between two words, or 3 if their lengths differ by more than 2. */
+/** Returns the Levenshtein distance between two strings, or 3 if their lengths differ by more than 2. */
 function editDistance(a: string, b: string): number {
   if (Math.abs(a.length - b.length) > 2) return 3;
   let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
@@ -86,7 +89,7 @@ function editDistance(a: string, b: string): number {
   return previous[b.length];
 }
 
-/** Words of keys, by others that people write for them. */
+/** Maps common synonyms to the words used in setting names. */
 const WORDS: Readonly<Record<string, string | undefined>> = {
   allowlist: "whitelist",
   bind: "address",
@@ -102,7 +105,7 @@ const WORDS: Readonly<Record<string, string | undefined>> = {
   timeout: "limit",
 };
 
-/** Returns the words of a name, such as `admin`, `server` and `port` of `admin.serverPort`. */
+/** Splits a name into words. For example, `admin.serverPort` becomes `admin`, `server` and `port`. */
 export function wordsOf(name: string): string[] {
   const parts = name.replace(/([a-z])([A-Z])/g, "$1 $2").split(/[._\-\s]+/);
   return parts.filter((part) => part !== "").map((part) => part.toLowerCase());
@@ -115,8 +118,8 @@ function isSameWord(a: string, b: string): boolean {
 }
 
 /**
- * Returns the key that has the words of a name in another order, as for dataDirLog, or some more, as for
- * admin.port. One word of the name may be too many.
+ * Returns the setting whose name has the same words in a different order (as for dataDirLog) or has
+ * additional words (as for admin.port). The given name may contain one extra word.
  */
 function sameWords(name: string): string | undefined {
   const wanted = wordsOf(name);
@@ -134,7 +137,7 @@ function sameWords(name: string): string | undefined {
     }
     const spare = wanted.length - common;
     const isNear = spare === 0 ? missing.length <= 2 : spare === 1 && missing.length === 0;
-    // What a name is about stands at its end: admin.port is a port.
+    // Prefer a match on the last word, which identifies the subject: admin.port is a port.
     const cost = missing.length + spare + (isSameEnd ? 0 : 0.5) + candidate.length / 1000;
     if (common >= 2 && isNear && cost < (best?.cost ?? Infinity)) best = { name: candidate, cost };
   }

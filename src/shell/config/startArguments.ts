@@ -4,27 +4,36 @@ import type { Environment } from "./correctedValue.ts";
 import type { Settings } from "./typedValues.ts";
 import { readPropertiesFile } from "./zooCfg.ts";
 
-/** Sources of a configuration. All are optional; without any, the friendly defaults apply. */
+/**
+ * Configuration sources. All are optional; if none is given, the defaults for running without a zoo.cfg
+ * apply.
+ */
 export interface ConfigInput {
-  /** Path of zoo.cfg. */
+  /** Path to zoo.cfg. */
   readonly file?: string | undefined;
-  /** `<port> <dataDir> [tickTime] [maxClientCnxns]`, as for ZooKeeperServerMain. Not with `file`. */
+  /**
+   * `<port> <dataDir> [tickTime] [maxClientCnxns]`, as for ZooKeeperServerMain. Mutually exclusive with
+   * `file`.
+   */
   readonly args?: readonly string[] | undefined;
-  /** Keys of an embedding program, written as in zoo.cfg. They override the friendly defaults. */
+  /**
+   * zoo.cfg-style settings from an embedding application. They override the defaults for running without a
+   * zoo.cfg.
+   */
   readonly keys?: Readonly<Record<string, string>> | undefined;
-  /** Keys that a command has put together. They take the place of `keys`. */
+  /** Settings assembled by a CLI command. If present, they are used instead of `keys`. */
   readonly entries?: readonly ConfigEntry[] | undefined;
-  /** Options of the command line or of `startServer`. They override everything else. */
+  /** Options from the command line or `startServer`. They override all other sources. */
   readonly overrides?: ConfigOverrides | undefined;
-  /** Options `-Dname=value` of the command line. */
+  /** The `-Dname=value` options from the command line. */
   readonly defines?: readonly string[] | undefined;
   /** Environment variables such as SERVER_JVMFLAGS. None by default. */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
-  /** Number of a member without folders, which has no file myid. Only a test server (src/testing) has one. */
+  /** Server ID of an in-memory member, which has no myid file. Used only by test servers (src/testing). */
   readonly member?: bigint | undefined;
-  /** True if no server is started, so that an unknown security setting only causes a warning. */
+  /** True if no server will be started, in which case an unknown security setting only causes a warning. */
   readonly isReadOnly?: boolean | undefined;
-  /** Whether a file that the caller reads, such as logback.xml, refers to a property. */
+  /** Returns true if a file that the caller reads, such as logback.xml, references the property. */
   readonly isUsedByCaller?: (settings: Settings, property: string) => boolean;
 }
 
@@ -36,16 +45,16 @@ export interface ConfigOverrides {
   readonly memory?: boolean | undefined;
 }
 
-/** Keys that were written, in their order. */
+/** The explicitly configured settings, in order. */
 export interface Written {
   readonly entries: readonly ConfigEntry[];
   readonly warnings: readonly Words[];
   readonly initialConfig: string | null;
-  /** For a file: the values by key as Apache reads them. */
+  /** If the settings came from a file, the values as ZooKeeper would read them, by key. */
   readonly literal: ReadonlyMap<string, string>;
 }
 
-/** Reads the keys from the file, the positional arguments or an embedding program. */
+/** Reads the settings from the file, the positional arguments or the embedding application. */
 export function writtenEntries(
   input: Pick<ConfigInput, "file" | "args" | "keys" | "entries" | "env">,
 ): Written {
@@ -67,7 +76,10 @@ function readFile(file: string, env: Environment): Written {
   return { ...written, initialConfig: text };
 }
 
-/** Reads positional arguments. Like ServerConfig, it sets no limit of connections per address. */
+/**
+ * Parses the positional arguments. As in ZooKeeper's ServerConfig, connections per address are unlimited by
+ * default.
+ */
 export function argumentEntries(args: readonly string[]): ConfigEntry[] {
   if (args.length < 2 || args.length > 4) {
     throw new ZabraError(
@@ -75,7 +87,7 @@ export function argumentEntries(args: readonly string[]): ConfigEntry[] {
       "write <zoo.cfg> or <port> <dataDir> [tickTime] [maxClientCnxns]",
     );
   }
-  // Such as `zabra start zoo.cfg`.
+  // Catches an unknown subcommand, such as `zabra run zoo.cfg`.
   if (/^[a-z][a-z-]+$/i.test(args[0]))
     throw new ZabraError(
       `argument 1: clientPort=${args[0]}: neither a port nor a command`,
@@ -91,7 +103,7 @@ export function argumentEntries(args: readonly string[]): ConfigEntry[] {
   return entries;
 }
 
-/** Returns the keys that are set by options of the command line or of `startServer`. */
+/** Returns the settings specified by command-line or `startServer` options. */
 export function overrideEntries({
   overrides = {},
   keys,

@@ -9,8 +9,8 @@ import { parseScript, type ScriptLine } from "./scriptSyntax.ts";
 import { isSecuritySetting } from "./securitySettings.ts";
 
 /**
- * Apache's scripts, relative to their `bin` directory: in their original location, in the copy that the
- * manual keeps for a rollback, and as the Debian package renames them.
+ * Paths to ZooKeeper's scripts, relative to the `bin` directory: the original locations, the backup copy that
+ * the manual recommends for rollback, and the name that the Debian package moves the script to.
  */
 const SCRIPTS = [
   "zkEnv.sh",
@@ -22,20 +22,20 @@ const SCRIPTS = [
 
 /** Files in the configuration directory that Zabra or its scripts read. */
 const ENV_FILES = ["zookeeper-env.sh", "java.env"];
-/** Variables that Zabra reads itself, or that are for clients. */
+/** Variables that Zabra reads directly or that apply only to clients. */
 const HANDLED_VARIABLE = /^(SERVER_|CLIENT_)?JVMFLAGS$|^ZOO_DATADIR_AUTOCREATE$/;
 const pathLengthMax = 4096;
 
-/** A system property, and the place in a script that passes it to the server. */
+/** A system property and the script location that passes it to the server. */
 interface ScriptProperty {
   readonly property: string;
   readonly origin: string;
 }
 
 /**
- * Finds options that were edited into Apache's start scripts and that this server does not get. Throws
- * {@link ZabraError} if one concerns security, and returns warnings for the others. Any explicit value counts
- * as the operator's decision, because a script's own value can depend on conditions.
+ * Finds options that were added to ZooKeeper's start scripts but do not reach this server. Throws
+ * {@link ZabraError} if any of them is security-related, and returns warnings for the rest. Any explicitly
+ * configured value is accepted as the operator's choice, because the script's own value may be conditional.
  */
 export function checkStartScripts({ config, properties }: LoadedConfig, env: Environment): Notice[] {
   const { file } = config.source;
@@ -61,29 +61,30 @@ export function checkStartScripts({ config, properties }: LoadedConfig, env: Env
   return scanner.notices;
 }
 
-/** Follows the variables and files through which scripts pass options to the server. */
+/** Traces the variables and files through which scripts pass options to the server. */
 class ScriptScanner {
   readonly notices: Notice[] = [];
   readonly #env: Environment;
   readonly #advice: string;
-  /** Values that scripts assign, unexpanded. The environment takes precedence. */
+  /** Unexpanded values assigned by scripts. The environment takes precedence. */
   readonly #assigned = new Map<string, string[]>();
   readonly #visited = new Set<string>();
 
   constructor(scriptDirectory: string, configDirectory: string, env: Environment, advice: string) {
     this.#env = { ZOOCFGDIR: configDirectory, ...env, ZOOBIN: scriptDirectory, ZOOBINDIR: scriptDirectory };
     this.#advice = advice;
-    // Only their assignments matter here. Loading the configuration has reported any problem with them.
+    // Only the assignments in these files matter here. Any problems with them were reported when the
+    // configuration was loaded.
     for (const name of ENV_FILES) this.#read(join(configDirectory, name));
     this.notices.length = 0;
   }
 
-  /** Lists the properties of a script that is not run. */
+  /** Returns the properties set by a script that is not executed. */
   scan(script: string): ScriptProperty[] {
     return this.#read(script).flatMap((line) => this.#scanLine(line, `${script} line ${line.line}`));
   }
 
-  /** Lists the properties in the variables that a script has exported, except those for clients. */
+  /** Returns the properties in the variables that a script has exported, excluding client properties. */
   scanExports(script: string): ScriptProperty[] {
     const ofClients = parseScript(this.#env["CLIENT_JVMFLAGS"] ?? "").flatMap(({ properties }) => properties);
     return this.#read(script).flatMap(({ assignment, line }) => {
@@ -134,7 +135,7 @@ class ScriptScanner {
     return Object.hasOwn(this.#env, name) ? [this.#env[name] ?? ""] : (this.#assigned.get(name) ?? []);
   }
 
-  /** Returns false if a file or variable has been scanned before. */
+  /** Marks a file or variable as visited. Returns false if it was already visited. */
   #visit(key: string): boolean {
     if (this.#visited.has(key)) return false;
     this.#visited.add(key);
@@ -152,7 +153,7 @@ class ScriptScanner {
       if (code !== "ENOENT" && code !== "ENOTDIR")
         this.notices.push(new Notice("warn", `${script} cannot be checked for JVM options (${code})`));
     }
-    // Zabra's own zkServer.sh takes the place of Apache's.
+    // Skip Zabra's own zkServer.sh, which replaces ZooKeeper's.
     if (basename(script) === "zkServer.sh" && text.includes("$ZABRA_PROGRAM")) return [];
     const lines = parseScript(text);
     for (const { assignment } of lines) {

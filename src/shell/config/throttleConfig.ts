@@ -1,17 +1,17 @@
 import { connectionWeightDefaults } from "../../core/throttle/connectionWeights.ts";
 import type { Settings } from "./typedValues.ts";
 
-/** Both throttles, and the delay for THROTTLEDOP. */
+/** Request and connection throttle settings, and the wait time for THROTTLEDOP. */
 export interface ThrottleConfig {
   readonly requests: RequestThrottleConfig;
   readonly connections: ConnectionThrottleConfig;
-  /** 0 turns it off. */
+  /** Disabled if 0. */
   readonly throttledOpWaitTimeMs: number;
 }
 
-/** Settings of RequestThrottler. */
+/** RequestThrottler settings. */
 export interface RequestThrottleConfig {
-  /** Most requests in the pipeline. 0 means no limit. */
+  /** Maximum number of requests in the pipeline. 0 means no limit. */
   readonly maxRequests: number;
   readonly stallTimeMs: number;
   readonly dropStale: boolean;
@@ -19,13 +19,16 @@ export interface RequestThrottleConfig {
   readonly staleConnectionCheck: boolean;
 }
 
-/** Settings of BlueThrottle. With weights, tokens and fillCount include that of a global session. */
+/**
+ * BlueThrottle settings. If weights are enabled, tokens and fillCount are already multiplied by the global
+ * session weight.
+ */
 export interface ConnectionThrottleConfig {
-  /** 0 turns the throttle off. */
+  /** 0 disables the throttle. */
   readonly tokens: number;
   readonly fillTimeMs: number;
   readonly fillCount: number;
-  /** -1 turns the probabilistic part off. */
+  /** -1 disables probabilistic dropping. */
   readonly freezeTimeMs: number;
   readonly dropIncrease: number;
   readonly dropDecrease: number;
@@ -36,7 +39,7 @@ export interface ConnectionThrottleConfig {
   readonly localSessionWeight: number;
 }
 
-/** Reads the keys of RequestThrottler and BlueThrottle. */
+/** Reads the RequestThrottler and BlueThrottle settings. */
 export function buildThrottle(settings: Settings): ThrottleConfig {
   const requests = {
     maxRequests: settings.int("request_throttle_max_requests"),
@@ -59,8 +62,8 @@ const RENEW = "connection_throttle_renew_session_weight";
 const LOCAL = "connection_throttle_local_session_weight";
 
 /**
- * Reads the throttle of new connections. The number of tokens is meant for global sessions. Weights that are
- * not positive, or lower than that of a local session, are corrected.
+ * Reads the connection throttle settings. The configured token count is measured in global sessions. Weights
+ * that are not positive or are less than the local session weight are corrected.
  */
 function buildConnectionThrottle(settings: Settings): ConnectionThrottleConfig {
   const weightEnabled = settings.boolean("connection_throttle_weight_enabled");
@@ -90,7 +93,10 @@ function weight(settings: Settings, name: string, fallback: number, local: numbe
   return value;
 }
 
-/** Reads a number. Unlike with other properties, Apache does not start if the text is no number. */
+/**
+ * Reads a floating-point setting. Unlike with other properties, ZooKeeper fails to start if the value is not
+ * a number.
+ */
 function strictDouble(settings: Settings, name: string): number {
   if (settings.find(name) !== undefined && Number.isNaN(settings.double(name, Number.NaN)))
     throw settings.refusal(name, "must be a number");

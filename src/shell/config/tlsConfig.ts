@@ -2,16 +2,16 @@ import { defaultTlsSettings } from "../tls/tlsDefaults.ts";
 import type { StoreSettings, TlsPrefix, TlsSettings } from "../tls/tlsDefaults.ts";
 import { describe, type Settings } from "./typedValues.ts";
 
-/** TLS for clients. */
+/** TLS settings for client connections. */
 export interface ClientTlsConfig {
   readonly settings: TlsSettings;
-  /** True if the stores are read again when their files change (`client.certReload`). */
+  /** True if the key and trust stores are reloaded when their files change (`client.certReload`). */
   readonly certReload: boolean;
 }
 
 /**
- * Reads `ssl.*`. Unsafe keys were refused earlier. The stores are opened when TLS starts. `hasPort` tells
- * whether clients can connect with TLS.
+ * Reads the `ssl.*` settings. Unsafe settings have already been rejected, and the stores are not opened until
+ * TLS starts. `hasPort` indicates whether any client port accepts TLS.
  */
 export function buildClientTls(settings: Settings, hasPort: boolean): ClientTlsConfig {
   if (!hasPort) {
@@ -28,7 +28,10 @@ export function buildClientTls(settings: Settings, hasPort: boolean): ClientTlsC
   };
 }
 
-/** Warns of a key store that nothing uses: whoever has written it believes that connections have TLS. */
+/**
+ * Warns about an unused key store, because the operator who configured it probably believes that connections
+ * use TLS.
+ */
 export function warnIdleStore(settings: Settings, prefix: TlsPrefix, reason: string): void {
   const name = `${prefix}keyStore.location`;
   const found = settings.find(name);
@@ -37,8 +40,8 @@ export function warnIdleStore(settings: Settings, prefix: TlsPrefix, reason: str
 }
 
 /**
- * DIFFERS: refuses checks of revocation where no client shows a certificate. Apache starts, and whoever has
- * asked for the check believes that it is done.
+ * DIFFERS: Rejects certificate revocation checks if no client port uses TLS. ZooKeeper starts anyway, which
+ * leaves the operator believing that the checks are performed.
  */
 function refuseIdleChecks(settings: Settings): void {
   for (const name of ["ssl.crl", "ssl.ocsp"])
@@ -50,7 +53,7 @@ function refuseIdleChecks(settings: Settings): void {
       );
 }
 
-/** Reads the TLS settings of one prefix. */
+/** Reads the TLS settings with the given prefix. */
 export function readTls(settings: Settings, prefix: TlsPrefix): TlsSettings {
   const defaults = defaultTlsSettings(prefix);
   const flag = (name: string, fallback: boolean): boolean => settings.boolean(prefix + name, fallback);
@@ -77,7 +80,7 @@ export function readTls(settings: Settings, prefix: TlsPrefix): TlsSettings {
   };
 }
 
-/** Reads the keys of one store, such as `ssl.keyStore`. Undefined if its location is not set. */
+/** Reads the settings for one store, such as `ssl.keyStore`. Returns undefined if its location is not set. */
 export function store(settings: Settings, name: string): StoreSettings | undefined {
   const location = settings.nonEmpty(`${name}.location`);
   const password = settings.nonEmpty(`${name}.password`);

@@ -5,29 +5,32 @@ import type { Environment } from "./correctedValue.ts";
 import type { ValueKind } from "./keyTable.ts";
 import { meantNumber } from "./meantNumber.ts";
 
-/** A value, and the place where an operator wrote it, such as "zoo.cfg line 3". */
+/** A value and its source, such as "zoo.cfg line 3". */
 export interface OriginatedValue {
   readonly value: string;
   readonly origin: string;
 }
 
-/** Origin of default values. */
+/** The source label for default values. */
 export const DEFAULT_ORIGIN = "default";
 
 /**
- * Values of one configuration, with typed access. As in Apache, keys that zoo.cfg sets by name are separate
- * from system properties. Each read records the effective value and its origin for `--print-config`.
+ * Provides typed access to configuration values. As in ZooKeeper, zoo.cfg settings that are read by name are
+ * stored separately from system properties. Each read records the effective value and its source for
+ * `--print-config`.
  */
 export class Settings {
-  /** Keys that zoo.cfg sets by name. */
+  /** zoo.cfg settings that are read by name. */
   readonly byName = new Map<string, OriginatedValue>();
   /** System properties by full name. */
   readonly properties: Map<string, OriginatedValue>;
   readonly notices: ConfigNotices;
   readonly environment: Environment;
-  /** Path of zoo.cfg, or null without one. */
+  /** Path to zoo.cfg, or null if there is none. */
   readonly file: string | null;
-  /** Escaped values for keys that the server must not copy unchanged when it rewrites zoo.cfg. */
+  /**
+   * Escaped replacement values for settings that the server must not copy verbatim when it rewrites zoo.cfg.
+   */
   readonly rewritten = new Map<string, string>();
   readonly #effective = new Map<string, OriginatedValue>();
 
@@ -43,7 +46,10 @@ export class Settings {
     this.notices = notices;
   }
 
-  /** Returns the value written for a key. A key set by name overrides a property. */
+  /**
+   * Returns a setting's explicitly configured value. A value set by name takes precedence over a system
+   * property.
+   */
   find(name: string): OriginatedValue | undefined {
     const spec = knownKey(name);
     if (spec.kind === "cfg") return this.byName.get(name);
@@ -58,12 +64,14 @@ export class Settings {
     return value;
   }
 
-  /** Returns a text, or undefined if it is empty. */
+  /** Returns a string setting, or undefined if it is unset or empty. */
   nonEmpty(name: string): string | undefined {
     return this.find(name)?.value === "" ? undefined : this.text(name);
   }
 
-  /** Reads a number. Without `fallback`, the default is that of the table of keys; so too below. */
+  /**
+   * Reads an integer. In this method and those below, `fallback` defaults to the value in the settings table.
+   */
   int(name: string, fallback = defaultNumber(name)): number {
     return this.#number(name, fallback, parseJavaInt, decodeJavaInt);
   }
@@ -77,8 +85,8 @@ export class Settings {
   }
 
   /**
-   * Reads a switch. As in `Boolean.parseBoolean`, a property counts as false unless it is "true", whatever
-   * the default. Other words give a warning.
+   * Reads a boolean. As in `Boolean.parseBoolean`, a property that is set to anything other than "true" is
+   * false, regardless of the default. Values other than true and false produce a warning.
    */
   boolean(name: string, fallback = knownKey(name).defaultText === "true"): boolean {
     const found = this.find(name);
@@ -87,17 +95,20 @@ export class Settings {
     return value;
   }
 
-  /** Reads a switch that is on only for the word "yes". */
+  /** Reads a flag that is enabled only by the value "yes". */
   yes(name: string): boolean {
     return this.text(name, "no") === "yes";
   }
 
-  /** Reads a switch that is off only for the word "no". */
+  /** Reads a flag that is disabled only by the value "no". */
   notNo(name: string): boolean {
     return this.text(name, "yes") !== "no";
   }
 
-  /** Replaces a value that breaks a rule. Warns and names the rule if somebody wrote the value. */
+  /**
+   * Replaces a value that violates a rule. If the value was set explicitly, adds a warning that states the
+   * rule.
+   */
   replace<T extends string | number | boolean>(name: string, value: T, rule: string): T {
     const found = this.find(name);
     if (found !== undefined) {
@@ -109,17 +120,17 @@ export class Settings {
     return value;
   }
 
-  /** Records the effective value of a key. */
+  /** Records a setting's effective value. */
   note(name: string, value: string, origin: string = this.find(name)?.origin ?? DEFAULT_ORIGIN): void {
     this.#effective.set(name, { value, origin });
   }
 
-  /** Returns the effective values and origins of all keys read so far, by name. */
+  /** Returns the effective values and sources of all settings read so far, keyed by name. */
   effective(): ReadonlyMap<string, OriginatedValue> {
     return this.#effective;
   }
 
-  /** Creates an error about one key, with its place and value. */
+  /** Creates an error for a setting that includes its source and value. */
   refusal(name: string, problem: string, advice = ""): ZabraError {
     const found = this.find(name);
     const place = found === undefined && this.file !== null ? `${this.file}: ` : "";
@@ -137,8 +148,8 @@ export class Settings {
   }
 
   /**
-   * Parses a value. An invalid value stops the start if the key is read by name. For a property, Apache
-   * silently uses another value; here that gives a warning.
+   * Parses a value. An invalid value aborts startup if the setting is read by name. For an invalid property,
+   * ZooKeeper silently substitutes another value, whereas Zabra also warns.
    */
   #parsed<T>(name: string, found: OriginatedValue, parse: (text: string) => T | undefined, otherwise: T): T {
     const value = parse(found.value);
@@ -155,7 +166,10 @@ export class Settings {
   }
 }
 
-/** Returns the default in the table of keys. A word there, such as `cores`, needs a `fallback`. */
+/**
+ * Returns the numeric default from the settings table. If the default is symbolic, such as `cores`, the
+ * caller must pass a `fallback` instead.
+ */
 function defaultNumber(name: string): number {
   const value = Number(knownKey(name).defaultText);
   if (Number.isNaN(value)) throw new Error(`bug: the default of ${name} is no number`);
@@ -164,13 +178,16 @@ function defaultNumber(name: string): number {
 
 type NumberParser = (text: string) => number | undefined;
 
-/** Describes a key with its place, as in `zoo.cfg line 3: tickTime=abc`. Hides secrets. */
+/** Formats a setting with its source, for example `zoo.cfg line 3: tickTime=abc`. Secrets are redacted. */
 export function describe(name: string, found: OriginatedValue | undefined): string {
   if (found === undefined) return name;
   return `${found.origin}: ${name}=${knownKey(name).secret ? "…" : found.value}`;
 }
 
-/** Returns the line that somebody probably meant, as the end of a message. Empty if that cannot be told. */
+/**
+ * Returns a message suffix that suggests the line the user probably intended, or an empty string if it cannot
+ * be inferred.
+ */
 export function remedyFor(name: string, text: string): string {
   if (name === "zabra.console") return `; to let it only read, write ${name}=read`;
   const meant = /^(int|long)$/.test(knownKey(name).value) ? meantNumber(name, text) : null;
@@ -184,12 +201,15 @@ function expectation(spec: KeySpec, text: string, decoded: boolean): string {
 const INT_MIN = -(2 ** 31);
 const INT_MAX = 2 ** 31 - 1;
 
-/** Parses like `Integer.parseInt`: 32 bits, decimal, optional sign. Undefined where Java throws. */
+/**
+ * Parses like `Integer.parseInt`: a 32-bit decimal integer with an optional sign. Returns undefined if Java
+ * would throw.
+ */
 export function parseJavaInt(text: string): number | undefined {
   return /^[+-]?[0-9]+$/.test(text) ? within(Number(text), INT_MIN, INT_MAX) : undefined;
 }
 
-/** Parses like `Long.parseLong`, within the exact range of a double (2^53). Undefined beyond it. */
+/** Parses like `Long.parseLong`, but returns undefined outside the safe integer range (2^53). */
 export function parseJavaLong(text: string): number | undefined {
   if (!/^[+-]?[0-9]+$/.test(text)) return undefined;
   return within(Number(text), Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
@@ -200,18 +220,21 @@ export function decodeJavaInt(text: string): number | undefined {
   return within(decode(text), INT_MIN, INT_MAX);
 }
 
-/** Parses like `Long.decode`, within the exact range of a double. */
+/** Parses like `Long.decode`, but only within the safe integer range. */
 export function decodeJavaLong(text: string): number | undefined {
   return within(decode(text), Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
 }
 
-/** Parses like `Double.parseDouble`, except for its rare forms (hexadecimal, suffix d or f). */
+/**
+ * Parses like `Double.parseDouble`, except for its rarely used formats (hexadecimal, and the d and f
+ * suffixes).
+ */
 export function parseJavaDouble(text: string): number | undefined {
   const trimmed = text.trim();
   return /^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([eE][+-]?[0-9]+)?$/.test(trimmed) ? Number(trimmed) : undefined;
 }
 
-/** Parses true or false in any case. Undefined for anything else. */
+/** Parses true or false, ignoring case. Returns undefined for anything else. */
 export function parseStrictBoolean(text: string): boolean | undefined {
   const lower = text.toLowerCase();
   if (lower === "true") return true;
@@ -219,8 +242,9 @@ export function parseStrictBoolean(text: string): boolean | undefined {
 }
 
 /**
- * Describes the expected form of a value, or returns null if the value is fine. A property is `decoded`: Java
- * reads it with `Integer.getInteger`, and other keys with `Integer.parseInt`.
+ * Returns a description of the expected format if the value is invalid, or null if it is valid. `decoded` is
+ * true for system properties, which Java reads with `Integer.getInteger`. Other settings are read with
+ * `Integer.parseInt`.
  */
 export function valueComplaint(kind: ValueKind, text: string, decoded: boolean): string | null {
   switch (kind) {

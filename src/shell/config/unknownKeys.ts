@@ -9,8 +9,8 @@ import type { ConfigInput } from "./startArguments.ts";
 import type { OriginatedValue, Settings } from "./typedValues.ts";
 
 /**
- * Reports names that nothing reads, such as a misspelt key or a key in the wrong place. Throws
- * {@link ZabraError} if such a name concerns security, and warns otherwise.
+ * Reports settings that are never read, for example because they are misspelled or set in the wrong place.
+ * Throws {@link ZabraError} if any of them is security-related, and warns otherwise.
  */
 export function checkUnknownNames(settings: Settings, input: ConfigInput): void {
   const unsafe: string[] = [];
@@ -30,7 +30,8 @@ export function checkUnknownNames(settings: Settings, input: ConfigInput): void 
     )
       report(property.replace(/^(zookeeper\.){1,2}/, ""), found, complaint);
   }
-  // DIFFERS: Apache ignores unknown settings, which leaves a server less protected than its operator thinks.
+  // DIFFERS: ZooKeeper ignores unknown settings, which leaves a server less protected than its operator
+  // thinks.
   if (unsafe.length > 0)
     throw new ZabraError(
       `a security setting would be ignored: ${unsafe.join("; ")}`,
@@ -38,15 +39,18 @@ export function checkUnknownNames(settings: Settings, input: ConfigInput): void 
     );
 }
 
-/** Names from widely copied guides that no ZooKeeper release reads, and the settings that they stand for. */
+/**
+ * Maps names that appear in widely copied guides, but that no ZooKeeper release reads, to the correct
+ * settings.
+ */
 const GUIDE_NAMES: ReadonlyMap<string, string> = new Map([
   ["quorum.auth.learner.loginContext", "quorum.auth.learner.saslLoginContext"],
   ["quorum.auth.server.loginContext", "quorum.auth.server.saslLoginContext"],
 ]);
 
 /**
- * Whether a setting without effect asks for protection that the server would not provide. Settings of Java
- * and of other products are not unknown: they have a warning of their own.
+ * Returns true if an ignored setting requests protection that the server would not provide. Settings that
+ * belong to Java or to other products are excluded because they get their own warning.
  */
 function isUnsafeToIgnore(settings: Settings, name: string, value: string): boolean {
   if (value === "" || !isSecuritySetting(name) || foreignAdvice(settings, name, value) !== undefined)
@@ -58,7 +62,7 @@ function isUnsafeToIgnore(settings: Settings, name: string, value: string): bool
   return actual !== (kind === "boolean" ? value.toLowerCase() : value);
 }
 
-/** Names of Apache's start scripts and logging configuration, and Zabra's own log level. */
+/** Names used by ZooKeeper's start scripts and logging configuration, and Zabra's own log level. */
 const LOGGING =
   /^(log\.(dir|file|level|threshold|maxfilesize|maxbackupindex)$|logger\.|root\.logger|console\.|tracelog\.|DigestAuthenticationProvider$)/;
 
@@ -96,7 +100,10 @@ function onlyInFile(name: string, property: string): string {
   return `${name} is read from zoo.cfg alone; the property ${property} has no effect`;
 }
 
-/** Most properties without the prefix `zookeeper.` are Java's own, so only a name like one of ours counts. */
+/**
+ * Reports a property that resembles a known setting. Other properties without the `zookeeper.` prefix are
+ * ignored because most belong to Java.
+ */
 function misspeltProperty(property: string): string | null {
   const name = misspeltName(property);
   const spec = name === undefined ? undefined : findKey(name);
@@ -112,14 +119,14 @@ function hintFor(name: string): string {
 
 const SASL_PROVIDER = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
 
-/** Values of ssl.clientAuth for Kafka's values of ssl.client.auth. */
+/** Maps Kafka's ssl.client.auth values to ssl.clientAuth values. */
 const CLIENT_AUTH = new Map([
   ["required", "need"],
   ["requested", "want"],
   ["none", "none"],
 ]);
 
-/** Keys that only a Kafka broker has. */
+/** Settings that apply only to a Kafka broker. */
 const BROKER_KEYS = new Set([
   "broker.id",
   "node.id",
@@ -129,11 +136,11 @@ const BROKER_KEYS = new Set([
   "zookeeper.connect",
 ]);
 
-/** Variables of Apache's start scripts. */
+/** Variables used by ZooKeeper's start scripts. */
 const SCRIPT_VARIABLE =
   /^((SERVER_|CLIENT_)?JVMFLAGS|ZK_\w+_HEAP|ZOO_HEAP_SIZE|ZOO_LOG\w+|ZOOPIDFILE|JAVA_HOME|JMX\w+)$/;
 
-/** A line such as `export JVMFLAGS="-Xmx1g"`, which a shell has to read. */
+/** Returns advice for a line that belongs in a shell script, such as `export JVMFLAGS="-Xmx1g"`. */
 function shellAdvice({ file }: Settings, name: string, value: string): string | undefined {
   const variable = name === "export" ? /^\w+/.exec(value)?.[0] : SCRIPT_VARIABLE.exec(name)?.[0];
   if (variable === undefined) return undefined;
@@ -142,8 +149,8 @@ function shellAdvice({ file }: Settings, name: string, value: string): string | 
 }
 
 /**
- * Returns the equivalent of a key that belongs to another product or to Kerberos. Undefined for an unknown
- * name, null if nothing has to be written instead.
+ * Returns advice for a setting that belongs to another product or to Kerberos, including its equivalent if
+ * there is one. Returns undefined if the name is not recognized, or null if no replacement is needed.
  */
 export function foreignAdvice(settings: Settings, name: string, value: string): string | null | undefined {
   const ofShell = shellAdvice(settings, name, value);
@@ -162,7 +169,10 @@ export function foreignAdvice(settings: Settings, name: string, value: string): 
   return property === undefined || findKey(property) === undefined ? undefined : `write ${property}=${value}`;
 }
 
-/** Many guides set this key to keep out clients without a login. No release of ZooKeeper reads it. */
+/**
+ * Returns advice for requireClientAuthScheme. Many guides recommend it for rejecting unauthenticated clients,
+ * but no ZooKeeper release reads it.
+ */
 function loginAdvice(settings: Settings, scheme: string): string | null {
   const isOn = (name: string): boolean => settings.find(name)?.value.toLowerCase() === "true";
   if (isOn("sessionRequireClientSASLAuth") || isOn("enforce.auth.enabled")) return null;

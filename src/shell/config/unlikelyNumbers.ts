@@ -1,12 +1,12 @@
 import { describe, type Settings } from "./typedValues.ts";
 
-/** A key whose unit people mistake for another one. */
+/** A setting whose unit is commonly mistaken. */
 interface Mistakable {
   readonly unit: string;
-  /** Values in this range make no sense in the unit of the key. */
+  /** Values in this range are implausible in the setting's actual unit. */
   readonly least: number;
   readonly most: number;
-  /** The unit that such a value probably has, and how many units of the key it is. */
+  /** The unit that was probably intended, and the factor that converts it to the setting's unit. */
   readonly meant: string;
   readonly factor: number;
 }
@@ -16,7 +16,7 @@ const milliseconds = { unit: "milliseconds", least: 1, meant: "seconds", factor:
 const MISTAKABLE: Readonly<Record<string, Mistakable>> = {
   tickTime: { ...milliseconds, most: 9 },
   maxSessionTimeout: { ...milliseconds, most: 300 },
-  // A month and longer.
+  // One month or longer.
   "autopurge.purgeInterval": {
     unit: "hours",
     least: 720,
@@ -25,13 +25,13 @@ const MISTAKABLE: Readonly<Record<string, Mistakable>> = {
     factor: 1 / 3600,
   },
   "jute.maxbuffer": { unit: "bytes", least: 1, most: 99, meant: "megabytes", factor: 1024 ** 2 },
-  // 4 GB and more for each new log.
+  // 4 GB or more for each new log file.
   preAllocSize: { unit: "kilobytes", least: 4 * 1024 ** 2, most: Infinity, meant: "bytes", factor: 1 / 1024 },
 };
 
 /**
- * Warns about numbers that are right in another unit only, such as `tickTime=2`, with which every session
- * would last some milliseconds. They count as they are written, as in Apache.
+ * Warns about values that are plausible only in a different unit, such as `tickTime=2`, which would limit
+ * session timeouts to a few milliseconds. As in ZooKeeper, the values are still used as written.
  */
 export function warnUnlikelyNumbers(settings: Settings): void {
   for (const [name, { unit, least, most, meant, factor }] of Object.entries(MISTAKABLE)) {

@@ -2,7 +2,7 @@ import { ZabraError } from "../../core/zabraError.ts";
 
 /** An element of an XML document. */
 export interface XmlElement {
-  /** In lower case. */
+  /** The element name, in lowercase. */
   readonly name: string;
   readonly attributes: ReadonlyMap<string, string>;
   readonly children: XmlElement[];
@@ -19,8 +19,8 @@ const TOKEN =
 const ATTRIBUTE = /([\w.:-]+)\s*=\s*(?:"([^"]*)"|'([^']*)')/g;
 
 /**
- * Parses the XML of a configuration file and returns its root element. Entities of a DTD are not supported.
- * Throws a ZabraError that names the line.
+ * Parses an XML configuration file and returns its root element. DTD entities are not supported. On a syntax
+ * error, throws a ZabraError that includes the line number.
  */
 export function parseXml(xml: string): XmlElement {
   const document: XmlElement = { name: "", attributes: new Map(), children: [], text: "" };

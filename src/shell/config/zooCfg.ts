@@ -9,22 +9,25 @@ import { plainLines } from "./correctedLines.ts";
 import type { PlainValue } from "./correctedPath.ts";
 import { plainValue, type Environment } from "./correctedValue.ts";
 
-/** Content of a zoo.cfg or a dynamic file. */
+/** The parsed contents of zoo.cfg or a dynamic configuration file. */
 export interface PropertiesFile {
   readonly text: string;
   readonly entries: readonly ConfigEntry[];
-  /** Warnings about lines and duplicate keys, each with its place. */
+  /** Warnings about corrected lines and duplicate keys, each with its location. */
   readonly warnings: readonly Words[];
-  /** Values by key as Apache reads them, one character for each byte. Empty if it refuses the file. */
+  /**
+   * The values as ZooKeeper would read them, with one character per byte. Empty if ZooKeeper would reject the
+   * file.
+   */
   readonly literal: ReadonlyMap<string, string>;
 }
 
-/** Keys whose value is decided by what the folders contain, see `misreadFolders.ts`. */
+/** Settings that are resolved based on the directories' contents; see `misreadFolders.ts`. */
 const folderKeys: ReadonlySet<string> = new Set(["dataDir", "dataLogDir"]);
 
 /**
- * Reads a file of lines key=value, whatever program saved it. Throws {@link ZabraError} with the file and
- * line, or with `title` if the file cannot be read.
+ * Reads a file of key=value lines, regardless of which editor saved it. Throws a {@link ZabraError} that
+ * includes the file and line, or `title` if the file cannot be read.
  */
 export function readPropertiesFile(file: string, env: Environment, title = file): PropertiesFile {
   let bytes: Uint8Array = new Uint8Array();
@@ -101,12 +104,15 @@ function configEntry(
   return { key, value, origin, remark };
 }
 
-/** Whether a server may run without this key, so that an invalid value should not stop the start. */
+/** Returns true if the server can run without this setting, so an invalid value should not abort startup. */
 function mayBeIdle({ name, keyClass }: KeySpec): boolean {
   return keyClass === "N" || keyClass === "W" || /^(ssl\.|oraclePath$)/.test(name);
 }
 
-/** Whether a path leads to a file only as written. Data folders are judged by their content instead. */
+/**
+ * Returns true if the path exists only when interpreted literally. Data directories are resolved by their
+ * contents instead.
+ */
 function isFileOf(literal: string, { value, problem }: PlainValue): boolean {
   if (literal === value || literal === "") return false;
   return existsSync(literal) && (problem !== null || !existsSync(value));

@@ -2,13 +2,13 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
-/** From here to `dist/console`: from the sources, and from the modules that the compiler has written. */
+/** Relative paths to `dist/console` from the source tree and from the compiled modules. */
 const places = ["../../../dist/console/", "../../../console/"];
 
 /**
- * The files of the console by name, each compressed with gzip and written in base64. The build puts them in
- * place of this module (scripts/joinModules.mjs), so that a built program needs no files beside it. Empty if
- * the console is not built.
+ * The console's static files, keyed by name, each gzipped and base64-encoded. The build replaces this module
+ * with the inlined files (scripts/joinModules.mjs) so that the built program is self-contained. Empty if the
+ * console has not been built.
  */
 export const builtPage: Readonly<Record<string, string>> = readPage();
 

@@ -13,7 +13,7 @@ interface PageFile {
   readonly etag: string;
 }
 
-/** The types of the files, by their names. */
+/** Content types by file name. */
 const types: Readonly<Record<string, string>> = {
   "index.html": "text/html; charset=utf-8",
   "console.js": "text/javascript; charset=utf-8",
@@ -21,19 +21,24 @@ const types: Readonly<Record<string, string>> = {
   "client.js": "text/javascript; charset=utf-8",
 };
 
-/** What any page may import for itself. Its WebSockets pass the check of their origin. */
+/**
+ * Returns true for files that pages from any origin may import. Their WebSocket connections are still subject
+ * to the origin check.
+ */
 const isForAnyPage = (name: string): boolean => name === "client.js";
 
-/** The names that `sendPageFile` takes. */
+/** The file names that `sendPageFile` accepts. */
 export const pageFileNames: readonly string[] = Object.keys(types);
 
 let loading: Promise<ReadonlyMap<string, PageFile>> | null = null;
 
 /**
- * Answers `/` with the console, and the paths of its files. They are loaded with the first request.
+ * Registers the routes for the console page at `/` and its static files. The files are loaded on the first
+ * request.
  *
- * @param consoles URLs of the members' consoles, to which the page may open WebSockets.
- * @param isReadOnly Whether the page's changes are refused, so that it offers none.
+ * @param consoles URLs of the members' consoles, which the page may open WebSockets to.
+ * @param isReadOnly Whether the server rejects writes from the console, in which case the page does not offer
+ *   any.
  */
 export function addPageRoutes(
   routes: HttpRoutes,
@@ -55,9 +60,9 @@ export function addPageRoutes(
 }
 
 /**
- * Sends a file of the console.
+ * Sends one of the console's static files.
  *
- * @param others URLs of other ports, to which the page may open WebSockets.
+ * @param others URLs of other ports that the page may open WebSockets to.
  */
 export async function sendPageFile(
   exchange: Exchange,
@@ -80,7 +85,7 @@ export async function sendPageFile(
   else send(exchange, name, file, policy);
 }
 
-/** Sends JSON that the console may read, and no page of another origin. */
+/** Sends a JSON response that the console can read but cross-origin pages cannot. */
 export function sendPageJson(response: ServerResponse, value: object): void {
   response.setHeader("Content-Type", "application/json");
   response.setHeader("Cache-Control", "no-store");
@@ -114,7 +119,7 @@ function send(
   const tag = `"${etag}${isGzip ? "" : "-plain"}"`;
   response.setHeader("ETag", tag);
   response.setHeader("Vary", "Accept-Encoding");
-  // The browser asks each time, since another version of the server may be there.
+  // Make the browser revalidate on every load because the server version may have changed.
   response.setHeader("Cache-Control", "no-cache");
   response.setHeader("Content-Security-Policy", policy);
   response.setHeader("X-Content-Type-Options", "nosniff");

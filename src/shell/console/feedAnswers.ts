@@ -20,12 +20,17 @@ import { learnerOf } from "./txnWatch.ts";
 
 const rowsMax = 200;
 const ephemeralsMax = 100;
-/** More sessions are listed as they began, since sorting them would hold up the clients. */
+/**
+ * Above this count, sessions are listed in creation order because sorting them would stall client requests.
+ */
 const sortedMax = 10_000;
-/** Sessions of a search that are kept for the next questions. A page shows no more. */
+/**
+ * Maximum number of search results cached for subsequent queries. The console does not display more than
+ * this.
+ */
 const keptMax = 10_000;
 
-/** What a search in all sessions has found. */
+/** The result of a search across all sessions. */
 export interface FoundSessions {
   readonly core: ZooKeeperServer;
   readonly filter: string;
@@ -35,23 +40,26 @@ export interface FoundSessions {
   readonly total: number;
 }
 
-/** What answers need to know of a server and of the page that asks. */
+/** The server state and the requesting page's context needed to respond to a query. */
 export interface AnswerSource {
   readonly core: ZooKeeperServer;
   readonly book: SessionBook;
-  /** The page's last search in the sessions. */
+  /** The page's most recent session search. */
   readonly search: { last: FoundSessions | null };
-  /** The page's own session. */
+  /** The ID of the page's own session. */
   readonly ownId: bigint;
-  /** Whether the page may know of other sessions. */
+  /** Whether the page is allowed to see other sessions. */
   readonly seesSessions: boolean;
-  /** Whether the page can find a znode and read it. False for one that is not there. */
+  /** Returns true if the page can discover and read the znode. Returns false if the znode does not exist. */
   mayRead(path: string): boolean;
-  /** Whether the page may know a path, given who was allowed to when something happened there. */
+  /**
+   * Returns true if the page may see a path, based on the ACLs in effect when the event on that path
+   * occurred.
+   */
   knew(path: string, then: PathAcls | null): boolean;
 }
 
-/** Answers a question whose form is checked, and that only a server with a role can answer. */
+/** Responds to an already validated query that requires the server to have a role. */
 export function answerTo(question: AskSessions | AskSession | AskWatchers, source: AnswerSource): Answer {
   const { ask: answer } = question;
   switch (question.what) {
@@ -83,7 +91,7 @@ function listSessions(
   const { last } = search;
   const isSame = last?.core === core && last.filter === filter && last.isHere === isHere;
   const found = isSame && from > 0 && end <= keptMax ? last : findSessions(filter, isHere, core);
-  // The page reads on from here. Only its first question looks at all sessions.
+  // Cache the result for pagination, so that only the page's first query scans all sessions.
   search.last = { ...found, ids: found.ids.slice(0, keptMax) };
   const sessions = found.ids.slice(from, end).filter((id) => isOpen(id, core));
   return { matching: found.matching, total: found.total, sessions: sessions.map((id) => rowOf(id, source)) };
@@ -163,11 +171,11 @@ function oneSession(
   const row = rowOf(id, source);
   const { connectedAt } = row;
   const { moments = [], address = null } = page ?? {};
-  // What happened before the console looked is known in part.
+  // Events from before the console started recording are only partially known.
   const isBegun = moments.some(({ moment: { event } }) => event === "created" || event === "connected");
   const begin: SessionMoment[] =
     isBegun || connectedAt === undefined ? [] : [{ at: connectedAt, event: "connected" }];
-  // Somebody may have waited for a znode before there was an ACL that keeps its name.
+  // A session may have watched a path before an ACL was set that hides its name.
   const kept = new Set(
     moments.flatMap(({ moment: { path }, acls }) => (path === undefined || knew(path, acls) ? [] : [path])),
   );
@@ -216,7 +224,7 @@ function kindsOf(
   return kinds.filter(([mode]) => (modes & mode) !== 0).map(([, waitsFor]) => [connection, waitsFor]);
 }
 
-/** Returns the configuration in effect, without its secrets. */
+/** Returns the effective configuration with secrets redacted. */
 export function settingsOf({ source }: ServerConfig): ConfigurationAnswer["settings"] {
   return Array.from(source.effective, ([key, { value, origin }]) => ({
     key,

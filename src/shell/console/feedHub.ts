@@ -16,15 +16,15 @@ import type { Socket } from "node:net";
 import type { AuthId } from "../../core/auth/authId.ts";
 
 const tickMs = 250;
-/** How long the timelines of sessions outlast the last page, which may only be loaded again. */
+/** How long session timelines are retained after the last page closes, in case the page is only reloading. */
 const forgetMs = 60_000;
 const ticksPerSecond = 1000 / tickMs;
 
-/** What all open consoles see. It listens to the server while there is one. */
+/** Publishes the event feed to all open consoles. Subscribes to server events while a console is open. */
 export class FeedHub {
   readonly #source: OperationsSource;
   readonly #gate: Gate;
-  /** Those that have named their session. */
+  /** Pages that have identified their session. */
   readonly #pages = new Set<FeedPage>();
   readonly #recorder: FeedRecorder;
   readonly #past: PastTxns;
@@ -42,7 +42,7 @@ export class FeedHub {
     this.#book = new SessionBook(() => source.machines.core);
   }
 
-  /** Takes a new page. It is told nothing until it has named its session. */
+  /** Registers a new page. The page receives no events until it has identified its session. */
   add(web: WebSocket, asking: AskingSocket): void {
     const page: FeedPage = new FeedPage(web, {
       source: this.#source,
@@ -54,7 +54,7 @@ export class FeedHub {
       joined: () => {
         this.#begin();
         this.#pages.add(page);
-        // What is there already: the present state, and the elections.
+        // Send the initial state: the current status and the election history.
         const earlier = this.#recorder.hour.ballots;
         page.tell([this.#picture(), ...earlier.map((event) => ({ ...event, isPast: true as const }))], []);
       },
@@ -65,7 +65,10 @@ export class FeedHub {
     });
   }
 
-  /** Nobody on another machine reaches such a server, and no proxy has passed the request on. */
+  /**
+   * Returns true if authentication can be skipped: the server listens only on loopback addresses, and the
+   * request did not come through a proxy.
+   */
   #isFree({ request }: AskingSocket): boolean {
     const { admin, network, auth } = this.#source.config;
     const hosts = [admin?.address, network.clientAddress, network.secureClientAddress].flatMap(
@@ -75,7 +78,7 @@ export class FeedHub {
     return isAlone && callerOf(request, auth.useXForwardedFor).isLocal;
   }
 
-  /** Judges a login as that of a command that needs one. */
+  /** Verifies credentials the same way as for an admin command that requires authentication. */
   async #judge(login: string, { request, identities }: AskingSocket): Promise<string | null> {
     const refusal = await this.#gate.judgeLogin(login, request, identities);
     return refusal?.error ?? null;
@@ -113,7 +116,8 @@ export class FeedHub {
       if (machines.core !== null) this.#book.look(machines.core);
       for (const page of this.#pages) page.secondBegins();
     }
-    // A page that hears nothing for some seconds knows that it shows the past.
+    // Send the status every second, so that a page can treat a few seconds without events as a sign of stale
+    // data.
     if (isSecond || events.some(({ kind }) => kind === "role")) events.push(this.#picture());
     for (const page of this.#pages) page.tell(events, txns);
   }
@@ -129,12 +133,12 @@ export class FeedHub {
   }
 }
 
-/** A connection that asks to become a WebSocket. */
+/** A connection that has requested a WebSocket upgrade. */
 export interface AskingSocket {
   readonly request: IncomingMessage;
   readonly socket: Socket;
-  /** What has come after the request. */
+  /** Bytes received after the upgrade request. */
   readonly head: Buffer;
-  /** Ids from the client's certificate. */
+  /** Identities from the client certificate. */
   readonly identities: readonly AuthId[];
 }

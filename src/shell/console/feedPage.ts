@@ -27,47 +27,53 @@ import { aclsTo, nearestAbove, type PathAcls } from "./pathAcls.ts";
 import type { SessionBook } from "./sessionBook.ts";
 import type { TxnPart, WatchedTxn } from "./txnWatch.ts";
 
-/** While more than this waits for a page, it gets no events. */
+/** Events for a page are dropped while its send buffer exceeds this size. */
 const unreadBytesMax = 512 * 1024;
-/** How long a page may take to name its session. */
+/** Time limit for a page to identify its session. */
 const nameMsMax = 10_000;
-/** Questions that a page may ask in one second. */
+/** Maximum number of queries per page per second. */
 const questionsMax = 20;
-/** Questions for transactions that may be open, and transactions that get their paths in one turn. */
+/**
+ * Maximum number of concurrent transaction queries, and the number of transactions whose paths are checked
+ * per event-loop iteration.
+ */
 const readingsMax = 4;
 const txnsPerTurn = 10;
-/** Only somebody whom no ACL stops can read a znode with this one. */
+/** An ACL that grants nothing, so only clients that bypass ACL checks can read the znode. */
 const closedAcls: PathAcls = [[{ perms: 0, id: { scheme: "world", id: "anyone" } }]];
-/** Close codes of RFC 6455. */
+/** WebSocket close codes (RFC 6455). */
 const refused = 1008;
 const failed = 1011;
 const tryLater = 1013;
 
 type ShownTxn = Omit<WatchedTxn, "startMs" | "isCommitted" | "isTold">;
 
-/** Who looks, and how the AdminServer judges a login. */
+/** The dependencies of a page, including the AdminServer's credential check. */
 export interface FeedHost {
   readonly source: OperationsSource;
   readonly book: SessionBook;
   readonly recorder: FeedRecorder;
   readonly past: PastTxns;
-  /** Whether no login is needed. */
+  /** Whether the page is exempt from authentication. */
   readonly isFree: boolean;
-  /** Resolves with the reason why a login does not hold, or null. */
+  /** Resolves to the reason the credentials were rejected, or null if they are valid. */
   judge(login: string): Promise<string | null>;
-  /** The page has named its session. */
+  /** Called once the page has identified its session. */
   joined(page: FeedPage): void;
 }
 
-/** One console, from its handshake to its end. */
+/** The feed connection of one console, from handshake to close. */
 export class FeedPage {
   readonly #web: WebSocket;
   readonly #host: FeedHost;
-  /** Whether the page has said who it is. */
+  /** Whether the page has identified itself. */
   #isKnown = false;
-  /** 0 for a page without one. */
+  /** 0 if the page has no session. */
   #sessionId = 0n;
-  /** Identities of the session. They outlast an election, during which nobody has connections. */
+  /**
+   * The session's identities. Cached so that they survive an election, during which there are no client
+   * connections.
+   */
   #ids: readonly AuthId[] = [];
   #login: AccessEvent["login"];
   #missed = 0;
@@ -91,7 +97,7 @@ export class FeedPage {
         web.close(failed, "internal server error");
       });
     });
-    // The socket closes by itself.
+    // The socket closes automatically after an error.
     web.on("error", () => undefined);
     const timer = setTimeout(() => {
       if (!this.#isKnown) web.close(refused, "name the session first");
@@ -105,7 +111,7 @@ export class FeedPage {
       return this.#join(message, "session" in message ? this.#named(message) : 0n);
     }
     if (!this.#isKnown) return this.#web.close(refused, "name the session first");
-    // Answers cannot be left out, as events are.
+    // Unlike events, responses cannot be dropped.
     if (this.#web.bufferedAmount > unreadBytesMax)
       return this.#web.close(tryLater, "the page is not reading messages");
     if ("login" in message) return this.#logIn(message.login);
@@ -114,7 +120,10 @@ export class FeedPage {
     this.#send(message.what === "transactions" ? await this.#earlier(message) : this.#answer(message));
   }
 
-  /** Returns the id of a session that is open here, or may be: without a role, a server does not know. */
+  /**
+   * Returns the session ID if the password matches and the session is open on this server, otherwise null. A
+   * server without a role cannot tell which sessions are open, so it checks only the password.
+   */
   #named({ session, password }: FeedLogin): bigint | null {
     const { core } = this.#host.source.machines;
     const id = parseHex(session);
@@ -128,7 +137,7 @@ export class FeedPage {
     this.#sessionId = sessionId;
     if (login === undefined || this.#login === "free") this.#sendAccess();
     else await this.#logIn(login);
-    // A login may have to wait, and the page may leave meanwhile.
+    // The page may have disconnected while authentication was pending.
     if (this.#web.readyState === this.#web.OPEN) this.#host.joined(this);
   }
 
@@ -200,8 +209,9 @@ export class FeedPage {
   }
 
   /**
-   * Whether the page's session can find a path and read its znode. It must have been able to do so when
-   * something happened there, and it must be now: what was open then may keep a secret since.
+   * Checks whether the page's session can discover a path and read its znode. The session must have had
+   * access when the event occurred and must still have it, because a znode that was public then may hold a
+   * secret now.
    */
   #mayKnow(path: string, then: PathAcls | null): boolean {
     const { znodes } = this.#host.recorder;
@@ -212,7 +222,10 @@ export class FeedPage {
     return allows(then) && allows(aclsTo(tree, path) ?? then);
   }
 
-  /** The session may have logged in since the last time. Returns false if it has ended. */
+  /**
+   * Refreshes the identities, because the session may have authenticated since the last call. Returns false
+   * if the session has ended.
+   */
   #renewIds(): boolean {
     const { core } = this.#host.source.machines;
     if (core === null || this.#sessionId === 0n) return true;
@@ -222,13 +235,13 @@ export class FeedPage {
     return session !== undefined || core.timeouts.has(this.#sessionId);
   }
 
-  /** Begins another second. */
+  /** Resets the per-second query limits. */
   secondBegins(): void {
     this.#questions = 0;
     this.#hasGotFigures = false;
   }
 
-  /** Sends what has happened, without the paths that the page may not read. */
+  /** Sends new events, omitting paths that the page is not allowed to read. */
   tell(events: readonly FeedEvent[], txns: readonly WatchedTxn[]): void {
     if (!this.#renewIds()) return this.#web.close(refused, "the session has ended");
     const shown = this.#login === "needed" ? [] : txns.map((txn) => this.#shown(txn));
@@ -257,12 +270,15 @@ export class FeedPage {
       session: formatHex(session),
       ...(via === null ? {} : { via }),
       bytes,
-      // The times of an observer are those of one packet on its way through it.
+      // An observer's timings only reflect a single packet passing through it, so omit them.
       steps: this.#host.source.machines.peer?.isParticipant === false ? [] : steps,
     };
   }
 
-  /** The log does not tell who could read a znode then. So the page learns what it can find now. */
+  /**
+   * The log does not record who could read a znode at the time, so the page sees only paths that it can
+   * discover now.
+   */
   #shownOfLog({ parts, ...txn }: LoggedTxn): TxnEvent {
     const { tree } = this.#host.recorder.znodes ?? {};
     const known = parts.map(({ type, path }) => {

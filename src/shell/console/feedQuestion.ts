@@ -1,10 +1,10 @@
 import { parseHex } from "../../../protocol/longs.ts";
 import type { Ask, PageMessage } from "../../core/stats/feedForm.ts";
 
-/** Longest text in a message. Paths of znodes may be long. */
+/** Maximum length of a string in a message. Znode paths can be long. */
 const textUnitsMax = 100_000;
 
-/** A message of a page, or null if it has another form. */
+/** Parses a message from a page. Returns null if the message is malformed. */
 export function readMessage(text: string): PageMessage | null {
   let found: unknown;
   try {

@@ -14,10 +14,10 @@ import { ReadTimes } from "./readTimes.ts";
 import { stateName } from "./searchPicture.ts";
 import { TxnWatch, type WatchedTxn } from "./txnWatch.ts";
 
-/** Least time between two figures of a server without requests. */
+/** Minimum interval between metrics samples on an idle server. */
 const restMs = 10_000;
 
-/** What open consoles have not been told yet. */
+/** Events not yet sent to the open consoles. */
 interface News {
   readonly events: FeedEvent[];
   readonly txns: WatchedTxn[];
@@ -25,7 +25,7 @@ interface News {
 
 const recorders = new WeakMap<OperationsSource["taps"], FeedRecorder>();
 
-/** Returns the recorder of a server. The first call starts it, and it ends with the server. */
+/** Returns the server's recorder. The first call starts the recorder, and it stops when the server closes. */
 export function recorderOf(source: OperationsSource): FeedRecorder {
   const recorder = recorders.get(source.taps) ?? new FeedRecorder(source);
   recorders.set(source.taps, recorder);
@@ -33,31 +33,38 @@ export function recorderOf(source: OperationsSource): FeedRecorder {
 }
 
 /**
- * Measures a server whose console is on, whether a page is open or not. It has a timer only while there are
- * requests or pages. Otherwise it rests, and looks at the end of turns that the server has anyway.
+ * Records metrics for a server with the console enabled, whether or not a page is open. The timer runs only
+ * while there are requests or open pages. Otherwise the recorder is idle and piggybacks on the end of
+ * event-loop iterations that the server runs anyway.
  */
 export class FeedRecorder implements TurnTap {
   readonly hour = new LastHour();
-  /** Since when it knows what has happened, in ms since 1970. A member may have voted before it began. */
+  /**
+   * Start of the recorded history, in ms since the Unix epoch. A member may have voted before the recorder
+   * started.
+   */
   readonly since: number;
   readonly #source: OperationsSource;
   readonly #ownId: number;
   readonly #txns: TxnWatch;
-  /** How long requests have taken in this second. */
+  /** Request latencies in the current second. */
   readonly #latencies = new TimeSample();
-  /** The role that is measured. All three are null without one. */
+  /** The server in the role being measured. All three fields are null while there is no role. */
   #core: ZooKeeperServer | null = null;
   #figures: Figures | null = null;
   #reads: ReadTimes | null = null;
-  /** Of the last role. The reference is weak, because the leader may send another tree. */
+  /**
+   * The tree and access control of the most recent role. The reference is weak because the leader may send a
+   * new tree.
+   */
   #served: { readonly tree: WeakRef<Tree>; readonly access: AccessControl } | null = null;
-  /** Null while it rests. */
+  /** Null while the recorder is idle. */
   #timer: NodeJS.Timeout | null = null;
   #restsUntilMs = 0;
   #seenEntries = 0;
   /** Null while no page is open. */
   #news: News | null = null;
-  /** Transactions that were committed before the first page came. */
+  /** Transactions committed before the first page connected. */
   #old: readonly WatchedTxn[] = [];
 
   constructor(source: OperationsSource) {
@@ -76,7 +83,10 @@ export class FeedRecorder implements TurnTap {
     void life.closed.then(() => this.#rest());
   }
 
-  /** What decides who may know a path. Without a leader it is what the server has served last. */
+  /**
+   * The tree and access control that determine who may see a path. Without a leader, this is the state that
+   * the server last served.
+   */
   get znodes(): { readonly tree: Tree; readonly access: AccessControl } | null {
     const { core } = this.#source.machines;
     if (core !== null) return { tree: core.tree, access: core.options.access };
@@ -105,7 +115,7 @@ export class FeedRecorder implements TurnTap {
     return this.#txns.isBusy || this.#reads?.isBusy === true || this.#news !== null;
   }
 
-  /** Notes votes, and that a role has begun or ended. */
+  /** Records new votes and role changes. */
   #notice(): void {
     const { machines, memberLog } = this.#source;
     if (machines.core !== this.#core) this.#changeRole(machines.core);
@@ -127,7 +137,7 @@ export class FeedRecorder implements TurnTap {
   #noteBallots(): void {
     const { memberLog } = this.#source;
     for (const entry of memberLog.since(this.#seenEntries)) {
-      // An observer has no vote, and says so.
+      // Observers do not vote; their notifications carry `noVote`.
       if (entry.kind === "vote" && entry.leader === noVote) continue;
       const ballot = ballotOf(entry, this.#ownId);
       this.hour.addBallot(ballot);
@@ -173,7 +183,7 @@ export class FeedRecorder implements TurnTap {
     if (this.#txns.done.length === 0) this.#old = [];
   }
 
-  /** A page is open. From now on, somebody has to call `takeNews`. */
+  /** Starts buffering events when a page opens. The caller must then drain the buffer with `takeNews`. */
   beginNews(): void {
     this.#notice();
     this.#old = [...this.#txns.done];
@@ -181,7 +191,7 @@ export class FeedRecorder implements TurnTap {
     this.#wake();
   }
 
-  /** Returns what has happened since the last call. */
+  /** Returns the events since the last call. */
   takeNews(): News {
     this.#notice();
     this.#takeTxns();
@@ -190,7 +200,7 @@ export class FeedRecorder implements TurnTap {
     return news;
   }
 
-  /** No page is open any more. */
+  /** Stops buffering events when the last page closes. */
   endNews(): void {
     this.#news = null;
   }

@@ -9,20 +9,20 @@ const writeCounters = new Set(
 );
 const pingCounter = "op_count_ping";
 
-/** What was counted at one moment. */
+/** Counter values at a point in time. */
 interface Counts {
   readonly atMs: number;
   readonly reads: number;
   readonly writes: number;
 }
 
-/** How long requests and the log have taken. */
+/** Request latency and fsync duration. */
 type Times = Pick<FiguresEvent, "latencyMs" | "fsyncMs">;
 
-/** Up to this time, figures count as those of one second. */
+/** An interval up to this long is reported as a one-second sample. */
 const secondMsMax = 1500;
 
-/** Turns the counters of a server in one role into figures for each second. */
+/** Converts a server's counters into per-second metrics for the duration of one role. */
 export class Figures {
   readonly #core: ZooKeeperServer;
   #before: Counts;
@@ -35,16 +35,20 @@ export class Figures {
   }
 
   /**
-   * Returns the figures since the last call.
+   * Returns the metrics since the last call.
    *
-   * @param hasEnded Whether the role has ended. It has closed its connections then, which it had until now.
+   * @param hasEnded Whether the role has ended. If so, its connections are already closed, so the previous
+   *   gauge values are reported.
    */
   next(times: Times, hasEnded: boolean): FiguresEvent {
     if (!hasEnded) this.#held = heldBy(this.#core);
     return this.#until(countsOf(this.#core), times);
   }
 
-  /** Returns the figures of a time without requests that ends now. What was counted belongs to the next. */
+  /**
+   * Returns the metrics for an idle period that ends now. Any requests already counted belong to the next
+   * sample.
+   */
   quiet(): FiguresEvent {
     return this.#until({ ...this.#before, atMs: steadyMs() }, { latencyMs: null, fsyncMs: null });
   }
@@ -52,7 +56,7 @@ export class Figures {
   #until(now: Counts, times: Times): FiguresEvent {
     const before = this.#before;
     this.#before = now;
-    // A part of a second would make a high rate of few requests.
+    // Dividing by a fraction of a second would turn a few requests into a high rate.
     const forMs = Math.max(1000, Math.round(now.atMs - before.atMs));
     // The counters may have been reset.
     const rate = (count: (of: Counts) => number): number =>
@@ -93,16 +97,19 @@ function countsOf({ metrics }: ZooKeeperServer): Counts {
   return { atMs: steadyMs(), reads, writes };
 }
 
-/** Times that are kept. Of more, each has the same chance to stay. */
+/**
+ * Maximum number of durations retained. Beyond that, each has an equal chance of being retained (reservoir
+ * sampling).
+ */
 const keptMax = 1000;
 
 interface Time {
   readonly ms: number;
-  /** Number of requests that it stands for. */
+  /** Number of requests that this entry represents. */
   readonly count: number;
 }
 
-/** The times of one second. */
+/** A sample of the durations measured in one second. */
 export class TimeSample {
   #times: Time[] = [];
   #seen = 0;
@@ -115,12 +122,12 @@ export class TimeSample {
     if (place < keptMax) this.#times[place] = { ms, count };
   }
 
-  /** Takes a time that counts for the slowest alone, because it was not chosen by chance. */
+  /** Records a duration that counts only toward the maximum, because it was not sampled at random. */
   reach(ms: number): void {
     if (ms > this.#maxMs) this.#maxMs = ms;
   }
 
-  /** Returns the quantiles, and starts again without values. Null if there was nothing to measure. */
+  /** Returns the quantiles and resets the sample. Returns null if nothing was measured. */
   take(): Quantiles | null {
     const sorted = this.#times.toSorted((a, b) => a.ms - b.ms);
     const max = this.#maxMs;
@@ -136,7 +143,7 @@ export class TimeSample {
   }
 }
 
-/** More digits than those of a microsecond say nothing. */
+/** Rounds to microseconds; further digits are not meaningful. */
 function shown(ms: number): number {
   return Math.round(ms * 1000) / 1000;
 }

@@ -4,25 +4,28 @@ import { joinFigures, spanOf } from "../../core/stats/joinFigures.ts";
 import type { WatchedTxn } from "./txnWatch.ts";
 
 const hourMs = 3_600_000;
-/** Figures that are kept as they came: ten minutes of a server at work. Older ones are joined. */
+/** Number of samples retained at full resolution: ten minutes on a busy server. Older samples are merged. */
 const secondsMax = 600;
 const coarseMs = 10_000;
 const coarseMax = hourMs / coarseMs;
-/** Votes and roles. An election of three members has about ten. */
+/** Maximum number of vote and role events. An election among three members produces about ten. */
 const ballotsMax = 1000;
-/** Memory for the newest transactions, and as much again for a sample of older ones. */
+/**
+ * Memory budget for the newest transactions. The sample of older transactions has a separate budget of the
+ * same size.
+ */
 const txnBytesMax = 1.5 * 1024 * 1024;
-/** Least time between two transactions of that sample. */
+/** Minimum interval between transactions in that sample. */
 const sampleMs = 5000;
-/** A transaction that would take more memory is kept without its paths. */
+/** A transaction that exceeds this size in memory is stored without its paths. */
 const oneTxnBytesMax = 64 * 1024;
 
-/** Figures, and their end on the steady clock. */
+/** A metrics sample and its end time on the monotonic clock. */
 type Timed = FiguresEvent & { readonly endMs: number };
 
 /**
- * What a server remembers for consoles that are opened later. It takes at most 4 MB: the bounds above, and
- * less than 1 MB for figures, votes and roles.
+ * The history that a server retains for consoles opened later. Uses at most 4 MB: the budgets above, plus
+ * less than 1 MB for metrics, votes and roles.
  */
 export class LastHour {
   readonly #seconds: Timed[] = [];
@@ -32,19 +35,19 @@ export class LastHour {
   readonly #sample = new TxnShelf();
   #sampledMs = -Infinity;
 
-  /** @param endMs The present time of the steady clock. */
+  /** @param endMs Current time on the monotonic clock. */
   addFigures(figures: FiguresEvent, endMs: number): void {
     this.#seconds.push({ ...figures, endMs });
     const oldest = this.#seconds.length > secondsMax ? this.#seconds.shift() : undefined;
     if (oldest === undefined) return;
     const last = this.#coarse.at(-1);
-    // Nothing is joined across a time without figures, which is one without a role.
+    // Never merge across a gap in the samples, which marks a period without a role.
     const follows = last !== undefined && oldest.endMs - last.endMs < spanOf(oldest) + 500;
     if (follows && spanOf(last) < coarseMs) this.#coarse[this.#coarse.length - 1] = joinFigures(last, oldest);
     else if (this.#coarse.push(oldest) > coarseMax) this.#coarse.shift();
   }
 
-  /** Returns the figures of the hour before a time of the steady clock. */
+  /** Returns the metrics for the hour before the given monotonic time. */
   figures(nowMs: number): FiguresAnswer["figures"] {
     return [...this.#coarse, ...this.#seconds]
       .filter(({ endMs }) => nowMs - endMs < hourMs)
@@ -55,12 +58,15 @@ export class LastHour {
     if (this.#ballots.push(ballot) > ballotsMax) this.#ballots.shift();
   }
 
-  /** The last votes and roles, oldest first. They are rare, so they stay beyond the hour. */
+  /**
+   * The most recent votes and role changes, oldest first. They are rare, so they are retained for longer than
+   * an hour.
+   */
   get ballots(): readonly (VoteEvent | RoleEvent)[] {
     return this.#ballots;
   }
 
-  /** Keeps a transaction. One that comes again, because it is committed now, keeps its place. */
+  /** Stores a transaction. A transaction that is added again after its commit keeps its position. */
   addTxn(txn: WatchedTxn): void {
     for (const old of this.#newest.put(txn)) {
       if (old.startMs - this.#sampledMs < sampleMs) continue;
@@ -74,16 +80,16 @@ export class LastHour {
   }
 }
 
-/** Transactions within `txnBytesMax`. */
+/** A transaction buffer limited to `txnBytesMax`. */
 class TxnShelf {
   readonly #byZxid = new Map<bigint, { readonly txn: WatchedTxn; readonly bytes: number }>();
   #bytes = 0;
 
-  /** Returns the oldest ones, which have made room. */
+  /** Adds a transaction and returns the oldest ones that were evicted to make space. */
   put(given: WatchedTxn): WatchedTxn[] {
     const isLarge = bytesOf(given) > oneTxnBytesMax;
     const parts = isLarge ? given.parts.map(({ type }) => ({ type, path: null, acls: null })) : given.parts;
-    // The copy does not grow when the transaction is committed.
+    // Store a copy, which does not grow when the transaction is committed.
     const txn = { ...given, parts, steps: given.steps.slice() };
     const bytes = bytesOf(txn);
     this.#bytes += bytes - (this.#byZxid.get(txn.zxid)?.bytes ?? 0);
@@ -103,7 +109,10 @@ class TxnShelf {
   }
 }
 
-/** Returns the most memory that a transaction can hold. Its ACLs count, since their znodes may go. */
+/**
+ * Returns an upper bound on the memory that a transaction retains. Its ACLs are included because their znodes
+ * may be deleted.
+ */
 function bytesOf({ steps, parts }: WatchedTxn): number {
   let bytes = 500 + 80 * steps.length;
   for (const { path, acls } of parts) {

@@ -4,50 +4,50 @@ import { logZxid } from "../../core/storage/fileNames.ts";
 import { errorCode } from "../../core/thrown.ts";
 import { LogWalk, type RecordHead, type RecordPart } from "./logWalk.ts";
 
-/** Records between two marks in a file, at first. */
+/** Initial number of records between two marks (sparse index entries) in a file. */
 const markStep = 64;
-/** Marks in a file, and files whose marks are kept: 0.5 MB in all. */
+/** Maximum number of marks per file, and of files whose marks are cached: 0.5 MB in total. */
 const marksMax = 1024;
 const filesMax = 4;
 
-/** What the log tells of a transaction. */
+/** The information about a transaction that is available from the log. */
 export interface LoggedTxn extends Omit<RecordHead, "offset"> {
   readonly parts: readonly RecordPart[];
 }
 
-/** Which transactions are wanted: none above `until`, and none later than `at`. */
+/** The range of transactions to read: none with a zxid above `until`, and none later than `at`. */
 export interface LogPlace {
-  /** The first `count` after this zxid. Null for the last `count`. */
+  /** Selects the first `count` transactions after this zxid. Null selects the last `count`. */
   readonly after: bigint | null;
   readonly until: bigint;
-  /** In ms since 1970. */
+  /** In ms since the Unix epoch. */
   readonly at: number;
   readonly count: number;
 }
 
 type Mark = Pick<RecordHead, "offset" | "zxid" | "at">;
 
-/** Every `step`-th record of a file, as far as it was read. */
+/** A sparse index of every `step`-th record in the part of a file that has been read. */
 interface Marks {
   step: number;
   all: Mark[];
 }
 
 /**
- * Reads some transactions in a row from the logs of a running server. A log has no index. So the first look
- * into a file passes over the heads of its records and leaves marks, at which the next looks begin.
+ * Reads a range of consecutive transactions from the logs of a running server. Log files have no index, so
+ * the first read of a file scans the record headers and saves marks from which later reads can start.
  */
 export class LogPages {
   readonly #folder: string;
   readonly #marks = new Map<string, Marks>();
-  /** Bytes that were read from the files so far. */
+  /** Total bytes read from the files. */
   readBytes = 0;
 
   constructor(folder: string) {
     this.#folder = folder;
   }
 
-  /** Resolves with the transactions, oldest first. Rejects if a file cannot be read or is damaged. */
+  /** Resolves to the transactions, oldest first. Rejects if a file is unreadable or corrupt. */
   async read(place: LogPlace, isWanted: () => boolean): Promise<LoggedTxn[]> {
     const { after, until, count } = place;
     const files = (await readdir(this.#folder))
@@ -72,7 +72,7 @@ export class LogPages {
   }
 
   async #readFile(name: string, place: LogPlace, isWanted: () => boolean): Promise<LoggedTxn[]> {
-    // A purge may have removed it meanwhile.
+    // A purge may have removed the file since it was listed.
     const file = await open(join(this.#folder, name), "r").catch((error: unknown) => {
       if (errorCode(error) === "ENOENT") return null;
       throw error;
@@ -102,7 +102,7 @@ export class LogPages {
   }
 }
 
-/** Returns the wanted records of one file, and adds marks on the way. */
+/** Returns the headers of the requested records in one file, adding marks as it scans. */
 async function headsOf(
   walk: LogWalk,
   marks: Marks,

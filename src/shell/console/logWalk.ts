@@ -5,39 +5,42 @@ import { delay } from "../../node/realTime.ts";
 import { pathUnitsMax } from "./pathAcls.ts";
 import { partsMax, txnTypeOf } from "./txnWatch.ts";
 
-/** Bytes of one read, and of one among large records, whose data nobody wants. */
+/** The normal read size, and the smaller size used between large records, whose data is not needed. */
 const chunkBytes = 64 * 1024;
 const glanceBytes = 4096;
-/** The pause after each read leaves thread and disk to the clients. */
+/** Pause after each read, to leave the thread and the disk available for client requests. */
 const pauseMs = 1;
-/** Checksum and length of a record, and the header of its transaction. */
+/** Size of a record's checksum and length fields plus the transaction header. */
 const headBytes = recordHeadBytes + 32;
 const withoutPath: ReadonlySet<TxnType> = new Set(["createSession", "closeSession", "error"]);
 
-/** What stands at the begin of a record. */
+/** The header fields at the start of a record. */
 export interface RecordHead {
   readonly offset: number;
   /** Size of the transaction. */
   readonly bytes: number;
   readonly zxid: bigint;
-  /** In ms since 1970, by the leader's clock. */
+  /** In ms since the Unix epoch, according to the leader's clock. */
   readonly at: number;
   readonly session: bigint;
   readonly type: TxnType;
 }
 
-/** An operation. Its path is null if it has none, or one that is too long for a console. */
+/** An operation. `path` is null if the operation has no path or the path is too long for the console. */
 export interface RecordPart {
   readonly type: TxnType;
   readonly path: string | null;
 }
 
-/** Goes through a log that may be growing, from head to head. It skips large data, so it checks no sums. */
+/**
+ * Scans the record headers of a log that may still be growing. Large payloads are skipped, so checksums are
+ * not verified.
+ */
 export class LogWalk {
   readonly #file: FileHandle;
   readonly #name: string;
   readonly #room = Buffer.allocUnsafe(chunkBytes);
-  /** The part of the file that is in `#room`. */
+  /** The range of the file that is buffered in `#room`. */
   #start = 0;
   #end = 0;
   readBytes = 0;
@@ -48,8 +51,8 @@ export class LogWalk {
   }
 
   /**
-   * Calls `visit` for each whole record from an offset on, until it returns false. Rejects at a record whose
-   * length is wrong, unless it is the last thing in the file: that one is being written.
+   * Calls `visit` for each complete record, starting at an offset, until `visit` returns false. Rejects if a
+   * record has an invalid length, unless it is the last one in the file, which is still being written.
    */
   async each(from: number | undefined, visit: (head: RecordHead) => boolean): Promise<void> {
     let size = glanceBytes;
@@ -70,7 +73,7 @@ export class LogWalk {
     }
   }
 
-  /** Returns the operations of a record: of a multi the first ones. */
+  /** Returns the operations of a record. For a multi, returns only the first `partsMax`. */
   async partsOf({ offset, bytes, type }: RecordHead): Promise<RecordPart[]> {
     const body = offset + headBytes;
     if (type !== "multi") return [{ type, path: await this.#pathAt(body, type) }];
@@ -86,7 +89,7 @@ export class LogWalk {
 
   async #pathAt(offset: number, type: TxnType): Promise<string | null> {
     const length = withoutPath.has(type) ? 0 : await this.#intAt(offset);
-    // A unit of a text takes three bytes at most.
+    // A UTF-16 code unit takes at most three bytes in UTF-8.
     if (length <= 0 || length > 3 * pathUnitsMax) return null;
     const at = await this.#placeOf(offset + 4, length);
     const path = this.#room.toString("utf8", at, at + length);
@@ -97,7 +100,7 @@ export class LogWalk {
     return this.#room.readInt32BE(await this.#placeOf(offset, 4));
   }
 
-  /** Returns where some bytes of a whole record are in `#room`. */
+  /** Loads a byte range of a complete record if necessary, and returns its offset in `#room`. */
   async #placeOf(offset: number, length: number): Promise<number> {
     if (!this.#has(offset, length) && !(await this.#load(offset, length, glanceBytes)))
       throw this.#damage(offset);
@@ -121,7 +124,7 @@ export class LogWalk {
     return offset >= this.#start && offset + length <= this.#end;
   }
 
-  /** Reads `size` bytes. Resolves with whether the file has the `needed` ones. */
+  /** Reads up to `size` bytes. Resolves to true if at least `needed` bytes were read. */
   async #load(offset: number, needed: number, size: number): Promise<boolean> {
     if (this.readBytes > 0) await delay(pauseMs);
     const { bytesRead } = await this.#file.read(this.#room, 0, size, offset);

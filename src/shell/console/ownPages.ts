@@ -2,18 +2,21 @@ import { createHash, timingSafeEqual } from "node:crypto";
 import { STATUS_CODES } from "node:http";
 import type { Duplex } from "node:stream";
 
-/** Tells whether a Host header names the loopback. A page whose own name leads there has another one. */
+/**
+ * Checks whether a Host header is a loopback address. A page whose own domain resolves to loopback (DNS
+ * rebinding) sends a different Host header.
+ */
 export function isLoopbackHost(host: string | undefined): boolean {
   return /^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i.test(host ?? "");
 }
 
-/** Compares in a time that tells nothing about the secret. */
+/** Compares in constant time, so that timing reveals nothing about the secret. */
 export function isSecret(found: string, secret: string): boolean {
   const hash = (text: string): Buffer => createHash("sha256").update(text).digest();
   return timingSafeEqual(hash(found), hash(secret));
 }
 
-/** Answers the request for a WebSocket with a status and a line of text, and closes its connection. */
+/** Rejects a WebSocket upgrade with an HTTP status and a one-line message, and closes the connection. */
 export function refuseWebSocket(socket: Duplex, status: number, text: string): void {
   const head = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
@@ -22,7 +25,7 @@ export function refuseWebSocket(socket: Duplex, status: number, text: string): v
     "X-Content-Type-Options: nosniff",
     `Content-Length: ${Buffer.byteLength(text) + 1}`,
   ];
-  // The other end may never close its side.
+  // The client may never close its side of the connection.
   socket.once("finish", () => socket.destroy());
   socket.end(`${head.join("\r\n")}\r\n\r\n${text}\n`);
 }

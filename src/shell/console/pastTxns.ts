@@ -7,17 +7,20 @@ import type { FeedRecorder } from "./feedRecorder.ts";
 import { LogPages, type LoggedTxn, type LogPlace } from "./logPages.ts";
 import type { WatchedTxn } from "./txnWatch.ts";
 
-/** Transactions in one answer. */
+/** Maximum number of transactions per response. */
 const countMax = 100;
 
-/** Finds earlier transactions for all consoles of a server: in the log on disk, and their steps in memory. */
+/**
+ * Looks up past transactions for all consoles of a server. Transactions come from the log on disk, and their
+ * steps from memory.
+ */
 export class PastTxns {
   readonly #source: OperationsSource;
   readonly #recorder: FeedRecorder;
   #log: LogPages | null = null;
-  /** Number of votes and roles when the log was first read. */
+  /** Number of vote and role entries when the log was first read. */
   #entryCount = 0;
-  /** One reading follows the other, so that clients share the disk with one at most. */
+  /** Serializes log reads, so that at most one competes with clients for the disk. */
   #reading: Promise<unknown> = Promise.resolve();
 
   constructor(source: OperationsSource, recorder: FeedRecorder) {
@@ -25,16 +28,18 @@ export class PastTxns {
     this.#recorder = recorder;
   }
 
-  /** The members of `zabra dev --servers` have a data directory, but only on a simulated disk. */
+  /**
+   * Members started by `zabra dev --servers` have a data directory, but it exists only on a simulated disk.
+   */
   get hasLog(): boolean {
     const { memoryOnly, dataLogDir } = this.#source.config.disk;
     return !memoryOnly && existsSync(dataLogDir);
   }
 
   /**
-   * Resolves with the transactions, oldest first. Rejects if the log cannot be read.
+   * Resolves to the transactions, oldest first. Rejects if the log cannot be read.
    *
-   * @param isWanted Whether the page is still there.
+   * @param isWanted Returns whether the page is still connected.
    */
   async read(
     question: AskTransactions,
@@ -65,7 +70,7 @@ export class PastTxns {
     return after === null ? all.slice(-count) : all.filter(({ zxid }) => zxid > after).slice(0, count);
   }
 
-  /** A new leader may cut the end of the log. So places in it hold only until the next election. */
+  /** A new leader may truncate the log, so cached offsets are valid only until the next election. */
   #pages(): LogPages {
     const { memberLog, config } = this.#source;
     if (this.#log === null || memberLog.count !== this.#entryCount)

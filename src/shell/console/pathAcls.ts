@@ -3,18 +3,18 @@ import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 
-/** Clients may write and watch texts of a megabyte. A console learns of no longer path. */
+/** Maximum length of a path sent to a console. Clients can write and watch paths up to a megabyte long. */
 export const pathUnitsMax = 1000;
 
 /**
- * Who may know a path. Each of these ACLs has to let a reader read: that of the znode, and those above it,
- * because only somebody who can list its parent learns its name.
+ * The ACLs that determine who may see a path: those of the znode and of all its ancestors. Each must grant
+ * read permission, because a client can discover a znode's name only by listing its parent.
  */
 export type PathAcls = readonly (readonly ACL[])[];
 
 /**
- * Returns the ACLs on the way to a path, as far as there are znodes. Clients may watch any text, also one
- * without a slash. So the search begins at the root, and ends where nothing is.
+ * Returns the ACLs of the existing znodes along a path. Clients can watch any string, even one without a
+ * slash, so the walk starts at the root and stops at the first missing znode.
  */
 export function aclsTo(tree: Tree, path: string): PathAcls | null {
   if (path.length > pathUnitsMax) return null;
@@ -33,7 +33,7 @@ function aclsAbove(tree: Tree, path: string): PathAcls {
   return acls;
 }
 
-/** Returns the nearest znode above a path that is there. Empty if that is the root. */
+/** Returns the nearest existing ancestor of a path, or an empty string if that is the root. */
 export function nearestAbove(tree: Tree, path: string): string {
   let found = "";
   for (let end = path.indexOf("/", 1); end > 0; end = path.indexOf("/", end + 1)) {
@@ -47,19 +47,19 @@ function joined(acls: PathAcls, acl: readonly ACL[]): PathAcls {
   return acls.includes(acl) ? acls : [...acls, acl];
 }
 
-/** Looks up who may know paths while requests are answered. Siblings are looked up together. */
+/** Looks up path ACLs during request processing. Siblings share one lookup of their ancestors. */
 export class PathAclReader {
   readonly #core: () => ZooKeeperServer | null;
   #parent = "";
   #above: PathAcls = [];
   #seen: { readonly core: ZooKeeperServer; readonly zxid: bigint } | null = null;
 
-  /** @param core The server in its present role. */
+  /** @param core Returns the server in its current role. */
   constructor(core: () => ZooKeeperServer | null) {
     this.#core = core;
   }
 
-  /** Does the same as `aclsTo`. `own` is the ACL of a znode that is being deleted. */
+  /** Equivalent to `aclsTo`. `own` is the ACL of a znode that is being deleted. */
   read(path: string, own: readonly ACL[] | null = null): PathAcls | null {
     const core = this.#core();
     if (core === null || path.length > pathUnitsMax) return null;

@@ -4,28 +4,31 @@ import type { TurnTap } from "../running/turnEnd.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import type { TimeSample } from "./figures.ts";
 
-/** The reads of one chunk of input. */
+/** The read requests in one chunk of input. */
 interface Chunk {
   readonly startMs: number;
   readonly count: number;
-  /** How long they have waited for writes of their sessions, on average. */
+  /** Average time that these reads waited for writes from the same session. */
   readonly waitedMs: number;
 }
 
-/** The reads so far: with pings, without them, and the sum of their waits. */
+/** Cumulative read counts, with and without pings, and the total wait time. */
 interface Counted {
   readonly all: number;
   readonly count: number;
   readonly sumMs: number;
 }
 
-/** Turns of a second that are all measured. After them, a pause follows each one that is measured. */
+/**
+ * Number of event-loop iterations per second that are always measured. After that, each measurement is
+ * followed by a pause.
+ */
 const turnsMax = 50;
 const pauseMs = 10;
 
 /**
- * Measures reads from their arrival until the replies of the turn are sent. The clock of the core stands
- * still meanwhile. It looks at counters that the server has anyway, once for each chunk of input.
+ * Measures read latency from arrival until the replies of the event-loop iteration are sent. The core's clock
+ * does not advance during that time. Polls the server's existing counters once per chunk of input.
  */
 export class ReadTimes implements TurnTap {
   readonly #metrics: ServerMetrics;
@@ -34,12 +37,12 @@ export class ReadTimes implements TurnTap {
   #seen: Counted;
   #chunks: Chunk[] = [];
   #turns = 0;
-  /** When the present pause ends. 0 if there is none. */
+  /** End of the current pause, or 0 if not paused. */
   #pausedUntilMs = 0;
-  /** Reads in the last pause. The next ones that are measured stand for them. */
+  /** Number of reads during the last pause. They are added to the weight of the next measured reads. */
   #passedCount = 0;
 
-  /** @param sample Gets the times. */
+  /** @param sample Receives the latencies. */
   constructor(metrics: ServerMetrics, clock: { readonly exactMs: number }, sample: TimeSample) {
     this.#metrics = metrics;
     this.#clock = clock;
@@ -53,7 +56,7 @@ export class ReadTimes implements TurnTap {
     return { all: count, count: count - ops.of(OpCode.ping).counter.value, sumMs: sum };
   }
 
-  /** Whether anything was read in this second. */
+  /** Whether there were any reads in the current second. */
   get isBusy(): boolean {
     return this.#turns > 0;
   }

@@ -2,10 +2,13 @@ import { PeerState } from "../../../protocol/records/election.ts";
 import type { LeaderSearch, Member, MemberRole } from "../../core/stats/feedForm.ts";
 import type { OperationsSource } from "../http/operationsSource.ts";
 
-/** Time, in ms, in which the others may answer before they count as silent. */
+/** Grace period, in ms, before another member is considered unresponsive. */
 const graceMs = 1500;
 
-/** Tells how a member is in touch with the other voters while it has no leader. Null while it has one. */
+/**
+ * Reports which other voters a member can reach during leader election. Returns null if the member has a
+ * leader.
+ */
 export function searchPicture(source: OperationsSource): LeaderSearch | null {
   const { peer } = source.machines;
   const contact = peer?.contact();
@@ -34,17 +37,17 @@ export function searchPicture(source: OperationsSource): LeaderSearch | null {
 }
 
 /**
- * Returns for how long a voter has been silent, or null if it answers. One that looks for a leader repeats
- * its vote, in the end once in `notificationIntervalMsMax`.
+ * Returns how long a voter has been unresponsive, or null if it is responding. A voter in the LOOKING state
+ * resends its vote, backing off to once every `notificationIntervalMsMax`.
  *
- * @param unheardMs For how long this server has looked for a leader without a vote of that one.
+ * @param unheardMs How long this server has been in leader election without receiving a vote from that voter.
  */
 function silentForMs({ memberLog, config }: OperationsSource, sid: bigint, unheardMs: number): number | null {
   const lostMs = memberLog.lostForMs(sid);
   if (lostMs !== null && lostMs > graceMs) return lostMs;
   const silentMs = memberLog.silentForMs(sid);
   if (unheardMs > graceMs) {
-    // Followers reach each other only through the leader, whose silence began before the election.
+    // Followers communicate only through the leader, which became unresponsive before the election started.
     const role = memberLog.since(0).findLast((entry) => entry.kind === "role" && entry.leader !== null);
     return Math.max(unheardMs, Math.min(silentMs, memberLog.lostForMs(role?.leader ?? sid) ?? 0));
   }
@@ -52,7 +55,7 @@ function silentForMs({ memberLog, config }: OperationsSource, sid: bigint, unhea
   return silentMs > 2 * repeatMs + graceMs && silentMs !== Infinity ? silentMs : null;
 }
 
-/** What a member without a leader knows of another one. */
+/** Returns the status of another member as seen during leader election. */
 export function searchedMember(
   { memberLog }: OperationsSource,
   sid: bigint,

@@ -9,20 +9,20 @@ import type { OperationsSource } from "../http/operationsSource.ts";
 import { readiness } from "../views/healthAnswer.ts";
 import { searchedMember, searchPicture } from "./searchPicture.ts";
 
-/** Codes of concerns that the rest of the picture tells. */
+/** Codes of health concerns that other fields of the status already convey. */
 const toldElsewhere: ReadonlySet<string> = new Set(["no_leader", "read_only"]);
 
-/** How an ensemble and its members stand now. */
+/** Returns the current status of the ensemble and its members. */
 export function serverPicture(source: OperationsSource, version: string): ServerEvent {
   const { config, machines } = source;
-  // Sets the clock, too.
+  // This also updates the clock.
   const { reasons, codes } = readiness(source.health());
   const view = source.view();
   const search = searchPicture(source);
   const { ensemble } = config;
   const id = Number(ensemble?.sid ?? 0n);
   const role = view?.mode ?? (ensemble === null ? "standalone" : "looking");
-  // A member knows its own history without a leader, too. Nobody knows it until the data are loaded.
+  // A member knows its last zxid even without a leader, but not until its data is loaded.
   const zxid = machines.core?.lastProcessedZxid ?? machines.peer?.lastZxid;
   const clientPort = source.health().clients.address.port;
   const common =
@@ -85,9 +85,12 @@ function clientPlace(server: QuorumServer): string | null {
 
 type Known = Pick<Member, "role" | "epoch" | "zxid" | "behindTxns" | "behindMs" | "silentMs">;
 
-/** What this server knows of another one: the leader knows all that follow, the others only who leads. */
+/**
+ * Returns this server's view of another member. The leader knows the state of all its learners; other servers
+ * know only who the leader is.
+ */
 function otherMember(source: OperationsSource, { sid, isParticipant }: QuorumServer): Known {
-  // A waiting observer does not read from the leader, so the leader only seems to be silent.
+  // A waiting observer does not read from the leader, so the leader would wrongly appear unresponsive.
   if (source.guest?.waitingReason) return { role: "unknown" };
   const { peer, core } = source.machines;
   if (peer === null) return { role: "unknown" };
@@ -101,7 +104,7 @@ function otherMember(source: OperationsSource, { sid, isParticipant }: QuorumSer
   const silence = silenceOf(source, monotonicMs - learner.heardMs);
   if (acked === null) return { role, ...silence };
   const isServing = learner.phase === "serving";
-  // Whoever follows already has all of the former epochs.
+  // A learner that is serving already has all transactions from earlier epochs.
   const known = isServing && epochOf(acked) < epochOf(zxid) ? BigInt(epochOf(zxid)) << 32n : acked;
   const waitsSinceMs = learner.unackedSinceMs;
   return {
@@ -118,12 +121,12 @@ function masterOrUnknown(source: OperationsSource, peer: QuorumPeer, sid: bigint
   const contact = peer.contact();
   if (contact.state === "looking" || contact.state === "leading" || peer.masterSid !== sid)
     return { role: "unknown" };
-  // An observer may learn from a follower.
+  // An observer may replicate from a follower.
   const role = peer.currentVote.leader === sid ? "leader" : "follower";
   return { role, ...silenceOf(source, contact.masterSilentMs) };
 }
 
-/** A server is silent when it has missed some pings. */
+/** A server is considered unresponsive after it misses several pings. */
 function silenceOf({ config }: OperationsSource, ms: number): Pick<Member, "silentMs"> {
   return lasting(ms > silentTicksMax * config.sessions.tickTimeMs ? ms : null);
 }

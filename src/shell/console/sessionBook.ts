@@ -7,18 +7,18 @@ import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { PathAclReader, type PathAcls } from "./pathAcls.ts";
 
-/** Sessions whose timelines are kept, and entries of each. The oldest are forgotten first. */
+/** Maximum number of session timelines, and of entries per timeline. The oldest are evicted first. */
 const sessionsMax = 2000;
 const momentsMax = 100;
 
-/** An entry, with what says who may know the path in it. */
+/** A timeline entry and the ACLs that determine who may see its path. */
 export interface BookedMoment {
   readonly moment: SessionMoment;
-  /** Null if nobody may. */
+  /** Null if the path is hidden from everyone. */
   readonly acls: PathAcls | null;
 }
 
-/** What the book knows of a session beside its timeline. */
+/** The timeline and metadata of one session. */
 export interface SessionPage {
   readonly moments: BookedMoment[];
   timeoutMs: number;
@@ -27,30 +27,30 @@ export interface SessionPage {
   isSilent: boolean;
 }
 
-/** What has happened to the sessions of this server since a console began to look. */
+/** Records session events on this server from the time a console is opened. */
 export class SessionBook implements SessionTap {
   readonly #pages = new Map<bigint, SessionPage>();
   #since: number | null = null;
   readonly #core: () => ZooKeeperServer | null;
   readonly #acls: PathAclReader;
 
-  /** @param core The server in its present role. */
+  /** @param core Returns the server in its current role. */
   constructor(core: () => ZooKeeperServer | null) {
     this.#core = core;
     this.#acls = new PathAclReader(core);
   }
 
-  /** Since when it notes what happens, in ms since 1970. Null while nobody looks. */
+  /** When recording started, in ms since the Unix epoch. Null while not recording. */
   get since(): number | null {
     return this.#since;
   }
 
-  /** Somebody looks. */
+  /** Starts recording when a console opens. */
   begin(): void {
     this.#since ??= wallMs();
   }
 
-  /** Nobody has looked for a while. */
+  /** Discards all timelines after no console has been open for a while. */
   forget(): void {
     this.#pages.clear();
     this.#since = null;
@@ -99,12 +99,15 @@ export class SessionBook implements SessionTap {
     path: string,
     acls: PathAcls | null,
   ): void {
-    // A path that nobody may know can be as long as a frame.
+    // Do not store a path that is hidden from everyone: it can be as long as a frame.
     const moment = { at: wallMs(), event, ...(acls === null ? {} : { path }) };
     this.#add(connection.sessionId, moment, connection, acls);
   }
 
-  /** Notes who has been silent for half of the timeout. Clients speak each third of it. */
+  /**
+   * Marks sessions that have been inactive for half of their timeout. Clients normally send a packet every
+   * third of the timeout.
+   */
   look({ sessions, clock }: ZooKeeperServer): void {
     for (const [id, page] of this.#pages) {
       const connection = sessions.get(id)?.connection ?? null;
@@ -139,7 +142,7 @@ export class SessionBook implements SessionTap {
   }
 }
 
-/** Returns when the last request of a client was answered, or when it connected, on the monotonic clock. */
+/** Returns the monotonic time of the last response to a client, or the time it connected if that is later. */
 export function heardMs({ stats, establishedMs }: ClientConnection, clock: Clock): number {
   return Math.max(stats.lastResponseTimeMs, clock.monotonicMs - (clock.wallMs - establishedMs));
 }

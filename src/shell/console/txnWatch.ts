@@ -9,44 +9,47 @@ import type { ServerClock } from "../time/serverClock.ts";
 import { PathAclReader, type PathAcls } from "./pathAcls.ts";
 import { TimeSample } from "./figures.ts";
 
-/** Transactions that are shown in a second. The others are counted. */
+/** Maximum number of transactions displayed per second. The rest are only counted. */
 const shownMax = 20;
-/** Operations of a multi that are shown. */
+/** Maximum number of operations displayed for a multi. */
 export const partsMax = 10;
-/** A transaction that takes longer is shown before it is committed. */
+/** A transaction that takes longer than this is displayed before it is committed. */
 const patienceMs = 1000;
-/** Least age of a transaction that is shown. */
+/** Minimum age of a transaction before it is displayed. */
 const lastAcksMs = 100;
-/** Transactions that are followed at a time, and deleted znodes whose ACLs are kept until their commit. */
+/**
+ * Maximum number of transactions traced at a time, and of deleted znodes whose ACLs are retained until the
+ * commit.
+ */
 const followedMax = 100;
 
-/** A path with what says who may know it. */
+/** An operation's path and the ACLs that determine who may see it. */
 export interface TxnPart {
   readonly type: TxnType;
   readonly path: string | null;
-  /** Null if nobody may know the path. */
+  /** Null if the path is hidden from everyone. */
   readonly acls: PathAcls | null;
 }
 
-/** A transaction on its way. */
+/** A traced transaction. */
 export interface WatchedTxn {
   readonly zxid: bigint;
   readonly at: number;
   readonly startMs: number;
   readonly bytes: number;
   readonly steps: TxnStep[];
-  /** Empty until it is committed. */
+  /** Empty until the transaction is committed. */
   parts: readonly TxnPart[];
   type: TxnType;
   session: bigint;
-  /** The member whose client has asked for it. Null if this server cannot know. */
+  /** The member whose client sent the request. Null if this server cannot determine it. */
   via: number | null;
   isCommitted: boolean;
-  /** Whether it was shown before its commit. */
+  /** Whether the transaction was displayed before its commit. */
   isTold: boolean;
 }
 
-/** The clock that stands still while the core handles one input. */
+/** A clock that does not advance while the core handles one input. */
 type WatchClock = Pick<ServerClock, "exactMs" | "monotonicMs">;
 
 const typeByCode = new Map<number, TxnType>([
@@ -65,20 +68,23 @@ const typeByCode = new Map<number, TxnType>([
   [OpCode.closeSession, "closeSession"],
 ]);
 
-/** Returns the name of a type in the header of a transaction. */
+/** Returns the name for the type code in a transaction header. */
 export function txnTypeOf(code: number): TxnType {
   return typeByCode.get(code) ?? "error";
 }
 
-/** Returns the member through which a session has spoken last. Null if it is this one, or if nobody knows. */
+/**
+ * Returns the member through which a session last communicated. Returns null if that is this server or is
+ * unknown.
+ */
 export function learnerOf(sessionId: bigint, { sessions }: ZooKeeperServer): number | null {
   const owner = sessions.get(sessionId)?.owner ?? null;
   return owner !== null && "sid" in owner && typeof owner.sid === "bigint" ? Number(owner.sid) : null;
 }
 
 /**
- * Follows some transactions from the proposal to the commit, and counts the others. It also measures how long
- * writes take. It hears of each write, so one that it does not follow costs some comparisons and no object.
+ * Traces a sample of transactions from proposal to commit, counts the rest, and measures write latency. It is
+ * notified of every write, so an untraced write costs only a few comparisons and no allocation.
  */
 export class TxnWatch implements TxnTap {
   readonly #core: () => ZooKeeperServer | null;
@@ -87,31 +93,33 @@ export class TxnWatch implements TxnTap {
   readonly #acls: PathAclReader;
   readonly #clock: WatchClock;
   readonly #ownSid: bigint;
-  /** By zxid, oldest first. */
+  /** Keyed by zxid, oldest first. */
   readonly #followed = new Map<bigint, WatchedTxn>();
-  /** Number of those that are not committed. */
+  /** Number of traced transactions that are not yet committed. */
   #openCount = 0;
-  /** Who has acknowledged all of them. */
+  /** Servers that have acknowledged all traced transactions. */
   readonly #upToDate = new Set<bigint | null>();
-  /** One transaction on its way to the own disk, so that no long wait for the disk passes unseen. */
+  /**
+   * One transaction is always timed on its way to the local disk, so that no long disk stall goes unnoticed.
+   */
   #probeZxid: bigint | null = null;
   #probeMs = 0;
   #slowestMs = 0;
   #done: WatchedTxn[] = [];
-  /** Those whose commit this server will not see. */
+  /** Traced transactions whose commit this server will not see. */
   #cutOff: WatchedTxn[] = [];
   #deleted = new Map<string, PathAcls | null>();
   #shownThisSecond = 0;
   #committedThisSecond = 0;
   #commitsOfShown = 0;
-  /** Of writes that clients of this server have asked for. */
+  /** Latencies of writes from this server's own clients. */
   #latencies: number[] = [];
   #ownThisSecond = 0;
   readonly #syncs = new TimeSample();
 
   /**
-   * @param core The server in its present role.
-   * @param leaderId Returns the id of the leader that proposes and commits.
+   * @param core Returns the server in its current role.
+   * @param leaderId Returns the ID of the leader that proposes and commits.
    */
   constructor(core: () => ZooKeeperServer | null, ownId: number, leaderId: () => number, clock: WatchClock) {
     this.#clock = clock;
@@ -122,12 +130,12 @@ export class TxnWatch implements TxnTap {
     this.#leaderId = leaderId;
   }
 
-  /** Whether anything was written in this second, or is still followed. */
+  /** Whether any transaction was committed in the current second or is still being traced. */
   get isBusy(): boolean {
     return this.#committedThisSecond > 0 || this.#followed.size > 0;
   }
 
-  /** Those that are committed, and that `take` has not returned yet. */
+  /** Committed transactions that `take` has not returned yet. */
   get done(): readonly WatchedTxn[] {
     return this.#done;
   }
@@ -223,12 +231,14 @@ export class TxnWatch implements TxnTap {
       const type = txnTypeOf(each.type);
       const path = each.record !== null && "path" in each.record ? each.record.path : null;
       const acls = path === null ? null : this.#aclsOf(path);
-      // A path that nobody may know can be as long as a frame.
+      // Do not store a path that is hidden from everyone: it can be as long as a frame.
       return { type, path: acls === null ? null : path, acls };
     });
   }
 
-  /** A deleted znode is there again if the same transaction has created it again. */
+  /**
+   * Combines the old and current ACLs, because the same transaction may have deleted and recreated the znode.
+   */
   #aclsOf(path: string): PathAcls | null {
     const now = this.#acls.read(path);
     const gone = this.#deleted.get(path);
@@ -236,14 +246,14 @@ export class TxnWatch implements TxnTap {
     return gone === null ? null : [...gone, ...now];
   }
 
-  /** Returns what there is to show since the last call. */
+  /** Returns the transactions that have become ready to display since the last call. */
   take(): readonly WatchedTxn[] {
     const now = steadyMs();
     const late = Array.from(this.#followed.values()).filter(
       ({ isCommitted, isTold, startMs }) => !isCommitted && !isTold && now - startMs >= patienceMs,
     );
     for (const txn of late) txn.isTold = true;
-    // The slower members have a moment for their acks, which come after the commit.
+    // Wait briefly for the acks of slower members, which arrive after the commit.
     const done = this.#done.filter((txn) => now - txn.startMs >= lastAcksMs);
     this.#done = this.#done.filter((txn) => !done.includes(txn));
     for (const { zxid } of done) this.#followed.delete(zxid);
@@ -253,14 +263,15 @@ export class TxnWatch implements TxnTap {
   }
 
   /**
-   * Ends a second. Returns the number of transactions beyond those shown, and how long the log has taken.
+   * Finishes the current second. Returns the number of transactions that were not displayed, and the fsync
+   * durations.
    *
-   * @param latencies Gets the times of the writes. Each of them stands for its share of all.
+   * @param latencies Receives the write latencies, each weighted by its share of all writes.
    */
   endSecond(latencies: TimeSample): { readonly uncounted: number; readonly fsyncMs: Quantiles | null } {
     const uncounted = this.#committedThisSecond - this.#commitsOfShown;
     for (const ms of this.#latencies) latencies.add(ms, this.#ownThisSecond / this.#latencies.length);
-    // It is known in whole milliseconds, so that 1 may be nearly nothing.
+    // The value has millisecond resolution, so 1 may mean almost zero.
     if (this.#slowestMs > 1) latencies.reach(this.#slowestMs);
     this.#slowestMs = 0;
     this.#shownThisSecond = this.#committedThisSecond = this.#commitsOfShown = this.#ownThisSecond = 0;
@@ -268,7 +279,10 @@ export class TxnWatch implements TxnTap {
     return { uncounted, fsyncMs: this.#syncs.take() };
   }
 
-  /** Nobody hears what becomes of what was on its way. It is shown as it was. */
+  /**
+   * When a role ends, the outcome of in-flight transactions is never reported, so they are displayed in their
+   * last known state.
+   */
   roleEnded(): void {
     for (const txn of this.#followed.values()) {
       if (txn.isCommitted) continue;
@@ -281,8 +295,8 @@ export class TxnWatch implements TxnTap {
 }
 
 /**
- * Returns how long a write has taken. A follower hears of its proposal late, so the time since its request
- * counts; but that one is known in whole milliseconds only.
+ * Returns the latency of a write. A follower receives the proposal late, so the time since the request is the
+ * better measure, but that time has only millisecond resolution.
  */
 function latencyOf(afterMs: number, waitedMs: number): number {
   return waitedMs - afterMs > 1 ? waitedMs : afterMs;

@@ -6,14 +6,14 @@ import { FeedHub, type AskingSocket } from "./feedHub.ts";
 import { ReadingGate } from "./readingGate.ts";
 import { WebSocketStream } from "./webSocketStream.ts";
 
-/** Consoles that one server feeds. */
+/** Maximum number of consoles connected to one server. */
 const consolesMax = 20;
-/** Longest message of a console. A path of a znode may be long. */
+/** Maximum size of a message from a console. Znode paths can be long. */
 const messageBytesMax = 256 * 1024;
-/** A close code of RFC 6455. */
+/** WebSocket close code (RFC 6455). */
 const tryLater = 1013;
 
-/** Makes WebSockets of connections, and leads each to where its path says. */
+/** Upgrades connections to WebSockets and routes them by URL path. */
 export class WebSocketDoor {
   readonly #source: OperationsSource;
   readonly #frameBytesMax: number;
@@ -39,7 +39,7 @@ export class WebSocketDoor {
     this.#clients.handleUpgrade(request, socket, head, (web) => this.#client(web, asking));
   }
 
-  /** Presents a client to the door that all clients pass. */
+  /** Passes a WebSocket client to the same admission logic as all other clients. */
   #client(web: WebSocket, { socket, identities }: AskingSocket): void {
     const remoteAddress = plainAddress(socket.remoteAddress);
     if (remoteAddress === null || !this.#source.files.admitsClient(socket)) return web.terminate();
@@ -47,7 +47,7 @@ export class WebSocketDoor {
     const stream = new WebSocketStream(web, socket, this.#frameBytesMax, gate);
     const secure = "encrypted" in socket;
     const origin = { remoteAddress, remotePort: socket.remotePort ?? 0, secure, authIds: identities };
-    // The stream has no TLS records of its own.
+    // The stream itself carries no TLS records.
     this.#source.clients.admit({ socket: stream, secure: false, origin });
   }
 

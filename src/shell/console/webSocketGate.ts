@@ -12,12 +12,12 @@ import { steadyMs } from "../../node/realTime.ts";
 import { refuseWebSocket } from "./ownPages.ts";
 import type { WebSocketDoor } from "./webSocketDoor.ts";
 
-/** The client protocol, and what the console shows. */
+/** Endpoints for the client protocol and the console feed. */
 const paths: ReadonlySet<string> = new Set(["/zk", "/console/feed"]);
 
 /**
- * Decides which web pages may open WebSockets, since browsers let every page try. The rest is loaded with the
- * first one that comes.
+ * Decides which origins may open WebSockets, because browsers allow any page to try. The rest of the
+ * WebSocket support is loaded lazily on the first connection.
  */
 export class WebSocketGate implements WebSocketPaths {
   readonly #source: OperationsSource;
@@ -28,7 +28,7 @@ export class WebSocketGate implements WebSocketPaths {
   #door: Promise<WebSocketDoor> | null = null;
   #isOver = false;
 
-  /** @param gate Checks the AdminServer's logins. */
+  /** @param gate Verifies AdminServer credentials. */
   constructor(source: OperationsSource, gate: Gate, checkHost: HostCheck) {
     this.#checkHost = checkHost;
     this.#gate = gate;
@@ -42,7 +42,7 @@ export class WebSocketGate implements WebSocketPaths {
   open(request: IncomingMessage, socket: Socket, head: Buffer, identities: readonly AuthId[]): void {
     const { origin } = request.headers;
     if (origin !== undefined && !this.#knows(origin)) return this.#refuse(socket, origin);
-    // A page with a trusted origin may reach the server under any name.
+    // A page with a trusted origin may use any host name for the server.
     const rejection = origin === undefined ? this.#checkHost(request, false) : null;
     if (rejection !== null) return refuseWebSocket(socket, 403, rejection);
     this.#waiting.add(socket);

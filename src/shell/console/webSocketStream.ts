@@ -5,16 +5,16 @@ import type { ClientStream } from "../net/acceptedClient.ts";
 import type { ReadingGate } from "./readingGate.ts";
 
 const lengthBytes = 4;
-/** Close codes of RFC 6455. */
+/** WebSocket close codes (RFC 6455). */
 const done = 1000;
 const onlyBinary = 1003;
 
 /**
- * A WebSocket as a client's connection like any other. Each binary message is one frame without its length,
- * which stands here in front of it.
+ * Adapts a WebSocket to an ordinary client connection. Each binary message is one frame without its length
+ * prefix, which this stream adds.
  *
- * The server stops reading from the socket while its side is full, and a write ends only when the system has
- * taken its bytes. So all limits of the client port hold here, too.
+ * The server stops reading from the socket while its read buffer is full, and a write completes only when the
+ * kernel has accepted the bytes. All limits of the client port therefore also apply to WebSockets.
  */
 export class WebSocketStream extends Duplex implements ClientStream {
   readonly #web: WebSocket;
@@ -24,9 +24,9 @@ export class WebSocketStream extends Duplex implements ClientStream {
   #takenBytes = 0;
 
   /**
-   * @param raw The socket below, which may be one with TLS.
-   * @param frameBytesMax The limit of `web`, which refuses longer messages.
-   * @param gate Null if the client may write.
+   * @param raw The underlying socket, which may be a TLS socket.
+   * @param frameBytesMax The message size limit of `web`, which rejects longer messages.
+   * @param gate Null if the client is allowed to write.
    */
   constructor(web: WebSocket, raw: Socket, frameBytesMax: number, gate: ReadingGate | null) {
     super({ highWaterMark: 64 * 1024 });
@@ -50,7 +50,7 @@ export class WebSocketStream extends Duplex implements ClientStream {
     return this;
   }
 
-  /** Ends the connection when everything is sent. */
+  /** Closes the connection after all pending data has been sent. */
   destroySoon(): void {
     this.end();
     if (this.writableFinished) this.destroy();
@@ -70,10 +70,11 @@ export class WebSocketStream extends Duplex implements ClientStream {
     if (!this.readableEnded && !this.destroyed && !this.push(frame)) this.#web.pause();
   }
 
-  /** After an error, the WebSocket closes by itself. */
+  /** Handles a WebSocket error. The WebSocket closes automatically afterward. */
   #failed(error: Error): void {
     if (!("code" in error) || error.code !== "WS_ERR_UNSUPPORTED_MESSAGE_LENGTH") return;
-    // Nobody knows the whole length of such a message. The client door says in the log what is wrong.
+    // The full length of an oversized message is unknown. Push a length above the limit, so that the client
+    // listener logs the problem.
     const length = Buffer.alloc(lengthBytes);
     length.writeInt32BE(Math.min(this.#frameBytesMax + 1, 0x7fffffff));
     this.#push(length);
@@ -83,7 +84,7 @@ export class WebSocketStream extends Duplex implements ClientStream {
     if (this.#web.isPaused) this.#web.resume();
   }
 
-  /** @param chunk Whole frames, each with its length in front. */
+  /** @param chunk Complete frames, each with its length prefix. */
   override _write(chunk: Buffer, _encoding: string, then: (error?: Error | null) => void): void {
     const raw = this.#raw;
     let isOver = false;
@@ -101,7 +102,7 @@ export class WebSocketStream extends Duplex implements ClientStream {
       this.#web.send(this.#gate?.toClient(reply) ?? reply, at < chunk.length ? undefined : end);
     }
     raw.uncork();
-    // The system has copied all of it, so the caller may use its buffer again at once.
+    // The kernel has copied all the data, so the caller can reuse its buffer immediately.
     if (raw.writableLength === 0 && !raw.destroyed && !("encrypted" in raw)) end();
   }
 

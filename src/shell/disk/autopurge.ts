@@ -8,10 +8,10 @@ type PurgeConfig = Pick<
   "autopurgePurgeIntervalHours" | "autopurgeSnapRetainCount" | "memoryOnly"
 >;
 
-/** A purge that has failed is tried again after this time. */
+/** Delay before a failed purge is retried. */
 const retryMs = 60_000;
 
-/** Deletes old snapshots and logs at the start and at intervals, if configured (DatadirCleanupManager). */
+/** Deletes old snapshots and logs at startup and periodically, if configured (DatadirCleanupManager). */
 export class Autopurge {
   readonly #config: PurgeConfig;
   readonly #storage: Pick<ServerStorage, "purge">;
@@ -39,14 +39,14 @@ export class Autopurge {
   }
 
   /**
-   * Purges once. Called after the data is loaded and before anything is written. So a server that stopped
-   * because its volume was full can start again. Never rejects.
+   * Purges once. Called after the data is loaded and before anything is written, so that a server that
+   * stopped because its volume was full can restart. Never rejects.
    */
   async makeRoom(): Promise<void> {
     if (this.#isOn) await this.#purge();
   }
 
-  /** Starts purging at each interval. */
+  /** Starts periodic purging. */
   start(): void {
     if (this.#isOn) this.#wait(Math.round(this.#config.autopurgePurgeIntervalHours * 3_600_000));
   }
@@ -67,7 +67,7 @@ export class Autopurge {
     this.#timer?.stop();
   }
 
-  /** Resolves to whether it was successful. */
+  /** Resolves to true on success. */
   async #purge(): Promise<boolean> {
     try {
       const removed = await this.#storage.purge(this.#config.autopurgeSnapRetainCount);

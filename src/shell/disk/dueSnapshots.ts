@@ -3,32 +3,33 @@ import { SnapshotGivenUp } from "../../core/storage/snapshotError.ts";
 import type { Log } from "../log/log.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 
-/** How often the volume is looked at while it has no room for a snapshot. */
+/** Interval between free space checks while the volume is too full for a snapshot. */
 const lookIntervalMs = 10_000;
-/** Room that a snapshot must leave to the log, in bytes. */
+/** Free space that must remain for the log after a snapshot, in bytes. */
 const spareBytes = 16 * 1024 * 1024;
 
-/** What a snapshot needs from the server. */
+/** The server operations needed to take a snapshot. */
 export interface SnapshotHost {
-  /** Writes a snapshot of the present state. */
+  /** Writes a snapshot of the current state. */
   write(): Promise<void>;
-  /** About the size of that snapshot, in bytes. */
+  /** Returns the estimated snapshot size, in bytes. */
   size(): number;
-  /** Free bytes of its volume; Infinity if the system does not tell. */
+  /** Returns the free bytes on the snapshot volume, or Infinity if unknown. */
   free(): Promise<number>;
-  /** Deletes old files if that is configured. Never rejects. */
+  /** Deletes old files if autopurge is configured. Never rejects. */
   makeRoom(): Promise<void>;
-  /** Called if a snapshot fails for a reason that does not end by itself. */
+  /** Called if a snapshot fails with a non-transient error. */
   failed(error: unknown): void;
-  /** Tells what fills the volume, for the log. */
+  /** Describes what is filling the volume, for use in a log message. */
   advice(): string;
 }
 
 /**
- * Writes the snapshots that the log asks for. While there is no room for one, the server goes on, because the
- * log has every transaction. The snapshot is written as soon as there is room.
+ * Writes snapshots when the transaction log requests them. If there is not enough disk space, the server
+ * keeps running, because the log contains every transaction. The snapshot is written as soon as space is
+ * available.
  *
- * DIFFERS: Apache ends with exit code 10, and again after each start.
+ * DIFFERS: ZooKeeper exits with code 10, and does so again after every restart.
  */
 export class DueSnapshots {
   readonly #host: SnapshotHost;
@@ -49,7 +50,10 @@ export class DueSnapshots {
     this.#setTimer = setTimer;
   }
 
-  /** Writes a snapshot now, or as soon as there is room. Resolves when it is written or postponed. */
+  /**
+   * Writes a snapshot now, or as soon as space is available. Resolves once the snapshot is written or
+   * postponed.
+   */
   async due(): Promise<void> {
     if (!(await this.#hasRoom())) await this.#host.makeRoom();
     if (!(await this.#hasRoom())) return this.#postpone(this.#host.advice());
@@ -92,7 +96,10 @@ export class DueSnapshots {
   }
 }
 
-/** Whether an error, or its cause, ends when files are closed or deleted, or when clients delete less. */
+/**
+ * Checks whether an error or its cause is transient: it clears when files are closed or deleted, or when
+ * clients delete fewer znodes.
+ */
 function isPassing(error: unknown): boolean {
   if (error instanceof SnapshotGivenUp) return true;
   if (isVolumeFull(error) || ["EMFILE", "ENFILE"].includes(errorCode(error))) return true;

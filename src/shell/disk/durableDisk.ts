@@ -2,7 +2,7 @@ import type { DiskConfig } from "../config/serverConfig.ts";
 import { FolderLock } from "./folderLock.ts";
 import { nodeFileSystem } from "./nodeFileSystem.ts";
 
-/* Parts that only a server with data folders needs. `runServer` loads them for such a server. */
+/* Modules needed only by a server with data directories. `runServer` loads them on demand. */
 
 export { nodeFileSystem as fileSystem } from "./nodeFileSystem.ts";
 export { Autopurge } from "./autopurge.ts";
@@ -10,16 +10,16 @@ export { openStorage } from "./openStorage.ts";
 export { freeBytes, fullVolumeAdvice, volumeAdvice } from "./fullVolume.ts";
 export { OpenLogs } from "./syncTimes.ts";
 
-/** Keeps other servers away until its release. */
+/** Excludes other servers until it is released. */
 export type HeldLock = Pick<FolderLock, "release">;
 
-/** Keeps other servers away from the folders until the lock is released. Rejects if one uses them. */
+/** Locks the data directories against other servers. Rejects if another server is using them. */
 export async function lockFolders(
   { dataDir, dataLogDir, datadirAutocreate }: DiskConfig,
   warn: (message: string) => void,
 ): Promise<HeldLock> {
   const folders = [dataDir, dataLogDir];
-  // If a folder cannot be created, reading it gives the error.
+  // If a directory cannot be created, the error is reported when it is read.
   if (datadirAutocreate)
     for (const folder of folders) await nodeFileSystem.makeDirectory(folder).catch(() => undefined);
   return FolderLock.take(folders, warn);

@@ -2,17 +2,17 @@ import { spawn } from "node:child_process";
 import { constants, openSync } from "node:fs";
 import { errorCode } from "../../core/thrown.ts";
 
-/** Exit code of the program flock(1) if somebody else has the lock. */
+/** Exit code of flock(1) when another process holds the lock. */
 const conflictCode = 1;
 
 /**
- * Locks an open file or folder like flock(2). Returns false if somebody else has locked it. The system
- * releases the lock when the descriptor is closed, however its process ends. Processes in other containers on
- * this machine notice the lock, too.
+ * Locks an open file or directory like flock(2). Returns false if another process holds the lock. The kernel
+ * releases the lock when the descriptor is closed, regardless of how the process exits. The lock is also
+ * visible to other containers on the same machine.
  *
- * Node has no such call. So the program flock(1) locks a descriptor that it shares with this process. The
- * lock belongs to the open file and not to the process that requested it. Rejects if there is no such
- * program, or if the file system has no locks.
+ * Node has no flock API, so this runs flock(1) on a descriptor shared with this process. The lock belongs to
+ * the open file, not to the process that acquired it. Rejects if flock(1) is not installed or the file system
+ * does not support locks.
  */
 export function lockDescriptor(descriptor: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
@@ -25,13 +25,13 @@ export function lockDescriptor(descriptor: number): Promise<boolean> {
   });
 }
 
-/** O_EXLOCK of open(2) on macOS, which Node has no name for. */
+/** The O_EXLOCK flag of open(2) on macOS, for which Node has no constant. */
 const exclusiveLock = 0x20;
 
 /**
- * Opens a folder on macOS and locks it in the same call, with a lock like that of flock(2). macOS has no
- * program that could take this lock for Node. Returns the descriptor that holds the lock, "taken" if
- * another process has it, and null if the file system has no locks.
+ * Opens and locks a directory in one call on macOS, with flock(2) semantics. macOS has no utility that could
+ * acquire this lock for Node. Returns the descriptor that holds the lock, "taken" if another process holds
+ * it, or null if the file system does not support locks.
  */
 export function openLocked(
   path: string,

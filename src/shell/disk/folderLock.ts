@@ -8,14 +8,16 @@ import { FolderSocket, askLocally, listenLocally, type OpenFolder } from "./fold
 import { openLocked } from "./flock.ts";
 
 /**
- * Keeps other servers away from a data folder. Their recovery would cut and delete files that this server
- * uses. The lock has several parts, which all end with their process, for whatever reason:
+ * Prevents other servers from using a data directory. Their recovery would truncate and delete files that
+ * this server is using. The lock has several parts, all of which are released when the process exits for any
+ * reason:
  *
- * - A lock on the folder itself, which servers in other containers on this machine notice, too. If the system
- *   has no program for it, a socket file in the folder replaces it. Some programs cannot copy such a file.
- * - On Linux, a name made from the folder's device and inode, in case the file is deleted or cannot be
- *   created.
- * - A name made from the folder's path, which an earlier release checks.
+ * - A lock on the directory itself, which is also visible to servers in other containers on this machine. If
+ *   no locking utility is installed, a socket file in the directory is used instead. Some programs cannot
+ *   copy socket files.
+ * - On Linux, a socket name derived from the directory's device and inode, in case the socket file is deleted
+ *   or cannot be created.
+ * - A socket name derived from the directory's path, which an earlier release checks.
  */
 export class FolderLock {
   readonly #folders: OpenFolder[] = [];
@@ -25,8 +27,8 @@ export class FolderLock {
   private constructor() {}
 
   /**
-   * Locks the folders, which may be the same. Missing ones are skipped. Throws ZabraError (exit code 3) if
-   * one is in use. Calls `warn` for a folder in which no lock file can be created.
+   * Locks the directories, which may be identical. Missing directories are skipped. Throws ZabraError (exit
+   * code 3) if a directory is in use. Calls `warn` if a lock file cannot be created in a directory.
    */
   static async take(paths: readonly string[], warn: (message: string) => void): Promise<FolderLock> {
     const lock = new FolderLock();
@@ -50,11 +52,11 @@ export class FolderLock {
   async #lock(folder: OpenFolder, id: string, warn: (message: string) => void): Promise<void> {
     if (process.platform === "win32") return this.#lockPipes(folder);
     const isLocked = await this.#lockItself(folder);
-    // A server without a program for locks only has a socket.
+    // A server without a locking utility holds only a socket file, so also check for that.
     if (isLocked === false || (isLocked && (await FolderSocket.heldBy(folder)) !== null))
       throw inUse(folder, await ownerOf(folder, id));
     if (isLocked === null) {
-      // Without a program for locks this server can still see the lock of another one.
+      // Even without a locking utility, this server can detect another server's lock.
       const locker = lockerOf(folder, () => false);
       if (locker !== null) throw inUse(folder, locker);
       await this.#lockFile(folder, warn);
@@ -65,8 +67,8 @@ export class FolderLock {
   }
 
   /**
-   * Windows ignores the case of a path, so the name of the pipe does, too. A second pipe has the path as it
-   * is written, where an earlier release looks for it.
+   * Windows paths are case-insensitive, so the pipe name is derived from the lowercased path. A second pipe
+   * uses the path as written, because an earlier release checks that name.
    */
   async #lockPipes(folder: OpenFolder): Promise<void> {
     const paths = new Set([folder.path, realpathSync.native(folder.path).toLowerCase()]);
@@ -79,7 +81,7 @@ export class FolderLock {
     }
   }
 
-  /** Returns false if another server has the folder, and null if it cannot be locked. */
+  /** Returns false if another server holds the directory lock, or null if locking is unavailable. */
   async #lockItself({ path, descriptor }: OpenFolder): Promise<boolean | null> {
     if (descriptor === null) return null;
     if (process.platform === "darwin") {
@@ -108,7 +110,7 @@ export class FolderLock {
     this.#files.push(file);
   }
 
-  /** @param place Tells this folder from others whose servers may use the same name. */
+  /** @param place Distinguishes this directory from others whose servers may use the same socket name. */
   async #lockName(folder: OpenFolder, name: string, place?: Place): Promise<void> {
     for (;;) {
       try {
@@ -133,18 +135,18 @@ export class FolderLock {
   }
 }
 
-/** The folder that a path leads to. */
+/** Identifies the directory that a path resolves to. */
 interface Place {
-  /** Device and inode of the folder. */
+  /** Device and inode of the directory. */
   readonly id: string;
-  /** The set of mounts through which a process sees paths. Each container has its own. */
+  /** The mount namespace in which the process resolves paths. Each container has its own. */
   readonly mounts: string;
 }
 
 /**
- * Whether another server with the same path uses another folder, for example in another container. With the
- * same mounts, it does not: its folder was deleted and created again, and it would continue to write by the
- * path. An earlier release sends no answer.
+ * Checks whether another server with the same path is using a different directory, for example in another
+ * container. A server in the same mount namespace is not: its directory was deleted and recreated, and it
+ * would keep writing to that path. An earlier release sends no response.
  */
 function isElsewhere(answer: string, place: Place): boolean {
   const { id, mounts }: Partial<Place> = answer.startsWith("{") ? (JSON.parse(answer) as Partial<Place>) : {};
@@ -159,7 +161,7 @@ function mountsOf(): string {
   }
 }
 
-/** Opens the folder. While it is open, no other folder can get its inode. Null if it cannot be opened. */
+/** Opens the directory, which prevents its inode from being reused. Returns null if it cannot be opened. */
 function openFolder(path: string): OpenFolder | null {
   try {
     const real = realpathSync(path);
@@ -179,8 +181,8 @@ function hashOf(path: string): string {
 }
 
 /**
- * Looks for a server that uses a data folder, without a lock or any other change. Null if there is none, or
- * if this process cannot see it.
+ * Finds the server that is using a data directory, without locking or modifying anything. Returns null if
+ * there is no such server or it is not visible to this process.
  */
 export async function userOfFolder(path: string): Promise<FolderOwner | null> {
   const folder = openFolder(path);
@@ -194,7 +196,10 @@ export async function userOfFolder(path: string): Promise<FolderOwner | null> {
   }
 }
 
-/** Asks the server that has the folder who it is, and looks for it where it does not answer. */
+/**
+ * Queries the identity of the server that holds the directory. If it does not respond, searches for the
+ * process.
+ */
 async function ownerOf(folder: OpenFolder, id: string): Promise<FolderOwner | null> {
   const answer = process.platform === "linux" ? await askLocally(`\0zabra-${id}`) : null;
   return parseOwner(answer) ?? parseOwner(await FolderSocket.heldBy(folder)) ?? lockerOf(folder);

@@ -1,26 +1,26 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 
-/** A process that has a data folder. */
+/** A process that holds the lock on a data directory. */
 export interface FolderOwner {
   readonly pid: number;
-  /** Name of its machine or container. */
+  /** Host name of its machine or container. */
   readonly host: string;
 }
 
-/** What this process answers to a server that finds the folder locked. */
+/** Returns the identity that this process sends to a server that finds the directory locked. */
 export function ownIdentity(): FolderOwner {
   return { pid: process.pid, host: hostname() };
 }
 
-/** Reads the answer of a server; null for an earlier release, which says nothing of itself. */
+/** Parses a lock owner's response. Returns null for an earlier release, which does not identify itself. */
 export function parseOwner(answer: string | null): FolderOwner | null {
   if (answer === null || !answer.startsWith("{")) return null;
   const { pid, host }: Partial<FolderOwner> = JSON.parse(answer) as Partial<FolderOwner>;
   return typeof pid === "number" && typeof host === "string" ? { pid, host } : null;
 }
 
-/** Names a process for people; empty if it is unknown. */
+/** Formats the owner for an error message. Returns an empty string if the owner is unknown. */
 export function ownerText(owner: FolderOwner | null): string {
   if (owner === null) return "";
   if (owner.host !== hostname()) return ` (process ${owner.pid} on ${owner.host})`;
@@ -28,12 +28,12 @@ export function ownerText(owner: FolderOwner | null): string {
 }
 
 /**
- * Looks for a process on Linux that has locked a folder. Null if this process may not see it, for example
- * from inside a container.
+ * Finds the process that has locked a directory on Linux. Returns null if that process is not visible, for
+ * example from inside a container.
  *
- * @param id Device and inode of the folder.
- * @param isOpen Whether an open file shows the owner as well. An earlier release has no lock that is visible
- *   here.
+ * @param id Device and inode of the directory.
+ * @param isOpen Returns whether having a given file open also identifies the owner. An earlier release holds
+ *   no lock that is visible here.
  */
 export function findLocker(
   id: { dev: bigint; ino: bigint },
@@ -52,14 +52,17 @@ export function findLocker(
   return null;
 }
 
-/** Major and minor number as the kernel prints them: 12 and 20 bits, which `stat` has in four pieces. */
+/**
+ * Formats the major and minor device numbers (12 and 20 bits) as the kernel prints them. `stat` splits them
+ * across four bit fields.
+ */
 function deviceText(dev: bigint): string {
   const major = ((dev >> 8n) & 0xfffn) | ((dev >> 32n) & 0xfffff000n);
   const minor = (dev & 0xffn) | ((dev >> 12n) & 0xffffff00n);
   return [major, minor].map((number) => number.toString(16).padStart(2, "0")).join(":");
 }
 
-/** Processes come and go, and some belong to other users. */
+/** Ignores errors, because processes can exit at any time and some belong to other users. */
 function namesIn(folder: string): readonly string[] {
   try {
     return readdirSync(folder);

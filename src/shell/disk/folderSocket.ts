@@ -6,38 +6,41 @@ import { join } from "node:path";
 import { ownIdentity } from "./folderOwner.ts";
 import { delay } from "../../node/realTime.ts";
 
-/** Prefix of the socket files. Apache ignores them, and `*` in a shell does not match them. */
+/** Prefix of the socket files. ZooKeeper ignores them, and the shell glob `*` does not match them. */
 const prefix = ".zabra-lock-";
-/** Longest path of a socket on all systems: 108 bytes on Linux and 104 on macOS, without the final NUL. */
+/**
+ * Maximum portable socket path length. The limit is 108 bytes on Linux and 104 on macOS, minus the
+ * terminating NUL.
+ */
 const pathBytesMax = 103;
 const lookAgainMs = 10;
-/** Most checks of other servers that are starting, far more than necessary. */
+/** Maximum number of attempts while other servers are starting. This is far more than necessary. */
 const looksMax = 200;
 
-/** An open folder. */
+/** An open directory. */
 export interface OpenFolder {
-  /** Path without links. */
+  /** Path with symlinks resolved. */
   readonly path: string;
   /** Null on Windows. */
   readonly descriptor: number | null;
 }
 
-/** Answers of the other sockets in a folder. */
+/** Responses from the other sockets in a directory. */
 interface Others {
-  /** What a server says that has the folder, or may have it; null without one. */
+  /** The response of a server that holds, or may hold, the directory. Null if there is no such server. */
   readonly heldBy: string | null;
   readonly starting: readonly string[];
   readonly ownerless: readonly string[];
 }
 
 /**
- * Holds a folder by a socket file in it. The system finds the owner by the file's inode. So a server in
- * another container notices it as well, even with its own network. A socket file of a killed process refuses
- * connections.
+ * Locks a directory by listening on a socket file in it. The kernel finds the listener by the file's inode,
+ * so the lock is visible to a server in another container, even one with its own network namespace. The
+ * socket file of a killed process refuses connections.
  *
- * A starting server first listens on its own file, then asks the owners of all others. It gets the folder if
- * none answers. If two servers start, the later one always finds the first. If each finds the other, the one
- * with the smaller name continues.
+ * A starting server first listens on its own socket file and then queries all other socket files. It acquires
+ * the lock if none responds. If two servers start concurrently, the later one always finds the earlier one.
+ * If both find each other, the one with the smaller file name wins.
  */
 export class FolderSocket {
   readonly #folder: OpenFolder;
@@ -49,18 +52,24 @@ export class FolderSocket {
     this.#folder = folder;
   }
 
-  /** What the owner of a socket file in the folder says of itself (`parseOwner`); null without one. */
+  /**
+   * Returns the identity sent by the owner of a socket file in the directory (see `parseOwner`), or null if
+   * there is no owner.
+   */
   static async heldBy(folder: OpenFolder): Promise<string | null> {
     return (await new FolderSocket(folder).#askOthers()).heldBy;
   }
 
-  /** Takes the folder. Returns null if another server has it. Rejects if no socket can be created there. */
+  /**
+   * Acquires the lock. Returns null if another server holds it. Rejects if a socket cannot be created in the
+   * directory.
+   */
   static async take(folder: OpenFolder): Promise<FolderSocket | null> {
     let own = await FolderSocket.#listening(folder);
     for (let look = 1; look <= looksMax; look++) {
       const others = await own.#askOthers();
       if (others.heldBy !== null) break;
-      // The file is missing if another server believed that it had no owner, and has ended since.
+      // The file is missing if another server removed it as stale and has since exited.
       const isThere = existsSync(own.#file(own.#name));
       if (isThere && others.starting.length === 0) {
         own.#hold(others.ownerless);
@@ -108,7 +117,7 @@ export class FolderSocket {
     return join(this.#folder.path, name);
   }
 
-  /** Returns the path to bind or to connect to. It may have to be much shorter than the path of a file. */
+  /** Returns the path to bind or connect to. Socket paths have a much lower length limit than file paths. */
   #address(name: string): string {
     const { path, descriptor } = this.#folder;
     if (Buffer.byteLength(join(path, name)) <= pathBytesMax) return join(path, name);
@@ -117,24 +126,30 @@ export class FolderSocket {
     return `/proc/self/fd/${descriptor}/${name}`;
   }
 
-  /** Releases the folder and deletes the file. The folder must still be open. */
+  /** Releases the lock and deletes the socket file. The directory must still be open. */
   release(): void {
     this.#server?.close();
     this.#server = null;
   }
 }
 
-/** Time limit for an answer. A process that does not answer, such as a suspended one, owns its socket. */
+/**
+ * Response timeout. A process that does not respond, such as a suspended one, still counts as the socket's
+ * owner.
+ */
 const answerMsMax = 1000;
 const silent = "silent";
 /** Connection errors that only occur for a socket without an owner. */
 const ownerless = new Set(["ECONNREFUSED", "ENOENT", "ENOTSOCK"]);
-/** Number of requests to an owner that closes the connection without an answer, as at its end. */
+/**
+ * Maximum number of attempts if the owner closes the connection without responding, as it does when exiting.
+ */
 const asksMax = 3;
 
 /**
- * Listens on a local socket, given by its file or name. The system releases it with the process, however it
- * ends. Sends `answer` to each caller. Does not keep the process running. Rejects like `net.Server`.
+ * Listens on a local socket, identified by file path or name, and sends `answer` to each client. The kernel
+ * releases the socket regardless of how the process exits. Does not keep the process alive. Rejects with the
+ * errors of `net.Server`.
  */
 export function listenLocally(path: string, answer: () => string): Promise<Server> {
   const server = createServer((socket) => {
@@ -149,14 +164,17 @@ export function listenLocally(path: string, answer: () => string): Promise<Serve
     // Exclusive, because workers of a cluster would otherwise share the socket.
     server.listen({ path, exclusive: true, readableAll: isForAll, writableAll: isForAll }, () => {
       server.off("error", reject);
-      // If the system cannot accept a connection, the caller sees an owner without an answer.
+      // If accepting a connection fails, the client sees an owner that does not respond.
       server.on("error", () => undefined);
       resolve(server);
     });
   });
 }
 
-/** Returns the answer of a socket's owner, maybe empty or "silent". Null if the socket has no owner. */
+/**
+ * Returns the response of a socket's owner, which may be empty or "silent". Returns null if the socket has no
+ * owner.
+ */
 export async function askLocally(path: string): Promise<string | null> {
   for (let asked = 1; ; asked++) {
     const answer = await askOnce(path);

@@ -9,7 +9,7 @@ const bytesPerMb = 1_000_000;
 /** Unit of `Stats.blocks`. */
 const blockBytes = 512;
 
-/** Returns the bytes that may still be written to the volume of a folder; Infinity if that is unknown. */
+/** Returns the bytes available on a directory's volume, or Infinity if unknown. */
 export async function freeBytes(folder: string): Promise<number> {
   try {
     const { bavail, bsize } = await statfs(folder);
@@ -19,14 +19,17 @@ export async function freeBytes(folder: string): Promise<number> {
   }
 }
 
-/** Explains what fills the volume, and how to free space. Empty for any other error. Reads the folders. */
+/**
+ * For a disk-full error, explains what is filling the volume and how to free space. Returns an empty string
+ * for other errors. Reads the data directories.
+ */
 export function fullVolumeAdvice(error: unknown, config: DiskConfig): string {
   if (isCausedBy(error, "EDQUOT"))
     return ". The quota of the server's user is used up: quota -s shows it; raise it, or delete other files of this user";
   return isVolumeFull(error) ? volumeAdvice(config) : "";
 }
 
-/** Returns the same text for a volume that is known to be full. */
+/** Returns the same advice for a volume that is already known to be full. */
 export function volumeAdvice(config: DiskConfig): string {
   const { dataDir, dataLogDir, autopurgePurgeIntervalHours: hours, autopurgeSnapRetainCount: kept } = config;
   const snapshots = usageOf(dataDir, "snapshot");
@@ -42,10 +45,13 @@ export function volumeAdvice(config: DiskConfig): string {
   );
 }
 
-/** The part of a full volume that data must have, so that a purge of them is worth while. */
+/** Minimum fraction of a full volume that the server's data must occupy for a purge to be worthwhile. */
 const shareMin = 0.1;
 
-/** Says that other files fill the volume, and how to find them. Null if the data do, or if nobody knows. */
+/**
+ * Returns a message that other files are filling the volume, and how to find them. Returns null if the
+ * server's data is the cause or the usage is unknown.
+ */
 function otherFiles(
   { dataDir, dataLogDir }: DiskConfig,
   snapshotBytes: number,
@@ -71,19 +77,22 @@ function roomOf(folder: string): { freeBytes: number; usedBytes: number } {
   return { freeBytes: bavail * bsize, usedBytes: (blocks - bfree) * bsize };
 }
 
-/** Returns the command that names the largest folders on the volume of a folder, by size or by files. */
+/**
+ * Returns a shell command that lists the largest directories on a directory's volume, by size or by file
+ * count.
+ */
 export function findLargest(folder: string, byFiles = false): string {
   let top = folder;
   while (!existsSync(top)) top = dirname(top);
   top = realpathSync(top);
   const { dev } = statSync(top);
   while (dirname(top) !== top && statSync(dirname(top)).dev === dev) top = dirname(top);
-  // The image has no sudo.
+  // The container image has no sudo.
   const sudo = process.env["ZABRA_STATEFULSET"] ? "" : "sudo ";
   return `${sudo}du -xh${byFiles ? " --inodes" : ""} ${shellWord(top)} | sort -h | tail`;
 }
 
-/** Measures the space that files of a kind use. Files with holes use less than their length. */
+/** Measures the disk usage of snapshots or logs. Sparse files use less space than their length. */
 function usageOf(folder: string, kind: "snapshot" | "log"): { bytes: number; text: string } {
   const place = join(folder, "version-2");
   try {

@@ -2,7 +2,9 @@ import { createGunzip, createGzip, type Gunzip, type Gzip } from "node:zlib";
 import type { Deflater } from "../../core/storage/snapshotWriter.ts";
 import type { Inflater } from "../../core/storage/unpackSnapshot.ts";
 
-/** A gzip stream in the form that the storage uses: takes bytes and returns whatever output is ready. */
+/**
+ * Adapts a gzip stream to the storage layer's interface: accepts bytes and returns whatever output is ready.
+ */
 class GzipPipe implements Deflater, Inflater {
   readonly #stream: Gzip | Gunzip;
   #chunks: Uint8Array[] = [];
@@ -16,7 +18,7 @@ class GzipPipe implements Deflater, Inflater {
   }
 
   async push(bytes: Uint8Array): Promise<Uint8Array> {
-    // The stream needs the bytes for longer than they are valid. `slice` of a Buffer would not copy them.
+    // Copy the bytes, because the stream uses them after they become invalid. `Buffer.slice` would not copy.
     const copy = new Uint8Array(bytes);
     this.#pushedBytes += copy.length;
     await new Promise<void>((resolve) => this.#stream.write(copy, () => resolve()));
@@ -27,11 +29,11 @@ class GzipPipe implements Deflater, Inflater {
     await new Promise<void>((resolve) => {
       this.#stream.once("end", resolve);
       this.#stream.once("error", () => resolve());
-      // The stream ends by itself if zeros follow the gzip data.
+      // The stream has already ended if zeros follow the gzip data.
       if (this.#error !== null || this.#stream.readableEnded) resolve();
       this.#stream.end();
     });
-    // Node passes over what follows a gzip stream without a word.
+    // Node silently ignores trailing data after a gzip stream.
     if (this.#error === null && this.#stream.bytesWritten < this.#pushedBytes)
       throw new Error("more follows after the end of its gzip data");
     return this.#take();

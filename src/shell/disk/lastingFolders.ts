@@ -5,24 +5,24 @@ import { ZabraError } from "../../core/zabraError.ts";
 import { Notice } from "../../core/zabraError.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
 
-/** What the system says of its file systems. */
+/** The operating system's mount tables. */
 export interface MountTables {
-  /** Content of /proc/self/mountinfo. Empty where there is none. */
+  /** Contents of /proc/self/mountinfo. Empty if the file does not exist. */
   readonly mounted: string;
-  /** Content of /etc/fstab. */
+  /** Contents of /etc/fstab. */
   readonly planned: string;
 }
 
-/** Folders that systems empty by themselves, at a start or after some days. */
+/** Directories that the operating system clears automatically, at boot or after a few days. */
 const temporaryFolders = ["/tmp", "/var/tmp", "/private/tmp", "/private/var/tmp"];
 
 /**
- * Checks whether the data folders that a zoo.cfg names keep their content, and whether they are those that
- * the server has used before. Returns what an operator should know. Throws ZabraError if the data must be on
- * a disk that is not mounted.
+ * Checks that the data directories in zoo.cfg are on persistent storage and are the ones that the server used
+ * before. Returns notices for the operator. Throws ZabraError if the data appears to be on a disk that is not
+ * mounted.
  *
- * Folders that were typed are taken as they are. So are folders that go with their zoo.cfg: whoever makes
- * both for a test knows how long they last.
+ * Directories given on the command line are not checked. Neither are directories stored together with their
+ * zoo.cfg, since a user who creates both for a test knows their lifetime.
  */
 export function checkLastingFolders(
   { disk, source }: ServerConfig,
@@ -49,7 +49,10 @@ export function checkLastingFolders(
   return notices;
 }
 
-/** Tells when a folder loses its content, and what to do. Null if it lasts, or goes with its zoo.cfg. */
+/**
+ * Describes when a directory will lose its contents and what to do about it. Returns null if the directory is
+ * persistent or is stored together with its zoo.cfg.
+ */
 function endOf(folder: string, configFile: string, mount: Mount | null): string | null {
   const [one, other] = [folder, configFile].map(temporaryEntry);
   if (one !== null && one === other) return null;
@@ -83,13 +86,16 @@ function endOnMachine(folder: string, mount: Mount | null): string | null {
 
 const advice = "stop the server, move the folder to a disk where it lasts, and write its new name there";
 
-/** Returns the folder or file right below a temporary folder that a path belongs to, or null. */
+/**
+ * Returns the top-level entry of the temporary directory that contains a path, or null if the path is not in
+ * one.
+ */
 function temporaryEntry(path: string): string | null {
   const base = [...temporaryFolders, "/dev/shm"].find((each) => isBelow(path, each));
   return base === undefined ? null : path.split("/", base.split("/").length + 1).join("/");
 }
 
-/** Returns where a disk is missing that the folder would be on. */
+/** Returns the mount point of an unmounted disk that should contain the directory. */
 function missingMount(
   folder: string,
   mounts: readonly Mount[],
@@ -98,7 +104,10 @@ function missingMount(
   return planned.find((point) => isBelow(folder, point) && !mounts.some((mount) => mount.point === point));
 }
 
-/** DIFFERS: Apache begins an empty database in the place of a disk, which hides the one that is on it. */
+/**
+ * DIFFERS: ZooKeeper creates an empty database under the mount point of a missing disk, which hides the
+ * database on that disk.
+ */
 function missingNotice(where: string, missing: string, isEmpty: boolean): Notice {
   const text = `${where} is below ${missing}, where /etc/fstab has a disk that is not mounted`;
   if (!isEmpty) return new Notice("warn", `${text}: if the data is on it, stop the server and mount it`);
@@ -107,7 +116,10 @@ function missingNotice(where: string, missing: string, isEmpty: boolean): Notice
   });
 }
 
-/** Says that there is no data, and warns if a relative folder has it elsewhere. */
+/**
+ * Reports that there is no data. Warns if a relative `dataDir` has data when resolved against a different
+ * directory.
+ */
 function emptyNotice(dataDir: string, configFile: string): Notice {
   const folder = resolve(dataDir);
   const text = `no data in ${folder}: this server begins with an empty tree`;
@@ -134,7 +146,7 @@ function hasData(folder: string): boolean {
   }
 }
 
-/** Follows links as far as the path exists. */
+/** Resolves symlinks in the part of the path that exists. */
 function realFolder(path: string): string {
   const whole = resolve(path);
   if (existsSync(whole) || dirname(whole) === whole) return existsSync(whole) ? realpathSync(whole) : whole;
@@ -155,16 +167,16 @@ function textOf(file: string): string {
 
 /** A mounted file system, as this process sees it. */
 interface Mount {
-  /** Where it is mounted. */
+  /** The mount point. */
   readonly point: string;
-  /** The folder of the file system that is mounted there; `/` for the whole. */
+  /** The directory within the file system that is mounted; `/` for the entire file system. */
   readonly root: string;
   readonly type: string;
-  /** Options of the file system itself. */
+  /** Per-superblock mount options. */
   readonly options: string;
 }
 
-/** Reads /proc/self/mountinfo (proc(5)). Later lines cover earlier ones. */
+/** Parses /proc/self/mountinfo (proc(5)). Later mounts shadow earlier ones. */
 function parseMounts(text: string): readonly Mount[] {
   return text.split("\n").flatMap((line) => {
     const [before, after = ""] = line.split(" - ");
@@ -174,7 +186,7 @@ function parseMounts(text: string): readonly Mount[] {
   });
 }
 
-/** Reads the places in /etc/fstab where file systems are to be mounted (fstab(5)). */
+/** Parses the mount points in /etc/fstab (fstab(5)). */
 function parsePlannedMounts(text: string): readonly string[] {
   return text
     .split("\n")
@@ -193,12 +205,12 @@ function mountOf(path: string, mounts: readonly Mount[]): Mount | null {
   return found;
 }
 
-/** Whether a path is the folder or something in it. */
+/** Checks whether a path is the directory itself or is inside it. */
 function isBelow(path: string, folder: string): boolean {
   return folder === "/" || path === folder || path.startsWith(`${folder}/`);
 }
 
-/** Both files write blanks and backslashes as octal numbers. */
+/** Both files escape whitespace and backslashes as octal sequences. */
 function unescaped(word: string): string {
   return word.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(parseInt(digits, 8)));
 }

@@ -4,7 +4,7 @@ import { isDataFile } from "../../core/storage/fileNames.ts";
 import { hasCode, type DirectoryEntry } from "../../core/storage/fileSystem.ts";
 import { errorText } from "../../core/thrown.ts";
 
-/** Node calls for listing a folder. Tests replace them with faulty ones. */
+/** The Node functions used to list a directory. Tests replace them to inject faults. */
 export interface FolderCalls {
   readdir(directory: string): Promise<string[]>;
   stat(path: string): Promise<{ isFile(): boolean; readonly size: number }>;
@@ -13,9 +13,9 @@ export interface FolderCalls {
 const nodeCalls: FolderCalls = { readdir, stat };
 
 /**
- * Returns the files of a folder with their sizes, see `FileSystem.list`. A data file may disappear meanwhile
- * because of a purge. It only counts as missing if `stat` does not find it and the folder no longer lists it
- * either. Otherwise, for example for a link to an unmounted disk, rejects with the path and the reason.
+ * Returns the files in a directory with their sizes; see `FileSystem.list`. A concurrent purge may delete a
+ * data file. A file counts as deleted only if `stat` does not find it and it is also absent from a second
+ * listing. Otherwise, for example for a symlink to an unmounted disk, rejects with the path and the reason.
  */
 export async function listFolder(
   directory: string,
@@ -54,7 +54,9 @@ async function namesIn(directory: string, calls: FolderCalls): Promise<string[] 
   }
 }
 
-/** Returns null if the name is not a file, or not important. */
+/**
+ * Returns null if the entry is not a regular file, or if `stat` fails for an entry that is not a data file.
+ */
 async function look(
   directory: string,
   name: string,

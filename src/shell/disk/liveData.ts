@@ -1,54 +1,59 @@
-/* What the admin commands `snapshot` and `restore` use of a running server (`Server.liveData`). */
+/*
+ * The interface through which the `snapshot` and `restore` admin commands access a running server
+ * (`Server.liveData`).
+ */
 
 /**
- * A snapshot of a running server. Its file stays in the data folder like any other snapshot. The caller has
- * to read `pieces` to the end, or call `close`.
+ * A snapshot of a running server. The file remains in the data directory like any other snapshot. The caller
+ * must read `pieces` to the end or call `close`.
  */
 export interface LiveSnapshot {
-  /** The snapshot has exactly the state after this transaction: Apache's header `last_zxid`. */
+  /** The snapshot contains exactly the state after this transaction (ZooKeeper's `last_zxid` header). */
   readonly zxid: bigint;
-  /** Length of the whole stream: Apache's header `snapshot_size`. */
+  /** Total length of the stream (ZooKeeper's `snapshot_size` header). */
   readonly bytes: number;
   /**
-   * The content of the file, as Apache sends it: compressed if `snapshot.compression.method` says so. A piece
-   * is read when it is asked for, so a slow reader costs no memory. It can be read once.
+   * The file contents as ZooKeeper sends them, compressed according to `snapshot.compression.method`. Chunks
+   * are read on demand, so a slow reader does not increase memory use. Can be iterated only once.
    */
   readonly pieces: AsyncIterable<Uint8Array>;
   /** Closes the file. Further calls do nothing. */
   close(): Promise<void>;
 }
 
-/** The end of a restore. */
+/** The result of a restore. */
 export interface Restored {
-  /** The zxid of the restored state, which is above all earlier ones: Apache's field `last_zxid`. */
+  /**
+   * The zxid of the restored state, which is higher than all earlier zxids (ZooKeeper's `last_zxid` field).
+   */
   readonly zxid: bigint;
   readonly nodeCount: number;
   /**
-   * Whether another member had restored the same snapshot just before, so that nothing had to change. False
-   * if absent.
+   * Whether the same snapshot had just been restored through another member, so that nothing changed.
+   * Defaults to false.
    */
   readonly isRepeated?: boolean;
 }
 
-/** Snapshot and restore of a running server. Clients are served meanwhile. */
+/** Takes and restores snapshots on a running server, which keeps serving clients. */
 export interface LiveData {
   /**
-   * Resolves when this server has a role in which its ensemble can restore, or when it has looked for a
-   * leader in vain for `initLimit`.
+   * Resolves when this server has a role that allows a restore, or after `initLimit` has passed without a
+   * leader.
    */
   role(): Promise<void>;
-  /** Writes a snapshot of the present state and opens it. Rejects with ZabraError. */
+  /** Writes a snapshot of the current state and opens it. Rejects with ZabraError. */
   snapshot(): Promise<LiveSnapshot>;
   /**
-   * Replaces all data, on this server and in its ensemble, by the snapshot in `pieces`. It may be one of
-   * Zabra or Apache, plain or compressed. All of it is checked before anything changes. When the promise
-   * resolves, the restored state is on the disks of all members in touch, and they serve it. All client
-   * connections were closed, and their sessions have ended.
+   * Replaces all data on this server and its ensemble with the snapshot in `pieces`. The snapshot may come
+   * from Zabra or ZooKeeper and may be compressed. It is fully validated before anything changes. When the
+   * promise resolves, all reachable members have persisted the restored state and are serving it. All client
+   * connections have been closed and their sessions ended.
    *
-   * Any member can do this: a learner passes the snapshot on to its leader. Rejects with ZabraError if the
-   * stream is no whole snapshot, or if the ensemble cannot restore it safely.
+   * Works on any member: a learner forwards the snapshot to its leader. Rejects with ZabraError if the stream
+   * is not a complete snapshot or the ensemble cannot restore it safely.
    *
-   * @param bytes Length of the stream, if it is known. It saves time.
+   * @param bytes Length of the stream, if known. Providing it speeds up the restore.
    */
   restore(pieces: AsyncIterable<Uint8Array>, bytes?: number): Promise<Restored>;
 }

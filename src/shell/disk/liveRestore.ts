@@ -16,33 +16,34 @@ import { gzipInflater } from "./gzip.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import type { Restored } from "./liveData.ts";
 
-/**
- * Bytes of the stream that are loaded before clients have their turn. It takes a fraction of a millisecond.
- */
+/** Bytes to load before yielding to client requests. Loading this much takes a fraction of a millisecond. */
 const sliceBytes = 32 * 1024;
 
 /** The server whose data is replaced. */
 export interface RestoreHost {
   readonly context: Pick<ServerContext, "config" | "life" | "log" | "machines">;
   readonly storage: ServerStorage;
-  /** Returns a tree of the server's own to load the snapshot into. */
+  /** Returns an empty tree, configured for this server, to load the snapshot into. */
   emptyTree(): DataTree;
-  /** Whether this restore may belong to the last one, so that `before` is worth asking. */
+  /**
+   * Returns whether this restore could be a repeat of the previous one, so that calling `before` is
+   * worthwhile.
+   */
   mayBelong(): boolean;
   /**
-   * Returns the last restore if it was of this very snapshot and this one belongs to it. Nothing has to
-   * change then. Otherwise null.
+   * Returns the result of the previous restore if this one repeats it with the same snapshot, in which case
+   * nothing needs to change. Otherwise returns null.
    *
    * @param digest SHA-256 of the stream.
    */
   before(digest: string): Restored | null;
-  /** Called when the state of a stream is in force. */
+  /** Called once the restored state has taken effect. */
   restored(digest: string, restored: Restored): void;
-  /** Whether memory is too short for a second tree. */
+  /** Returns whether there is too little memory for a second tree. */
   isShortOfMemory(): boolean;
   /**
-   * Puts the state in place of the present one: on disk first, then in memory. Resolves to false if that is
-   * not confirmed, because another server leads now or this one stops.
+   * Replaces the current state, first on disk and then in memory. Resolves to false if the replacement is not
+   * confirmed, because leadership changed or this server is shutting down.
    */
   replace(state: RestoredState, prepared: PreparedState): Promise<boolean>;
 }
@@ -50,10 +51,10 @@ export interface RestoreHost {
 /**
  * Restores a snapshot (see `LiveData.restore`):
  *
- * load and check it beside the present tree -> write it under a higher zxid -> disconnect clients, replace
+ * load and validate it in a second tree -> write it with a higher zxid -> disconnect clients, replace
  *
- * Until the last step nothing has changed, and clients are served. A crash leaves the old state or the new
- * one, because a start loads the newest snapshot and replays only later transactions.
+ * Until the last step, nothing changes and clients are still served. A crash leaves either the old state or
+ * the new one, because startup loads the newest snapshot and replays only later transactions.
  */
 export async function restoreLive(
   host: RestoreHost,
@@ -67,7 +68,7 @@ export async function restoreLive(
   try {
     state = await load(host, stream, bytes);
   } catch (error) {
-    // What the last restore has left may still be in memory. If this is the same snapshot, it needs none.
+    // Garbage from the previous restore may still occupy memory. Repeating the same snapshot needs no memory.
     if (!(error instanceof ZabraError) || error.code !== "NO_MEMORY" || !host.mayBelong()) throw error;
     await stream.passOver();
     state = error;
@@ -102,7 +103,7 @@ export async function restoreLive(
   return restored;
 }
 
-/** Returns the core if it can restore. Otherwise throws the reason, and what to do. */
+/** Returns the core if it can perform a restore. Otherwise throws an error with the reason and advice. */
 function servingCore({ config, life, machines }: RestoreHost["context"]): ZooKeeperServer {
   const { core, peer } = machines;
   if (core === null || !life.isServing || core.role.kind === "readOnly")
@@ -118,7 +119,7 @@ function servingCore({ config, life, machines }: RestoreHost["context"]): ZooKee
   );
 }
 
-/** Refuses a state that the history has overtaken, for example because a new epoch has begun. */
+/** Throws if the restored state's zxid has been superseded, for example because a new epoch has started. */
 function checkOrder(core: ZooKeeperServer, state: RestoredState): void {
   if (state.zxid === restoredZxid(core.lastProcessedZxid, core.role.kind === "alone")) return;
   throw new ZabraError(
@@ -164,7 +165,7 @@ async function nextSlice({ context, isShortOfMemory }: RestoreHost): Promise<voi
     );
 }
 
-/** The stream in slices, and the SHA-256 of what was read. */
+/** Splits a stream into slices and computes the SHA-256 of the bytes read. */
 class HashedStream {
   readonly #slices: AsyncGenerator<Uint8Array, undefined>;
   readonly #hash = createHash("sha256");
@@ -173,7 +174,7 @@ class HashedStream {
     this.#slices = slicesOf(pieces);
   }
 
-  /** Returns the next slice, then null. */
+  /** Returns the next slice, or null at the end of the stream. */
   async next(): Promise<Uint8Array | null> {
     const { done, value } = await this.#slices.next();
     if (done === true) return null;
@@ -181,7 +182,7 @@ class HashedStream {
     return value;
   }
 
-  /** Reads the rest without using it. */
+  /** Reads and discards the rest of the stream. */
   async passOver(): Promise<void> {
     while ((await this.next()) !== null) await new Promise((goOn) => setImmediate(goOn));
   }
@@ -216,6 +217,6 @@ async function prepare(
   } catch (error) {
     throw new ZabraError(errorText(error), "Nothing has changed", { code: "NOT_NOW" });
   }
-  // A server that keeps its data in memory has nothing to install.
+  // An in-memory server has nothing to install.
   return prepared ?? { install: () => Promise.resolve(), remove: () => Promise.resolve() };
 }

@@ -6,15 +6,15 @@ import { ZabraError } from "../../core/zabraError.ts";
 import type { LiveSnapshot } from "./liveData.ts";
 import { nodeFileSystem } from "./nodeFileSystem.ts";
 
-/** Number of bytes that are read from the file and passed on at a time. */
+/** Size of the chunks in which the file is read and streamed. */
 const pieceBytes = 256 * 1024;
 
 /**
- * Writes a snapshot, after one that is already being written, and opens it.
+ * Waits for any snapshot in progress, then writes a new snapshot and opens it.
  *
- * @param source Returns the present state. Called when the snapshot begins.
+ * @param source Returns the current state. Called when the snapshot starts.
  *
- * @param folder The version-2 folder of the snapshots.
+ * @param folder The version-2 directory that contains the snapshots.
  */
 export async function takeLiveSnapshot(
   source: () => SnapshotSource,
@@ -30,7 +30,7 @@ export async function takeLiveSnapshot(
   return new SnapshotFile(file, snapshotZxid(written.name)?.zxid ?? 0n, written.bytes);
 }
 
-/** An open snapshot. A purge may delete its name meanwhile. */
+/** An open snapshot file. A purge may unlink it while it is open. */
 class SnapshotFile implements LiveSnapshot {
   readonly zxid: bigint;
   readonly bytes: number;
@@ -53,7 +53,8 @@ class SnapshotFile implements LiveSnapshot {
   async *#read(file: FileHandle): AsyncGenerator<Uint8Array> {
     try {
       for (let position = 0; position < this.bytes && this.#file !== null;) {
-        // The reader may keep each piece, for example in the queue of a socket.
+        // Allocate a new buffer, because the reader may retain each chunk, for example in a socket's write
+        // queue.
         const piece = new Uint8Array(Math.min(pieceBytes, this.bytes - position));
         const read = await file.read(piece, piece.length, position);
         if (read === 0) throw new Error("the snapshot has become shorter while it was read");

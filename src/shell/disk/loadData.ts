@@ -13,20 +13,24 @@ import type { ZabraError } from "../../core/zabraError.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
 import { StartTimes } from "../time/startTimes.ts";
 
-/** Loaded data. Roles serve clients from it, and a member of an ensemble joins with it. */
+/**
+ * The data loaded at startup. Each role serves clients from it, and an ensemble member joins the quorum with
+ * it.
+ */
 export interface LoadedData {
   readonly tree: DataTree;
   readonly timeouts: SessionTimeouts;
   readonly lastZxid: bigint;
   readonly metrics: ServerMetrics;
   readonly loader: TreeLoader;
-  /** Only filled in an ensemble. */
+  /** Populated only in an ensemble. */
   readonly committedLog: CommittedLog;
-  /**
-   * Result of reading the disk. Null for a server that keeps its data in memory, or whose data is damaged.
-   */
+  /** Result of recovery from disk. Null for an in-memory server or if the data is corrupt. */
   readonly recovered: Recovered | null;
-  /** Why the data of a member cannot be read. The other members may replace it. Null if it is whole. */
+  /**
+   * The reason a member's data cannot be read, or null if it is intact. Corrupt data may be replaced from the
+   * other members.
+   */
   readonly damage: ZabraError | null;
 }
 
@@ -35,11 +39,11 @@ export function createTree(rules: ServerConfig["tree"]): DataTree {
 }
 
 /**
- * Reads the snapshot and the logs into a new tree, and repairs what a killed server left incomplete. Rejects
- * with ZabraError if that would lose data, except for the `damage` of a member. In memory, the tree starts
- * empty.
+ * Loads the snapshot and logs into a new tree, and repairs incomplete writes left by a killed server. Rejects
+ * with ZabraError if that would lose data, except that an ensemble member reports corruption in `damage`
+ * instead. An in-memory server starts with an empty tree.
  *
- * @param begun Called before anything is read. The loader tells how far it is.
+ * @param begun Called before anything is read. The loader reports progress.
  */
 export async function loadData(
   { disk, ensemble, limits, tree: rules, metrics: exporter }: ServerConfig,
@@ -53,7 +57,7 @@ export async function loadData(
   const loader = new TreeLoader(tree, timeouts, rules.digestEnabled, length, report);
   begun(loader);
   const times = new StartTimes();
-  // A member must know the digest of its data before it joins the others.
+  // A member must know the digest of its data before it joins the ensemble.
   loader.sumsLate = ensemble === null;
   loader.onSnapshotLoaded = () => times.snapshotLoaded();
   const committedLog = new CommittedLog(disk.commitLogCount);

@@ -14,8 +14,8 @@ import { steadyMs } from "../../node/realTime.ts";
 const closeFd = promisify(close);
 
 /**
- * No open file has this number, so what comes after `close` fails with EBADF. The number of the closed file
- * may already be that of another one.
+ * A descriptor number that is never in use, so that operations after `close` fail with EBADF. The original
+ * number may already have been reused for another file.
  */
 const closedFd = 2 ** 31 - 1;
 const truncateFd = promisify(ftruncate);
@@ -24,12 +24,12 @@ const readFd = promisify(read);
 
 const { open, rename, unlink } = fileCalls();
 
-/** The real disk. */
+/** The real file system. */
 export const nodeFileSystem: FileSystem = fileSystemOf(() => false);
 
 /**
- * Returns the real disk for a process that may wait for a quick sync of a log itself, whenever `mayWait`
- * returns true. Calls `warn` for folders that cannot be synced, and files that cannot be opened yet.
+ * Returns the real file system, configured to perform fast log syncs on the main thread whenever `mayWait`
+ * returns true. Calls `warn` for directories that cannot be synced and files that cannot be opened yet.
  */
 export function waitingFileSystem(mayWait: () => boolean, warn: Warn): FileSystem {
   return fileSystemOf(mayWait, warn);
@@ -57,7 +57,7 @@ function never(): boolean {
   return false;
 }
 
-/** Deletes a file. A missing file is no error, because another process may have purged it. */
+/** Deletes a file. A missing file is not an error, because another process may have purged it. */
 async function removeFile(path: string): Promise<void> {
   try {
     await unlink(path);
@@ -67,8 +67,9 @@ async function removeFile(path: string): Promise<void> {
 }
 
 /**
- * Creates a folder and its missing parents, and syncs each folder with a new entry. It creates them one by
- * one. Node's recursive mkdir never returns if an entry cannot be created in an existing folder, as in /proc.
+ * Creates a directory and its missing parents, and syncs each directory that gains an entry. Directories are
+ * created one at a time, because Node's recursive mkdir hangs if an entry cannot be created in an existing
+ * directory, such as /proc.
  */
 async function makeFolder(path: string, warn?: Warn): Promise<void> {
   try {
@@ -84,7 +85,7 @@ async function makeFolder(path: string, warn?: Warn): Promise<void> {
   await syncFolder(dirname(path), warn);
 }
 
-/** Returns the error for a link to a missing folder. A new folder there would hide what it stands for. */
+/** Returns the error for a dangling symlink. Creating a directory there would hide the intended target. */
 function linkToNothing(path: string, cause: unknown): Error {
   const message = `${path} is a link to what is missing; mount or restore it`;
   return Object.assign(new Error(message, { cause }), { code: "EEXIST" });
@@ -99,24 +100,24 @@ async function isMissing(path: string): Promise<boolean> {
   }
 }
 
-/** Accepts a folder that another process has just created. Otherwise throws the error of mkdir. */
+/** Accepts a directory that another process has just created. Otherwise rethrows the mkdir error. */
 async function checkIsFolder(path: string, fault: unknown): Promise<void> {
   const info = await stat(path).catch(() => null);
   if (info?.isDirectory() !== true) throw fault;
 }
 
 /**
- * Up to this size, the main thread writes to a log itself instead of using a thread of the pool. The bytes
- * only go to the kernel's memory, and the sync begins at once. Otherwise it would begin a turn of the event
- * loop later, which is long on a busy server. With a limit of 64 KiB, a tenth fewer multis were handled. This
- * is not done after a slow sync, because a busy disk can delay even such a write.
+ * Log writes up to this size run on the main thread instead of the thread pool. The bytes only go to the page
+ * cache, and the sync can start immediately rather than one event-loop iteration later, which is a long time
+ * on a busy server. A limit of 64 KiB reduced multi throughput by a tenth. After a slow sync, writes use the
+ * thread pool, because a busy disk can block even a buffered write.
  */
 const writtenAtOnceMax = 512 * 1024;
 const quickSyncMs = 5;
 
 /**
- * If the last sync was at most this long, the main thread may wait for the next one itself. This saves two
- * thread switches, a sixth of the time that a write takes with a single client.
+ * If the last sync took at most this long, the next one may run on the main thread. This saves two thread
+ * switches, a sixth of the write latency with a single client.
  */
 const awaitedSyncMs = 1;
 
@@ -169,7 +170,7 @@ class NodeFile implements FileHandle {
     done(null);
   }
 
-  /** An almost full disk may write only part of the bytes. Trying the rest again then gives the error. */
+  /** A nearly full disk may cause a partial write. Retrying the remainder then produces the error. */
   readonly #onWritten = (error: NodeJS.ErrnoException | null, count: number): void => {
     if (error !== null) return this.#done(error);
     this.#written += count;
@@ -178,7 +179,10 @@ class NodeFile implements FileHandle {
     write(this.#fd, this.#bytes, this.#written, left, this.#position + this.#written, this.#onWritten);
   };
 
-  /** Syncs the file. `done` may be called before this returns, but not if another `done` calls this. */
+  /**
+   * Syncs the file. `done` may be called synchronously, except when this method is called from a previous
+   * `done` callback.
+   */
   datasync(done: (error: Error | null) => void): void {
     this.#synced = done;
     this.#syncStartedMs = steadyMs();

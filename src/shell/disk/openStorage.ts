@@ -8,15 +8,16 @@ import { waitingFileSystem } from "./nodeFileSystem.ts";
 import { timedFileSystem, type OpenLogs } from "./syncTimes.ts";
 
 /**
- * Creates the storage in the two configured folders, as in Apache. It does not read or create anything yet.
+ * Creates the storage for the two configured directories, with the same layout as ZooKeeper. Does not read or
+ * create any files yet.
  *
- * @param onSync Called with the duration of each sync of a log.
+ * @param onSync Called with the duration of each log sync.
  *
- * @param mayWait Returns whether the main thread may wait for a sync itself.
+ * @param mayWait Returns whether the main thread may block on a sync.
  *
- * @param logs Gets the open logs.
+ * @param logs Tracks the open log files.
  *
- * @param fileSystem Where the folders are. The real disk by default.
+ * @param fileSystem The file system that contains the directories. Defaults to the real one.
  */
 export function openStorage(
   { disk, limits, tree, ensemble }: ServerConfig,

@@ -20,10 +20,13 @@ import { DueSnapshots, type SnapshotHost } from "./dueSnapshots.ts";
 import type { LoadedData } from "./loadData.ts";
 import type { OpenLogs } from "./syncTimes.ts";
 
-/** Modules that a server needs to keep its data in folders. */
+/** The modules that a server needs to persist its data to disk. */
 export type DurableDisk = typeof import("./durableDisk.ts");
 
-/** The disk of a running server. Tells the core what is synced, takes snapshots and purges files. */
+/**
+ * The storage of a running server. Notifies the core of completed syncs, takes snapshots and purges old
+ * files.
+ */
 export class ServerDisk implements StorageEvents {
   readonly storage: ServerStorage;
   /** Null if all data is kept in memory. */
@@ -41,7 +44,7 @@ export class ServerDisk implements StorageEvents {
   readonly #logs: OpenLogs | undefined;
   #lock: HeldLock | null = null;
 
-  /** @param durable The modules for data folders. Null if all data is kept in memory. */
+  /** @param durable The modules for on-disk storage. Null if all data is kept in memory. */
   constructor({ config, log, clock, life, turn, machines }: ServerContext, durable: DurableDisk | null) {
     this.#durable = durable;
     this.fileSystem = durable?.fileSystem ?? null;
@@ -66,7 +69,7 @@ export class ServerDisk implements StorageEvents {
     this.#snapshots = new DueSnapshots(this.#snapshotHost(), log);
   }
 
-  /** Keeps other servers away from the folders until `release`. Rejects if one uses them. */
+  /** Locks the data directories until `release` is called. Rejects if another server is using them. */
   async lock(): Promise<void> {
     if (this.#durable !== null)
       this.#lock = await this.#durable.lockFolders(this.#config, (message) => this.warn(message));
@@ -80,7 +83,7 @@ export class ServerDisk implements StorageEvents {
     this.#purge?.start();
   }
 
-  /** Stops what the disk does by itself: purges, and snapshots that wait for room. */
+  /** Stops background disk work: purges, and snapshots that are waiting for free space. */
   stopPurge(): void {
     this.#purge?.stop();
     this.#snapshots.stop();
@@ -88,7 +91,7 @@ export class ServerDisk implements StorageEvents {
 
   // ---- log ---------------------------------------------------------------------------------------------
 
-  /** Duration so far of the oldest sync of the log that is not finished, in ms; 0 if there is none. */
+  /** How long the oldest pending log sync has been running, in ms; 0 if there is none. */
   get syncingMs(): number {
     return this.#logs?.syncingMs ?? 0;
   }
@@ -100,7 +103,7 @@ export class ServerDisk implements StorageEvents {
     this.#clock.enter();
     this.#life.guarded(() => (peer === null ? core?.logged(lastZxid) : peer.logged(lastZxid)), undefined);
     if (this.#life.hasFailed) return;
-    // Ends the turn at once, to send the replies and start the next write to the log.
+    // Run the end-of-iteration work immediately, to send the replies and start the next log write.
     this.#turn.run();
   }
 
@@ -122,7 +125,9 @@ export class ServerDisk implements StorageEvents {
     );
   }
 
-  /** Ends the server, because the log cannot be written. Nothing more is acknowledged or served. */
+  /**
+   * Shuts down the server because the log cannot be written. No further requests are acknowledged or served.
+   */
   onFatal(error: Error): void {
     this.#life.fail(
       `cannot write the transaction log in ${this.#config.dataLogDir}: ${error.message}; free or repair the disk, ` +
@@ -132,7 +137,7 @@ export class ServerDisk implements StorageEvents {
     );
   }
 
-  /** Ends the server after another disk error of a member, or because its data is unusable. */
+  /** Shuts down an ensemble member after any other disk error, or because its data is unusable. */
   failed(error: unknown): void {
     this.#fail(error, exitCodeOf(error, ExitCode.TXNLOG_WRITE_FAILED));
   }
@@ -146,7 +151,7 @@ export class ServerDisk implements StorageEvents {
     return this.#durable?.fullVolumeAdvice(error, this.#config) ?? "";
   }
 
-  /** Returns the error of a failed start, with advice if the volume is full. */
+  /** Returns a startup error, with advice appended if the volume is full. */
   explained(error: unknown): unknown {
     if (!isVolumeFull(error)) return error;
     const exitCode = exitCodeOf(error, ExitCode.UNABLE_TO_ACCESS_DATADIR);
@@ -158,9 +163,9 @@ export class ServerDisk implements StorageEvents {
   // ---- snapshots ---------------------------------------------------------------------------------------
 
   /**
-   * Purges old files, then writes the first snapshot if there is none. Without any snapshot, a restart would
-   * refuse the log. So the first one is written before clients are served. Apache's standalone server writes
-   * one at each start; here that happens while clients are already served.
+   * Purges old files, then writes an initial snapshot if none exists. A restart rejects a log without a
+   * snapshot, so the initial snapshot is written before clients are served. ZooKeeper's standalone server
+   * writes a snapshot on every startup; Zabra does so while already serving clients.
    */
   async firstSnapshot({ tree, timeouts, lastZxid, recovered, metrics }: LoadedData): Promise<void> {
     await this.#purge?.makeRoom();
@@ -193,7 +198,10 @@ export class ServerDisk implements StorageEvents {
     this.#log.debug({ zxid }, "snapshot written");
   }
 
-  /** Records how long a snapshot takes. It may resolve to false, because another one is being written. */
+  /**
+   * Records the duration of a snapshot. `snapshot` resolves to false if it was skipped because another is in
+   * progress.
+   */
   async #timed({ summaries }: ServerMetrics, snapshot: Promise<unknown>): Promise<void> {
     const startMs = steadyMs();
     if ((await snapshot) !== false) summaries.snapshottime.add(Math.trunc(steadyMs() - startMs));
@@ -210,9 +218,9 @@ export class ServerDisk implements StorageEvents {
   }
 }
 
-/** Bytes of a znode in a snapshot beside its path and data. */
+/** Per-znode overhead in a snapshot, in bytes, excluding the path and data. */
 const nodeBytes = 84;
-/** A compressed snapshot may be as small as this share of a plain one. */
+/** A compressed snapshot may be as small as this fraction of an uncompressed one. */
 const compressedShare = 1 / 8;
 
 function sizeOfSnapshot(core: ZooKeeperServer | null, isCompressed: boolean): number {

@@ -11,46 +11,49 @@ import type { ServerContext } from "../running/serverContext.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import type { LiveData, LiveSnapshot, Restored } from "./liveData.ts";
 
-/** The parts of a server that its data is copied from, and restored into. */
+/** The server components that snapshots are taken from and restored into. */
 export interface RunningDataHost {
   readonly context: ServerContext;
   readonly storage: ServerStorage;
   readonly memory: Pick<MemoryGuard, "isShortNow" | "reclaim">;
   createTree(): DataTree;
-  /** Puts a restored state in place of the present one on a standalone server. */
+  /** Replaces the current state of a standalone server with a restored state. */
   replaceAlone(state: RestoredState, prepared: PreparedState): Promise<void>;
-  /** Passes a snapshot on to the leader, see `RestoreViaLeader.pass`. */
+  /** Forwards a snapshot to the leader; see `RestoreViaLeader.pass`. */
   passRestore(pieces: AsyncIterable<Uint8Array>, bytes: number): Promise<Restored | string>;
 }
 
 /**
- * DIFFERS: Apache restores one server at a time, and its page has every member restore the same snapshot, one
- * after the other. What comes from another member within this time after the last one counts as the same
- * restore. Later, somebody wants the old data once more.
+ * DIFFERS: ZooKeeper restores one server at a time, and its documentation says to restore the same snapshot
+ * on each member in turn. The same snapshot arriving through another member within this time of the previous
+ * one counts as the same restore. After that, it is treated as a new request for the old data.
  */
 const seriesMsMax = 60_000;
-/** How often a server looks whether it has a role, in ms. */
+/** Interval at which the server polls for a role, in ms. */
 const lookMs = 50;
-/** Calls to a leader that does not take a snapshot, before it counts as one that cannot. */
+/** Number of failed attempts to forward a snapshot to the same leader before giving up. */
 const vainCallsMax = 3;
 
-/** The last restore that this server has done for its ensemble. */
+/** The most recent restore that this server performed for its ensemble. */
 interface Series {
   readonly digest: string;
   readonly restored: Restored;
-  /** The role in which this server has the restored state. In a later one, the data may be another. */
+  /** The role in which this server holds the restored state. In a later role, the data may be different. */
   readonly core: ZooKeeperServer | null;
   /** The members that were sent the snapshot. */
   readonly sids: Set<bigint>;
   lastMs: number;
 }
 
-/** Snapshot and restore of this server. What does the work is loaded on first use: few servers need it. */
+/**
+ * Takes and restores snapshots on this server. The implementation is loaded lazily, because few servers need
+ * it.
+ */
 export class RunningData implements LiveData {
   readonly #host: RunningDataHost;
-  /** Whether somebody restores through this server. */
+  /** Whether a restore requested through this server is in progress. */
   #isAsked = false;
-  /** Resolves when the restore on this server has ended. Null if there is none. */
+  /** Resolves when the restore running on this server finishes. Null if there is none. */
   #running: Promise<void> | null = null;
   #series: Series | null = null;
 
@@ -94,7 +97,7 @@ export class RunningData implements LiveData {
     }
   }
 
-  /** Restores a snapshot that the learner `sid` passes on. Waits for the end of another restore. */
+  /** Restores a snapshot forwarded by the learner `sid`, after waiting for any restore in progress. */
   async takeRestore(pieces: AsyncIterable<Uint8Array>, bytes: number, sid: bigint): Promise<Restored> {
     while (this.#running !== null) await this.#running;
     const restoring = this.#restoreAndReclaim(pieces, bytes, sid);
@@ -114,12 +117,12 @@ export class RunningData implements LiveData {
     try {
       return await this.#restoreHere(pieces, bytes, sid);
     } finally {
-      // The tree that was replaced, or the one that did not fit, is garbage now.
+      // The replaced tree, or the new one that did not fit in memory, can now be garbage collected.
       await this.#host.memory.reclaim();
     }
   }
 
-  /** Restores on this server, or on its leader. */
+  /** Restores on this server, or forwards the snapshot to the leader. */
   async #restoreAnywhere(pieces: AsyncIterable<Uint8Array>, bytes: number): Promise<Restored> {
     const { context } = this.#host;
     for (let vainCalls = 1; ; vainCalls++) {
@@ -128,19 +131,19 @@ export class RunningData implements LiveData {
         return this.takeRestore(pieces, bytes, context.config.ensemble?.sid ?? 0n);
       const passed = await this.#host.passRestore(pieces, bytes);
       if (typeof passed !== "string") {
-        // This server may be the last one that hears from the leader.
+        // This server may be the last to resynchronize with the leader.
         await this.role();
         return passed;
       }
-      // The leader may just have lost its role, which this server learns a moment later.
+      // The leader may have just stepped down without this server having noticed yet.
       await delay(lookMs * 2 ** vainCalls);
       if (context.machines.core === core && vainCalls >= vainCallsMax) throw this.#notTaken(passed);
     }
   }
 
   /**
-   * Resolves when this server has a role in which the ensemble can restore. It may just have lost its leader,
-   * for example by another restore. Rejects if it has been without one for long.
+   * Resolves when this server has a role that allows a restore. It may have just lost its leader, for example
+   * because of another restore. Rejects if it has had no leader for `initLimit` ticks.
    */
   async #role(): Promise<ZooKeeperServer> {
     const { clock, config, life, machines } = this.#host.context;
@@ -198,7 +201,7 @@ export class RunningData implements LiveData {
     return restored;
   }
 
-  /** Returns the series of restores that one for the member `sid` may belong to. */
+  /** Returns the series of restores that a request from member `sid` could be part of, or null. */
   #openSeries(sid: bigint): Series | null {
     const series = this.#series;
     if (series === null || series.core !== this.#host.context.machines.core) return null;

@@ -4,8 +4,8 @@ import type { FileHandle, FileSystem } from "../../core/storage/fileSystem.ts";
 import { steadyMs } from "../../node/realTime.ts";
 
 /**
- * Returns the same file system with a timer for each datasync of a log. `onSync` gets the duration in ms,
- * without the time for which the call waited for processors. `logs` has the syncs that are not finished.
+ * Wraps a file system to time each datasync of a log. `onSync` receives the duration in ms, excluding time
+ * spent waiting for a CPU. `logs` tracks the pending syncs.
  */
 export function timedFileSystem(
   fileSystem: FileSystem,
@@ -42,7 +42,7 @@ class TimedFile implements FileHandle, OpenLog {
     this.#delay = delay;
   }
 
-  /** A field, so that a sync needs no new closure. */
+  /** Defined as a field to avoid allocating a closure for each sync. */
   readonly #synced = (error: Error | null): void => {
     this.isSyncing = false;
     const elapsedMs = steadyMs() - this.startedMs;
@@ -87,20 +87,20 @@ class TimedFile implements FileHandle, OpenLog {
   }
 }
 
-/** Below this time, a call has hardly waited. */
+/** Calls faster than this have had no significant scheduling delay. */
 const correctedMsMin = 1;
 const measureIntervalMs = 10;
 
 /**
- * Node runs file calls on other threads. While processors are busy, a call first waits for its thread, and
- * its end waits for the event loop. This class takes both out of measured times, so that a busy processor
- * does not look like a slow disk. It measures them with calls that need no disk.
+ * Node runs file operations on a thread pool. When the CPUs are busy, a call first waits for a thread, and
+ * its completion then waits for the event loop. This class subtracts both delays from measured times, so that
+ * CPU load is not mistaken for a slow disk. It estimates the delays by timing calls that do no disk I/O.
  */
 export class CallDelay {
   readonly #now: () => number;
-  /** Duration of the last call that needed no disk. */
+  /** Duration of the last call that did no disk I/O. */
   #delayMs = 0;
-  /** Delays that were longer than the calls they were taken from. They are taken from the next ones. */
+  /** Delay that exceeded the duration it was subtracted from. It is carried over to later calls. */
   #owedMs = 0;
   #measuredMs = -Infinity;
   #isMeasuring = false;
@@ -109,7 +109,10 @@ export class CallDelay {
     this.#now = now;
   }
 
-  /** Returns a measured time without the delay. The sum of many such times is right, not each of them. */
+  /**
+   * Returns a measured duration minus the delay. The result is accurate in aggregate, but not for each
+   * individual call.
+   */
   without(elapsedMs: number): number {
     if (elapsedMs < correctedMsMin) return elapsedMs;
     this.#owedMs += this.#delayMs;
@@ -118,7 +121,10 @@ export class CallDelay {
     return elapsedMs - delayMs;
   }
 
-  /** Measures the delay if that is due after a call of `elapsedMs`. `call` must need no disk. */
+  /**
+   * Measures the delay, if a measurement is due after a call that took `elapsedMs`. `call` must do no disk
+   * I/O.
+   */
   async measure(elapsedMs: number, call: () => Promise<unknown>): Promise<void> {
     const startedMs = this.#now();
     const isDue = startedMs - this.#measuredMs >= measureIntervalMs;
@@ -129,20 +135,20 @@ export class CallDelay {
       await call();
       this.#delayMs = this.#now() - startedMs;
     } catch {
-      // The file was closed meanwhile. The last delay stays in use.
+      // The file was closed concurrently. Keep using the previous delay.
     }
     this.#isMeasuring = false;
   }
 }
 
-/** A log that may be in the middle of a sync. */
+/** An open log file that may have a sync in progress. */
 export interface OpenLog {
   readonly isSyncing: boolean;
-  /** When the last sync began, in ms of the steady clock. */
+  /** Start of the most recent sync, in ms on the monotonic clock. */
   readonly startedMs: number;
 }
 
-/** The open logs. They tell whether a sync hangs. */
+/** Tracks the open log files to detect a hung sync. */
 export class OpenLogs {
   readonly #logs = new Set<OpenLog>();
 
@@ -154,7 +160,7 @@ export class OpenLogs {
     this.#logs.delete(log);
   }
 
-  /** Duration so far of the oldest sync that is not finished, in ms; 0 if there is none. */
+  /** How long the oldest pending sync has been running, in ms; 0 if there is none. */
   get syncingMs(): number {
     let startedMs = Infinity;
     for (const log of this.#logs) if (log.isSyncing) startedMs = Math.min(startedMs, log.startedMs);

@@ -4,9 +4,9 @@ import { promisify } from "node:util";
 import { delay } from "../../node/realTime.ts";
 import { hasCode, type OpenMode } from "../../core/storage/fileSystem.ts";
 
-/** Node calls that behave differently on some systems. */
+/** Node file operations whose behavior varies by platform. */
 export interface FileCalls {
-  /** `waits` is called once if the call has to wait, because too many files are open. */
+  /** `waits` is called once if the call must wait because too many files are open. */
   open(path: string, mode: OpenMode, waits?: (error: unknown) => void): Promise<number>;
   rename(from: string, to: string): Promise<void>;
   unlink(path: string): Promise<void>;
@@ -15,15 +15,18 @@ export interface FileCalls {
 const openFile = promisify(open);
 const nodeCalls: FileCalls = { open: (path, mode) => openFile(path, mode), rename: renameOnce, unlink };
 
-/** Error codes while the process, or the whole system, has too many files open. */
+/** Error codes for too many open files, in the process or system-wide. */
 const tooManyCodes = ["EMFILE", "ENFILE"];
 
 /** Error codes on Windows while another program, such as a virus scanner or a backup, has the file open. */
 const busyCodes = ["EPERM", "EACCES", "EBUSY"];
 const retryMs = 50;
-/** Five seconds in total, the longest that such a program keeps one of these files open. */
+/** Five seconds in total, the longest that a scanner or backup program holds one of these files open. */
 const triesMax = 100;
-/** A minute in total. Without its next log the server would end, although clients may leave at any time. */
+/**
+ * One minute in total. The server must exit if it cannot open its next log, but clients may disconnect and
+ * free descriptors at any time.
+ */
 const tooManyTriesMax = 1200;
 
 export function fileCalls(platform: string = process.platform, calls: FileCalls = nodeCalls): FileCalls {
@@ -47,7 +50,7 @@ function windowsCalls(calls: FileCalls): FileCalls {
   };
 }
 
-/** Opens a file that recovery reads and syncs. Windows only syncs through a handle that may write. */
+/** Opens a file that recovery reads and syncs. On Windows, syncing requires a writable handle. */
 async function openToFlush(path: string, calls: FileCalls): Promise<number> {
   try {
     return await calls.open(path, "r+");

@@ -4,7 +4,7 @@ import { getHeapStatistics } from "node:v8";
 import { FULL_VERSION } from "../../core/stats/apacheVersion.ts";
 import { ownUser } from "../ownUser.ts";
 
-/** `envi`: the environment of the server. Also answered while the server is not serving. */
+/** `envi`: the server's environment. Available even when the server is not serving requests. */
 export function envi(): string {
   return `Environment:\n${listEnvironment()
     .map(([name, value]) => `${name}=${value}\n`)
@@ -15,9 +15,9 @@ const UNKNOWN = "<NA>";
 const BYTES_PER_MB = 1024 * 1024;
 
 /**
- * Returns the lines of `envi` in Apache's order (Environment.list). The names `java.*` stay, because tools
- * look for them. Their values describe Node: its version, vendor and executable. Values that Node does not
- * have are `<NA>`, as in Java.
+ * Returns the `envi` entries in ZooKeeper's order (Environment.list). The `java.*` names are preserved
+ * because tools depend on them, but their values describe Node: its version, vendor and executable. Values
+ * with no Node equivalent are `<NA>`, as in Java.
  */
 export function listEnvironment(): readonly (readonly [name: string, value: string])[] {
   const {
@@ -49,9 +49,7 @@ export function listEnvironment(): readonly (readonly [name: string, value: stri
   ];
 }
 
-/**
- * Returns the value, or `<NA>` on an error. The working directory may have been deleted.
- */
+/** Returns the value, or `<NA>` on error. For example, the working directory may have been deleted. */
 function orUnknown(ask: () => string): string {
   try {
     return ask();

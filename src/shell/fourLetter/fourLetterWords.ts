@@ -10,19 +10,26 @@ import { parseWhitelist, TELNET_CLOSE, type ClientWord, type FourLetterWord } fr
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";
 /** Length of the mask that follows stmk: a signed 64-bit integer, big-endian. */
 const MASK_BYTES = 8;
-/** Number of characters that Apache writes to the socket at once. Each such write counts as a sent packet. */
+/**
+ * Number of characters that ZooKeeper writes to the socket at a time. Each write counts as one sent packet.
+ */
 const PACKET_CHARACTERS = 8192;
 
-/** Settings of the words. `whitelist` is the value of `4lw.commands.whitelist`, or null if it is not set. */
+/**
+ * Options for the four-letter commands. `whitelist` is the value of `4lw.commands.whitelist`, or null if it
+ * is not set.
+ */
 export interface FourLetterOptions {
   readonly whitelist: string | null;
   readonly readOnlyModeEnabled: boolean;
   readonly traceMask: TraceMask;
-  /** Whether `mntr` is currently enabled although the whitelist lacks it. */
+  /** Returns whether `mntr` is currently enabled even though it is not in the whitelist. */
   readonly allowsMntr?: () => boolean;
 }
 
-/** Answers the four-letter words. The caller closes the connection after any answer, even an empty one. */
+/**
+ * Executes four-letter commands. The caller closes the connection after every response, even an empty one.
+ */
 export class FourLetterWords {
   readonly #enabled: ReadonlySet<string>;
   readonly #traceMask: TraceMask;
@@ -34,15 +41,18 @@ export class FourLetterWords {
     this.#allowsMntr = options.allowsMntr;
   }
 
-  /** Returns the number of bytes to read after a word before answering it: 8 for an enabled stmk, else 0. */
+  /**
+   * Returns the number of argument bytes to read before executing a command: 8 for stmk if it is enabled,
+   * otherwise 0.
+   */
   extraBytes(word: ClientWord): number {
     return word === "stmk" && this.#enabled.has(word) ? MASK_BYTES : 0;
   }
 
   /**
-   * Returns the lines of the answer. They may be generated while they are read, and `inPieces` joins them for
-   * sending. Other effects of the word take place at once. Returns null for telnet's interrupt if all words
-   * are enabled: the connection is then closed without an answer.
+   * Executes a command and returns the response lines. The lines may be generated lazily, and `inPieces`
+   * joins them for sending. Side effects take place immediately. Returns null for the telnet interrupt
+   * sequence if all commands are enabled; the connection is then closed without a response.
    */
   answer(
     word: ClientWord,
@@ -62,12 +72,12 @@ export class FourLetterWords {
     extra: Uint8Array,
   ): string | Lines {
     switch (word) {
-      // It confirms that the process runs, but not that it serves clients.
+      // Confirms that the process is running, but not that it is serving clients.
       case "ruok":
         return "imok";
       case "envi":
         return envi();
-      // Clients find a server that takes writes by it.
+      // Clients use this to find a read-write server.
       case "isro":
         return view.mode === null ? "null" : view.mode === "read-only" ? "ro" : "rw";
       case "stmk":
@@ -76,7 +86,7 @@ export class FourLetterWords {
       case "gtmk":
         return this.#traceMask.value.toString();
       default:
-        // The refusal of `hash` is Apache's only one without a line end.
+        // In ZooKeeper, `hash` is the only command whose error message has no trailing newline.
         if (view.mode === null) return word === "hash" ? NOT_SERVING : `${NOT_SERVING}\n`;
         return servingAnswer(word, view);
     }
@@ -125,9 +135,9 @@ function maskOf(extra: Uint8Array): bigint {
 }
 
 /**
- * Returns the number of packets that Apache counts as sent for an answer. Operators who watch
- * `zk_packets_sent` see their own polling in it. The word itself counts as one received packet of 4 bytes,
- * before it is answered.
+ * Returns the number of packets that ZooKeeper counts as sent for a response. As a result, `zk_packets_sent`
+ * includes an operator's own polling. The command itself is counted as one received packet of 4 bytes before
+ * it is executed.
  */
 export function answerPacketCount(answer: { readonly length: number }): number {
   return Math.ceil(answer.length / PACKET_CHARACTERS);

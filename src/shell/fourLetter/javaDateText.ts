@@ -1,7 +1,10 @@
 const weekdays = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 const months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
-/** English locales that together know most short names of time zones. Each knows those of its region. */
+/**
+ * English locales that together cover most time zone abbreviations. Each locale defines those of its own
+ * region.
+ */
 const localesWithZoneNames = [
   "en-US",
   "en-GB",
@@ -14,7 +17,10 @@ const localesWithZoneNames = [
   "en-SG",
 ];
 
-/** Java's names for common zones that have none in English locales: standard time, daylight saving time. */
+/**
+ * Java's abbreviations (standard time, daylight saving time) for common zones that have none in the English
+ * locales.
+ */
 const javaNamesByZone: ReadonlyMap<string, readonly [standard: string, daylight: string]> = new Map([
   ["Asia/Tokyo", ["JST", "JDT"]],
   ["Asia/Seoul", ["KST", "KDT"]],
@@ -39,9 +45,9 @@ const javaNamesByZone: ReadonlyMap<string, readonly [standard: string, daylight:
 ]);
 
 /**
- * Formats a time like Java's Date.toString in the machine's time zone, such as `Sun Nov 22 23:02:15 UTC
- * 2026`. `timeMs` counts from 1970. A zone without a short English name becomes its offset, such as
- * `GMT+05:45`.
+ * Formats a time in the local time zone like Java's Date.toString, for example `Sun Nov 22 23:02:15 UTC
+ * 2026`. `timeMs` is relative to the Unix epoch. A zone with no English abbreviation is shown as an offset,
+ * such as `GMT+05:45`.
  */
 export function javaDateText(timeMs: number): string {
   const date = new Date(timeMs);

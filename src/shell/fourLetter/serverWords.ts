@@ -6,7 +6,7 @@ import type { ConnectionView, ServerView } from "../../core/stats/serverView.ts"
 import { visibleText } from "../../core/visibleText.ts";
 import { linesOf } from "./textPieces.ts";
 
-/** `conf`: the effective settings. In an ensemble the membership follows, without a final line end. */
+/** `conf`: the effective settings. In an ensemble, the membership follows, without a trailing newline. */
 export function conf(view: ServerView): string {
   const settings = view.conf();
   const lines = [
@@ -38,7 +38,7 @@ export function conf(view: ServerView): string {
   return lines.join("\n");
 }
 
-/** `mntr`: all metrics, one for each line, with a tab between name and value. */
+/** `mntr`: all metrics, one per line, with a tab between name and value. */
 export function* mntr(view: ServerView): Generator<string> {
   let text = "";
   const line = (name: string, value: string | number | bigint): void => {
@@ -69,7 +69,7 @@ export function srvr(view: ServerView): string {
   return `${titleLines(view)}${summaryLines(view)}`;
 }
 
-/** Returns the first lines, which `srvr` and `stat` share. */
+/** Returns the header lines shared by `srvr` and `stat`. */
 function titleLines(view: ServerView): string {
   const readOnly = view.mode === "read-only" ? "READ-ONLY mode; serving only read-only clients\n" : "";
   return `Zookeeper version: ${FULL_VERSION}\n${readOnly}`;
@@ -108,7 +108,10 @@ export function crst(view: ServerView): string {
   return "Connection stats reset.\n";
 }
 
-/** Formats a connection for `stat` (brief) or `cons`, without a line end (ServerCnxn.dumpConnectionInfo). */
+/**
+ * Formats a connection for `stat` (brief) or `cons`, without a trailing newline
+ * (ServerCnxn.dumpConnectionInfo).
+ */
 function connectionLine(connection: ConnectionView, brief: boolean): string {
   const { stats } = connection;
   const line =

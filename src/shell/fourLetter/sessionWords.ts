@@ -45,7 +45,7 @@ function* expiryLines<T>(
   yield `Sets (${buckets.length})/(${memberCount}):\n`;
   for (const { timeMs, members } of buckets) {
     yield `${members.length} expire at ${javaDateText(timeMs)}:\n`;
-    // A pause, because finding the name of the time zone takes long.
+    // Yield a pause, because looking up the time zone name is slow.
     yield "";
     yield* linesOf(members, (member) => `\t${memberText(member)}\n`);
   }
@@ -73,7 +73,7 @@ export function* wchc(view: ServerView): Generator<string> {
   yield "\n";
 }
 
-/** `wchp`: the watching sessions of each path. */
+/** `wchp`: the sessions watching each path. */
 export function* wchp(view: ServerView): Generator<string> {
   for (const step of view.watches().sessionsByPath) {
     if (step === undefined) {

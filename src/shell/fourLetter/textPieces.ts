@@ -1,21 +1,25 @@
 import type { Steps } from "../../core/steps.ts";
 
-/** Fewest characters in a piece, except for the last one. */
+/** Minimum number of characters in a chunk, except for the last chunk. */
 export const pieceCharactersMin = 64 * 1024;
-/** Most pauses within a piece, or within a part of one. This is a few milliseconds of work. */
+/**
+ * Maximum number of pauses before yielding, whether or not the chunk is complete. Corresponds to a few
+ * milliseconds of work.
+ */
 export const pausesMax = 16;
 
 /**
- * Lines of a text that may be long. An empty line is a pause: it marks about a tenth of a millisecond of work
- * since the last line or pause (see `Steps`).
+ * The lines of a potentially long text. An empty string is a pause, which marks about a tenth of a
+ * millisecond of work since the previous line or pause (see `Steps`).
  */
 export type Lines = Iterable<string>;
 
 /**
- * Joins lines to pieces that take a few milliseconds each. The caller can do other work after each piece. An
- * empty piece means that the next one needs more time. The last piece is returned, not yielded.
+ * Joins lines into chunks that each take a few milliseconds to produce, so that the caller can do other work
+ * in between. An empty chunk means that the next one is not ready yet. The last chunk is returned rather than
+ * yielded.
  *
- * @param made Gets the length of each piece, even an empty one, before the piece is yielded.
+ * @param made Called with the length of each chunk, even an empty one, before the chunk is yielded.
  */
 export function* inPieces(
   lines: Lines,
@@ -28,8 +32,8 @@ export function* inPieces(
     if (line === "") pauses++;
     if (text.length < pieceCharactersMin && pauses < pausesMax) continue;
     pauses = 0;
-    // A short text stays here until its piece is complete. So the walk is never interrupted in the middle of
-    // a piece for a client that reads slowly.
+    // Buffer short text until the chunk is complete, so that a slow reader never suspends the traversal in
+    // the middle of a chunk.
     const piece = text.length < pieceCharactersMin ? "" : text;
     if (piece !== "") text = "";
     made(piece.length);
@@ -39,7 +43,7 @@ export function* inPieces(
   return text;
 }
 
-/** Formats each element of a walk as a line, and keeps the pauses. */
+/** Formats each element of a traversal as a line, preserving the pauses. */
 export function* linesOf<T>(steps: Steps<T>, lineOf: (element: T) => string): Generator<string> {
   for (const step of steps) yield step === undefined ? "" : lineOf(step);
 }

@@ -1,4 +1,4 @@
-/** The four-letter words (FourLetterCommands), in alphabetical order. */
+/** The four-letter commands (FourLetterCommands), in alphabetical order. */
 export const FOUR_LETTER_WORDS = [
   "conf",
   "cons",
@@ -22,7 +22,7 @@ export const FOUR_LETTER_WORDS = [
 
 export type FourLetterWord = (typeof FOUR_LETTER_WORDS)[number];
 
-/** Name of the bytes ff f4 ff fd, which telnet sends when its user interrupts it. */
+/** Command name for the bytes ff f4 ff fd, which telnet sends when the user interrupts it. */
 export const TELNET_CLOSE = "telnet close";
 const TELNET_CLOSE_LENGTH = 0xfff4fffd | 0;
 
@@ -34,8 +34,8 @@ const wordByLength = new Map<number, ClientWord>([
 ]);
 
 /**
- * Returns the word whose four bytes, read as a big-endian integer, equal `length`. Null if there is none.
- * Must be called before the length is checked, and only until the connection has sent its ConnectRequest.
+ * Returns the command whose four bytes, read as a big-endian integer, equal `length`, or null if there is
+ * none. Call this before validating the length, and only until the connection has sent its ConnectRequest.
  */
 export function wordOf(length: number): ClientWord | null {
   return wordByLength.get(length | 0) ?? null;
@@ -48,10 +48,10 @@ function lengthOf(word: string): number {
 }
 
 /**
- * Returns the enabled words from `4lw.commands.whitelist`, a comma-separated list in which `*` enables all.
- * The list is null if the key is not set. Two words are enabled without it (FourLetterCommands): srvr, which
- * zkServer.sh needs, and in read-only mode isro, which clients need. Unknown names are kept and match
- * nothing.
+ * Returns the commands enabled by `4lw.commands.whitelist`, a comma-separated list in which `*` enables all
+ * commands. `list` is null if the setting is absent. Two commands are enabled implicitly
+ * (FourLetterCommands): srvr, which zkServer.sh needs, and, in read-only mode, isro, which clients need.
+ * Unknown names are retained but match nothing.
  */
 export function parseWhitelist(list: string | null, readOnlyModeEnabled: boolean): ReadonlySet<string> {
   const names = (list ?? "").split(",").map((name) => name.trim());
@@ -62,10 +62,10 @@ export function parseWhitelist(list: string | null, readOnlyModeEnabled: boolean
   return enabled;
 }
 
-/** Protocols that reach a port by mistake. */
+/** Other protocols that clients may send to a port by mistake. */
 export type ForeignSpeech = "TLS" | "HTTP" | "PROXY" | "SSH";
 
-/** What they begin with. */
+/** The first four bytes of each protocol. */
 const foreignStarts: ReadonlyMap<number, ForeignSpeech> = new Map([
   ...["GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "PRI "].map(
     (start): [number, ForeignSpeech] => [lengthOf(start), "HTTP"],
@@ -76,9 +76,11 @@ const foreignStarts: ReadonlyMap<number, ForeignSpeech> = new Map([
   [lengthOf("SSH-"), "SSH"],
 ]);
 
-/** Recognises another protocol by its first four bytes, read as one number. Null if none is known. */
+/**
+ * Detects another protocol from its first four bytes, read as an integer. Returns null if there is no match.
+ */
 export function foreignSpeech(length: number): ForeignSpeech | null {
-  // A TLS handshake record begins with its type and the version, whose first byte is always 3.
+  // A TLS handshake record starts with its type, followed by the version, whose first byte is always 3.
   if (length >>> 16 === 0x1603) return "TLS";
   return foreignStarts.get(length | 0) ?? null;
 }

@@ -2,22 +2,27 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { AuthId } from "../../core/auth/authId.ts";
 
-/** Bytes that count as moved from the start, so that a connection has a moment for its first ones. */
+/** Initial credit of transferred bytes, which gives a connection time to send its first data. */
 const creditBytes = 1024;
 
-/** One connection of an HTTP port, and how it gets on. */
+/** Tracks the state and throughput of one HTTP connection. */
 export class HttpConnection {
-  /** The socket as it was accepted. */
+  /** The accepted socket, before any TLS wrapping. */
   readonly raw: Socket;
-  /** Whether the port was full when it came. Then it may ask for the health only. */
+  /**
+   * Whether the port was at its connection limit when this connection arrived. If so, only health checks are
+   * allowed.
+   */
   readonly isSpare: boolean;
-  /** Ids from the client's certificate. */
+  /** Identities from the client certificate. */
   identities: readonly AuthId[] = [];
-  /** The socket that HTTP sees, which is another one with TLS. */
+  /** The socket used by the HTTP server. Differs from `raw` when TLS is used. */
   #socket: Socket;
   #request: IncomingMessage | null = null;
   #response: ServerResponse | null = null;
-  /** Start of the present step: the wait for a request, or a request with its answer. */
+  /**
+   * Start time of the current phase: either waiting for a request, or handling a request and its response.
+   */
   #stepMs: number;
   #readBefore = 0;
   #takenBefore = 0;
@@ -29,21 +34,21 @@ export class HttpConnection {
     this.#stepMs = nowMs;
   }
 
-  /** TLS has begun, or plain HTTP. */
+  /** Called when the connection is ready for HTTP, over TLS or plaintext. */
   isReady(socket: Socket, identities: readonly AuthId[], nowMs: number): void {
     this.#socket = socket;
     this.identities = identities;
     this.#beginStep(nowMs);
   }
 
-  /** The head of a request is whole. Its body may follow. */
+  /** Called when the request headers are complete. A body may follow. */
   asked(request: IncomingMessage, response: ServerResponse, nowMs: number): void {
     this.#request = request;
     this.#response = response;
     this.#beginStep(nowMs);
   }
 
-  /** A client may send its next request before the answer to the last one. */
+  /** Called when a response finishes. With pipelining, the next request may already have arrived. */
   answered(response: ServerResponse, nowMs: number): void {
     if (this.#response !== response) return;
     this.#request = this.#response = null;
@@ -54,21 +59,24 @@ export class HttpConnection {
     return this.#request !== null;
   }
 
-  /** Whether the next byte is up to the client: to send it, or to take it. */
+  /** Whether progress depends on the client sending or reading data. */
   get waitsForClient(): boolean {
     const request = this.#request;
     if (request === null || this.#socket.writableLength > 0) return true;
     return !request.complete && request.readableLength === 0;
   }
 
-  /** Bytes per second of the present step. Infinity while the server works on the answer. */
+  /**
+   * Returns the throughput of the current phase in bytes per second, or Infinity while the server is
+   * preparing the response.
+   */
   speed(nowMs: number): number {
     if (!this.waitsForClient) return Infinity;
     const moved = this.#read - this.#readBefore + this.#taken - this.#takenBefore;
     return (1000 * (creditBytes + moved)) / Math.max(1, nowMs - this.#stepMs);
   }
 
-  /** Time since a part of a request was seen whose head is not whole yet; 0 without one. */
+  /** Returns the time since incomplete request headers were first seen, or 0 if there are none. */
   unfinishedHeadMs(nowMs: number): number {
     const hasPart = this.#request === null && this.#read > this.#readBefore;
     this.#headSinceMs = hasPart ? (this.#headSinceMs ?? nowMs) : null;

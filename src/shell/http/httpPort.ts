@@ -10,53 +10,56 @@ import type { AcceptedSocket, TlsAcceptor } from "../tls/tlsAcceptor.ts";
 import { HttpConnection } from "./httpConnection.ts";
 import type { HttpRoutes } from "./httpRoutes.ts";
 
-/** Takes connections that become WebSockets. They are no longer those of the HTTP port then. */
+/** Handles WebSocket upgrades. An upgraded connection is no longer managed by the HTTP port. */
 export interface WebSocketPaths {
-  /** Whether a path takes WebSockets. Elsewhere, an offer to change the protocol is left out of a request. */
+  /** Returns whether a path accepts WebSockets. On other paths, the Upgrade header is ignored. */
   has(path: string): boolean;
-  /** @param head What has come after the request. */
+  /** @param head Bytes received after the upgrade request. */
   open(request: IncomingMessage, socket: Socket, head: Buffer, identities: readonly AuthId[]): void;
   close(): void;
 }
 
-/** How an HTTP port treats its connections. */
+/** Connection handling options for an HTTP port. */
 export interface HttpPortOptions {
   /** Name for log lines, such as `AdminServer`. */
   readonly name: string;
-  /** Longest silence of a client that the server waits for. */
+  /** Maximum time to wait for an idle client. */
   readonly idleMs: number;
-  /** Longest time for the head of a request. The default is 30 s. */
+  /** Time limit for receiving the request headers. Defaults to 30 s. */
   readonly headMs?: number;
-  /** Makes TLS connections. Null for plain HTTP. */
+  /** Accepts TLS connections. Null for plain HTTP. */
   readonly tls: Pick<TlsAcceptor, "acceptTls" | "acceptUnified" | "close"> | null;
-  /** Whether plain HTTP is answered on a port with TLS, too. */
+  /** Whether a TLS port also accepts plain HTTP. */
   readonly takesPlain: boolean;
-  /** Called for each connection without TLS on a port with TLS. */
+  /** Called for each plaintext connection on a TLS port. */
   readonly tookPlain?: () => void;
   /** Null or absent on a port without WebSockets. */
   readonly webSockets?: WebSocketPaths | null;
 }
 
-/** How many connections a port keeps, and how many more for health checks. */
+/** The connection limit of a port, and the number of extra connections reserved for health checks. */
 interface Room {
   readonly most: number;
   readonly spare: number;
 }
 
 const usualRoom: Room = { most: 250, spare: 20 };
-/** Monitoring needs a few connections also when clients have taken all the files that they may open. */
+/** Monitoring still needs a few connections when clients have used up their share of file descriptors. */
 const scarceRoom: Room = { most: 4, spare: 4 };
 
-/** On a full port, a client that moves fewer bytes per second makes room for the next one. */
+/**
+ * When the port is at its connection limit, a client slower than this (in bytes per second) is dropped to
+ * admit a new one.
+ */
 const slowBytesPerSecond = 1000;
 const headMsDefault = 30_000;
 
 /**
- * One port that answers HTTP, on all addresses of its host. Silence ends a connection, and never the length
- * of an upload or download: a restore may take hours.
+ * An HTTP listener on all addresses of its host. Connections time out when idle, but uploads and downloads
+ * have no time limit, because a restore can take hours.
  *
- * DIFFERS: Apache's number of connections has no bound. Here they must leave open files for clients and the
- * log.
+ * DIFFERS: ZooKeeper does not limit the number of connections. Zabra does, to leave file descriptors for
+ * clients and the log.
  */
 export class HttpPort {
   readonly #routes: HttpRoutes;
@@ -65,7 +68,7 @@ export class HttpPort {
   readonly #http: HttpServer;
   readonly #listener: PortListener;
   readonly #connections = new Set<HttpConnection>();
-  /** By the socket that HTTP sees. */
+  /** Keyed by the socket that the HTTP server uses. */
   readonly #bySocket = new WeakMap<Socket, HttpConnection>();
   #timer: NodeJS.Timeout | undefined;
 
@@ -78,7 +81,7 @@ export class HttpPort {
     this.#routes = routes;
     this.#files = files;
     this.#options = options;
-    // Node's own limits for the length of a request are off: they would cut a long upload.
+    // Disable Node's request timeouts, which would abort a long upload.
     const limits = { keepAliveTimeout: options.idleMs, requestTimeout: 0, headersTimeout: 0 };
     const webSockets = options.webSockets ?? null;
     const shouldUpgradeCallback = (request: IncomingMessage): boolean => this.#canUpgrade(request);
@@ -101,7 +104,7 @@ export class HttpPort {
     return this.#listener.address?.port ?? -1;
   }
 
-  /** Begins to listen. Rejects if the port cannot be bound. */
+  /** Starts listening. Rejects if the port cannot be bound. */
   async open(place: ListenAddress): Promise<void> {
     await this.#listener.open(place);
     const headMs = this.#options.headMs ?? headMsDefault;
@@ -119,7 +122,7 @@ export class HttpPort {
     await closed;
   }
 
-  /** Serves a connection, which may have come over another port. */
+  /** Serves a connection, which may have been accepted on another port. */
   accept(socket: Socket): void {
     socket.on("error", ignore);
     const { most, spare } = this.#files.isScarce(socket) ? scarceRoom : usualRoom;
@@ -178,11 +181,12 @@ export class HttpPort {
   }
 
   /**
-   * Answers a request that offers another protocol as if it did not. Node has stopped reading HTTP from its
-   * connection, so it gets the head once more, without the offer. Java's client makes one with each request.
+   * Handles an upgrade request as an ordinary request. Node has stopped parsing HTTP on the connection, so
+   * the headers are replayed without the Upgrade header. Java's HTTP client sends that header with every
+   * request.
    *
-   * Only runs on a Node without `shouldUpgradeCallback`, such as Node 20. It would fail on Node 26, which
-   * consumes the body of such a request.
+   * Only used on Node versions without `shouldUpgradeCallback`, such as Node 20. It would fail on Node 26,
+   * which consumes the body of an upgrade request.
    */
   #answerAsUsual(
     { method, url, httpVersion, rawHeaders }: IncomingMessage,
@@ -198,10 +202,10 @@ export class HttpPort {
   }
 
   /**
-   * Closes the slowest connection, if there is one below a speed. So clients that keep connections open, or
-   * send and take next to nothing, do not lock out the others.
+   * Closes the slowest connection if its throughput is below `speed`. This prevents idle or very slow clients
+   * from locking out other clients.
    *
-   * @param speed Bytes per second. With Infinity, only a connection without a request is closed.
+   * @param speed Bytes per second. With Infinity, only a connection with no active request is closed.
    */
   #dropSlowest(speed: number): boolean {
     const nowMs = steadyMs();
@@ -220,14 +224,14 @@ export class HttpPort {
     return true;
   }
 
-  /** Closes connections that have begun a request and do not finish its head. */
+  /** Closes connections that started a request but did not complete its headers in time. */
   #closeLate(headMs: number): void {
     const nowMs = steadyMs();
     for (const connection of this.#connections)
       if (connection.unfinishedHeadMs(nowMs) >= headMs) connection.raw.destroy();
   }
 
-  /** Nothing was sent or taken for a while. That is fine as long as the server works on the answer. */
+  /** Handles an idle timeout. The connection stays open if the server is still preparing the response. */
   #wasSilent(socket: Socket): void {
     if (this.#bySocket.get(socket)?.waitsForClient === false) socket.setTimeout(this.#options.idleMs);
     else socket.destroy();
@@ -235,5 +239,5 @@ export class HttpPort {
 }
 
 function ignore(): void {
-  // The socket closes, or the acceptor has logged the reason.
+  // The socket closes automatically, or the acceptor has already logged the error.
 }

@@ -4,51 +4,55 @@ import { errorText } from "../../core/thrown.ts";
 import type { AuthId } from "../../core/auth/authId.ts";
 import type { Log } from "../log/log.ts";
 
-/** A request as the handler of a route gets it. */
+/** The request context passed to a route handler. */
 export interface HttpExchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** Parts of the path that the route names, as in `/commands/:name`. They are decoded. */
+  /** Decoded path parameters, as in `/commands/:name`. */
   readonly params: Readonly<Record<string, string | undefined>>;
-  /** The parameters after `?`. */
+  /** The query string parameters. */
   readonly query: URLSearchParams;
-  /** Ids that the client's certificate gives it. Empty without TLS. */
+  /** Identities from the client certificate. Empty without TLS. */
   readonly identities: readonly AuthId[];
 }
 
-/** Answers a request. It may be async. An error gives the status 500. */
+/** Handles a request, optionally asynchronously. An error results in status 500. */
 export type HttpHandler = (exchange: HttpExchange) => void | Promise<void>;
 
 export type HttpMethod = "GET" | "POST";
 
-/** Who sends a request. */
+/** The client that sent a request. */
 export interface HttpCaller {
-  /** Ids from the client's certificate. */
+  /** Identities from the client certificate. */
   readonly identities: readonly AuthId[];
-  /** Whether the port was full when the client connected. Only health checks are answered then. */
+  /**
+   * Whether the port was at its connection limit when the client connected. If so, only health checks are
+   * served.
+   */
   readonly isSpare: boolean;
 }
 
 /** Returns why the Host header of a request is rejected, or null if it is accepted. */
 export type HostCheck = (request: IncomingMessage, isHealthCheck: boolean) => string | null;
 
-/** What the router keeps for a path. */
+/** The data stored in the router for each path. */
 interface Route {
   readonly handler: HttpHandler;
   readonly isHealthCheck: boolean;
   readonly skipsHostCheck?: boolean;
 }
 
-/** Longest part of a path that a route takes, in characters. */
+/** Maximum length of a path parameter, in characters. */
 const paramLengthMax = 1000;
 
-/** Methods that Apache's servlets know, but take nowhere. It answers others with 501. */
+/** Methods that ZooKeeper's servlets recognize but do not allow. Unrecognized methods get status 501. */
 const refusedMethods: ReadonlySet<string> = new Set(["POST", "PUT", "DELETE"]);
 
 /**
- * The routes of one HTTP port. A HEAD is answered as GET, without a body. What has no route gets the status
- * that Apache's servlets give. OPTIONS gets 200 for every path, since plain checks of balancers send it.
- * TRACE gets 403, POST, PUT and DELETE 405, other methods 501, and GET of an unknown path 404.
+ * The routes of one HTTP port. HEAD is handled like GET, without a body. Unmatched requests get the same
+ * status as from ZooKeeper's servlets. OPTIONS returns 200 for every path, because load balancers use it for
+ * basic health checks. TRACE returns 403; POST, PUT and DELETE return 405; other methods return 501; and GET
+ * on an unknown path returns 404.
  */
 export class HttpRoutes {
   readonly #router = createRouter({ ignoreTrailingSlash: true, maxParamLength: paramLengthMax });
@@ -76,8 +80,8 @@ export class HttpRoutes {
   }
 
   /**
-   * Adds a path whose status tells how the server is. It is answered on a full port, too, and also for
-   * OPTIONS: HAProxy's `option httpchk <path>` sends that.
+   * Adds a health check route. It is served even when the port is at its connection limit, and also responds
+   * to OPTIONS, which HAProxy's `option httpchk <path>` sends.
    */
   onHealthCheck(path: string, handler: HttpHandler): void {
     this.#add(["GET", "HEAD", "OPTIONS"], path, { handler, isHealthCheck: true });
@@ -113,11 +117,12 @@ export class HttpRoutes {
     void (async () => handler(exchange))().catch((error: unknown) => this.#failed(request, response, error));
   }
 
-  /** Answers a method or a path that has no handler. */
+  /** Responds to a request whose method or path has no handler. */
   #refuse(method: string, path: string, response: ServerResponse): void {
     if (method === "TRACE") return sendText(response, 403, "TRACE is not allowed");
     const known = routedMethods.filter((each) => this.#router.find(each, path) !== null);
-    // Apache names GET for unknown paths, too. DIFFERS: it also names TRACE, which it refuses.
+    // ZooKeeper also lists GET for unknown paths. DIFFERS: ZooKeeper lists TRACE as well, although it rejects
+    // it.
     const allowed = known.length === 0 ? ["GET", "HEAD"] : known;
     if (method === "OPTIONS") {
       response.setHeader("Allow", [...allowed, "OPTIONS"].join(", "));
@@ -139,11 +144,11 @@ export class HttpRoutes {
   }
 }
 
-/** Sends a short text with a line end. */
+/** Sends a short plain-text response with a trailing newline. */
 export function sendText(response: ServerResponse, status: number, text: string): void {
   response.statusCode = status;
   response.setHeader("Content-Type", "text/plain; charset=utf-8");
-  // Such a page may repeat what a client has sent, which a browser must not take for HTML.
+  // The text may echo client input, so browsers must not interpret it as HTML.
   response.setHeader("X-Content-Type-Options", "nosniff");
   response.end(`${text}\n`);
 }
@@ -160,7 +165,7 @@ function partsOf(url: string): { readonly path: string; readonly query: string }
   return end === -1 ? { path: url, query: "" } : { path: url.slice(0, end), query: url.slice(end + 1) };
 }
 
-/** The router wants a handler of its own kind. Here it only finds routes. */
+/** Placeholder for the handler that the router requires. The router is used only to look up routes. */
 function unused(): void {
   throw new Error("bug: the router has called a route itself");
 }

@@ -8,24 +8,24 @@ import type { MemberLog } from "../quorum/memberLog.ts";
 import type { HealthSources } from "../views/healthAnswer.ts";
 import type { ServerContext } from "../running/serverContext.ts";
 
-/** What the HTTP ports may know of a server. */
+/** The parts of the server exposed to the HTTP ports. */
 export interface OperationsSource extends ServerContext {
   /**
-   * Operators' view of the present role. Null while this server has no role, for example during an election.
-   * While a server stops, the view is still there, but its `mode` is null.
+   * Returns the monitoring view of the current role, or null if this server has no role, for example during
+   * an election. During shutdown, the view is still available but its `mode` is null.
    */
   view(): ServerView | null;
   readonly traceMask: TraceMask;
-  /** What `readiness` and `liveness` look at. */
+  /** Returns the inputs for `readiness` and `liveness`. */
   health(): HealthSources;
-  /** Clients that come over WebSocket. */
+  /** Admits clients that connect over WebSocket. */
   readonly clients: Pick<ClientDoor, "admit">;
   readonly taps: Taps;
-  /** Votes and roles of a member. Empty on a lone server. */
+  /** The member's history of votes and roles. Empty on a standalone server. */
   readonly memberLog: MemberLog;
-  /** Snapshot and restore while the server runs. */
+  /** Takes and restores snapshots while the server is running. */
   readonly liveData: LiveData;
-  /** Missing unless `zabra observe` runs this server. */
+  /** Present only if this server is run by `zabra observe`. */
   readonly guest?:
     | Pick<
         Guest,

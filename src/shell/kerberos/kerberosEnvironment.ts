@@ -2,15 +2,15 @@ import { accessSync, constants } from "node:fs";
 import { tmpdir } from "node:os";
 import type { DiskConfig } from "../config/diskConfig.ts";
 
-/** Where a server keeps its data, if anywhere. */
+/** The server's data directory, if it has one. */
 export type DataPlace = Pick<DiskConfig, "memoryOnly" | "dataDir">;
 
-/** Where the library keeps the tokens that it has seen, so that nobody can use one a second time. */
+/** Default directory of the Kerberos library's replay cache, which prevents tokens from being reused. */
 const usualFolder = "/var/tmp";
 
 /**
- * Returns variables by which the library finds its files. The folder of the data serves where the usual
- * folder cannot be written to, as in many containers.
+ * Returns the environment variables that tell the Kerberos library where its files are. Falls back to the
+ * data directory if the default replay cache directory is not writable, as in many containers.
  */
 export function kerberosEnvironment(
   krb5Config: string | null,

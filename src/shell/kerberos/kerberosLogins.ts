@@ -8,9 +8,9 @@ import type { SaslConfig, ServerConfig } from "../config/serverConfig.ts";
 import { kerberosEnvironment } from "./kerberosEnvironment.ts";
 import { GssLogins, type GssLogin } from "../../node/gss/gssLogins.ts";
 
-/** Logins of clients by Kerberos. A client is known by its connection. */
+/** Authenticates clients with Kerberos. Clients are identified by their connection. */
 export class KerberosLogins {
-  /** Begins the core's part of a login. */
+  /** Starts the core's side of an authentication exchange. */
   readonly begin: () => GssapiServer;
   readonly #logins: GssLogins;
   readonly #byClient = new WeakMap<object, GssLogin>();
@@ -21,8 +21,8 @@ export class KerberosLogins {
   }
 
   /**
-   * Finds the keys by which tickets of clients are checked. Resolves with null if clients do not log in by
-   * Kerberos. Rejects with ZabraError if something is missing.
+   * Loads the keys used to verify client tickets. Resolves to null if Kerberos client authentication is not
+   * configured. Rejects with ZabraError if the setup is incomplete.
    */
   static async open({ sasl, disk }: Pick<ServerConfig, "sasl" | "disk">): Promise<KerberosLogins | null> {
     const login = clientKerberos(sasl);
@@ -42,19 +42,21 @@ export class KerberosLogins {
   }
 
   /**
-   * Makes a call for the login of a client. `done` is called in a later turn, or never once this is closed.
+   * Performs one GSSAPI call for a client's authentication. `done` is called asynchronously, or not at all
+   * after `close`.
    */
   step(client: object, step: GssStep, done: (result: GssResult) => void): void {
     let login = this.#byClient.get(client);
     if (login === undefined) this.#byClient.set(client, (login = this.#logins.begin()));
     login.step(step, (result) => {
-      // The client's choice is the last token of a login, whose keys are of no use after it.
+      // The client's security layer choice is the last token of the exchange, so the keys are not needed
+      // afterward.
       if (step.call === "unwrap") this.forget(client);
       done(result);
     });
   }
 
-  /** The client has disconnected, or has logged in. */
+  /** Releases a client's state after it disconnects or authenticates. */
   forget(client: object): void {
     this.#byClient.get(client)?.end();
     this.#byClient.delete(client);

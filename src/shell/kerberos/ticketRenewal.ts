@@ -2,19 +2,21 @@ import { execFile } from "node:child_process";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { GssLogins } from "../../node/gss/gssLogins.ts";
 
-/** Part of the life of a ticket after which it is renewed (Login of Apache). */
+/** Fraction of a ticket's lifetime after which it is renewed (ZooKeeper's Login class). */
 const renewalPart = 0.8;
-/** Longest time that Node's timers can wait, in ms. */
+/** Maximum delay of a Node timer, in ms. */
 const timerMsMax = 2 ** 31 - 1;
 
 export interface RenewalConfig {
   /** Path of kinit. */
   readonly kinit: string;
-  /** Shortest time between two renewals, in ms. */
+  /** Minimum interval between renewals, in ms. */
   readonly renewalMsMin: number;
 }
 
-/** Renews the tickets that an administrator has got by kinit. Those of a key tab need none of this. */
+/**
+ * Renews tickets that an administrator obtained with kinit. Tickets obtained from a keytab do not need this.
+ */
 export class TicketRenewal {
   readonly #logins: Pick<GssLogins, "secondsLeft">;
   readonly #config: RenewalConfig;
@@ -23,7 +25,7 @@ export class TicketRenewal {
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
-  /** @param cache Path of the tickets; null for the system's. */
+  /** @param cache Path of the ticket cache, or null for the system default. */
   constructor(
     logins: Pick<GssLogins, "secondsLeft">,
     config: RenewalConfig,
@@ -42,7 +44,7 @@ export class TicketRenewal {
     clearTimeout(this.#timer);
   }
 
-  /** Waits for most of the time that the tickets are still valid. */
+  /** Schedules a renewal after most of the tickets' remaining lifetime has passed. */
   async #plan(): Promise<void> {
     const left = await this.#logins.secondsLeft();
     if (this.#isClosed) return;

@@ -7,22 +7,22 @@ import { toolCall } from "../cli/toolNames.ts";
 /** Length of the checksum that follows the compiled code in `program.cache`. */
 const checksumBytes = 4;
 
-/** The program as scripts/bundle.mjs joins it: a function, which can be compiled in advance. */
+/** The program as bundled by scripts/bundle.mjs: a single function that can be compiled ahead of time. */
 type BuiltProgram = (require: NodeJS.Require, url: string) => void;
 
 export interface ProgramPlace {
   /** Name of the program in stack traces. */
   readonly filename: string;
-  /** Path or URL of a file. The program resolves its modules from there. */
+  /** Path or URL of the file relative to which the program resolves modules. */
   readonly from: string;
   /** Value of `import.meta.url` in the program. */
   readonly url: string;
 }
 
 /**
- * Runs a built program. `kept` is the code that V8 compiled during the build (scripts/codeCache.mjs); it
- * saves a quarter of the start time. V8 compiles the program again if `kept` is undefined, or was made for
- * another program or another Node.
+ * Runs a bundled program. `kept` is the V8 code cache created at build time (scripts/codeCache.mjs), which
+ * reduces startup time by a quarter. V8 recompiles the program if `kept` is undefined or was created for a
+ * different program or Node version.
  */
 export function runBuiltProgram(source: Buffer, kept: Buffer | undefined, place: ProgramPlace): void {
   const options = { filename: place.filename, cachedData: fittingCode(source, kept) };
@@ -39,9 +39,9 @@ function fittingCode(source: Buffer, kept: Buffer | undefined): Buffer | undefin
 type Crc32 = (bytes: Uint8Array, seed?: number) => number;
 
 /**
- * Returns a checksum of a program and of the running Node. Compiled code fits only if both are the same. V8
- * itself checks no more than the length of the source and its own version; code from another patch release of
- * Node 20 crashes the process. Null if Node has no CRC-32 (before 20.15).
+ * Returns a checksum of the program and the running Node version. A code cache is valid only if both match.
+ * V8 itself checks only the source length and its own version, and a cache from a different patch release of
+ * Node 20 crashes the process. Returns null if Node has no CRC-32 (before 20.15).
  */
 export function programChecksum(source: Uint8Array): number | null {
   const { crc32 } = zlib as { readonly crc32?: Crc32 };
@@ -50,7 +50,7 @@ export function programChecksum(source: Uint8Array): number | null {
   return crc32(source, crc32(Buffer.from(runtime)));
 }
 
-/** Returns the name of the built file that runs this command line, without its ending. */
+/** Returns the name of the bundle that handles this command line, without the file extension. */
 export function builtFile(): "program" | "tools" {
   return toolCall(process.argv.slice(2)) === null ? "program" : "tools";
 }

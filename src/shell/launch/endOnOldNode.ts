@@ -1,7 +1,7 @@
 import { writeSync } from "node:fs";
 import { nodeFault } from "./nodeVersion.ts";
 
-// Imported first. Ends the program on an older Node with one sentence instead of a stack trace.
+// Imported first. On an unsupported Node version, exits with a one-line message instead of a stack trace.
 
 if (nodeFault !== null) {
   writeSync(2, `${nodeFault}\n`);

@@ -6,8 +6,8 @@ import { pathToFileURL } from "node:url";
 import { builtFile, runBuiltProgram } from "./builtProgram.ts";
 
 /*
- * Entry point `dist/bin/zabra.js`. Runs the `program.js` beside it, which is src/main.ts as one file, or
- * `tools.js`, which is src/tools/toolMain.ts.
+ * The `dist/bin/zabra.js` entry point. Runs one of two bundles in the same directory: `program.js` (built
+ * from src/main.ts) or `tools.js` (built from src/tools/toolMain.ts).
  */
 
 const name = builtFile();

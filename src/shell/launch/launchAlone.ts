@@ -3,8 +3,8 @@ import { getRawAsset } from "node:sea";
 import { builtFile, runBuiltProgram } from "./builtProgram.ts";
 
 /*
- * Entry point of the single executable that scripts/binary.mjs makes. Runs one of the
- * two programs embedded in it, as launch.ts does.
+ * Entry point of the single executable built by scripts/binary.mjs. Like launch.ts, runs one of the two
+ * bundles, which are embedded in the executable.
  */
 
 const name = builtFile();
@@ -19,13 +19,13 @@ function keptCode(): Buffer | undefined {
   try {
     return asset(`${name}.cache`);
   } catch {
-    // The executable was built on another platform, so it has no compiled code that fits this one.
+    // The executable was built on another platform, so it has no compatible code cache.
     return undefined;
   }
 }
 
-// Node puts the typed command here. The full path tells other code that there is no script, and how to start
-// this program again.
+// Node sets this to the command as typed. Using the full path tells other code that there is no script, and
+// how to relaunch this program.
 process.argv[1] = process.execPath;
 runBuiltProgram(asset(`${name}.js`), keptCode(), {
   filename: `${name}.js`,

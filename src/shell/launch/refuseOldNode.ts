@@ -1,5 +1,5 @@
 import { nodeFault } from "./nodeVersion.ts";
 
-// Imported first. Makes the import of the package fail on an older Node with one sentence.
+// Imported first. On an unsupported Node version, makes importing the package fail with a one-line message.
 
 if (nodeFault !== null) throw new Error(nodeFault);

@@ -6,21 +6,24 @@ export interface FileDescriptors {
   readonly maxFileDescriptorCount: number;
 }
 
-/** Stands for numbers that the system does not provide. */
+/** Placeholder values for platforms that do not report descriptor counts. */
 export const unknownDescriptors: FileDescriptors = {
   openFileDescriptorCount: -1,
   maxFileDescriptorCount: -1,
 };
 
 const descriptorFolder = "/proc/self/fd";
-/** Number of descriptors that are counted between two pauses. */
+/** Number of descriptors counted between pauses. */
 const descriptorsPerStep = 256;
 
-/** Yields the open and allowed file descriptors of this process. Undefined is a pause while counting. */
+/**
+ * Yields the number of open file descriptors of this process and their limit. Yields undefined as a pause
+ * while counting.
+ */
 export function* fileDescriptors(): Generator<FileDescriptors | undefined> {
   try {
     const max = limitOfProc();
-    // Since Linux 6.2, the size of this folder is the number of open descriptors.
+    // Since Linux 6.2, the size of this directory is the number of open descriptors.
     let count = statSync(descriptorFolder).size;
     if (count === 0) for (count of countEntries(descriptorFolder)) yield undefined;
     yield { openFileDescriptorCount: count, maxFileDescriptorCount: max ?? -1 };
@@ -30,8 +33,8 @@ export function* fileDescriptors(): Generator<FileDescriptors | undefined> {
 }
 
 /**
- * Counts the entries of a folder of descriptors, without the descriptor that it opens itself. Yields the
- * count so far at each pause, and the total at the end.
+ * Counts the entries of a descriptor directory, excluding the descriptor used to read it. Yields the running
+ * count at each pause and the total at the end.
  */
 export function* countEntries(path: string): Generator<number> {
   const folder = opendirSync(path, { bufferSize: descriptorsPerStep });
@@ -44,19 +47,19 @@ export function* countEntries(path: string): Generator<number> {
   }
 }
 
-/** Reads the limit from /proc. Throws if there is no /proc, or no free descriptor to read it with. */
+/** Reads the limit from /proc. Throws if /proc is unavailable or there is no free descriptor to read it. */
 function limitOfProc(): number | null {
   const max = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"));
   return max === null ? null : Number(max[1]);
 }
 
 /**
- * The limit that `ulimit -n` reports in a shell started by this process, because a shell inherits it. It is
- * read once, since it does not change by itself.
+ * The limit reported by `ulimit -n` in a child shell, which inherits it from this process. Read only once,
+ * because it does not normally change.
  */
 let limitOfShell: number | null | undefined;
 
-/** Returns how many files this process may open. Null if there is no limit, or it is unknown. */
+/** Returns the open file limit of this process, or null if it is unlimited or unknown. */
 export function openFilesLimit(): number | null {
   if (process.platform === "linux") return limitOfProc();
   if (process.platform === "win32") return null;

@@ -5,21 +5,21 @@ import type { Log } from "../log/log.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import { getFileDescriptor } from "../../node/nodeInternals.ts";
 
-/** Number of open files reserved for the log, snapshots and epochs, and for connections to other servers. */
+/** File descriptors reserved for log, snapshot and epoch files, and for connections to other servers. */
 const ownFilesMax = 32;
 const peerFilesMax = 160;
-/** If the limit is low, each reserve takes at most this share of it. */
+/** Maximum fraction of the limit that each reserve may take, which matters when the limit is low. */
 const shareMax = 1 / 8;
-/** The limit is read again after this time, because an operator may raise it while the process runs. */
+/** Interval for rereading the limit, because an operator may raise it while the process is running. */
 const limitAgeMsMax = 10_000;
 
 /**
- * Reserves open files for the server itself, so that clients cannot use them all up. A log that cannot open
- * its next file would end the server.
+ * Reserves file descriptors for the server so that clients cannot exhaust them. The server would have to exit
+ * if it could not open its next log file.
  *
- * The system gives each new file the lowest free descriptor number. So if no client has a number near the
- * limit, those numbers stay free for the server, whatever else the process has open. Nothing has to be
- * counted, and /proc is not read for each client.
+ * The kernel always assigns the lowest free descriptor number. Rejecting clients whose descriptor is close to
+ * the limit therefore keeps the highest numbers free for the server, regardless of what else the process has
+ * open. This avoids counting descriptors or reading /proc for each client.
  */
 export class FileReserve {
   readonly #log: Log;
@@ -35,7 +35,7 @@ export class FileReserve {
     this.#readLimit = readLimit;
   }
 
-  /** Whether a client that was just accepted may stay. Logs a warning if not. */
+  /** Returns whether a newly accepted client connection may stay open. Logs a warning if not. */
   admitsClient(socket: Socket): boolean {
     const limit = this.#limitNow();
     const number = getFileDescriptor(socket);
@@ -51,8 +51,8 @@ export class FileReserve {
   }
 
   /**
-   * Whether a connection on a port between servers may stay: it must leave enough files for the log and
-   * snapshots. This includes callers that have not said who they are.
+   * Returns whether a server-to-server connection may stay open: it must leave enough descriptors for the log
+   * and snapshots. This also applies to peers that have not identified themselves.
    */
   admitsPeer(socket: Socket): boolean {
     const limit = this.#limitNow();
@@ -67,8 +67,8 @@ export class FileReserve {
   }
 
   /**
-   * Whether a connection of an HTTP port has taken a file that is kept for the server itself, since clients
-   * use all the others.
+   * Returns whether an HTTP connection is using a descriptor reserved for the server, because clients hold
+   * all the others.
    */
   isScarce(socket: Socket): boolean {
     const limit = this.#limitNow();
@@ -93,7 +93,7 @@ export class FileReserve {
     try {
       this.#limit = this.#readLimit();
     } catch {
-      // There was no free descriptor to read the limit with. The last known limit stays in use.
+      // No descriptor was available to read the limit. Keep using the last known value.
     }
     return this.#limit;
   }

@@ -2,9 +2,9 @@ import { createRequire } from "node:module";
 
 const megabyte = 1024 * 1024;
 
-/** What determines the size of V8's old generation. Sizes are in MB. */
+/** The inputs that determine the size of V8's old generation. Sizes are in MB. */
 export interface HeapSettings {
-  /** V8's limit for both generations together. */
+  /** V8's combined limit for both generations. */
   readonly heapMb: number;
   /** Memory of the machine or container. */
   readonly memoryMb: number;
@@ -27,10 +27,11 @@ const defaultYoungMbMax = 192;
 const oldMbMin = 32;
 
 /**
- * Returns the limit of the old generation in MB. The process aborts at this limit, but V8 only reports its
- * sum with the young generation, which has 3 to 192 MB depending on the version and the machine.
+ * Returns the old generation limit in MB. The process aborts at this limit, but V8 reports only the combined
+ * limit of both generations. The young generation takes 3 to 192 MB, depending on the version and the
+ * machine.
  *
- * An option only counts at first if it leaves a valid young generation, because a program can change
+ * An option takes precedence only if it implies a valid young generation size, because a program can change
  * NODE_OPTIONS after V8 has read it.
  */
 export function deriveOldGenerationMb({ heapMb, memoryMb, options, workerYoungMb }: HeapSettings): number {
@@ -70,7 +71,7 @@ const options = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
 
 /** Returns the limit of this thread's old generation in bytes. */
 export function readOldGenerationBytes(heapBytes: number, memoryBytes: number): number {
-  // An import would add this module's load time to every start.
+  // A static import would add this module's load time to every startup.
   const threads: typeof import("node:worker_threads") = createRequire(process.execPath)(
     "node:worker_threads",
   );

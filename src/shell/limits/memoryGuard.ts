@@ -9,74 +9,86 @@ import {
 } from "./memoryUse.ts";
 import { clearTimeout, delay, setTimeout, steadyMs } from "../../node/realTime.ts";
 
-/** Callbacks through which the guard reads and informs the server. */
+/** Callbacks that the guard uses to query and notify the server. */
 export interface MemoryGuardHost {
-  /** Called after each check of the heap. */
+  /** Called after each heap check. */
   looked(state: MemoryState): void;
-  /** Called for the log when memory becomes short, becomes full, or is sufficient again. */
+  /** Called with a log message when the memory level changes to `short`, to `full`, or back to `enough`. */
   report(level: MemoryLevel, text: string): void;
-  /** Numbers of things that clients hold, one for each kind. A number that shrinks means garbage. */
+  /** Returns the number of objects held by clients, one count per kind. A decrease indicates garbage. */
   held(): readonly number[];
-  /** Called every half second while memory is short. Disconnects clients that do not read replies. */
+  /** Called every half second while memory is low. Disconnects clients that are not reading their replies. */
   relieve(): void;
-  /** Called every half second while little memory is left. Joins the gaps that deleted znodes have left. */
+  /** Called every half second while free memory is limited. Compacts the gaps left by deleted znodes. */
   compact(): void;
 }
 
-/** The memory of a process. Tests replace it. */
+/** Access to process memory statistics. Replaced in tests. */
 export interface ProcessMemory {
   heap(): MemoryUse;
   process(): MemoryUse | null;
-  /** Use of the limit that the configuration sets, garbage included. Null without one. */
+  /** Returns usage against the configured limit, including garbage, or null if no limit is configured. */
   allowed(): MemoryUse | null;
   collectGarbage(): void;
 }
 
-/** Memory is short if less than this share of a limit is free, and full below half of it. */
+/**
+ * The level is `short` when less than this fraction of a limit is free, and `full` when less than half of
+ * that is free.
+ */
 const shortShare = 0.08;
-/** Memory is sufficient again when this many times the short share is free: below this `scarcity`. */
+/**
+ * The level returns to `enough` once `scarcity` (the low-memory threshold divided by free memory) falls below
+ * this value.
+ */
 const enoughScarcity = 8 / 15;
-/** The heap never grows by more than this share of its limit in one step. */
+/** A single allocation may never grow the heap beyond this fraction of its limit. */
 const stepShareMax = 0.95;
 /**
- * Freed memory that the process keeps counts as free, but all free memory together is at most this many times
- * what the system can still give. So the process is not killed if freed memory turns out to be of no use.
+ * Freed memory that the process retains counts as free, but total free memory is capped at this multiple of
+ * what the operating system can still provide. This keeps the process from being killed if the freed memory
+ * turns out to be unusable.
  */
 const freedFactorMax = 4;
-/** The system needs this much for the running parts of the program. */
+/** Memory that the operating system needs to keep the program's active code resident. */
 const programBytes = 20 * 1024 * 1024;
 /**
- * Clients can add tens of megabytes a second. So if half of the memory is in use, it is read more often than
- * the rest is done.
+ * Clients can add tens of megabytes per second, so once half of the memory is in use, usage is polled more
+ * often than the full check runs.
  */
 const lookIntervalMs = 100;
 const looksPerCheck = 5;
 const checkIntervalMs = lookIntervalMs * looksPerCheck;
-/** Pause while nothing happens and much memory is free. A check takes more time than all else then. */
+/**
+ * Check interval while the server is idle and has plenty of free memory. On an idle server, the checks take
+ * more time than all other work.
+ */
 const idleIntervalMs = 10_000;
 /**
- * The configured limit is at least this many times the memory in use after the start. So data that is already
- * there never keeps clients from working.
+ * The configured limit is raised to at least this multiple of the memory in use after startup, so that
+ * existing data never blocks clients.
  */
 const loadedFactor = 1.5;
-/** Received bytes between two heap checks. Clients can set thousands of watches in milliseconds. */
+/** Bytes received between heap checks. Clients can set thousands of watches within milliseconds. */
 const lookBytes = 512 * 1024;
-/** Garbage is collected when clients have released this share of a kind, or after an interval. */
+/**
+ * Garbage is collected when clients have released this fraction of any kind of object, or after an interval.
+ */
 const releasedShare = 1 / 8;
-/** What V8 had already marked before the release survives the first collection after it. */
+/** Objects that V8 had already marked before their release survive the first collection afterward. */
 const collectionsAfterRelease = 2;
 const collectIntervalMsMin = 10_000;
-/** While memory is nearly short, garbage is collected after the process has used this much more of it. */
+/** When memory is almost low, garbage is collected each time usage grows by this fraction of the limit. */
 const garbageShare = 0.03;
 const nearlyShort = 0.75;
-/** Collections take at most 1/10 of the time if clients have released something, else 1/100. */
+/** Collections take at most 1/10 of the time after clients have released objects, and 1/100 otherwise. */
 const releasedTimeShare = 10;
 const collectTimeShare = 100;
 
 /**
- * Watches how close the process is to its memory limits and refuses growth in time. A server that refuses
- * growth can still be read, emptied and stopped. One that runs out of memory is killed by the runtime or the
- * system.
+ * Monitors how close the process is to its memory limits and rejects growth before they are reached. A server
+ * that rejects growth can still serve reads and deletes and shut down gracefully, whereas a server that runs
+ * out of memory is killed by the runtime or the operating system.
  */
 export class MemoryGuard {
   readonly #host: MemoryGuardHost;
@@ -90,14 +102,14 @@ export class MemoryGuard {
   #process: MemoryUse | null = null;
   #hasToldFull = false;
   #receivedBytes = 0;
-  /** Highest numbers of things that clients have held since the last collection. */
+  /** Peak counts of client-held objects since the last collection. */
   #heldMax: readonly number[] = [];
   #collectedMs = -Infinity;
   #collectionMs = 0;
-  /** Number of collections that are due because clients have released something. */
+  /** Number of collections pending because clients have released objects. */
   #collectionsDue = 0;
   #allowedMin = 0;
-  /** The least that the process has used since the last collection of `#collectInTime`. */
+  /** Lowest process memory usage since the last collection by `#collectInTime`. */
   #inUseMin = Infinity;
   state: MemoryState = { level: "enough", spareBytes: Infinity };
 
@@ -106,7 +118,7 @@ export class MemoryGuard {
     this.#memory = memory;
   }
 
-  /** Called when the data is loaded. */
+  /** Called once the data is loaded. */
   start(): void {
     this.#allowedMin = (this.#allowedUse()?.used ?? 0) * loadedFactor;
     this.#sleep(checkIntervalMs);
@@ -118,7 +130,7 @@ export class MemoryGuard {
     this.#isIdle = false;
   }
 
-  /** Called when a client has sent something, or a transaction is logged. Memory may grow then. */
+  /** Signals activity that may increase memory usage: a client sent data, or a transaction was logged. */
   stir(): void {
     this.#isStirred = true;
     if (this.#isIdle) this.#sleep(checkIntervalMs);
@@ -143,14 +155,17 @@ export class MemoryGuard {
     return this.#process !== null && this.#process.used > this.#process.limit / 2;
   }
 
-  /** Called when something large has become garbage. It is collected unless there is enough memory. */
+  /**
+   * Called when a large amount of memory has become garbage. Schedules a collection, which runs only if
+   * memory is low.
+   */
   released(): void {
     this.#collectionsDue = collectionsAfterRelease;
   }
 
   /**
-   * Collects what has just become garbage, if memory is short. Resolves when requests are accepted again, or
-   * if that was no help.
+   * Collects recent garbage if memory is low. Resolves when requests are accepted again, or when collection
+   * did not help.
    */
   async reclaim(): Promise<void> {
     for (let i = 0; i < collectionsAfterRelease && this.#level !== "enough"; i++) {
@@ -161,8 +176,8 @@ export class MemoryGuard {
   }
 
   /**
-   * Checks the heap at once, for work that can fill it between two periodic checks. Garbage is collected
-   * before a new shortage counts.
+   * Checks the heap immediately, for work that could fill it between periodic checks. Collects garbage before
+   * reporting a new shortage.
    */
   isShortNow(): boolean {
     this.stir();
@@ -172,7 +187,10 @@ export class MemoryGuard {
     return this.#level !== "enough";
   }
 
-  /** Checks the heap if enough bytes came in since the last check. `bytes` is the total of all clients. */
+  /**
+   * Checks the heap if enough bytes have arrived since the last check. `bytes` is the total across all
+   * clients.
+   */
   received(bytes: number): void {
     this.stir();
     if (Math.abs(bytes - this.#receivedBytes) < lookBytes) return;
@@ -180,7 +198,7 @@ export class MemoryGuard {
     this.#look();
   }
 
-  /** Checks the heap and the process. If memory is short and garbage is likely, collects it. */
+  /** Checks heap and process memory. Collects garbage if memory is low and a collection is likely to help. */
   check(): void {
     this.#lookAtProcess();
     const held = this.#host.held();
@@ -200,7 +218,10 @@ export class MemoryGuard {
     return sinceMs > Math.max(collectIntervalMsMin, this.#collectionMs * collectTimeShare);
   }
 
-  /** Collects garbage. V8 leaves a heap alone that does not grow, so it would stay full for ever. */
+  /**
+   * Forces a collection. V8 does not collect a heap that is not growing, so the heap would otherwise stay
+   * full indefinitely.
+   */
   #collect(held: readonly number[]): void {
     this.#collectGarbage();
     this.#heldMax = held;
@@ -216,8 +237,8 @@ export class MemoryGuard {
   }
 
   /**
-   * V8 does not know this limit, and lets garbage grow beyond it. So garbage is collected before memory
-   * counts as short.
+   * V8 is unaware of the configured limit and lets garbage grow past it, so collect before reporting that
+   * memory is low.
    */
   #allowedUse(): MemoryUse | null {
     const use = this.#allowed();
@@ -238,7 +259,7 @@ export class MemoryGuard {
     this.#look();
   }
 
-  /** Collects garbage outside the heap before it makes memory short. V8 lets tens of megabytes gather. */
+  /** Collects off-heap garbage before it causes a shortage. V8 lets tens of megabytes accumulate. */
   #collectInTime(use: MemoryUse): void {
     const { used, limit, freed = 0 } = use;
     this.#inUseMin = Math.min(this.#inUseMin, used - freed);
@@ -264,7 +285,7 @@ export class MemoryGuard {
     const level = levelOf(this.#scarcity, this.#level);
     const before = this.#level;
     this.#level = level;
-    // V8 does not know this limit either.
+    // V8 is also unaware of the machine or container limit.
     if (level === "full" && before !== "full" && fullest === this.#process) this.released();
     this.state = { level, spareBytes: heap.limit * stepShareMax - heap.used, growthBytes: this.#growthBytes };
     this.#host.looked(this.state);
@@ -277,7 +298,9 @@ export class MemoryGuard {
   }
 }
 
-/** Returns how scarce memory is: over 1 it is short, over 2 full, and below 8/15 sufficient again. */
+/**
+ * Returns the memory pressure. The level is `short` above 1, `full` above 2, and `enough` again below 8/15.
+ */
 function scarcity(use: MemoryUse): number {
   const { limit, shortBelow = 0, isSoft = false } = use;
   const scarce = Math.max(limit * shortShare, shortBelow) / Math.max(freeBytes(use), 1);
@@ -307,7 +330,10 @@ function memoryText({ name, used, limit, freed = 0 }: MemoryUse, consequence: st
   return `memory: ${megabytes(used)} of ${megabytes(limit)} MB of ${name} in use${again}; ${consequence}`;
 }
 
-/** Returns the memory of this process. Must be called before data is loaded (see `FreedMemory`). */
+/**
+ * Returns the memory statistics source for this process. Must be called before data is loaded (see
+ * `FreedMemory`).
+ */
 export function processMemory(limit: MemoryLimit | null): ProcessMemory {
   processUse();
   const allowed = (): MemoryUse | null => (limit === null ? null : allowedUse(limit));

@@ -5,34 +5,39 @@ import { runGc } from "../../node/nodeInternals.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import { readOldGenerationBytes } from "./heapLimit.ts";
 
-/** Bytes that stop counting as free for each byte by which the process grows in spite of them. */
+/**
+ * For each byte that the process grows despite having freed memory, this many freed bytes are considered
+ * unusable.
+ */
 const doubtFactor = 8;
 
 /**
- * The part of a process's memory that is free, although the process keeps it: the allocator gives little back
- * to the system, and new data gets this memory first. No interface of Node tells its size, so it is derived
- * from what a process has outside the heap:
+ * Estimates the memory that has been freed but is still resident. The allocator returns little to the
+ * operating system and reuses this memory first for new data. Node has no API that reports its size, so it is
+ * derived from off-heap usage:
  *
  *     resident memory outside the heap = buffers + program, stacks and so on + freed memory
  *
- * The first look must be at a process without data, because only its memory shows what the program needs.
+ * The first measurement must be taken before any data is loaded, because only then does it show the program's
+ * own overhead.
  */
 export class FreedMemory {
-  /** What is neither a buffer nor freed. The smallest value seen so far is the nearest one. */
+  /** Off-heap memory that is neither buffers nor freed. The lowest value seen so far is the best estimate. */
   #otherBytes = Infinity;
-  /** Freed memory that is of no use, because it consists of small gaps between buffers. */
+  /** Freed memory that is unusable because it is fragmented into small gaps between buffers. */
   #gapBytes = 0;
   #bufferBytes = 0;
-  /** The most that the process has had outside the heap. */
+  /** Peak off-heap memory of the process. */
   #outsideBytesMax = 0;
 
   /**
-   * Returns the size of the freed memory, in bytes. If a process grows in spite of it, part of it is in gaps
-   * that are too small. They disappear together with the buffers around them.
+   * Returns the amount of usable freed memory, in bytes. If the process grows despite having freed memory,
+   * some of that memory is in gaps too small to reuse. The gaps disappear when the surrounding buffers are
+   * freed.
    *
    * @param outsideBytes Resident memory outside the heap.
    *
-   * @param bufferBytes Size of all buffers that are in use, or not yet collected.
+   * @param bufferBytes Total size of all buffers that are in use or not yet collected.
    */
   look(outsideBytes: number, bufferBytes: number): number {
     const beside = outsideBytes - bufferBytes;
@@ -46,38 +51,44 @@ export class FreedMemory {
   }
 }
 
-/** Memory that the heap and the znodes outside it may use together. */
+/** The combined limit for the heap and off-heap znode data. */
 export interface MemoryLimit {
   readonly bytes: number;
-  /** The option of Java that sets it, and its place. */
+  /** The JVM option that sets the limit, and where it was specified. */
   readonly origin: string;
 }
 
-/** Use of one memory limit, in bytes. */
+/** Usage against one memory limit, in bytes. */
 export interface MemoryUse {
-  /** Name of the limit for messages, with the way to raise it. */
+  /** Name of the limit for use in messages, including how to raise it. */
   readonly name: string;
   readonly used: number;
   readonly limit: number;
-  /** Memory is short if fewer bytes than this are free, even if they are a large share of the limit. */
+  /**
+   * Memory is considered low when fewer bytes than this are free, even if that is a large fraction of the
+   * limit.
+   */
   readonly shortBelow?: number;
-  /** Whether only growth is refused beyond the limit. New sessions are still accepted. */
+  /** If true, exceeding the limit only rejects growth. New sessions are still accepted. */
   readonly isSoft?: boolean;
-  /** The part of `used` that new data can use without a growth of the process. */
+  /** The part of `used` that new data can reuse without growing the process. */
   readonly freed?: number;
-  /** The part of `used` that the system cannot take back. */
+  /** The part of `used` that the operating system cannot reclaim. */
   readonly kept?: number;
 }
 
 const megabyte = 1024 * 1024;
-/** A small heap keeps a larger share free, because one chunk of requests takes the same space in it. */
+/**
+ * A small heap reserves a larger fraction, because a chunk of requests needs the same space regardless of
+ * heap size.
+ */
 const heapSpareBytes = 40 * megabyte;
 const heapSpareShare = 0.25;
 
 /**
- * Returns a function that measures memory without much young garbage, which can exceed a small limit. It
- * collects the young generation after growth by a fifth of the remaining headroom. That costs little, because
- * the time depends only on the surviving objects.
+ * Returns a function that measures memory while excluding most young-generation garbage, which can exceed a
+ * small limit. It runs a minor collection whenever usage has grown by a fifth of the remaining headroom. This
+ * is cheap, because the cost depends only on the surviving objects.
  */
 function createMeter(measure: (statistics: HeapInfo) => number): (limit: number) => number {
   let baseline = 0;
@@ -94,10 +105,7 @@ const measureHeap = createMeter((heap) => heap.used_heap_size);
 const measureHeapAndBuffers = createMeter((heap) => heap.used_heap_size + heap.external_memory);
 let oldGenerationBytes: number | undefined;
 
-/**
- * Returns the use of the heap, compared with the limit of the old generation, because young objects may move
- * there at any moment.
- */
+/** Returns heap usage against the old generation limit, because young objects can be promoted at any time. */
 export function heapUse(): MemoryUse {
   oldGenerationBytes ??= readOldGenerationBytes(getHeapStatistics().heap_size_limit, machineMemoryBytes());
   const limit = oldGenerationBytes;
@@ -106,29 +114,27 @@ export function heapUse(): MemoryUse {
   return { name, used, limit, shortBelow: Math.min(heapSpareBytes, limit * heapSpareShare) };
 }
 
-/** The limit comes from system files and hardly ever changes. It is read again after this time. */
+/** Interval for rereading the limit, which comes from system files and rarely changes. */
 const limitAgeMsMax = 60_000;
 let limit = 0;
 let limitReadMs = -Infinity;
 
-/** Returns the memory of the machine, or of the container if that has less. */
+/** Returns the machine's total memory, or the container's limit if that is lower. */
 export function machineMemoryBytes(): number {
   const constrained = process.constrainedMemory();
   const machine = totalmem();
   return constrained > 0 && constrained < machine ? constrained : machine;
 }
 
-/**
- * Returns the memory of the heap and of all data outside it, compared with the limit that Java's options set.
- */
+/** Returns combined heap and off-heap usage against the limit set by JVM options. */
 export function allowedUse({ bytes, origin }: MemoryLimit): MemoryUse {
   const used = measureHeapAndBuffers(bytes);
   return { name: `the limit ${origin}`, used, limit: bytes, isSoft: true };
 }
 
 /**
- * Returns the resident memory that the system cannot take back. The rest mirrors files, mainly the program.
- * Null if the system does not tell.
+ * Returns the resident memory that the operating system cannot reclaim. The rest is file-backed, mostly the
+ * program's code. Returns null if the platform does not report it.
  */
 function keptBytes(): number | null {
   if (process.platform !== "linux") return null;
@@ -139,8 +145,8 @@ function keptBytes(): number | null {
 const freedMemory = new FreedMemory();
 
 /**
- * Returns the memory of the whole process, compared with the limit of the machine or container. Data lies
- * outside the heap, so the heap alone does not show it. Null if the system does not tell.
+ * Returns the memory usage of the whole process against the machine or container limit. Znode data is stored
+ * off-heap, so heap usage alone does not reflect it. Returns null if usage cannot be determined.
  */
 export function processUse(): MemoryUse | null {
   if (steadyMs() - limitReadMs > limitAgeMsMax) {
@@ -159,7 +165,7 @@ export function processUse(): MemoryUse | null {
   }
 }
 
-/** Collects all garbage. The process stands still for about a second for each gigabyte in the heap. */
+/** Runs a full garbage collection. This pauses the process for about one second per gigabyte of heap. */
 export function collectGarbage(): void {
   runGc("major");
 }

@@ -1,12 +1,12 @@
 import type { Tree } from "../../core/tree/tree.ts";
 import { Notice } from "../../core/zabraError.ts";
 
-/** Room for the path, the ACL and the headers of a request, beside its data. */
+/** Allowance for a request's path, ACL and headers, in addition to its data. */
 const requestOverheadBytes = 64 * 1024;
 
 /**
- * Returns a warning if znodes hold more data than jute.maxbuffer allows, or null. The data was written under
- * a higher limit, usually one that was set in a start script that is no longer used.
+ * Returns a warning if any znode holds more data than jute.maxbuffer allows, otherwise null. Such data was
+ * written under a higher limit, usually set in a startup script that is no longer used.
  */
 export function checkOversizedZnodes(tree: Tree, maxBufferBytes: number): Notice | null {
   const found = tree.findDataAbove(maxBufferBytes);

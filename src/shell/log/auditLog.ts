@@ -6,19 +6,21 @@ import { auditLine, type AuditLog } from "../../core/server/telemetry/auditLine.
 import { ownUser } from "../ownUser.ts";
 import { openWritable } from "./writableFile.ts";
 
-/** Name of Apache's logger, by which the lines can be found in the server's log. */
+/** Name of ZooKeeper's audit logger, which identifies audit lines in the server log. */
 const logger = "audit.Slf4jAuditLogger";
 
 /** Settings of the audit log. */
 export interface AuditConfig {
   readonly enabled: boolean;
-  /** File of the audit log. With null, its lines are in the server's log. */
+  /** Path of the audit log file. If null, audit lines go to the server log. */
   readonly file: string | null;
-  /** More about that file, if it comes from a logback.xml. */
+  /** Appender settings for the file, if it was configured in logback.xml. */
   readonly appender: RollingFileConfig | null;
 }
 
-/** The audit log of a server: a file of its own with `audit.file`, otherwise lines in the server's log. */
+/**
+ * A server's audit log. Writes to a separate file if `audit.file` is set, and to the server log otherwise.
+ */
 export class ServerAudit implements AuditLog {
   readonly serverUser = ownUser().name;
   readonly #log: Log;
@@ -40,7 +42,7 @@ export class ServerAudit implements AuditLog {
     else this.#log[isFailure ? "error" : "info"]({ logger }, line);
   }
 
-  /** Logs the start of the server, or its end (ZKAuditProvider). */
+  /** Logs a server start or stop (ZKAuditProvider). */
   server(operation: "serverStart" | "serverStop", result: "success" | "failure" | "invoked"): void {
     if (this.#hasStopped) return;
     this.#hasStopped = operation === "serverStop";
@@ -52,19 +54,20 @@ export class ServerAudit implements AuditLog {
   }
 }
 
-/** Limits of the file, and the form of its lines. The defaults are those of Apache's appender. */
+/** Size limits and line format of the file. The defaults match ZooKeeper's appender. */
 export interface AuditFileLimits extends Rolling {
   readonly waitingUnitsMax?: number;
 }
 
 /**
- * The file of the audit log, in the form of Apache's appender. The server's log has what goes wrong with it.
+ * The audit log file, in the format of ZooKeeper's appender. Problems with the file are reported in the
+ * server log.
  */
 export class AuditFile {
   readonly #file: LogFile;
   readonly #layout: Rolling["layout"];
 
-  /** Opens the file, and creates missing folders. Throws the error of the system. */
+  /** Opens the file, creating missing directories. Throws the system error on failure. */
   constructor(path: string, log: Log, limits: AuditFileLimits = {}) {
     this.#layout = limits.layout;
     this.#file = new LogFile(path, {
@@ -82,7 +85,7 @@ export class AuditFile {
     else this.#file.write(this.#layout(JSON.stringify({ level, time, logger, msg: line })));
   }
 
-  /** Writes what waits, and closes the file. What the disk does not take in time counts as lost. */
+  /** Flushes pending lines and closes the file. Lines that cannot be written in time are counted as lost. */
   close(): Promise<void> {
     return this.#file.close();
   }

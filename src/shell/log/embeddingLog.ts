@@ -4,10 +4,10 @@ import { LOG_LEVELS, parseLogLevel } from "./logLevel.ts";
 import { namedLogs } from "./logFormat.ts";
 import { logBy, type LogMethodName } from "./serverLog.ts";
 
-/** A log method as in `console` and winston: the message comes first, an object with fields second. */
+/** A log method in the style of `console` and winston: the message first, then an object with fields. */
 export type MessageFirst = (message: string, fields?: Readonly<Record<string, unknown>>) => unknown;
 
-/** A log without the method `fatal`, such as `console` or winston. Levels that it lacks are not logged. */
+/** A logger without a `fatal` method, such as `console` or winston. Levels that it lacks are not logged. */
 export interface MessageFirstLog {
   readonly debug?: MessageFirst;
   readonly info: MessageFirst;
@@ -16,15 +16,15 @@ export interface MessageFirstLog {
   readonly fatal?: undefined;
 }
 
-/** A log that the embedding program passes to `startServer`. */
+/** A logger that the host application passes to `startServer`. */
 export type OwnLog = Log | MessageFirstLog;
 
-/** Log of most servers in tests. They start faster without the modules of a real one. */
+/** The logger used by most servers in tests. They start faster without loading the real logging modules. */
 const silentLog = logBy(() => undefined, null);
 
 /**
- * Returns the log of an embedded server. For a level, it is a new log on standard output; otherwise it is the
- * log that was passed. Rejects with an Error that names the option `log` for anything else.
+ * Returns the logger for an embedded server. Given a level, creates a logger that writes to standard output;
+ * given a logger, uses that logger. For any other value, rejects with an Error that names the `log` option.
  */
 export async function embeddingLog(wanted: string | OwnLog = "silent"): Promise<Log> {
   if (typeof wanted === "string") {
@@ -37,7 +37,7 @@ export async function embeddingLog(wanted: string | OwnLog = "silent"): Promise<
   const missing = (["info", "warn", "error"] as const).find((name) => typeof wanted?.[name] !== "function");
   if (missing !== undefined)
     throw misfit(typeof wanted === "object" ? `an object without the function ${missing}` : String(wanted));
-  // A log of this package does not throw, and `serverLog` has to know it again.
+  // Do not wrap this package's own loggers: they never throw, and `serverLog` must be able to recognize them.
   return namedLogs.has(wanted) && !isMessageFirst(wanted) ? wanted : harmless(wanted);
 }
 
@@ -53,8 +53,8 @@ function misfit(found: string): Error {
 }
 
 /**
- * Returns a log that writes to that of the program. If the latter throws, or returns a promise that rejects,
- * this costs the line alone: the server goes on, and a warning of the process names the reason once.
+ * Wraps the application's logger. If that logger throws or returns a rejected promise, only the line is lost:
+ * the server keeps running, and a process warning reports the cause once.
  */
 function harmless(log: OwnLog): Log {
   let hasWarned = false;
@@ -78,7 +78,7 @@ function harmless(log: OwnLog): Log {
   );
 }
 
-/** Returns what the program's log returns. */
+/** Calls the application's logger and returns its result. */
 function write(
   log: OwnLog,
   level: LogMethodName,
@@ -86,11 +86,11 @@ function write(
   message = "",
 ): unknown {
   if (!isMessageFirst(log)) {
-    // Logs that were written by hand may lack a level.
+    // A custom logger may not implement every level.
     const levels: Partial<Log> = log;
     return typeof first === "string" ? levels[level]?.(first) : levels[level]?.(first, message);
   }
-  // The method `trace` of `console` prints a stack.
+  // `console.trace` prints a stack trace.
   if (level === "trace") return undefined;
   const name = level === "fatal" ? "error" : level;
   return typeof first === "string" ? log[name]?.(first) : log[name]?.(message, first);
@@ -99,7 +99,9 @@ function write(
 /** Warnings already emitted. A test suite may start hundreds of servers with one configuration. */
 const warned = new Set<string>();
 
-/** Emits each warning about the configuration once, for a program that passed no log. */
+/**
+ * Emits each configuration warning once as a process warning, for applications that did not pass a logger.
+ */
 export function warnProcess(notices: readonly { readonly level: string; readonly text: string }[]): void {
   for (const { level, text } of notices) {
     if (level === "info" || warned.has(text)) continue;

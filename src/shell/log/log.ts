@@ -6,13 +6,16 @@ import type { LogLevel } from "./logLevel.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { standardOutput } from "./standardOutput.ts";
 
-/** Logs a message, optionally with fields. The field `err` is an Error. Neither may contain a secret. */
+/**
+ * Logs a message with optional fields. The `err` field is an Error. Neither the message nor the fields may
+ * contain secrets.
+ */
 export interface LogMethod {
   (message: string): void;
   (fields: Readonly<Record<string, unknown>>, message: string): void;
 }
 
-/** The log that the shell writes to. A disabled level costs one call of an empty function. */
+/** The server's logger. A disabled level costs only a call to an empty function. */
 export interface Log {
   readonly trace: LogMethod;
   readonly debug: LogMethod;
@@ -20,13 +23,13 @@ export interface Log {
   readonly warn: LogMethod;
   readonly error: LogMethod;
   readonly fatal: LogMethod;
-  /** Lowest level that is logged. Undefined if the log cannot change it. */
+  /** Lowest level that is logged. Undefined if the logger does not support changing its level. */
   level?: string | undefined;
 }
 
 /**
- * Fields whose values are never logged, at the top level and one level below. This is a safety net; callers
- * must still leave secrets out.
+ * Fields that are redacted, at the top level and one level below. This is a safety net; callers must still
+ * omit secrets.
  */
 const SECRET_FIELDS = [
   "password",
@@ -38,16 +41,16 @@ const SECRET_FIELDS = [
   "sessionPasswd",
 ];
 
-/** Matches `user:<base64 of a SHA-1>`, an id of the digest scheme. Passwords can be guessed from it. */
+/** Matches a digest scheme ID, `user:<base64 of a SHA-1>`, which could be used to crack the password. */
 const DIGEST_ID = /(?<![\w.@-])([\w.@-]+):[A-Za-z0-9+/]{27}=/g;
 
 /**
- * Creates the log of a process: JSON lines, or short coloured lines on a terminal. Characters that could hide
- * or reorder text are escaped.
+ * Creates the process logger, which writes JSON lines, or short colored lines on a terminal. Characters that
+ * could hide or reorder text are escaped.
  */
 export function createLog(options: {
   readonly level: LogLevel;
-  /** Writes short lines for people instead of JSON. */
+  /** Write short human-readable lines instead of JSON. */
   readonly terminal: boolean;
   /** Standard output by default. */
   readonly destination?: LogDestination;
@@ -75,13 +78,16 @@ export function createLog(options: {
 
 const noNames: ServerNames = {};
 
-/** Escapes a line, and adds the names of the server at its end, where they are in nobody's way. */
+/**
+ * Escapes a line and appends the fields that identify the server. They go last so that they do not get in the
+ * reader's way.
+ */
 function named(line: string, names: ServerNames): string {
   const fields = Object.entries(names).map(([name, value]) => `,"${name}":${JSON.stringify(value)}`);
   return `${visibleText(line.slice(0, line.lastIndexOf("}")))}${fields.join("")}}\n`;
 }
 
-/** Returns the text of a line that stands for those that are missing in a log. */
+/** Returns the message that is logged in place of dropped lines. */
 export function gapText(count: number): string {
   return `${count} lines are missing here: whoever reads the log stood still`;
 }

@@ -19,34 +19,34 @@ import type { LogDestination } from "./logPipe.ts";
 import { delay, setTimeout, steadyMs } from "../../node/realTime.ts";
 import { patternLayout } from "./logbackPattern.ts";
 
-/** As in Apache's logback.xml: at 10 MB the file becomes .1, and the oldest of ten such files is removed. */
+/** As in ZooKeeper's logback.xml: at 10 MB the file is rotated to .1, and ten rotated files are retained. */
 const fileBytesMax = 10 * 1024 * 1024;
 const olderFilesMax = 10;
 
-/** A file of log lines that rolls by size. Null stands for the defaults of the server. */
+/** A log file that rotates by size. Null values select the server's defaults. */
 export interface RollingFileConfig {
   readonly path: string;
-  /** Pattern of logback for a line. */
+  /** The logback pattern for each line. */
   readonly pattern: string | null;
   readonly fileBytesMax: number | null;
   readonly olderFilesMax: number | null;
-  /** Path of older files, with `%i` for their number. */
+  /** Path pattern for rotated files, with `%i` for the index. */
   readonly olderPattern: string | null;
 }
 
-/** Most characters that wait for a slow or full disk. Later lines are counted as lost. */
+/** Maximum number of characters buffered for a slow or full disk. Further lines are dropped and counted. */
 export const waitingUnitsMax = 16 * 1024 * 1024;
-/** Most characters that one write takes, except for a longer line. */
+/** Maximum number of characters per write, unless a single line is longer. */
 const batchUnitsMax = 64 * 1024;
-/** Least time between two looks at whether the path still names the file. */
+/** Minimum interval between checks that the path still refers to the open file. */
 const lookMs = 200;
-/** Pause after an error of the disk. */
+/** Retry delay after a disk error. */
 const retryMs = 1000;
-/** How long the end of the server waits for the disk. */
+/** Maximum time that server shutdown waits for the disk. */
 const closeMsMax = 5000;
-/** How long the end of the process waits for a write in progress. */
+/** Maximum time that process exit waits for a write in progress. */
 const lastWriteMsMax = 1000;
-/** The same for a pipe, whose size tells nothing. */
+/** The same limit for a pipe, whose size does not show whether the write has finished. */
 const lastPipeMs = 50;
 
 const writeBytes = promisify(write);
@@ -62,62 +62,67 @@ const lineEnd = 0x0a;
 export interface LogFileOptions {
   /** Name of the file in messages, such as `audit.file /var/log/audit.log`. */
   readonly name: string;
-  /** Called with what the operator must know: the disk refuses lines, or some were lost. */
+  /** Called with problems that the operator must know about: write failures and lost lines. */
   readonly report: (text: string) => void;
-  /** Size at which the next file begins. */
+  /** Size at which the file is rotated. */
   readonly fileBytesMax?: number | undefined;
   readonly olderFilesMax?: number | undefined;
-  /** Returns the path of an older file. 1 is the newest of them. The default appends `.1` to the path. */
+  /**
+   * Returns the path of a rotated file; index 1 is the newest. By default, the index is appended to the path,
+   * as in `.1`.
+   */
   readonly olderPath?: ((index: number) => string) | undefined;
   readonly waitingUnitsMax?: number | undefined;
 }
 
-/** All log files of the process that are open and have a path. */
+/** All open log files of this process that have a path. */
 const openFiles = new Set<LogFile>();
 
-/** Opens each log file of the process again, as log rotation expects after a signal. Returns their number. */
+/**
+ * Reopens all log files of this process, as log rotation tools expect after a signal. Returns the number of
+ * files.
+ */
 export function reopenLogFiles(): number {
   for (const file of openFiles) file.reopen();
   return openFiles.size;
 }
 
 /**
- * A file of log lines. Threads of Node write it, so that a slow disk keeps no client waiting. Lines wait in
- * memory meanwhile. When the file is full, a new one begins. If somebody has moved or removed the file, it is
- * opened again.
+ * A log file. Writes run on Node's thread pool so that a slow disk never blocks clients, and pending lines
+ * are buffered in memory. The file is rotated when it is full, and reopened if it has been moved or deleted.
  */
 export class LogFile implements LogDestination {
-  /** Null for standard output, which is neither renamed nor opened again. */
+  /** Null for standard output, which is never rotated or reopened. */
   readonly #path: string | null;
   readonly #options: LogFileOptions;
   readonly #fileBytesMax: number;
   readonly #waitingUnitsMax: number;
   #fd: number;
   #size: number;
-  /** Size at which the next file begins. */
+  /** Size at which the file is rotated. */
   #rollSize: number;
   /** False for a device or a pipe, which has no size and cannot be renamed. */
   readonly #isRegular: boolean;
   #waiting: string[] = [];
   #waitingUnits = 0;
-  /** The bytes that are being written. They stay here until the disk has taken them. */
+  /** The bytes currently being written. They are retained until the write succeeds. */
   #batch: Uint8Array = new Uint8Array(0);
   #lostCount = 0;
-  /** The last error of the disk, until a write succeeds. */
+  /** The last disk error. Cleared when a write succeeds. */
   #trouble: string | null = null;
-  /** The reason why the path cannot be opened again, until it can. */
+  /** The reason the last attempt to reopen the path failed. Cleared on success. */
   #reopenTrouble: string | null = null;
   #writing: Promise<void> | null = null;
   #isClosing = false;
   #closed: Promise<void> | null = null;
-  /** True while the process ends. Nothing but this thread writes then. */
+  /** True while the process is exiting. From then on, only this thread writes. */
   #isExiting = false;
   #lookedMs = steadyMs();
   #mustReopen = false;
   readonly #onExit = (): void => this.#finishAtExit();
 
   /**
-   * Opens the file, and creates missing folders. Throws the error of the system.
+   * Opens the file, creating missing directories. Throws the system error on failure.
    *
    * @param place A path, or 1 for standard output.
    */
@@ -155,13 +160,13 @@ export class LogFile implements LogDestination {
     this.#writing ??= this.#writeAll();
   }
 
-  /** Opens the path again before the next line, and creates the file if it is missing. */
+  /** Reopens the path before the next line is written, creating the file if it is missing. */
   reopen(): void {
     this.#mustReopen = true;
     this.#writing ??= this.#writeAll();
   }
 
-  /** Writes what waits, and closes the file. What the disk does not take in time counts as lost. */
+  /** Flushes pending lines and closes the file. Lines that cannot be written in time are counted as lost. */
   close(): Promise<void> {
     return (this.#closed ??= this.#close());
   }
@@ -202,8 +207,8 @@ export class LogFile implements LogDestination {
   }
 
   /**
-   * Opens the path again if it names another file or none, as after logrotate or `rm`. Also takes over the
-   * size, which somebody may have cut to 0 (`copytruncate`).
+   * Reopens the path if it refers to a different file or no file, as after logrotate or `rm`. Also refreshes
+   * the size, because the file may have been truncated to 0 (`copytruncate`).
    */
   async #look(): Promise<void> {
     this.#lookedMs = steadyMs();
@@ -217,7 +222,7 @@ export class LogFile implements LogDestination {
       if (mustReopen || named?.ino !== own.ino || named.dev !== own.dev) await this.#openAgain(this.#path);
       this.#reopenTrouble = null;
     } catch (error) {
-      // Lines in a file without a name would be lost. They wait until it has one.
+      // Lines written to a deleted file would be lost, so keep them buffered until the path can be reopened.
       if (own.nlink === 0n) throw error;
       const reason = errorText(error);
       if (this.#reopenTrouble !== reason)
@@ -252,7 +257,7 @@ export class LogFile implements LogDestination {
     return Buffer.from(this.#waiting.splice(0, count).join(""));
   }
 
-  /** Begins a new file. If the files cannot be renamed, the present one grows by another 10 MB. */
+  /** Rotates the file. If renaming fails, the current file grows by another 10 MB before the next attempt. */
   async #roll(path: string): Promise<void> {
     const older = this.#options.olderPath ?? ((index: number): string => `${path}.${index}`);
     const place = (index: number): string => (index === 0 ? path : older(index));
@@ -274,7 +279,7 @@ export class LogFile implements LogDestination {
     this.#options.report(`${this.#options.name}: ${text}`);
   }
 
-  /** Reports an error of the disk once. */
+  /** Reports a disk error, suppressing repeats. */
   #failed(reason: string): void {
     if (this.#trouble === reason) return;
     this.#trouble = reason;
@@ -297,8 +302,8 @@ export class LogFile implements LogDestination {
   }
 
   /**
-   * Writes what waits when the process ends without `close`. A thread may still be writing a batch; the size
-   * of the file tells when it is done.
+   * Flushes pending lines when the process exits without calling `close`. A pool thread may still be writing
+   * a batch; the file size shows when it has finished.
    */
   #finishAtExit(): void {
     this.#isExiting = true;
@@ -307,7 +312,7 @@ export class LogFile implements LogDestination {
       this.#batch.length === 0 || fstatSync(this.#fd).size >= this.#size + this.#batch.length;
     try {
       while (!isBatchThere() && steadyMs() < endMs) Atomics.wait(pause, 0, 0, 1);
-      // A disk that does not take the batch would keep this thread for ever.
+      // If the disk has not accepted the batch, a synchronous write could block this thread forever.
       if (this.#isRegular && !isBatchThere()) this.#giveUp();
       writeWhole(this.#fd, this.#waiting.join(""));
     } catch (error) {
@@ -317,17 +322,17 @@ export class LogFile implements LogDestination {
     this.#tellLosses();
   }
 
-  /** Writes a line while the process ends, when nothing else writes. */
+  /** Writes a line synchronously during process exit, when no other write is in progress. */
   #writeLast(line: string): void {
     try {
       writeWhole(this.#fd, line);
     } catch {
-      // There is nobody left to tell.
+      // There is nowhere left to report the error.
     }
   }
 }
 
-/** Returns null for a file that does not exist. */
+/** Returns null for ENOENT and rethrows any other error. */
 function missing(error: unknown): null {
   if (errorCode(error) !== "ENOENT") throw error;
   return null;
@@ -339,13 +344,13 @@ function writeWhole(fd: number, text: string): void {
 
 const pause = new Int32Array(new SharedArrayBuffer(4));
 
-/** How a file of a logback.xml rolls, and the form of its lines. */
+/** Rotation settings and line format of a file configured in logback.xml. */
 export interface Rolling extends Pick<LogFileOptions, "fileBytesMax" | "olderFilesMax" | "olderPath"> {
-  /** Turns a JSON line into a line of the file. Undefined without a pattern that is known here. */
+  /** Converts a JSON line to the file's format. Undefined if there is no pattern or it is not supported. */
   readonly layout?: ((line: string) => string) | undefined;
 }
 
-/** Returns what a configuration says about a file. What it leaves open has the defaults of LogFile. */
+/** Returns the rotation settings from a configuration. Unset values use the defaults of `LogFile`. */
 export function rolling(config: RollingFileConfig | null): Rolling {
   const { pattern = null, olderPattern = null } = config ?? {};
   return {

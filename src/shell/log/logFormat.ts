@@ -1,31 +1,29 @@
 import { visibleText } from "../../core/visibleText.ts";
 
-/**
- * Forms of the log: JSON lines, short lines for people, and lines as in Apache's zookeeper.log.
- */
+/** Log formats: JSON lines, short human-readable lines, and the format of ZooKeeper's zookeeper.log. */
 export const LOG_FORMATS = ["json", "text", "apache"] as const;
 
 export type LogFormat = (typeof LOG_FORMATS)[number];
 
-/** Returns the form of a name in any case, or undefined for an unknown name. */
+/** Parses a format name, ignoring case. Returns undefined for an unknown name. */
 export function parseLogFormat(text: string): LogFormat | undefined {
   const lower = text.trim().toLowerCase();
   return LOG_FORMATS.find((format) => format === lower);
 }
 
-/** A JSON line of the log, taken apart. */
+/** A parsed JSON log line. */
 export interface LogRecord {
   readonly level: string;
   /** ISO 8601, in UTC. */
   readonly time: string;
-  /** On one line, without characters that hide or reorder text. */
+  /** A single line, free of characters that hide or reorder text. */
   readonly message: string;
   readonly fields: Readonly<Record<string, unknown>>;
-  /** Begins with a line end. Empty without an error. */
+  /** Starts with a newline. Empty if there is no error. */
   readonly stack: string;
 }
 
-/** Returns the parts of a line, or null if it is no JSON object. */
+/** Parses a log line. Returns null if it is not a JSON object. */
 export function parseLogRecord(line: string): LogRecord | null {
   const record = parseObject(line);
   if (record === null) return null;
@@ -39,7 +37,7 @@ export function parseLogRecord(line: string): LogRecord | null {
   };
 }
 
-/** Returns the value of a field as people read it, in quotes if it has blanks. */
+/** Formats a field value for display, quoting it if it contains spaces or special characters. */
 export function fieldText(value: unknown): string {
   return typeof value === "string" && /^[\w./:@-]+$/.test(value) ? value : visibleText(JSON.stringify(value));
 }
@@ -58,7 +56,7 @@ function stackOf(err: unknown): string {
   if (!("stack" in err)) return `\n${visibleText(JSON.stringify(err))}`;
   const stack = String(err.stack);
   const message = "message" in err ? String(err.message) : "";
-  // The text of a client in a message cannot begin a line.
+  // Escape the message so that client-supplied text cannot start a new line.
   const shown = message === "" ? stack : stack.replace(message, () => visibleText(message));
   return `\n${visibleText(shown, "\t\n")}`;
 }
@@ -75,11 +73,11 @@ const DIM = "\u001b[90m";
 const PLAIN = "\u001b[0m";
 
 /**
- * Turns a JSON log line into a short one for people: local time, level, message, and the other fields as
- * name=value. The stack of an error follows on its own lines. A line that is not a JSON object is returned
- * unchanged.
+ * Converts a JSON log line to a short human-readable line: local time, level, message, and the remaining
+ * fields as name=value. An error's stack trace follows on separate lines. A line that is not a JSON object is
+ * returned unchanged.
  *
- * @param isTerminal False: without colours, and with the date.
+ * @param isTerminal If false, omits colors and includes the date.
  */
 export function formatLogLine(line: string, isTerminal = true): string {
   const record = parseLogRecord(line);
@@ -87,7 +85,7 @@ export function formatLogLine(line: string, isTerminal = true): string {
   const { level, time, message, stack } = record;
   const paint = (colour: string, text: string): string => (isTerminal ? `${colour}${text}${PLAIN}` : text);
   const pairs = Object.entries(record.fields)
-    // In the log of a standalone server, every line would end with it.
+    // Omit the role on a standalone server, where it would be the same on every line.
     .filter(([name, value]) => name !== "role" || value !== "standalone")
     .map(([name, value]) => ` ${paint(DIM, `${name}=`)}${fieldText(value)}`);
   const head = `${paint(DIM, clock(time, isTerminal))} ${paint(COLOURS[level] ?? "", level.toUpperCase().padEnd(5))}`;
@@ -101,7 +99,7 @@ function clock(time: string, isTerminal: boolean): string {
   return isTerminal ? text.slice(text.indexOf(" ") + 1) : text;
 }
 
-/** Returns local time as logback's `%d{ISO8601}` does: `2026-01-31 13:05:09,007`. */
+/** Formats local time like logback's `%d{ISO8601}`: `2026-01-31 13:05:09,007`. */
 export function logbackTime(date: Date): string {
   const two = (part: number): string => String(part).padStart(2, "0");
   const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
@@ -109,12 +107,12 @@ export function logbackTime(date: Date): string {
   return `${day} ${time},${String(date.getMilliseconds()).padStart(3, "0")}`;
 }
 
-/** Fields that tell which server a line comes from: `sid` of a member, and `role`. */
+/** Fields that identify the server that logged a line: `role` and, in an ensemble, `sid`. */
 export type ServerNames = Readonly<Record<string, string>>;
 
 /**
- * The names that each log of this program adds to its lines. `createLog` puts its log in. The log of an
- * embedding program is not here. This stands apart from `log.ts`, whose logger an embedded server would load
- * in vain.
+ * The identifying fields that each of Zabra's own loggers adds to its lines. `createLog` registers its
+ * loggers here; a host application's logger is not registered. This is separate from `log.ts` so that an
+ * embedded server does not load that module's logger unnecessarily.
  */
 export const namedLogs = new WeakMap<object, { names: () => ServerNames }>();

@@ -1,4 +1,4 @@
-/** Log levels, from the most to the fewest lines. `silent` logs nothing. */
+/** Log levels, from most to least verbose. `silent` logs nothing. */
 export const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "fatal", "silent"] as const;
 
 export type LogLevel = (typeof LOG_LEVELS)[number];
@@ -10,7 +10,7 @@ const OTHER_NAMES = new Map<string, LogLevel>([
   ["off", "silent"],
 ]);
 
-/** Returns the log level of a name in any case, or undefined for an unknown name. */
+/** Parses a log level, ignoring case. Returns undefined for an unknown name. */
 export function parseLogLevel(text: string): LogLevel | undefined {
   const lower = text.trim().toLowerCase();
   return LOG_LEVELS.find((level) => level === lower) ?? OTHER_NAMES.get(lower);

@@ -1,41 +1,43 @@
 import { errorCode } from "../../core/thrown.ts";
 import { setTimeout, steadyMs } from "../../node/realTime.ts";
 
-/** Most characters that wait for the reader. Later lines are left out and counted. */
+/** Maximum number of characters buffered for the reader. Further lines are dropped and counted. */
 const waitingUnitsMax = 8 * 1024 * 1024;
-/** Pause before the next try. It doubles while the reader takes nothing. */
+/** Retry delay. It doubles for as long as the reader consumes nothing. */
 const pauseMsMin = 5;
 const pauseMsMax = 100;
-/** Most lines that one turn of the event loop writes. */
+/** Maximum number of lines written per event-loop iteration. */
 const linesAtOnceMax = 500;
-/** How long the end of the process waits for a reader that takes nothing, and for one that takes a little. */
+/** Maximum time that process exit waits for a stalled reader and for a slow reader, respectively. */
 const silentMsMax = 1000;
 const slowMsMax = 5000;
 
-/** Writes bytes, and returns how many there was room for. Throws EAGAIN if there was no room. */
+/**
+ * Writes without blocking and returns the number of bytes written. Throws EAGAIN if nothing could be written.
+ */
 export type WriteNow = (bytes: Uint8Array) => number;
 
 /**
- * Log lines for a pipe, a socket or a terminal. A line is written at once if there is room, and otherwise
- * waits in memory, so that a reader that stands still does not stop the server. If too many lines wait,
- * further ones are left out, and the log has their number as soon as the reader goes on. DIFFERS: Apache's
- * server waits for the reader.
+ * Writes log lines to a pipe, socket or terminal. A line is written immediately if possible and otherwise
+ * buffered in memory, so that a stalled reader does not block the server. If the buffer fills up, further
+ * lines are dropped, and their count is logged once the reader resumes. DIFFERS: ZooKeeper blocks on the
+ * reader.
  */
 export class LogPipe implements LogDestination {
-  /** Called when lines are missing at this place. It may write a line with their number. */
+  /** Called at the point in the output where lines were dropped. It may log their count. */
   leftOut: (count: number) => void = () => undefined;
   readonly #writeNow: WriteNow;
   readonly #waitingUnitsMax: number;
   #waiting: string[] = [];
   #waitingUnits = 0;
-  /** What is still to be written of the first line. Null if it has not been begun. */
+  /** The unwritten remainder of the first line. Null if writing of that line has not started. */
   #rest: Uint8Array | null = null;
   #leftOutCount = 0;
-  /** True while a timer goes on with the lines that wait. */
+  /** True while a timer is scheduled to write the buffered lines. */
   #isPausing = false;
   #pauseMs = pauseMsMin;
 
-  /** @param unitsMax Most characters that wait. */
+  /** @param unitsMax Maximum number of buffered characters. */
   constructor(writeNow: WriteNow, unitsMax: number = waitingUnitsMax) {
     this.#writeNow = writeNow;
     this.#waitingUnitsMax = unitsMax;
@@ -51,7 +53,7 @@ export class LogPipe implements LogDestination {
     if (!this.#isPausing) this.#goOn();
   }
 
-  /** Writes what waits, at the end of the process. Gives up if the reader takes nothing for a second. */
+  /** Flushes buffered lines at process exit. Gives up if the reader consumes nothing for one second. */
   finish(): void {
     const endMs = steadyMs() + slowMsMax;
     let silentMs = steadyMs() + silentMsMax;
@@ -63,7 +65,7 @@ export class LogPipe implements LogDestination {
     this.#waiting = [];
     this.#waitingUnits = 0;
     this.#rest = null;
-    // Other parts may log while the process ends. Each of their lines is tried once.
+    // Other components may still log during exit. Each such line gets one write attempt.
     this.#isPausing = false;
   }
 
@@ -78,7 +80,7 @@ export class LogPipe implements LogDestination {
     setTimeout(() => this.#goOn(), this.#pauseMs).unref();
   }
 
-  /** Writes until there is no more room. Returns the number of bytes. */
+  /** Writes until the destination would block. Returns the number of bytes written. */
   #writeSome(): number {
     let lineCount = 0;
     let byteCount = 0;
@@ -95,7 +97,7 @@ export class LogPipe implements LogDestination {
     return byteCount;
   }
 
-  /** A line that fails for another reason than a lack of room is lost: the reader is gone. */
+  /** Any error other than EAGAIN means that the reader has disconnected, so the line is discarded. */
   #tryToWrite(bytes: Uint8Array): number {
     try {
       return this.#writeNow(bytes);
@@ -107,7 +109,7 @@ export class LogPipe implements LogDestination {
   #tellLeftOut(): void {
     const count = this.#leftOutCount;
     this.#leftOutCount = 0;
-    // The line joins those that wait, since this is not the end of a turn.
+    // Only buffer the new line, because a write pass is still in progress.
     const wasPausing = this.#isPausing;
     this.#isPausing = true;
     this.leftOut(count);
@@ -117,7 +119,7 @@ export class LogPipe implements LogDestination {
 
 const pause = new Int32Array(new SharedArrayBuffer(4));
 
-/** Destination of log lines. Each call of `write` passes one whole line, including its line end. */
+/** A destination for log lines. Each call to `write` passes one complete line, including its newline. */
 export interface LogDestination {
   write(line: string): void;
 }

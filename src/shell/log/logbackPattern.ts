@@ -1,14 +1,16 @@
 import { fieldText, logbackTime, parseLogRecord, type LogRecord } from "./logFormat.ts";
 
-/** The pattern in the logback.xml that Apache ships. */
+/** The pattern in the logback.xml that ships with ZooKeeper. */
 export const apachePattern = "%d{ISO8601} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n";
 
 type Part = (record: LogRecord) => string;
 
-/** A word: `%`, least and greatest width, name, and an option in braces. */
+/**
+ * Matches a conversion specifier: `%`, minimum and maximum width, conversion word, and an option in braces.
+ */
 const WORD = /%(?:%|(-?\d+)?(?:\.(-?\d+))?([A-Za-z]+)(?:\{([^}]*)\})?)/g;
 
-/** Parts of a date in Java's SimpleDateFormat, as places in `2026-01-31 13:05:09,007`. */
+/** Maps the fields of Java's SimpleDateFormat to character ranges in `2026-01-31 13:05:09,007`. */
 const DATE_PARTS: Readonly<Record<string, readonly [number, number]>> = {
   yyyy: [0, 4],
   MM: [5, 7],
@@ -19,13 +21,13 @@ const DATE_PARTS: Readonly<Record<string, readonly [number, number]>> = {
   SSS: [20, 23],
 };
 
-/** Levels of logback. It has none above error. */
+/** Returns the logback level name. Logback has no level above ERROR. */
 const levelName = (level: string): string => (level === "fatal" ? "ERROR" : level.toUpperCase());
 
 /**
- * Returns the function that turns JSON lines into lines of a pattern, as logback does, or null if the pattern
- * has a word that is not known here. There are no threads and classes here, so that `%t` is always main, `%C`
- * Zabra and `%L` 1. Fields without a word in the pattern follow the message as name=value.
+ * Returns a function that formats JSON lines according to a logback pattern, or null if the pattern contains
+ * an unsupported conversion word. Zabra has no thread or class information, so `%t` is always main, `%C` is
+ * Zabra and `%L` is 1. Fields with no conversion word follow the message as name=value.
  */
 export function patternLayout(pattern: string): ((line: string) => string) | null {
   const parts: Part[] = [];
@@ -48,7 +50,7 @@ export function patternLayout(pattern: string): ((line: string) => string) | nul
   };
 }
 
-/** Parentheses group words in logback, so a pattern escapes the literal ones. */
+/** Parentheses are used for grouping in logback, so literal parentheses in a pattern are escaped. */
 function unescaped(text: string): string {
   return text.replace(/\\([()])/g, "$1");
 }
@@ -85,7 +87,7 @@ function partOf(name: string, option: string | undefined): Part | null {
       return () => "1";
     case "n":
       return () => "\n";
-    // The stack follows the line in any case.
+    // The stack trace is always appended after the line.
     case "ex":
     case "exception":
     case "throwable":
@@ -95,13 +97,13 @@ function partOf(name: string, option: string | undefined): Part | null {
   }
 }
 
-/** Returns the name of a logger as logback shortens it, such as `o.a.z.a.Slf4jAuditLogger`. */
+/** Abbreviates a logger name as logback does, for example `o.a.z.a.Slf4jAuditLogger`. */
 function loggerName(logger: unknown): string {
   if (typeof logger !== "string") return "Zabra";
   return `o.a.z.${logger.replace(/(\w)\w*\./g, "$1.")}`;
 }
 
-/** These fields have words of their own. */
+/** Fields that are not appended to the message, because conversion words cover them. */
 const ownWords = new Set(["sid", "role", "logger"]);
 
 function messageOf({ message, fields }: LogRecord): string {
@@ -114,7 +116,9 @@ function datePart(option: string): Part | null {
   return format === null ? null : ({ time }) => format(new Date(time));
 }
 
-/** Returns what writes a time in a form of SimpleDateFormat, or null if the form has an unknown part. */
+/**
+ * Returns a formatter for a SimpleDateFormat pattern, or null if the pattern contains an unsupported field.
+ */
 export function dateFormat(format: string): ((time: Date) => string) | null {
   if (format === "ISO8601" || format === "") return logbackTime;
   const tokens = format.match(/'[^']*'|([A-Za-z])\1*|[^A-Za-z']+/g) ?? [];
@@ -131,7 +135,8 @@ export function dateFormat(format: string): ((time: Date) => string) | null {
 }
 
 /**
- * Widths as in logback: a negative least width fills on the right, a negative greatest one cuts at the end.
+ * Applies widths as logback does: a negative minimum pads on the right, and a negative maximum truncates from
+ * the end.
  */
 function padded(part: Part, least: number, most: number): Part {
   if (least === 0 && most === 0) return part;

@@ -12,32 +12,32 @@ import { openWritable } from "./writableFile.ts";
 
 export interface ProgramLogOptions {
   readonly level: LogLevel;
-  /** Null: JSON lines, but short ones on a terminal. */
+  /** If null, uses JSON lines, or short text lines on a terminal. */
   readonly format?: LogFormat | null;
-  /** File of the log. Null: all lines go to standard output. */
+  /** The log file. If null, all lines go to standard output. */
   readonly file?: RollingFileConfig | null;
 }
 
-/** The log of the program. */
+/** The logger of the server process. */
 export interface ProgramLog {
   readonly log: Log;
-  /** Called when the server serves. From then on, only the file has the lines. */
+  /** Called once the server is serving. If a log file is configured, later lines go only to that file. */
   started(): void;
 }
 
-/** Turns a JSON line into the line that is written. */
+/** Converts a JSON line to the output format. */
 type Layout = (line: string) => string;
 
 /**
- * Creates the log of the program. With a file, standard output still has the lines of the start, and each
- * line that says why the server ends, because service managers and start scripts show these. Throws an Error
- * with an exit code if the file cannot be written.
+ * Creates the logger of the server process. Even with a log file, startup lines and fatal errors also go to
+ * standard output, because service managers and startup scripts display them. Throws an Error with an exit
+ * code if the file is not writable.
  */
 export function programLog({ level, format = null, file = null }: ProgramLogOptions): ProgramLog {
   shareStreams();
   const isTerminal = isatty(1);
   let isAloud = true;
-  /** Logs a line about the log itself, which must not only be in the place that it is about. */
+  /** Reports a logging problem to both destinations, because the affected one may not be working. */
   const report = (text: string): void => {
     const before = isAloud;
     isAloud = true;
@@ -69,7 +69,7 @@ function layoutOf(format: LogFormat, isTerminal: boolean): Layout {
 }
 
 function openOutput(report: (text: string) => void): LogDestination {
-  // Writes to a file may wait for its disk. Windows has no write that does not wait, whatever it goes to.
+  // Writes to a file can block on the disk. Windows has no non-blocking write for any kind of destination.
   if (process.platform === "win32" || fstatSync(1).isFile())
     return new LogFile(1, { name: "standard output", report });
   const output = standardOutput(true);

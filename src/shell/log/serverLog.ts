@@ -4,7 +4,10 @@ import { namedLogs, type ServerNames } from "./logFormat.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Makes a log of one function for all levels. Its level is that of another one, if there is one. */
+/**
+ * Creates a logger from one function that handles all levels. Its `level` property delegates to `leveled`, if
+ * given.
+ */
 export function logBy(
   write: (level: LogMethodName, first: string | Fields, message?: string) => void,
   leveled: Pick<Log, "level"> | null,
@@ -32,8 +35,9 @@ export function logBy(
 export type LogMethodName = "trace" | "debug" | "info" | "warn" | "error" | "fatal";
 
 /**
- * Returns a log whose lines name the server. The role is looked up for each line. The log of an embedding
- * program stays as it is for a standalone server, whose lines need no names there.
+ * Returns a logger that adds the server's identity to each line. The role is looked up for every line. For a
+ * standalone server, a host application's logger is returned unchanged, because no identifying fields are
+ * needed.
  *
  * @param sid Null for a standalone server.
  */

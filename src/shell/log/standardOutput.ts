@@ -5,11 +5,11 @@ import { getBlockingSetter } from "../../node/nodeInternals.ts";
 let output: LogPipe | null = null;
 
 /**
- * Standard output as a destination of log lines. No write waits for whoever reads it. All logs of the process
- * share this object, which finishes its lines when the process ends.
+ * Returns standard output as a log destination whose writes never block on the reader. All loggers in the
+ * process share this object, which is flushed at process exit.
  *
  * @param ownsProcess True if nothing else in this process writes to the standard streams. Other processes
- *   that share them can then write as before.
+ *   that share the streams then keep their blocking behavior.
  */
 export function standardOutput(ownsProcess = false): LogPipe {
   if (output !== null) return output;
@@ -19,13 +19,13 @@ export function standardOutput(ownsProcess = false): LogPipe {
 }
 
 /**
- * Whether a write waits depends on a flag of the open file, which other processes may share. So the server
- * opens the pipe or terminal a second time, with a flag of its own. Only Linux can do that. Elsewhere, for a
- * socket, or if the file belongs to another user, the flag is set during each write alone.
+ * Blocking mode is a flag on the open file, which may be shared with other processes. The server therefore
+ * reopens the pipe or terminal to get its own flag, which is only possible on Linux. On other platforms, for
+ * a socket, or if the file belongs to another user, the flag is changed only for the duration of each write.
  */
 function unwaitingWrite(ownsProcess: boolean): WriteNow {
   const plainWrite: WriteNow = (bytes) => writeSync(1, bytes);
-  // Files have no reader. Windows has no such flag.
+  // Files have no reader to wait for, and Windows has no non-blocking flag.
   if (process.platform === "win32" || fstatSync(1).isFile()) return plainWrite;
   const setBlocking = getBlockingSetter(process.stdout);
   const own = openAgain();
@@ -42,14 +42,14 @@ function unwaitingWrite(ownsProcess: boolean): WriteNow {
 }
 
 /**
- * Makes writes of other processes to the same standard streams wait as before. Node changes that when it
- * makes its objects for these streams, which its own modules use.
+ * Restores blocking mode for other processes that write to the same standard streams. Node changes the mode
+ * when it creates its stream objects, which its own modules use.
  */
 export function shareStreams(): void {
   for (const stream of [process.stdout, process.stderr]) getBlockingSetter(stream)?.(true);
 }
 
-/** Returns a descriptor whose writes do not wait, or null if there is none. */
+/** Reopens standard output in non-blocking mode. Returns the descriptor, or null if that is not possible. */
 function openAgain(): number | null {
   if (process.platform !== "linux") return null;
   try {

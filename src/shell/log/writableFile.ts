@@ -4,7 +4,8 @@ import { errorText } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 
 /**
- * Returns why a file could not be written, or a folder for it not be made. Null if nothing speaks against it.
+ * Returns the reason a file cannot be written or its directory cannot be created, or null if no problem is
+ * found.
  */
 export function whyUnwritable(file: string): string | null {
   const path = resolve(file);
@@ -20,13 +21,13 @@ export function whyUnwritable(file: string): string | null {
   }
 }
 
-/** Throws the error with which a start ends if a file cannot be written. `key` names the file. */
+/** Throws a startup error if a file is not writable. `key` is the setting that specifies the file. */
 export function checkWritable(key: string, file: string): void {
   const reason = whyUnwritable(file);
   if (reason !== null) throw unwritable(key, file, reason);
 }
 
-/** Opens a file for a start, which ends with such an error if it cannot be written. */
+/** Opens a file during startup. Throws the same error as `checkWritable` if the file is not writable. */
 export function openWritable<T>(key: string, file: string, open: (path: string) => T): T {
   checkWritable(key, file);
   try {

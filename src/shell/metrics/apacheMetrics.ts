@@ -3,16 +3,16 @@ import type { AnyMetric, ServerMetrics, SingleMetric } from "../../core/stats/se
 import type { ServerView } from "../../core/stats/serverView.ts";
 import { familyText, sampleText, singleText, type FamilyType, type Labels } from "./prometheusFormat.ts";
 
-/** Quantiles of a metric without and with percentiles (PrometheusMetricsProvider.PrometheusSummary). */
+/** Quantiles of basic and advanced summaries (PrometheusMetricsProvider.PrometheusSummary). */
 const basicQuantiles = [0.5];
 const advancedQuantiles = [0.5, 0.9, 0.99];
 
-/** Number of samples of a family between two pauses. Those with quantiles take longest. */
+/** Number of samples in a metric family between pauses. Samples with quantiles are the slowest. */
 const samplesPerStep = 16;
 
 /**
- * Yields the gauges of a serving server, with pauses (see `Lines`). Each role has its own, as in Apache. The
- * quotas have the name of their znode as the label `key`.
+ * Yields the gauges of a server that is serving requests, with pauses (see `Lines`). As in ZooKeeper, the set
+ * of gauges depends on the role. Quota gauges carry their znode name in the `key` label.
  */
 export function* gaugesText(view: ServerView): Generator<string> {
   let text = "";
@@ -20,7 +20,7 @@ export function* gaugesText(view: ServerView): Generator<string> {
     text += singleText(name, "gauge", Number(value));
   };
   for (const _pause of dumpGauges(view, { text: () => undefined, integer: gauge, double: gauge })) yield "";
-  // Apache's mntr leaves this out on a follower without observers, and its exporter has a 0.
+  // On a follower without observers, ZooKeeper's mntr omits this gauge, but its exporter reports 0.
   if (view.mode === "follower" && view.quorumGauges()?.syncedObservers === null) gauge("synced_observers", 0);
   yield text;
   for (const quotas of view.quotaGauges()) {
@@ -40,7 +40,7 @@ function* quotaText(name: string, valueByKey: ReadonlyMap<string, bigint>): Gene
   yield* inSteps(valueByKey, ([key, value]) => sampleText(name, Number(value), { key }));
 }
 
-/** Yields the counters and summaries of a server, with pauses. All roles have all of them. */
+/** Yields the server's counters and summaries, with pauses. The set is the same for all roles. */
 export function* metricsText(metrics: ServerMetrics): Generator<string> {
   for (const metric of metrics.settled()) {
     const { name } = metric;

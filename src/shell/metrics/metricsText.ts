@@ -7,24 +7,29 @@ import type { LatencyHistogram } from "../../core/stats/latencyHistogram.ts";
 import { certificateUsers, healthCodes, takesWrites } from "../../core/stats/healthReasons.ts";
 import { familyText, sampleText, singleText } from "./prometheusFormat.ts";
 
-/** What the exporter shows. */
+/** The data sources of the exporter. */
 export interface ScrapeSource {
-  /** Null while the server has no role. Its gauges are then left out, as in Apache. */
+  /** Null while the server has no role, in which case its gauges are omitted, as in ZooKeeper. */
   view(): ServerView | null;
   /** Null until the data is loaded. */
   metrics(): ServerMetrics | null;
-  /** The answer to `/readyz`. */
+  /** Returns the `/readyz` response. */
   health(): HealthAnswer;
   certificateEnds(): CertificateEnds;
-  /** How often the member has repaired its data. Null or absent unless the server is one. */
+  /**
+   * Number of times the member has repaired its data. Null or absent if the server is not an ensemble member.
+   */
   repairCount?(): number | null;
-  /** Null with metricsProvider.exportJvmInfo=false. The names `jvm_*` and `process_*` are then left out. */
+  /**
+   * Null if metricsProvider.exportJvmInfo=false, in which case the `jvm_*` and `process_*` metrics are
+   * omitted.
+   */
   readonly gc: GcTimes | null;
 }
 
 /**
- * Yields the text of `/metrics`, with pauses (see `Lines`). The server may change between two pauses, so a
- * family belongs to its own moment.
+ * Yields the `/metrics` response, with pauses (see `Lines`). Server state can change during a pause, so
+ * different metric families may reflect different points in time.
  */
 export function* scrape(source: ScrapeSource): Generator<string> {
   const view = source.view();
@@ -45,11 +50,11 @@ export function* scrape(source: ScrapeSource): Generator<string> {
 }
 
 /**
- * Keeps the samples with some names, and yields the other texts as pauses. Apache's servlet does the same for
- * `?name[]=a&name[]=b`. A name is that of a sample, such as `readlatency_count`. A family without a sample is
- * left out (CollectorRegistry.filteredMetricFamilySamples).
+ * Filters the output to samples with the given names, yielding pauses for the rest. This matches how
+ * ZooKeeper's servlet handles `?name[]=a&name[]=b`. Names refer to samples, such as `readlatency_count`. A
+ * family with no matching sample is omitted (CollectorRegistry.filteredMetricFamilySamples).
  *
- * @param texts Whole lines, each family with its comments first.
+ * @param texts Complete lines, with each family's comment lines before its samples.
  */
 export function* onlyNames(texts: Iterable<string>, names: ReadonlySet<string>): Generator<string> {
   let comments = "";
@@ -67,7 +72,7 @@ export function* onlyNames(texts: Iterable<string>, names: ReadonlySet<string>):
   }
 }
 
-/** Yields how the server is. Only Zabra has these metrics, and the latencies below. */
+/** Yields the health metrics. These and the latency histograms below are specific to Zabra. */
 function* healthText(health: HealthAnswer, ends: CertificateEnds): Generator<string> {
   const codes = new Set<string>(health.codes);
   yield singleText(
@@ -93,7 +98,7 @@ function* healthText(health: HealthAnswer, ends: CertificateEnds): Generator<str
   );
 }
 
-/** Yields latencies as histograms, which tell more than the summaries of a lifetime. */
+/** Yields latencies as histograms, which are more informative than lifetime summaries. */
 function* latenciesText({ latencies }: ServerMetrics): Generator<string> {
   if (latencies === null) return;
   const { read, write, quorumAck, fsync } = latencies;

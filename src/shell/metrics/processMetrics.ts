@@ -5,12 +5,12 @@ import { steadyMs, wallMs } from "../../node/realTime.ts";
 import { familyText, sampleText, singleText } from "./prometheusFormat.ts";
 import { constants, PerformanceObserver } from "node:perf_hooks";
 
-/** Value of a limit that does not exist or is unknown (java.lang.management.MemoryUsage.getMax). */
+/** Reported for an undefined or unknown limit (java.lang.management.MemoryUsage.getMax). */
 const noLimit = -1;
 
 /**
- * Yields the metrics of the process under the names of the Java client (DefaultExports), with pauses. Names
- * without a counterpart in Node are left out; spec/metrics.md#jvm lists them.
+ * Yields process metrics under the names used by the Prometheus Java client (DefaultExports), with pauses.
+ * Metrics with no Node equivalent are omitted; see spec/metrics.md#jvm for the list.
  */
 export function* processText(gc: GcTimes): Generator<string> {
   yield* descriptorsText();
@@ -43,7 +43,7 @@ function* descriptorsText(): Generator<string> {
   }
 }
 
-/** Reads the values that Linux tells about this process, by name. Other systems have no such file. */
+/** Parses /proc/self/status into a map. The map is empty on platforms other than Linux. */
 function processStatus(): ReadonlyMap<string, string> {
   try {
     const lines = readFileSync("/proc/self/status", "utf8").matchAll(/^(\w+):\s*(.*)$/gm);
@@ -57,7 +57,7 @@ function kilobytes(value: string | undefined): number {
   return Number.parseInt(value ?? "", 10) * 1024;
 }
 
-/** Memory by area: the heap, and the buffers and other objects outside of it, where most znodes lie. */
+/** Memory by area: the heap, and off-heap buffers and objects, which hold most znodes. */
 function memoryText(): string {
   const { used_heap_size, total_heap_size, heap_size_limit, external_memory } = getHeapStatistics();
   const gauge = (name: string, heap: number, nonheap: number): string =>
@@ -71,7 +71,7 @@ function memoryText(): string {
   );
 }
 
-/** Memory by pool: the spaces of the heap, and the buffers. */
+/** Memory by pool: the heap spaces and the buffers. */
 function poolsText(): string {
   const spaces = getHeapSpaceStatistics();
   const { arrayBuffers } = process.memoryUsage();

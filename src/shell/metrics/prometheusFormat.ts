@@ -1,11 +1,12 @@
 import { javaDoubleText } from "../../core/stats/javaNumber.ts";
 
 /**
- * Lines of the text format of Prometheus, version 0.0.4 (io.prometheus.client.exporter.common.TextFormat). A
- * family is all samples of one name.
+ * Formats lines in the Prometheus text format, version 0.0.4
+ * (io.prometheus.client.exporter.common.TextFormat). A family is the set of samples with the same metric
+ * name.
  */
 
-/** The content type of the format, as Apache's exporter sends it. */
+/** The content type, as sent by ZooKeeper's exporter. */
 export const expositionType = "text/plain; version=0.0.4; charset=utf-8";
 
 export type FamilyType = "counter" | "gauge" | "summary" | "histogram";
@@ -13,7 +14,9 @@ export type FamilyType = "counter" | "gauge" | "summary" | "histogram";
 /** Labels of a sample, by name. */
 export type Labels = Readonly<Record<string, string>>;
 
-/** Returns the two lines before the samples of a family. Apache's help is the name again. */
+/**
+ * Returns the HELP and TYPE lines of a family. As in ZooKeeper, the help text defaults to the metric name.
+ */
 export function familyText(name: string, type: FamilyType, help: string = name): string {
   return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
 }
@@ -22,7 +25,7 @@ export function sampleText(name: string, value: number, labels: Labels = noLabel
   return `${name}${labelsText(labels)} ${valueText(value)}\n`;
 }
 
-/** Returns a family that has one sample without labels. */
+/** Formats a family that consists of a single unlabeled sample. */
 export function singleText(name: string, type: FamilyType, value: number, help?: string): string {
   return familyText(name, type, help) + sampleText(name, value);
 }
@@ -41,7 +44,7 @@ function escaped(value: string): string {
     : value;
 }
 
-/** Formats a value as Go does, which differs from Java for infinities only (Collector.doubleToGoString). */
+/** Formats a value like Collector.doubleToGoString, which differs from Java's format only for infinities. */
 function valueText(value: number): string {
   if (value === Infinity) return "+Inf";
   return value === -Infinity ? "-Inf" : javaDoubleText(value);

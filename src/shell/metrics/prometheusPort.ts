@@ -16,26 +16,27 @@ import { expositionType } from "./prometheusFormat.ts";
 import { GcTimes } from "./processMetrics.ts";
 
 /**
- * Interval in which the quantiles forget old values. Five of them are the ten minutes that Apache's cover.
+ * Interval at which old values age out of the quantiles. Five intervals make up ZooKeeper's ten-minute
+ * window.
  */
 export const ageMs = 120_000;
 
-/** Longest silence of a connection. Prometheus usually asks each 15 or 60 seconds, on the same connection. */
+/** Idle timeout. Prometheus typically scrapes every 15 or 60 seconds over the same connection. */
 const idleMs = 120_000;
 
 /** The open ports of the Prometheus exporter. */
 export interface MetricsPort {
-  /** The first of them: that without TLS, if there is one. */
+  /** The first open port, which is the plaintext one if there is one. */
   readonly port: number;
   close(): Promise<void>;
 }
 
 /**
- * Opens the Prometheus exporter. Null if it is off, or if none of its ports can be opened, which costs a
- * warning.
+ * Starts the Prometheus exporter. Returns null if it is disabled or none of its ports can be opened. A port
+ * that cannot be opened is logged as a warning.
  *
- * DIFFERS: Apache ends with exit code 1 if the port is taken. Here clients are served already, and they are
- * worth more than metrics. Prometheus reports a server that it cannot ask.
+ * DIFFERS: ZooKeeper exits with code 1 if the port is in use. Zabra is already serving clients at this point,
+ * and that matters more than metrics. Prometheus reports a server that it cannot scrape.
  */
 export async function openMetrics(source: OperationsSource): Promise<MetricsPort | null> {
   const { config, log, machines } = source;
@@ -60,7 +61,7 @@ export async function openMetrics(source: OperationsSource): Promise<MetricsPort
   };
 }
 
-/** Answers `/metrics`. Without `gc`, the figures of the process are left out. */
+/** Adds the `/metrics` route. If `gc` is null, process metrics are omitted. */
 export function addMetricsRoute(routes: HttpRoutes, source: OperationsSource, gc: GcTimes | null): void {
   const { machines } = source;
   const shown: ScrapeSource = {

@@ -1,14 +1,16 @@
 import type { Duplex } from "node:stream";
 import type { ConnectionOrigin } from "../../core/server/clients/clientConnection.ts";
 
-/** What the server uses of a client's socket. A test server puts a stream of its own in front of it. */
+/**
+ * The subset of the socket interface that the server uses. A test server wraps the socket in its own stream.
+ */
 export interface ClientStream extends Duplex {
   readonly bytesWritten: number;
   setTimeout(silentMs: number, then?: () => void): unknown;
   destroySoon(): void;
 }
 
-/** An accepted connection that is ready for input, with the origin of its client. */
+/** An accepted connection that is ready for input, and the client's origin. */
 export interface AcceptedClient {
   readonly socket: ClientStream;
   readonly secure: boolean;

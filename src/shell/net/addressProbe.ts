@@ -3,13 +3,13 @@ import { isIPv6 } from "node:net";
 import { addressesToListenOn } from "./hostAddresses.ts";
 import { absentCodes, systemCode, type WantedPort } from "./listenRefusal.ts";
 
-/** Many systems require a permission for ports below this one. */
+/** On many systems, binding a port below this number requires privileges. */
 const portsOfAll = 1024;
 
 /**
- * Checks whether this process could listen on a port, whatever ports are in use. Binds UDP sockets for a
- * moment, which no client notices. Rejects with the error that listening would give, such as an unknown name,
- * an address of another machine, or a port that this user may not take.
+ * Checks whether this process could listen on an address, regardless of which ports are in use. Briefly binds
+ * UDP sockets, which is invisible to clients. Rejects with the error that listening would produce, such as an
+ * unknown host name, a non-local address, or a privileged port.
  */
 export async function probeAddress({ host, port }: Pick<WantedPort, "host" | "port">): Promise<void> {
   const hosts = await addressesToListenOn(host);
@@ -23,7 +23,7 @@ export async function probeAddress({ host, port }: Pick<WantedPort, "host" | "po
       if (absentCodes.has(code)) absent.push(error);
     }
   }
-  // As for a listener, one usable address is enough.
+  // As with a real listener, one usable address is enough.
   if (absent.length === hosts.length) throw absent[0];
 }
 

@@ -22,13 +22,13 @@ import type { EarlyHost } from "./earlyClient.ts";
 import { StuckClients } from "./stuckClients.ts";
 import { addressText, type ServerAddress } from "../running/serverAddress.ts";
 
-/** How long clients may take to read their last replies when the server ends. */
+/** How long clients have to read their final replies during shutdown. */
 const lastReadMs = 500;
 
-/** The clients of a server: their ports, their sockets and the service of the current role. */
+/** Manages a server's client ports and sockets, and the client service for the current role. */
 export class ClientDoor implements Effects {
   readonly #context: ServerContext;
-  /** Shown and set by four-letter words and by the AdminServer. */
+  /** Read and set through four-letter commands and the AdminServer. */
   readonly traceMask = new TraceMask();
   readonly #words: FourLetterWords;
   readonly #ports: ClientPorts;
@@ -40,12 +40,12 @@ export class ClientDoor implements Effects {
   #service: ClientService | null = null;
   #whenAllGone: (() => void) | null = null;
   readonly #stuck = new StuckClients<ClientSocket>();
-  /** Makes the calls of clients' logins by Kerberos. Null if they do not log in by it. */
+  /** Performs the GSSAPI calls for Kerberos client authentication. Null if Kerberos is not configured. */
   kerberos: KerberosLogins | null = null;
   /** Null before the first reconfiguration. */
   #portChanges: Promise<ClientPortChanges> | null = null;
 
-  /** @param through Returns what stands for an accepted client; see `TestSeams`. */
+  /** @param through Test hook that wraps each accepted client; see `TestSeams`. */
   constructor(
     context: ServerContext,
     through: (accepted: AcceptedClient) => AcceptedClient = (accepted) => accepted,
@@ -78,7 +78,10 @@ export class ClientDoor implements Effects {
     return this.#ports.address;
   }
 
-  /** When the certificate for clients ends, in ms since 1970. Infinity without one. */
+  /**
+   * Expiry time of the certificate presented to clients, in ms since the Unix epoch. Infinity if there is
+   * none.
+   */
   get certificateEndMs(): number {
     return this.#ports.certificateEndMs;
   }
@@ -87,12 +90,12 @@ export class ClientDoor implements Effects {
     return this.#ports.outstandingHandshakes;
   }
 
-  /** Binds the ports. Clients that connect wait until `open`. Rejects if a port is taken. */
+  /** Binds the ports. Clients that connect wait until `open` is called. Rejects if a port is in use. */
   listen(): Promise<void> {
     return this.#ports.listen();
   }
 
-  /** Opens, moves or closes the client ports, as a reconfiguration requests. */
+  /** Opens, moves or closes the client ports as required by a reconfiguration. */
   addressIs(addresses: ClientAddresses): void {
     this.#portChanges ??= import("./clientPortChanges.ts").then(
       ({ ClientPortChanges }) =>
@@ -107,7 +110,7 @@ export class ClientDoor implements Effects {
     this.#portChanges?.then((changes) => changes.stop()).catch(() => undefined);
   }
 
-  /** Closes the connections of one port. Their sessions continue. */
+  /** Closes all connections on one port. Their sessions remain valid. */
   #disconnect(kind: ClientPortKind): void {
     this.#context.clock.enter();
     for (const { connection } of Array.from(this.#sockets))
@@ -115,7 +118,7 @@ export class ClientDoor implements Effects {
         this.#service?.close(connection, "a reconfiguration removed the client port");
   }
 
-  /** Serves clients in a new role. */
+  /** Starts serving clients in a new role. */
   open(core: ZooKeeperServer, view: OperatorsView): void {
     this.#service = new ClientService(this.#context, core, view, this.#words, this.#turns, (socket) =>
       this.#released(socket),
@@ -127,13 +130,16 @@ export class ClientDoor implements Effects {
     );
   }
 
-  /** Ends a role, whose connections are already closed. New clients wait for the next role. */
+  /**
+   * Stops serving when a role ends. The role's connections are already closed; new clients wait for the next
+   * role.
+   */
   shut(): void {
     this.#service = null;
     this.#ports.shut();
   }
 
-  /** Serves a client that came over another port, as if it had come over the client port. */
+  /** Serves a client from another port as if it had connected to the client port. */
   admit(accepted: AcceptedClient): void {
     this.#ports.admit(accepted);
   }
@@ -167,7 +173,10 @@ export class ClientDoor implements Effects {
     this.#context.turn.request();
   }
 
-  /** Writes the output of a turn, once for each connection. Thousands of them are written in portions. */
+  /**
+   * Flushes the output of this event-loop iteration with one write per connection. Thousands of connections
+   * are flushed in batches.
+   */
   writeOut(): void {
     this.#turns.end();
     if (this.#dirty.writePortion(writeOne)) this.#context.turn.request();
@@ -197,7 +206,7 @@ export class ClientDoor implements Effects {
     this.#context.log[level](details ?? {}, message);
   }
 
-  /** Disconnects clients that do not read megabytes of output, while memory is short. Sessions continue. */
+  /** Disconnects clients with megabytes of unread output while memory is low. Their sessions remain valid. */
   dropStuck(): void {
     const service = this.#service;
     if (service === null) return;
@@ -217,15 +226,18 @@ export class ClientDoor implements Effects {
     }
   }
 
-  // ---- end ---------------------------------------------------------------------------------------------
+  // ---- shutdown ----------------------------------------------------------------------------------------
 
-  /** Closes the ports. Existing connections stay. */
+  /** Closes the listeners. Existing connections stay open. */
   stopAccepting(): Promise<void> {
     this.#stopPortChanges();
     return this.#ports.stopAccepting();
   }
 
-  /** Sends each client its last replies and closes it. Clients that do not read them soon are cut off. */
+  /**
+   * Sends each client its final replies and closes the connection. Clients that do not read them in time are
+   * disconnected.
+   */
   async end(): Promise<void> {
     this.#context.clock.enter();
     for (const { connection } of Array.from(this.#sockets))
@@ -250,7 +262,7 @@ export class ClientDoor implements Effects {
     if (this.#sockets.size === 0) this.#whenAllGone?.();
   }
 
-  /** Closes all connections at once, without sending anything more. */
+  /** Destroys all connections immediately, without sending pending output. */
   cutOff(): Promise<void> {
     this.#stopPortChanges();
     this.#destroyAll();

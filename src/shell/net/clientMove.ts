@@ -1,28 +1,31 @@
 import type { ListenAddress } from "../config/serverConfig.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 
-/** Interval between two tries to bind an address. */
+/** Interval between attempts to bind an address. */
 const retryMsDefault = 60_000;
 
-/** Actions and events of a move of the client port. */
+/** Callbacks used to move a client port. */
 export interface ClientMoveHost {
-  /** Binds the new address, or closes the port for null. Rejects if binding fails; the old address stays. */
+  /**
+   * Binds the new address, or closes the port if `address` is null. Rejects if binding fails, leaving the old
+   * address in use.
+   */
   move(address: ListenAddress | null): Promise<void>;
-  /** Called when clients are served at the new address. */
+  /** Called once clients are served at the new address. */
   moved(): void;
-  /** Called after each failed try. */
+  /** Called after each failed attempt. */
   failed(address: ListenAddress, error: unknown): void;
 }
 
 /**
- * Moves the client port to the address that a reconfiguration names. A failed move is repeated each minute,
- * because a port that should be closed but stays open is a security risk. There is one move at a time, and
- * the last requested address counts.
+ * Moves a client port to the address specified by a reconfiguration. A failed move is retried every minute,
+ * because leaving a port open that should be closed is a security risk. Only one move runs at a time, and the
+ * most recently requested address wins.
  */
 export class ClientMove {
   readonly #host: ClientMoveHost;
   readonly #retryMs: number;
-  /** Address that the port is bound to, as requested. Null while it is closed. */
+  /** The requested address that the port is currently bound to. Null while the port is closed. */
   #current: ListenAddress | null;
   #wanted: ListenAddress | null;
   #isMoving = false;

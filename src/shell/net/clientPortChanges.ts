@@ -13,7 +13,9 @@ export class ClientPortChanges {
   readonly #ports: ClientPorts;
   readonly #disconnect: (kind: ClientPortKind) => void;
   readonly #moves: Readonly<Record<ClientPortKind, ClientMove>>;
-  /** Ports that a `server.N` line has named. A port that only zoo.cfg names is never closed. */
+  /**
+   * Ports that have been configured by a `server.N` line. A port configured only in zoo.cfg is never closed.
+   */
   readonly #dynamic = new Set<ClientPortKind>();
 
   /** @param disconnect Closes the connections of a port that was closed. */
@@ -30,7 +32,10 @@ export class ClientPortChanges {
         this.#dynamic.add(kind);
   }
 
-  /** Applies the addresses of a new line. As in ZooKeeper 3.9, a line without any address changes nothing. */
+  /**
+   * Applies the addresses of a new `server.N` line. As in ZooKeeper 3.9, a line with no client address
+   * changes nothing.
+   */
   apply({ clientAddress, secureClientAddress }: ClientAddresses): void {
     if (clientAddress === null && secureClientAddress === undefined) return;
     this.#release("plain", clientAddress, secureClientAddress);
@@ -43,7 +48,10 @@ export class ClientPortChanges {
     for (const move of Object.values(this.#moves)) move.stop();
   }
 
-  /** Closes a port that the other kind takes over. In a swap, each would otherwise wait for the other. */
+  /**
+   * Closes a port whose number the other kind of port is taking over. Otherwise, swapping the two ports would
+   * deadlock.
+   */
   #release(kind: ClientPortKind, own?: ClientAddress | null, other?: ClientAddress | null): void {
     const port = this.#ports.requestedAddress(kind)?.port;
     if (own && other && other.port === port && own.port !== port) this.#moves[kind].to(null);

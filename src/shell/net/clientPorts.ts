@@ -18,21 +18,22 @@ import { steadyMs } from "../../node/realTime.ts";
 import type { ZabraError } from "../../core/zabraError.ts";
 
 /**
- * Connections that may wait to be accepted. The system lowers it to its own limit (net.core.somaxconn). Node
- * accepts one in each turn, and a client whose connection is dropped tries again after a second or more.
+ * Default listen backlog. The kernel caps it at net.core.somaxconn. Node accepts one connection per
+ * event-loop iteration, and a client whose connection attempt is dropped waits a second or more before
+ * retrying.
  */
 const backlogDefault = 65_535;
 
 export type ClientPortKind = "plain" | "tls";
 
-/** The ports for clients: plain, TLS or both on one port. Clients are served after `open`. */
+/** The client listeners: plaintext, TLS, or both on one port. Clients are served once `open` is called. */
 export class ClientPorts {
   readonly #config: ServerConfig;
   readonly #log: Log;
   readonly #onAccept: (accepted: AcceptedClient) => void;
   readonly #onTlsFailed: (error: ZabraError) => void;
   readonly #listeners: Partial<Record<ClientPortKind, PortListener>> = {};
-  /** Addresses that the ports are bound to, as requested. */
+  /** The requested addresses that the ports are bound to. */
   readonly #requested: Record<ClientPortKind, ListenAddress | null> = { plain: null, tls: null };
   #tls: TlsAcceptor | null = null;
   #stores: StoreKeeper | null = null;
@@ -40,7 +41,7 @@ export class ClientPorts {
   readonly #files: FileReserve;
   readonly #refusals = new LineLimit();
   #open = false;
-  /** True after the end. A port that finishes binding later is closed at once. */
+  /** True after shutdown. A port that finishes binding later is closed immediately. */
   #isOver = false;
   /** Clients that connected before `open`. */
   readonly #early = new Set<EarlyClient>();
@@ -63,7 +64,10 @@ export class ClientPorts {
     this.#onTlsFailed = onTlsFailed;
   }
 
-  /** When the certificate for clients ends, in ms since 1970. Infinity without one. */
+  /**
+   * Expiry time of the certificate presented to clients, in ms since the Unix epoch. Infinity if there is
+   * none.
+   */
   get certificateEndMs(): number {
     return this.#stores?.certificateEndMs ?? Infinity;
   }
@@ -92,8 +96,8 @@ export class ClientPorts {
   }
 
   /**
-   * Binds the configured ports. Rejects if a port is taken. Throws ZabraError if two settings ask for the
-   * same port, or if a key store is unusable.
+   * Binds the configured ports. Rejects if a port is in use. Throws ZabraError if two settings specify the
+   * same port or a key store is unusable.
    */
   async listen(): Promise<void> {
     for (const warning of await checkPortClashes(this.#config)) this.#log.warn(warning.text);
@@ -103,9 +107,9 @@ export class ClientPorts {
   }
 
   /**
-   * Opens a port, moves it to another address, or closes it for null. Existing connections stay. Rejects if
-   * the new address cannot be bound; the old one then stays in use. If both addresses overlap, for example
-   * because one stands for all addresses, the old one has to be closed first.
+   * Opens a port, moves it to another address, or closes it if `address` is null. Existing connections stay
+   * open. Rejects if the new address cannot be bound, leaving the old one in use. If the addresses overlap,
+   * for example because one is a wildcard, the old listener must be closed first.
    */
   async move(kind: ClientPortKind, address: ListenAddress | null): Promise<void> {
     const listener = this.#listeners[kind];
@@ -160,16 +164,16 @@ export class ClientPorts {
     this.#early.clear();
   }
 
-  /** Lets new clients wait, as before `open`. */
+  /** Makes new clients wait until `open` is called again. */
   shut(): void {
     this.#open = false;
   }
 
-  /** Closes the ports. Existing connections stay. */
+  /** Closes the listeners. Existing connections stay open. */
   async stopAccepting(): Promise<void> {
     this.#open = false;
     this.#isOver = true;
-    // Closing a server waits for its connections, which are closed later. So nothing waits for it here.
+    // Do not await this: closing a listener waits for its connections, which are closed later.
     for (const listener of Object.values(this.#listeners)) void listener.close();
     await Promise.resolve();
   }
@@ -208,7 +212,7 @@ export class ClientPorts {
     });
   }
 
-  /** Logs a refused client, with a limit: a client may try again ten times a second. */
+  /** Logs a rejected client. Rate limited, because a client may retry ten times per second. */
   #refused(text: string): void {
     const omitted = this.#refusals.take(text, steadyMs());
     if (omitted !== null) this.#log.warn({ omitted }, text);
@@ -278,7 +282,7 @@ export class ClientPorts {
     this.admit({ socket, secure, origin });
   }
 
-  /** Serves a client, or lets it wait until somebody is served. */
+  /** Serves a client, or holds it until the server starts serving. */
   admit(accepted: AcceptedClient): void {
     if (this.#open) return this.#serve(accepted);
     if (this.#isOver) return void accepted.socket.destroy();

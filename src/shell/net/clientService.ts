@@ -16,8 +16,8 @@ import type { ClientTurns } from "./clientTurns.ts";
 import type { TurnEnd } from "../running/turnEnd.ts";
 
 /**
- * What the sockets of one role use. Their frames go to `core` directly. Four-letter words are answered here,
- * from the operators' view. A bug in the core ends the server, but not the process.
+ * The server interface for the client sockets of one role. Frames go directly to `core`. Four-letter commands
+ * are handled here, using the monitoring view. A bug in the core shuts down the server, but not the process.
  */
 export class ClientService implements SocketHost {
   readonly core: ZooKeeperServer;
@@ -54,12 +54,12 @@ export class ClientService implements SocketHost {
     this.#life = life;
   }
 
-  /** Returns null if there are too many connections. The socket is then closed without an answer. */
+  /** Returns null if there are too many connections. The socket is then closed without a response. */
   accept(origin: ConnectionOrigin): ClientConnection | null {
     return this.#life.guarded(() => this.core.accept(origin), null);
   }
 
-  /** A call for the login of a client is done. */
+  /** Called when a GSSAPI call for a client's authentication completes. */
   loginStep(connection: ClientConnection, result: GssResult): void {
     this.clock.enter();
     this.#life.guarded(() => this.core.loginStep(connection, result), undefined);
@@ -122,7 +122,7 @@ export class ClientService implements SocketHost {
       const packetsSoFar = answerPacketCount({ length: characters });
       core.countWordAnswer(connection, packetsSoFar - packets);
       packets = packetsSoFar;
-      // A client that reads its answer is not silent. One that reads nothing for this long is closed.
+      // Reading the response counts as activity. A client that reads nothing for this long is disconnected.
       this.clock.enter();
       const { sessionlessCnxnTimeoutMs } = core.options;
       if (connection.phase !== "closed")
@@ -137,7 +137,7 @@ export class ClientService implements SocketHost {
   }
 }
 
-/** Recognises another protocol by the client's first four bytes, and says what to do about it. */
+/** Detects another protocol from the client's first four bytes, and returns a message with advice. */
 function foreignText(length: number): string | null {
   switch (foreignSpeech(length)) {
     case "TLS":

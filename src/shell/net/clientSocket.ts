@@ -10,45 +10,50 @@ import { sendPieces } from "./sendPieces.ts";
 import type { TurnEnd } from "../running/turnEnd.ts";
 import { disableWritev } from "../../node/nodeInternals.ts";
 
-/** The server, as one client's socket sees it. */
+/** The server interface used by a client socket. */
 export interface SocketHost {
-  /** Longest accepted frame. */
+  /** Maximum frame size. */
   readonly frameBytesMax: number;
-  /** Most bytes that may wait for a client that does not read. Beyond that it is disconnected. */
+  /**
+   * Maximum number of bytes buffered for a client that is not reading. Beyond that, the client is
+   * disconnected.
+   */
   readonly outboundBytesMax: number;
   readonly core: Pick<ZooKeeperServer, "frame">;
-  /** The core's clock. It is set before each batch of input. */
+  /** The core's clock, which is updated before each batch of input. */
   readonly clock: { enter(): void };
   readonly turn: Pick<TurnEnd, "handedOver">;
   readonly turns: Pick<ClientTurns<ClientSocket>, "takePlace" | "wait">;
-  /** The core has thrown an error, which is a bug. */
+  /** Called when the core throws, which indicates a bug. */
   crashed(error: unknown): void;
-  /** Called when `bytes` bytes of a request have arrived and the rest has not. */
+  /** Called when only the first `bytes` bytes of a request have arrived. */
   queued(bytes: number): void;
   disconnected(connection: ClientConnection): void;
   close(connection: ClientConnection, reason: string): void;
-  /** Number of bytes that follow a four-letter word. */
+  /** Returns the number of argument bytes that follow a four-letter command. */
   extraBytes(word: ClientWord): number;
   /**
-   * Returns the answer to a four-letter word, in pieces that take a few milliseconds each. Null closes the
-   * connection without an answer.
+   * Returns the response to a four-letter command, in chunks that each take a few milliseconds to produce.
+   * Null closes the connection without a response.
    */
   answer(connection: ClientConnection, word: ClientWord, extra: Uint8Array): Generator<string, string> | null;
   badLength(connection: ClientConnection, length: number): void;
-  /** The client has read replies that had waited for it since the time `sinceMs` of `steadyMs`. */
+  /**
+   * Called when the client has read replies that had been backed up since `sinceMs` (a `steadyMs` timestamp).
+   */
   hasRead(connection: ClientConnection, sinceMs: number): void;
   /** Called when the socket is closed. */
   released(socket: ClientSocket): void;
 }
 
-/** While more output than this is unsent, the server reads nothing from the client. */
+/** The server stops reading from a client while its unsent output exceeds this size. */
 const readPauseBytes = 1024 * 1024;
 /**
- * Most writes that one client may request in one turn of the event loop, worth a few milliseconds. Then other
- * clients are served and the log is written, before the rest is handled.
+ * Maximum number of write requests handled per client per event-loop iteration, a few milliseconds of work.
+ * The remainder waits until other clients have been served and the log has been written.
  */
 const writesAtOnce = 64;
-/** A larger outbox is released after use. */
+/** An output buffer larger than this is released after use. */
 const outboxKeptBytes = 256 * 1024;
 /** How long a closed connection may take to send its last bytes. */
 const lingerMs = 5000;
@@ -57,11 +62,14 @@ const none = new Uint8Array(0);
 const owner = Symbol("client");
 type OwnedStream = ClientStream & { readonly [owner]: ClientSocket };
 
-/** One client's TCP or TLS connection. Splits input into frames, and writes all output of a turn at once. */
+/**
+ * One client's TCP or TLS connection. Splits input into frames and writes output once per event-loop
+ * iteration.
+ */
 export class ClientSocket implements FrameSink {
   readonly connection: ClientConnection;
   servedMs = -Infinity;
-  /** A client that only pings keeps no outbox. */
+  /** Whether the client is active. A client that only sends pings does not retain an output buffer. */
   isAtWork = false;
   readonly #socket: ClientStream;
   readonly #host: SocketHost;
@@ -71,10 +79,10 @@ export class ClientSocket implements FrameSink {
   #extra: Uint8Array = none;
   #pausedByCore = false;
   #pausedByOutput = false;
-  /** Since when over a megabyte has waited for the client; 0 if that is not so. */
+  /** The time since which more than a megabyte of output has been pending, or 0 if less is pending. */
   #unreadSinceMs = 0;
   #pausedForOthers = false;
-  /** At this number of outstanding requests, other clients are served first. */
+  /** The number of outstanding requests at which this client yields to other clients. */
   #outstandingMax = 0;
   #closing = false;
   #isWaiting = false;
@@ -87,8 +95,8 @@ export class ClientSocket implements FrameSink {
     if (secure) disableWritev(socket);
     this.#splitter = new FrameSplitter(host.frameBytesMax, this);
     connection.transport = this;
-    // Keeps Node from closing the socket as soon as the client disconnects. If many clients disconnect at
-    // once, that work is spread over several turns.
+    // Prevent Node from closing the socket as soon as the client disconnects, so that a mass disconnect can
+    // be spread over several event-loop iterations.
     socket.allowHalfOpen = true;
     const listeners = ClientSocket.#listeners;
     const owned: OwnedStream = Object.assign(socket, { [owner]: this });
@@ -96,7 +104,10 @@ export class ClientSocket implements FrameSink {
     owned.on("end", listeners.end).on("close", listeners.close);
   }
 
-  /** All sockets share their listeners. Five closures would take a tenth of an idle session's memory. */
+  /**
+   * Listeners are shared by all sockets. Five closures per socket would take a tenth of an idle session's
+   * memory.
+   */
   static readonly #listeners = {
     data(this: OwnedStream, chunk: Uint8Array): void {
       this[owner].#onData(chunk);
@@ -109,7 +120,8 @@ export class ClientSocket implements FrameSink {
     },
     end(this: OwnedStream): void {
       const client = this[owner];
-      // After a four-letter word, a client may end its side and still wait for the answer.
+      // After sending a four-letter command, a client may half-close the connection and still wait for the
+      // response.
       if (client.#word === null || !client.#closing) client.#onLeft();
     },
     close(this: OwnedStream): void {
@@ -135,8 +147,8 @@ export class ClientSocket implements FrameSink {
   }
 
   /**
-   * Passes frames to the core: those in `chunk`, or those that were left for later if it is null. Further
-   * clients may follow in the same turn.
+   * Passes the frames in `chunk` to the core, or the deferred frames if `chunk` is null. More clients may
+   * follow in the same event-loop iteration.
    */
   #handOver(chunk: Uint8Array | null): void {
     this.#outstandingMax = this.connection.outstandingCount + writesAtOnce;
@@ -150,16 +162,17 @@ export class ClientSocket implements FrameSink {
   }
 
   /**
-   * Whether the splitter holds at least the longest frame. It does so only while it is stopped, so somebody
-   * will resume it. With less, part of a frame may be missing, which a paused socket would never deliver.
+   * Returns whether the splitter has buffered at least a maximum-size frame. That only happens while the
+   * splitter is stopped, so it is certain to be resumed. With less data, a frame may be incomplete, and a
+   * paused socket would never deliver the rest.
    */
   #holdsEnough(): boolean {
     return this.#splitter.heldBytes >= this.#host.frameBytesMax + 4;
   }
 
   /**
-   * Passes a frame to the core. The replies to a chunk may be a thousand times as long as the chunk, so they
-   * are sent before more of it is handled.
+   * Passes a frame to the core. The replies to a chunk can be a thousand times its size, so they are sent
+   * before more of the chunk is processed.
    */
   onFrame(bytes: Uint8Array, start: number, end: number): boolean {
     const goesOn = this.#host.core.frame(this.connection, bytes, start, end);
@@ -172,7 +185,7 @@ export class ClientSocket implements FrameSink {
     this.#host.badLength(this.connection, length);
   }
 
-  /** Recognises four-letter words. They are only valid before a ConnectRequest. */
+  /** Detects four-letter commands, which are valid only before a ConnectRequest. */
   onLength(length: number): boolean {
     if (this.connection.phase !== "new") return false;
     this.#word = wordOf(length);
@@ -195,7 +208,10 @@ export class ClientSocket implements FrameSink {
     else sendPieces(this.#socket, pieces, close);
   }
 
-  /** Writes the whole outbox at once. Disconnects a client that has not read enough of earlier output. */
+  /**
+   * Writes the entire output buffer to the socket. Disconnects a client that has too much earlier output
+   * unread.
+   */
   flush(): void {
     const { out } = this.connection;
     this.connection.flushing = false;
@@ -212,7 +228,8 @@ export class ClientSocket implements FrameSink {
     if (this.#secure) writeLastFrameApart(this.#socket, out.view());
     else this.#socket.write(out.chunk());
     const unsent = this.#socket.writableLength;
-    // A plain socket has copied the bytes once it has sent everything. TLS may still be encrypting them.
+    // The buffer can be reused once a plaintext socket has sent everything. A TLS socket may still be
+    // encrypting it.
     if (unsent === 0 && !this.#secure && this.isAtWork && out.capacity <= outboxKeptBytes) out.clear();
     else out.detach(this.isAtWork ? Math.min(Math.max(out.length, 512), outboxKeptBytes) : 0);
     if (unsent > readPauseBytes) {
@@ -246,14 +263,17 @@ export class ClientSocket implements FrameSink {
     this.#goOnLater();
   }
 
-  /** Continues in a later turn. The caller is busy with an input to the core or with a turn's output. */
+  /**
+   * Defers processing to a later event-loop iteration, because the caller is in the middle of core input or
+   * an output flush.
+   */
   #goOnLater(): void {
     if (this.#isWaiting) return;
     this.#isWaiting = true;
     this.#host.turns.wait(this);
   }
 
-  /** Handles input that the client has sent and that was left for later. */
+  /** Processes the client's deferred input. */
   goOn(): void {
     this.#isWaiting = false;
     this.#pausedForOthers = false;
@@ -266,7 +286,10 @@ export class ClientSocket implements FrameSink {
     else if (this.#socket.isPaused() && !this.#holdsEnough()) this.#socket.resume();
   }
 
-  /** Sends the outbox, then closes the connection. A client that does not read it in time is disconnected. */
+  /**
+   * Flushes pending output, then closes the connection. A client that does not read it in time is
+   * disconnected.
+   */
   close(): void {
     this.flush();
     this.#closing = true;
@@ -276,12 +299,12 @@ export class ClientSocket implements FrameSink {
     this.#socket.destroySoon();
   }
 
-  /** Number of bytes that wait for the client. */
+  /** Number of bytes waiting to be sent to the client. */
   get unsentBytes(): number {
     return this.#socket.writableLength + this.connection.out.length;
   }
 
-  /** Number of bytes that the system has accepted for this client so far. */
+  /** Total number of bytes that the kernel has accepted for this client. */
   get sentBytes(): number {
     return this.#socket.bytesWritten - this.#socket.writableLength;
   }
@@ -291,7 +314,7 @@ export class ClientSocket implements FrameSink {
     this.#socket.destroy();
   }
 
-  /** The client has disconnected. Requests that it had already sent are still carried out. */
+  /** Handles a client disconnect. Requests that the client already sent are still executed. */
   #onLeft(): void {
     if (this.connection.hasLeft) return;
     this.connection.hasLeft = true;

@@ -6,7 +6,7 @@ import type { ServerConfig } from "../config/serverConfig.ts";
 import type { TlsRole } from "../tls/tlsDefaults.ts";
 import type { TlsServerOptions } from "../tls/tlsServerOptions.ts";
 
-/** Reads the store and password files of the client ports. */
+/** Reads a key store, trust store or password file for the client ports. */
 export const readStoreFile = (path: string): Buffer => readFileSync(path);
 
 /** Whether a client port uses TLS. If none does, `ssl.*` has no effect and its files are not opened. */
@@ -15,11 +15,11 @@ export function needsTls({ network }: ServerConfig): boolean {
 }
 
 /**
- * Opens and tests the key and trust stores of the client ports. Throws ZabraError if they are unusable.
- * Apache does not check them at the start, and then fails each client.
+ * Opens and validates the key and trust stores of the client ports. Throws ZabraError if they are unusable.
+ * ZooKeeper does not validate them at startup, and instead fails every client connection.
  */
 export async function openClientStores({ tls }: ServerConfig, role?: TlsRole): Promise<TlsServerOptions> {
-  // Loading TLS takes a tenth of the start, so servers without TLS skip it.
+  // Loading the TLS modules takes a tenth of the startup time, so servers without TLS skip it.
   const { buildSecureContextOptions } = await import("../tls/secureContext.ts");
   try {
     const options = buildSecureContextOptions(tls.settings, readStoreFile, undefined, role);

@@ -1,26 +1,29 @@
 import { Fifo } from "../../core/fifo.ts";
 import { setImmediate } from "../../node/realTime.ts";
 
-/** Most waiting clients served at once. It takes a few milliseconds, even before the code is optimised. */
+/**
+ * Maximum number of waiting clients served per batch. A batch takes a few milliseconds, even before JIT
+ * optimization.
+ */
 const portion = 48;
-/** Most clients that are written to at once. */
+/** Maximum number of clients flushed per batch. */
 const writtenPortion = 128;
-/** A client that was served this recently is active, and not part of a crowd that wakes up. */
+/** A client served within this time counts as active, rather than as part of a thundering herd. */
 const atWorkMs = 1000;
 
-/** A client that may have to wait for its turn. */
+/** A client whose processing may be deferred. */
 export interface WaitingClient {
-  /** Time when it was last served, on the monotonic clock. */
+  /** When the client was last served, on the monotonic clock. */
   servedMs: number;
-  /** Whether it was served shortly before that, too. */
+  /** Whether the client had also been served shortly before that. */
   isAtWork: boolean;
-  /** Handles the client's waiting input. */
+  /** Processes the client's deferred input. */
   goOn(): void;
 }
 
 /**
- * Spreads work over several turns of the event loop when many clients send requests or disconnect at once.
- * Clients that are active meanwhile wait for one portion of that crowd, not for all of it.
+ * Spreads work over several event-loop iterations when many clients send requests or disconnect at the same
+ * time. Clients that were already active wait for only one batch of the burst rather than all of it.
  */
 export class ClientTurns<T extends WaitingClient> {
   readonly #clock: { readonly monotonicMs: number };
@@ -32,7 +35,7 @@ export class ClientTurns<T extends WaitingClient> {
     this.#clock = clock;
   }
 
-  /** Whether the client is served in this turn. If not, it must `wait`. */
+  /** Returns whether the client can be served in this iteration. If not, the client must call `wait`. */
   takePlace(client: T): boolean {
     const { monotonicMs } = this.#clock;
     const isAtWork = monotonicMs - client.servedMs < atWorkMs;
@@ -41,13 +44,13 @@ export class ClientTurns<T extends WaitingClient> {
     return isAtWork || this.#places-- > 0;
   }
 
-  /** Calls `goOn` of the client in one of the next turns, never at once. */
+  /** Schedules the client's `goOn` for a later iteration. Never calls it synchronously. */
   wait(client: T): void {
     this.#waiting.push(client);
     this.#goOnLater();
   }
 
-  /** Ends the turn. The next turn has free places again. */
+  /** Resets the client budget at the end of an iteration. */
   end(): void {
     this.#places = portion;
   }
@@ -58,7 +61,7 @@ export class ClientTurns<T extends WaitingClient> {
     setImmediate(this.#goOn);
   }
 
-  /** Serves a portion of the waiting clients. The event loop then reads new input before the next portion. */
+  /** Serves one batch of waiting clients. The event loop reads new input before the next batch. */
   readonly #goOn = (): void => {
     this.#isGoingOn = false;
     for (let left = Math.min(portion, this.#waiting.length); left > 0; left--) this.#waiting.shift()?.goOn();
@@ -66,7 +69,7 @@ export class ClientTurns<T extends WaitingClient> {
   };
 }
 
-/** Items to be written at the end of a turn, a portion at a time. The newest items come first. */
+/** Items to write in batches at the end of an event-loop iteration. The newest items are written first. */
 export class TurnOutput<T extends object> {
   readonly #fresh = new Fifo<T>();
   readonly #late = new Fifo<T>();
@@ -75,10 +78,12 @@ export class TurnOutput<T extends object> {
     this.#fresh.push(item);
   }
 
-  /** Calls `write` for a portion of the new items and one of the older ones. Returns whether any are left. */
+  /**
+   * Calls `write` for one batch of new items and one batch of older items. Returns whether any items remain.
+   */
   writePortion(write: (item: T) => void): boolean {
-    // A turn may answer one portion of waiting clients and one of others. Anything beyond that is an event
-    // sent to a crowd, and can wait.
+    // One iteration can reply to a batch of waiting clients and a batch of other clients. Anything beyond
+    // that is an event fanned out to many clients, which can wait.
     while (this.#fresh.length > 2 * writtenPortion) take(this.#fresh, (item) => this.#late.push(item));
     for (let left = this.#fresh.length; left > 0; left--) take(this.#fresh, write);
     for (let left = Math.min(writtenPortion, this.#late.length); left > 0; left--) take(this.#late, write);

@@ -1,20 +1,23 @@
 import { wordOf, type ClientWord } from "../fourLetter/wordNames.ts";
 import type { AcceptedClient } from "./acceptedClient.ts";
 
-/** Answers four-letter words for early clients. */
+/** Handles four-letter commands for clients that connect before the server is serving. */
 export interface EarlyHost {
-  /** Called when a client that asks for a session is refused, because nothing is served. */
+  /** Called when a session request is rejected because the server is not serving. */
   refused(): void;
-  /** Number of bytes that follow a four-letter word. */
+  /** Returns the number of argument bytes that follow a four-letter command. */
   extraBytes(word: ClientWord): number;
-  /** Returns the answer to a four-letter word while nothing is served. Null closes without an answer. */
+  /**
+   * Returns the response to a four-letter command while the server is not serving. Null closes the connection
+   * without a response.
+   */
   answer(word: ClientWord, extra: Uint8Array): Iterable<string> | null;
 }
 
 /**
- * A client that connects while the data is still being loaded. As in Apache, the port is open, four-letter
- * words are answered and a ConnectRequest is refused. A client that has sent nothing is served once the data
- * is loaded.
+ * A client that connects while the data is still loading. As in ZooKeeper, the port is open, four-letter
+ * commands work, and a ConnectRequest is rejected. A client that has not sent anything is served once the
+ * data is loaded.
  */
 export class EarlyClient {
   readonly #accepted: AcceptedClient;
@@ -24,7 +27,7 @@ export class EarlyClient {
   readonly #onData = (chunk: Uint8Array): void => this.#data(chunk);
   readonly #onEnd = (): void => this.end();
 
-  /** @param silenceMsMax Longest wait of a client. A member may be without a leader for a long time. */
+  /** @param silenceMsMax Idle timeout for the client. A member may be without a leader for a long time. */
   constructor(
     accepted: AcceptedClient,
     host: EarlyHost,

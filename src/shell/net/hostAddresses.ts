@@ -4,8 +4,8 @@ import { errorParts, errorText } from "../../core/thrown.ts";
 import { listenHost } from "../config/listenAddress.ts";
 
 /**
- * Resolves a name for `net.connect`. IPv4 addresses come first, as in a JVM. Node would use the system's
- * order, in which IPv6 comes first.
+ * Resolves a host name for `net.connect`, with IPv4 addresses first, as in the JVM. By default, Node uses the
+ * system's order, which puts IPv6 first.
  */
 export const lookupIpv4First: LookupFunction = (name, options, done) => {
   dns.lookup(name, { ...options, verbatim: false }, done);
@@ -15,13 +15,13 @@ export const lookupIpv4First: LookupFunction = (name, options, done) => {
 const loopbacks: readonly string[] = ["127.0.0.1", "::1"];
 
 /**
- * Returns the addresses to listen on for a host, IPv4 first. Null stands for all addresses of the machine. A
- * name gives all of its addresses, so that clients can connect by IPv4 and IPv6. Rejects if the name is
- * unknown.
+ * Returns the addresses to listen on for a host, IPv4 first. Null means all local addresses. A host name
+ * resolves to all of its addresses, so that clients can connect over both IPv4 and IPv6. Rejects if the name
+ * cannot be resolved.
  */
 export async function addressesToListenOn(host: string | null): Promise<readonly (string | null)[]> {
   const written = host === null ? null : listenHost(host);
-  // This check comes first, because Node needs milliseconds to prepare its first check of an address.
+  // Check this first, because Node's first `isIP` call takes several milliseconds.
   if (written?.toLowerCase() === "localhost") return loopbacks;
   if (written === null || isIP(written) !== 0) return [written];
   const found = await new Promise<string[]>((resolve, reject) => {
@@ -35,8 +35,8 @@ export async function addressesToListenOn(host: string | null): Promise<readonly
 }
 
 /**
- * Returns the message of a failed connection. If several addresses were tried, joins their errors, because
- * the error itself has no message.
+ * Returns the message for a connection error. If several addresses were tried, joins their messages, because
+ * the aggregate error has none.
  */
 export function connectFailure(error: Error): string {
   const parts = errorParts(error);

@@ -1,8 +1,8 @@
 import { isIPv6 } from "node:net";
 
 /**
- * Formats an address as Apache does: an IPv4 address stays plain even on a socket for both families, and IPv6
- * has Java's eight groups.
+ * Formats an address as ZooKeeper does: IPv4 addresses are shown unmapped even on a dual-stack socket, and
+ * IPv6 addresses use Java's full eight groups.
  */
 export function plainAddress(address: string | undefined): string | null {
   if (address === undefined) return null;

@@ -1,7 +1,7 @@
 import { errorText, isError } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 
-/** A port to listen on, with the settings that name it. */
+/** A port to listen on, and the settings that specify it. */
 export interface WantedPort {
   readonly host: string | null;
   readonly port: number;
@@ -11,12 +11,12 @@ export interface WantedPort {
   readonly hostSetting: string;
 }
 
-/** Error codes for an address that this machine does not have, or that no machine can have. */
+/** Error codes for an address that is not local or not valid. */
 export const absentCodes: ReadonlySet<string> = new Set(["EADDRNOTAVAIL", "EAFNOSUPPORT", "EINVAL"]);
 
 /**
- * Explains to the administrator why the server cannot listen. The exit codes are those of Apache: 2 for an
- * unknown name, else 1.
+ * Returns an error that explains to the administrator why the server cannot listen. Exit codes match
+ * ZooKeeper's: 2 for an unknown host name, otherwise 1.
  */
 export function listenRefusal({ host, port, setting, hostSetting }: WantedPort, cause: unknown): ZabraError {
   const system = systemCode(cause);
@@ -45,8 +45,8 @@ export function listenRefusal({ host, port, setting, hostSetting }: WantedPort, 
 }
 
 /**
- * Explains why the server cannot listen on its election port, without which a member cannot take part. An
- * address that a router translates to this machine is not one of the machine's own.
+ * Returns an error that explains why the server cannot listen on its election port, which it needs to join
+ * the ensemble. An address that is mapped to this machine by NAT is not a local address.
  */
 export function electionRefusal({ host, port, hostSetting }: WantedPort, cause: unknown): ZabraError {
   const code = systemCode(cause);
@@ -69,7 +69,7 @@ function isUnknownName(code: string): boolean {
   return code === "ENOTFOUND" || code.startsWith("EAI_");
 }
 
-/** Returns the system's code of an error or of its cause. Empty if there is none. */
+/** Returns the system error code of an error or its cause, or an empty string if there is none. */
 export function systemCode(error: unknown): string {
   if (!isError(error)) return "";
   return "code" in error && !(error instanceof ZabraError) ? String(error.code) : systemCode(error.cause);

@@ -3,7 +3,10 @@ import { networkInterfaces } from "node:os";
 import { clearTimeout, setImmediate, setTimeout } from "../../node/realTime.ts";
 import { addressesToListenOn } from "./hostAddresses.ts";
 
-/** A local connection is accepted at once. Windows takes two seconds to refuse one, except on loopback. */
+/**
+ * Local connections are accepted immediately, but Windows takes two seconds to refuse one, except on
+ * loopback.
+ */
 const connectTimeoutMs = 100;
 
 /**

@@ -5,9 +5,9 @@ import type { ServerConfig } from "../config/serverConfig.ts";
 import { addressesToListenOn } from "./hostAddresses.ts";
 
 /**
- * Throws ZabraError if two settings ask for the same port on the same address, because the second could not
- * be bound. Returns warnings for ports that the server works without. Resolves names only if port numbers are
- * equal.
+ * Throws ZabraError if two settings specify the same address and port, because the second could not be bound.
+ * Returns warnings instead for ports that the server can run without. Host names are resolved only when the
+ * port numbers match.
  */
 export async function checkPortClashes(config: ServerConfig): Promise<readonly Notice[]> {
   const warnings: Notice[] = [];
@@ -23,7 +23,7 @@ export async function checkPortClashes(config: ServerConfig): Promise<readonly N
   return warnings;
 }
 
-/** Whether another setting claims the port of the AdminServer, so that it must stay closed. */
+/** Whether another setting claims the AdminServer's port, in which case the AdminServer must not start. */
 export async function isAdminPortClaimed(config: ServerConfig): Promise<boolean> {
   return (await clashes(config)).some(({ later }) => later.kind === "admin");
 }
@@ -54,7 +54,10 @@ function remedy(earlier: PortClaim, later: PortClaim): string {
   );
 }
 
-/** An unknown name has no addresses: listening reports it. */
+/**
+ * Checks whether two claims have overlapping addresses. An unresolvable name has none; listening reports that
+ * error later.
+ */
 async function shareAddress(one: PortClaim, other: PortClaim): Promise<boolean> {
   const [mine, theirs] = await Promise.all(
     [one, other].map(({ host }) => addressesToListenOn(host).catch(() => [])),

@@ -11,11 +11,14 @@ export interface PortPlace {
   /** 0 selects a free port, the same one for all addresses of the host. */
   readonly port: number;
   readonly backlog?: number;
-  /** An address that nobody configured. It is left out if another program uses the port there. */
+  /**
+   * An optional address that was not explicitly configured. It is skipped if another program is using the
+   * port there.
+   */
   readonly spareHost?: string | undefined;
 }
 
-/** What a listener uses of Node's `Server`. */
+/** The subset of Node's `Server` that a listener uses. */
 export interface PortServer extends EventEmitter {
   readonly listening: boolean;
   maxConnections: number;
@@ -27,7 +30,7 @@ export interface PortServer extends EventEmitter {
   close(then: () => void): unknown;
 }
 
-/** Callbacks for problems that do not end the listener. */
+/** Callbacks for non-fatal listener errors. */
 export interface PortEvents {
   /** Called for addresses that could not be bound. */
   leftOut(message: string): void;
@@ -35,12 +38,12 @@ export interface PortEvents {
   acceptFailed(error: Error): void;
 }
 
-/** Error codes for a port that is in use, or that this user may not use. */
+/** Error codes for a port that is in use or requires privileges. */
 const refusals = new Set(["EADDRINUSE", "EACCES"]);
-/** Most tries to find a port that is free on all addresses of the host. */
+/** Maximum number of attempts to find a port that is free on all addresses of the host. */
 const freePortTriesMax = 20;
 
-/** One port on all addresses of a host, with a server socket for each address. */
+/** Listens on one port on all addresses of a host, with one server socket per address. */
 export class PortListener {
   readonly #make: () => PortServer;
   readonly #events: PortEvents;
@@ -60,9 +63,9 @@ export class PortListener {
   }
 
   /**
-   * Binds all addresses of the host. An address that the machine does not have is left out if another one can
-   * be bound, for example if IPv6 is turned off. If the port is taken on any address, rejects and releases
-   * all of them.
+   * Binds all addresses of the host. An address that is unavailable, for example because IPv6 is disabled, is
+   * skipped as long as another can be bound. If the port is in use on any address, releases all addresses and
+   * rejects.
    */
   async open(place: PortPlace): Promise<void> {
     const hosts = await addressesToListenOn(place.host);
@@ -85,7 +88,7 @@ export class PortListener {
       const server = this.#make();
       try {
         const wanted = this.address?.port ?? port;
-        // The in-memory network of test servers uses no system port.
+        // The in-memory network used by test servers does not bind real ports.
         if (server instanceof Server) await checkPortOverlap(host, wanted);
         if (this.#isClosed) break;
         await bind(server, { port: wanted, backlog, host: host ?? undefined });
@@ -113,7 +116,10 @@ export class PortListener {
       );
   }
 
-  /** Accepts no more connections. Resolves when the existing ones end. May be called during `open`. */
+  /**
+   * Stops accepting connections. Resolves when the existing connections have closed. May be called during
+   * `open`.
+   */
   close(): Promise<void> {
     this.#isClosed = true;
     return this.#closeServers();

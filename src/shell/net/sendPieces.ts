@@ -3,7 +3,10 @@ import type { Writable } from "node:stream";
 import { Fifo } from "../../core/fifo.ts";
 import { setImmediate } from "../../node/realTime.ts";
 
-/** Unfinished answers. Each turn of the event loop makes one piece, for however many clients. */
+/**
+ * Responses in progress. Each event-loop iteration generates a single chunk, regardless of the number of
+ * clients.
+ */
 const waiting = new Fifo<() => void>();
 
 function waitForTurn(goOn: () => void): void {
@@ -17,21 +20,21 @@ function nextTurn(): void {
   goOn?.();
 }
 
-/** Resolves when the caller may make the next piece of its answer. */
+/** Resolves when the caller may generate the next chunk of its response. */
 export function nextPieceTurn(): Promise<void> {
   return new Promise(waitForTurn);
 }
 
 /**
- * Writes a text that is made in pieces (see `inPieces`) to a socket or an HTTP response. Each turn of the
- * event loop makes one piece, and only after the client has taken the previous one. A text of one piece is
- * written at once, unless longer texts are in progress.
+ * Writes text that is generated in chunks (see `inPieces`) to a socket or an HTTP response. Each event-loop
+ * iteration generates one chunk, and only after the previous one has drained. A single-chunk text is written
+ * immediately, unless longer texts are in progress.
  *
- * Calls `sent` after the last piece. If either side closes the connection, stops without that call. The
- * caller limits how long a client may take.
+ * Calls `sent` after the last chunk. If either side closes the connection, stops without calling `sent`. The
+ * caller is responsible for timing out slow clients.
  */
 export function sendPieces(output: Writable, pieces: Generator<string, string>, sent: () => void): void {
-  // A client may end its own side after its request, as in `echo wchc | ncat`.
+  // A client may half-close the connection after sending its request, as in `echo wchc | ncat`.
   if (output instanceof Socket) output.allowHalfOpen = true;
   const stop = (): void => void pieces.return("");
   const goOn = (): void => {

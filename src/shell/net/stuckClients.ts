@@ -1,25 +1,32 @@
-/** Output of one client's connection. */
+/** Output counters of a client connection. */
 export interface Taker {
-  /** Number of bytes that wait for the client. */
+  /** Number of bytes waiting to be sent to the client. */
   readonly unsentBytes: number;
-  /** Number of bytes that the client has taken so far. */
+  /** Number of bytes sent to the client so far. */
   readonly sentBytes: number;
 }
 
-/** Clients with less unsent output are not stuck. Above this limit the server stops reading from them. */
+/**
+ * A client with less unsent output than this is never considered stuck. Above this limit, the server stops
+ * reading from the client.
+ */
 const unsentBytesMin = 1024 * 1024;
 /**
- * Number of checks without progress after which a client is stuck. A single write may hold many megabytes,
- * and only counts once it is complete.
+ * Number of checks without progress after which a client is considered stuck. A single write can be many
+ * megabytes, and counts as progress only when it completes.
  */
 const looksMax = 10;
 
-/** Finds clients that do not read their output, by regular checks of all clients. */
+/** Detects clients that are not reading their output, by checking all clients periodically. */
 export class StuckClients<T extends Taker> {
-  /** For each waiting client: its bytes at the last progress, and the number of checks since then. */
+  /**
+   * For each backed-up client: the bytes sent as of its last progress, and the number of checks since then.
+   */
   #waiting = new Map<T, { readonly sentBytes: number; readonly looks: number }>();
 
-  /** Returns the clients with over a megabyte unsent that took nothing during the last ten checks. */
+  /**
+   * Returns the clients that have more than a megabyte unsent and made no progress in the last ten checks.
+   */
   find(clients: Iterable<T>): T[] {
     const before = this.#waiting;
     this.#waiting = new Map();

@@ -1,17 +1,18 @@
 import type { Writable } from "node:stream";
 
 /**
- * Writes the last frame separately, so that it begins a TLS record of its own. The frames before it share
- * records, which takes far less time than a record for each.
+ * Writes the last frame separately, so that it starts a new TLS record. Earlier frames share records, which
+ * is much faster than one record per frame.
  *
- * Some clients, such as kazoo and the C client, read one frame each time that select() reports their socket.
- * select() does not know of frames that OpenSSL has already decrypted. Here the last record is still unread
- * while such a frame waits. So select() reports the socket until every frame has been read.
+ * Some clients, such as kazoo and the C client, read one frame each time select() reports their socket as
+ * readable. select() does not see frames that OpenSSL has already decrypted. With this layout, the last
+ * record stays unread while any decrypted frame is pending, so select() keeps reporting the socket until
+ * every frame has been read.
  *
- * Call `disableWritev` on the stream first. Otherwise Node combines buffered writes, which would put a last
- * frame and its successors into one record.
+ * Call `disableWritev` on the stream first. Otherwise Node coalesces buffered writes, which would put the
+ * last frame in the same record as later frames.
  *
- * @param bytes Whole frames, each preceded by its length.
+ * @param bytes Complete frames, each with its length prefix.
  */
 export function writeLastFrameApart(socket: Writable, bytes: Uint8Array): void {
   const lengths = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

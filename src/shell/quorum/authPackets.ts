@@ -3,24 +3,30 @@ import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { nextIsQuorumAuth, QuorumAuthPacket } from "../../../protocol/records/quorum.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 
-/** Length of magic, status and the token's length. */
+/** Combined size of the magic, status and token length fields. */
 const headBytes = 16;
 const magicBytes = 8;
-/** Longest token of DIGEST-MD5. Longer ones are refused unread, as by the JDK. */
+/** Maximum size of a DIGEST-MD5 token. As in the JDK, longer tokens are rejected without being read. */
 const digestBytesMax = 4096;
 
 export interface AuthPacketsHost {
   /** Called for each packet. The token is a view that is only valid during the call. */
   packet(packet: QuorumAuthPacket): void;
-  /** Called if the other end sends something else, closes the connection, or sends nothing for too long. */
+  /** Called if the peer sends something other than an auth packet, closes the connection, or times out. */
   other(reason: string): void;
-  /** Called after `finish`. Bytes that followed the login are on the socket again, which is paused. */
+  /**
+   * Called after `finish`. The socket is paused, and any bytes received after authentication have been pushed
+   * back onto it.
+   */
   ready(): void;
-  /** Called after `fail`. Output written before is still sent, then the socket is closed. */
+  /** Called after `fail`. Pending output is still sent before the socket is closed. */
   failed(reason: string): void;
 }
 
-/** Reads QuorumAuthPackets, which have no frame length, from a socket. Leaves all later bytes on it. */
+/**
+ * Reads QuorumAuthPackets, which have no length prefix, from a socket. Any subsequent bytes are left on the
+ * socket.
+ */
 export class AuthPackets {
   readonly #socket: Socket;
   readonly #host: AuthPacketsHost;
@@ -46,7 +52,7 @@ export class AuthPackets {
     socket.resume();
   }
 
-  /** Ends the login successfully. */
+  /** Completes authentication successfully. */
   finish(): void {
     if (!this.#end()) return;
     this.#socket.pause();
@@ -70,7 +76,7 @@ export class AuthPackets {
     while (!this.#isOver && this.#take());
   };
 
-  /** Reads one packet. Returns whether there may be another one. */
+  /** Reads one packet. Returns whether another packet may follow. */
   #take(): boolean {
     const bytes = this.#bytes;
     if (bytes.length < magicBytes) return false;

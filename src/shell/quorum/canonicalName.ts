@@ -1,14 +1,14 @@
 import { promises as dns } from "node:dns";
 import { isIP } from "node:net";
 
-/** Most hosts whose names are kept. */
+/** Maximum number of cached host names. */
 const hostsMax = 1000;
 const known = new Map<string, string>();
 
 /**
- * Returns the name that the system has for the address of a host, as Java's `getCanonicalHostName`. Without
- * one, it is the host itself. A name is looked up once, since a slow DNS occupies threads that the log needs,
- * too.
+ * Returns the canonical name of a host by reverse lookup, like Java's `getCanonicalHostName`. Falls back to
+ * the host itself. Results are cached, because slow DNS lookups tie up the thread pool that the log also
+ * needs.
  */
 export async function canonicalName(host: string): Promise<string> {
   const found = known.get(host);
@@ -25,8 +25,8 @@ export async function canonicalName(host: string): Promise<string> {
 }
 
 /**
- * Returns the full name of a host that has only its first part, such as `zk1` for `zk1.example.com`. Java
- * asks the KDC for the full one.
+ * Expands a short host name to its fully qualified name, such as `zk1` to `zk1.example.com`. Java uses the
+ * fully qualified name in requests to the KDC.
  */
 export async function fullName(host: string): Promise<string> {
   if (host.includes(".") || host.includes(":") || host === "localhost") return host;

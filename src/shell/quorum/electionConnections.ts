@@ -12,28 +12,29 @@ import { isReachable } from "./reachability.ts";
 import { Redials } from "./redials.ts";
 
 export interface ElectionConnectionsOptions extends ElectionPortOptions {
-  /** True if a connection is closed when its other end becomes unreachable. Another address may work. */
+  /** If true, closes a connection when the peer becomes unreachable, because another address may work. */
   readonly checksReach?: boolean;
   /**
-   * Whether this server looks for a leader. If so, it calls others again until they answer. Default: false.
+   * Returns whether this server is in leader election. If so, it redials other servers until they respond.
+   * Default: false.
    */
   isLooking?(): boolean;
 }
 
 export interface ElectionConnectionsHost {
   heard(sid: bigint, notification: Notification): void;
-  /** The last connection to a server has ended, and not by this one. */
+  /** Called when the last connection to a server is lost, unless this server closed it. */
   lost?(sid: bigint): void;
   /** Writes to the log. */
   report(level: "debug" | "info" | "warn" | "error", message: string): void;
 }
 
-/** Time for a machine to answer, as in Apache's SendWorker. */
+/** Timeout for the reachability check, as in ZooKeeper's SendWorker. */
 const reachMsMax = 500;
 
 /**
- * The connections for votes. Each pair of servers has one for both directions, opened by the server with the
- * larger id. A server connects when it has something to send and no connection (QuorumCnxManager).
+ * Manages election connections (QuorumCnxManager). Each pair of servers shares one bidirectional connection,
+ * opened by the server with the higher ID. A server connects when it has a message to send and no connection.
  */
 export class ElectionConnections {
   readonly #options: ElectionConnectionsOptions;
@@ -43,15 +44,15 @@ export class ElectionConnections {
   readonly #slots = new UnsentVotes<Notification>();
   readonly #kept = new Map<bigint, ElectionSocket>();
   /**
-   * Older connections under an id that has connected again. This may be the same server on a new connection,
-   * or another server with the same id by mistake. Since both are possible, both get all messages until one
-   * of them closes.
+   * Previous connections for IDs that have connected again. The new connection may come from the same server
+   * or from another server with a duplicate ID. Because either is possible, both connections receive all
+   * messages until one of them closes.
    */
   readonly #keptBefore = new Map<bigint, ElectionSocket>();
-  /** Ids that two servers have, as was already reported. */
+  /** Duplicate server IDs that have already been reported. */
   readonly #twins = new Set<bigint>();
   readonly #redials: Redials;
-  /** Connections whose other end is being checked. */
+  /** Connections with a reachability check in progress. */
   readonly #checking = new Set<ElectionSocket>();
   #isClosed = false;
 
@@ -70,14 +71,16 @@ export class ElectionConnections {
     );
   }
 
-  /** Binds this server's addresses; one is enough. Resolves with the first port, else rejects. */
+  /**
+   * Binds this server's addresses. Resolves to the first bound port, or rejects if no address can be bound.
+   */
   listen(): Promise<number> {
     return this.#port.listen(this.#dials.addresses);
   }
 
   /**
-   * Applies a new configuration. Closes all connections, and binds the port again if the addresses have
-   * changed. Later messages connect again.
+   * Applies a new configuration. Closes all connections, and rebinds the port if the addresses have changed.
+   * Connections are reopened when the next message is sent.
    */
   restart(addresses: readonly DialTarget[]): void {
     const isSame = textOf(this.#dials.addresses) === textOf(addresses);
@@ -104,7 +107,7 @@ export class ElectionConnections {
 
   // ---- votes -------------------------------------------------------------------------------------------
 
-  /** Sends a notification. It replaces an older one to the same server that is still waiting. */
+  /** Sends a notification, replacing any older one still queued for the same server. */
   send(sid: bigint, notification: Notification): void {
     if (this.#isClosed) return;
     this.#slots.put(sid, notification);
@@ -131,7 +134,7 @@ export class ElectionConnections {
     for (const sid of this.#slots.waitingFor) if (!this.#kept.has(sid)) this.#dials.dial(sid);
   }
 
-  /** Checks whether the other end is still reachable. A network may fail without an error. */
+  /** Checks whether the peer is still reachable, because a network can fail silently. */
   #checkReach(kept: ElectionSocket): void {
     const { sid, remoteAddress } = kept;
     const addresses = this.#options.addressesOf(sid) ?? [];
@@ -154,8 +157,8 @@ export class ElectionConnections {
     assert(sid !== this.#options.sid, "a server votes over a connection to itself");
     const before = this.#kept.get(sid);
     if (before !== undefined) {
-      // If this server opened the new connection, it had given up the old one. Of three connections, the
-      // middle one is closed.
+      // If this server opened the new connection, it had already abandoned the old one. If there are three
+      // connections, close the middle one.
       if (keepsDialled(this.#options.sid, sid) || this.#keptBefore.has(sid)) before.close();
       else this.#keptBefore.set(sid, before);
     }
@@ -177,8 +180,8 @@ export class ElectionConnections {
   #isBesideAnother(before: ElectionSocket): void {
     const { sid } = before;
     before.isBesideAnother = true;
-    // This may be the last message of a server that has already connected again. In that case, its old
-    // connection ends at the same time.
+    // This may be the last message from a server that has already reconnected. In that case, its old
+    // connection closes at the same time.
     setImmediate(() => {
       const now = this.#kept.get(sid);
       if (this.#keptBefore.get(sid) !== before || now === undefined || this.#twins.has(sid)) return;
@@ -204,7 +207,7 @@ export class ElectionConnections {
     }
     this.#host.lost?.(connection.sid);
     before?.close();
-    // Anybody can call with any id. So messages for an unknown server are dropped with its connection.
+    // A peer can claim any ID, so drop queued messages for an unknown server along with its connection.
     if (this.#options.addressesOf(connection.sid) === null) this.#slots.forget(connection.sid);
   }
 }

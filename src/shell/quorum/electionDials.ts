@@ -8,22 +8,25 @@ import { discard, type FailureLevel } from "./transportEnd.ts";
 
 export interface ElectionDialsOptions {
   readonly sid: bigint;
-  /** This server's election addresses, as other servers are told. The port of the first one is bound. */
+  /** The election addresses that this server advertises. The port of the first address is bound. */
   readonly addresses: readonly DialTarget[];
   readonly transport: PeerTransport;
-  /** True if other servers are told all addresses (multiAddress.enabled), and not only the first. */
+  /** If true, advertises all addresses (multiAddress.enabled) instead of only the first. */
   readonly hasManyAddresses?: boolean;
-  /** Returns another server's addresses, or null if no configuration has it. Called before each attempt. */
+  /**
+   * Returns another server's addresses, or null if it is not in any configuration. Called before each
+   * connection attempt.
+   */
   addressesOf(sid: bigint): readonly DialTarget[] | null;
   /**
-   * Returns other addresses of a server, from the proposed configuration, which may already be in force
-   * there. Called if the others fail.
+   * Returns a server's addresses in the proposed configuration, which that server may already be using.
+   * Called if the current addresses fail.
    */
   proposedAddressesOf?(sid: bigint): readonly DialTarget[];
   /**
-   * True if this server also calls back servers that no configuration contains (reconfigEnabled). A server
-   * that wants to join learns the configuration in this way. It is called at the port it names, but only on
-   * the machine from which it called.
+   * If true, this server also dials back servers that are not in any configuration (reconfigEnabled), which
+   * is how a joining server learns the configuration. The connection goes to the advertised port, but only on
+   * the host that the server connected from.
    */
   readonly reconfigEnabled?: boolean;
   /** Time limit for a connection attempt in milliseconds (zookeeper.cnxTimeout). */
@@ -33,31 +36,31 @@ export interface ElectionDialsOptions {
 }
 
 export interface ElectionDialsHost {
-  /** A server has been reached. The connection is ready for votes and belongs to the host. */
+  /** Called when a connection to a server is ready for votes. The host takes ownership of the socket. */
   connected(sid: bigint, socket: Socket): void;
   report(level: FailureLevel, message: string): void;
 }
 
 const strangersMax = 64;
 
-/** Connects to the election ports of other servers, and finds out where they listen. */
+/** Connects to the election ports of other servers and keeps track of their addresses. */
 export class ElectionDials {
   readonly #options: ElectionDialsOptions;
   readonly #host: ElectionDialsHost;
-  /** This server's addresses, as other servers are told. */
+  /** The addresses that this server advertises. */
   addresses: readonly DialTarget[];
   readonly #dialling = new Set<bigint>();
-  /** Functions that cancel attempts to connect. */
+  /** Functions that cancel the pending connection attempts. */
   readonly #attempts = new Set<() => void>();
-  /** Sockets that are not established as connections for votes, or never will be. */
+  /** Sockets that have not become election connections, and may never do so. */
   readonly #loose = new Set<Socket>();
-  /** For each server and address that cannot be reached: the reason, which is logged once. */
+  /** The last failure reason for each unreachable server and address, so that it is logged only once. */
   readonly #unreached = new Map<string, string>();
-  /** Addresses of servers that called but are not members, or that say they have moved. */
+  /** Addresses of servers that connected but are not members, or that advertise a new address. */
   readonly #strangers = new Map<bigint, DialTarget>();
-  /** For each server that does not call back: when it was first called, in milliseconds. */
+  /** For each server that has not dialed back: the time it was first dialed, in milliseconds. */
   readonly #uncalledSinceMs = new Map<bigint, number>();
-  /** Problems with configured servers that were already reported. */
+  /** Problems with configured servers that have already been reported. */
   readonly #complaints = new Set<string>();
   #isClosed = false;
 
@@ -67,7 +70,10 @@ export class ElectionDials {
     this.addresses = options.addresses;
   }
 
-  /** Connects to a server, unless that is under way. A server with a larger id then calls back. */
+  /**
+   * Connects to a server, unless an attempt is already in progress. A server with a higher ID then dials
+   * back.
+   */
   dial(sid: bigint): void {
     if (this.#dialling.has(sid) || this.#isClosed) return;
     const addresses = this.#options.addressesOf(sid) ?? this.#strangerAt(sid);
@@ -80,7 +86,7 @@ export class ElectionDials {
     });
   }
 
-  /** Stops all attempts to connect. */
+  /** Cancels all connection attempts. */
   close(): void {
     this.#isClosed = true;
     for (const cancel of this.#attempts) cancel();
@@ -88,9 +94,9 @@ export class ElectionDials {
     this.#loose.clear();
   }
 
-  // ---- where the others are ----------------------------------------------------------------------------
+  // ---- peer addresses ----------------------------------------------------------------------------------
 
-  /** Calls a server back that has called. Returns false if its address is not known. */
+  /** Dials back a server that has connected. Returns false if its address is unknown. */
   callBack(socket: Socket, message: InitialMessage): boolean {
     const { sid } = message;
     const known = this.#options.addressesOf(sid);
@@ -115,8 +121,8 @@ export class ElectionDials {
   }
 
   /**
-   * Remembers where a caller says it listens. The host is always the machine from which it called, so nobody
-   * can direct connections to others.
+   * Records the port that a peer advertises. The host is always the source address of the connection, so a
+   * peer cannot redirect connections to another machine.
    */
   #remember({ remoteAddress }: Socket, { sid, addresses }: InitialMessage): boolean {
     if (this.#options.reconfigEnabled !== true) return false;
@@ -133,8 +139,8 @@ export class ElectionDials {
   }
 
   /**
-   * Returns more addresses of a server, from the proposed configuration and from its own calls. The other
-   * server may already use a newer configuration.
+   * Returns additional addresses for a server, from the proposed configuration and from its incoming
+   * connections. That server may already be using a newer configuration.
    */
   #otherAddressesOf(sid: bigint, known: readonly DialTarget[]): DialTarget[] {
     const proposed = this.#options.proposedAddressesOf?.(sid) ?? [];
@@ -145,7 +151,10 @@ export class ElectionDials {
 
   // ---- connecting --------------------------------------------------------------------------------------
 
-  /** Connects to all addresses at once and keeps the first that answers. Resolves names each time. */
+  /**
+   * Dials all addresses concurrently and keeps the first connection that succeeds. Host names are resolved on
+   * every attempt.
+   */
   #dialAll(sid: bigint, addresses: readonly DialTarget[], failed: () => void): void {
     const attempts = new Set<() => void>();
     const giveUp = (cancel: () => void): void => {
@@ -183,7 +192,7 @@ export class ElectionDials {
   #onDialled(sid: bigint, socket: Socket): void {
     for (const whom of this.#unreached.keys())
       if (whom.startsWith(`server ${sid} at `)) this.#unreached.delete(whom);
-    // Written at once, because Apache reads the addresses with a single read.
+    // Send the message in a single write, because ZooKeeper reads the addresses with a single read.
     socket.write(Buffer.from(InitialMessage.encode(this.#initial())));
     this.#options.transport.prove(socket, {
       ready: () => {
@@ -216,14 +225,14 @@ export class ElectionDials {
       return;
     }
     this.#expectCall(sid);
-    // The other server knows of this one and now connects back.
+    // The other server has now been notified and will dial back.
     socket.setTimeout(this.#options.openingMsMax, () => this.#drop(socket));
     socket.on("error", () => this.#drop(socket));
     socket.on("close", () => this.#drop(socket));
     socket.end();
   }
 
-  /** Reports a server with a larger id that never calls back. It probably calls another address. */
+  /** Warns if a server with a higher ID never dials back. It is probably dialing the wrong address. */
   #expectCall(sid: bigint): void {
     const now = steadyMs();
     const sinceMs = this.#uncalledSinceMs.get(sid) ?? now;
@@ -238,7 +247,7 @@ export class ElectionDials {
     );
   }
 
-  /** A server with a larger id has called. */
+  /** Records that a server with a higher ID has connected. */
   called(sid: bigint): void {
     this.#uncalledSinceMs.delete(sid);
   }

@@ -14,39 +14,46 @@ import type { DialTarget } from "./peerTransport.ts";
 import { discard, type FailureLevel } from "./transportEnd.ts";
 
 export interface ElectionPortOptions extends ElectionDialsOptions {
-  /** Reserves open files for the log and the snapshots. */
+  /** Reserves file descriptors for the log and snapshots. */
   readonly files: FileReserve;
-  /** Unknown callers on all ports between servers, including the election port. */
+  /** Tracks unidentified connections on all server-to-server ports, including the election port. */
   readonly callers: UnidentifiedCallers;
-  /** True if the port is bound on all addresses of the machine (quorumListenOnAllIPs), not only its own. */
+  /**
+   * If true, binds the port on all local addresses (quorumListenOnAllIPs) instead of only the configured one.
+   */
   readonly listenOnAllIps?: boolean;
-  /** Number of tries to bind a port, one each second (electionPortBindRetry). 0: no limit. Default: 1. */
+  /** Number of bind attempts, one per second (electionPortBindRetry). 0 means unlimited. Default: 1. */
   readonly electionPortBindRetry?: number;
 }
 
 export interface ElectionPortHost {
-  /** A server has connected. Its connection is ready for votes and belongs to the host. */
+  /** Called when an incoming connection is ready for votes. The host takes ownership of the socket. */
   connected(sid: bigint, socket: Socket): void;
   report(level: FailureLevel | "error", message: string): void;
 }
 
-/** Most connections on the port, above the size of any ensemble. Further ones are closed at once. */
+/**
+ * Maximum number of connections on the port, more than any ensemble needs. Further connections are closed
+ * immediately.
+ */
 const connectionsMax = 1000;
 const bindAgainMs = 1000;
 
-/** The election port: binds it, asks each caller who it is, and decides whether its connection is kept. */
+/**
+ * Listens on the election port, identifies each connecting peer, and decides whether to keep its connection.
+ */
 export class ElectionPort {
   readonly #options: ElectionPortOptions;
   readonly #dials: ElectionDials;
   readonly #host: ElectionPortHost;
-  /** Sockets that are not established as connections for votes, or never will be. */
+  /** Sockets that have not become election connections, and may never do so. */
   readonly #loose = new Set<Socket>();
   #listeners: PortListener[] = [];
   #isClosed = false;
-  /** Ends the wait before the next try to bind a port. */
+  /** Interrupts the delay before the next bind attempt. */
   #wake: () => void = () => undefined;
 
-  /** @param dials Connects to the callers that have to be called back. */
+  /** @param dials Connects to peers that must be dialed back. */
   constructor(options: ElectionPortOptions, dials: ElectionDials, host: ElectionPortHost) {
     this.#options = options;
     this.#dials = dials;
@@ -55,7 +62,9 @@ export class ElectionPort {
 
   // ---- binding -----------------------------------------------------------------------------------------
 
-  /** Binds this server's addresses; one is enough. Resolves with the first port, else rejects. */
+  /**
+   * Binds this server's addresses. Resolves to the first bound port, or rejects if no address can be bound.
+   */
   async listen(addresses: readonly DialTarget[]): Promise<number> {
     const binds = this.#boundAddresses(addresses).map((address) => this.#bindPatiently(address));
     const ports: number[] = [];
@@ -68,7 +77,7 @@ export class ElectionPort {
     return ports[0];
   }
 
-  /** Closes the port and binds other addresses. */
+  /** Closes the listeners and binds the new addresses. */
   move(addresses: readonly DialTarget[]): void {
     for (const listener of this.#listeners.splice(0)) void listener.close();
     this.listen(addresses).catch((error: unknown) =>
@@ -76,7 +85,7 @@ export class ElectionPort {
     );
   }
 
-  /** Closes the port, and the connections that are not ready for votes. */
+  /** Closes the listeners and any connections that are not yet ready for votes. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#wake();
@@ -85,13 +94,13 @@ export class ElectionPort {
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()));
   }
 
-  /** Returns the addresses to bind. If the whole machine is bound, each port number occurs once. */
+  /** Returns the addresses to bind. When listening on all interfaces, duplicate ports are removed. */
   #boundAddresses(addresses: readonly DialTarget[]): readonly DialTarget[] {
     if (this.#options.listenOnAllIps !== true) return addresses;
     return addresses.filter(({ port }, i) => addresses.findIndex((other) => other.port === port) === i);
   }
 
-  /** Tries repeatedly to bind an address: a server that is ending may still hold the port. */
+  /** Binds an address with retries, because a server that is shutting down may still hold the port. */
   async #bindPatiently(address: DialTarget): Promise<number> {
     const { electionPortBindRetry = 1 } = this.#options;
     for (let tried = 1; ; tried++) {
@@ -134,7 +143,7 @@ export class ElectionPort {
     return listener.address?.port ?? port;
   }
 
-  // ---- callers -----------------------------------------------------------------------------------------
+  // ---- incoming connections ----------------------------------------------------------------------------
 
   #onAccepted(raw: Socket): void {
     const { callers, transport } = this.#options;
@@ -151,7 +160,7 @@ export class ElectionPort {
     });
   }
 
-  /** Reads the initial message, then checks the login. */
+  /** Reads the initial message, then authenticates the peer. */
   #onReady(socket: Socket): void {
     const reader = new InitialMessageReader();
     this.#loose.add(socket);
@@ -181,7 +190,7 @@ export class ElectionPort {
   }
 
   #admit(socket: Socket, message: InitialMessage): void {
-    // No server has a number as high as these letters make.
+    // The first bytes of another protocol decode to a number far higher than any real server ID.
     const speech = foreignSpeech(Number(BigInt.asUintN(32, message.sid >> 32n)));
     if (speech === "TLS")
       return this.#refuse(
@@ -200,8 +209,8 @@ export class ElectionPort {
         this.#host.connected(admission.sid, socket);
         return;
       case "dialBack":
-        // An older connection stays until the new one exists, because the caller may be another server with
-        // that id.
+        // Keep any existing connection until the new one is established, because the peer may be a different
+        // server with the same ID.
         this.#dials.callBack(socket, message);
         this.#drop(socket);
         return;

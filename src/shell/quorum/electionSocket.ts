@@ -3,23 +3,29 @@ import { FrameSplitter } from "../../../protocol/frames.ts";
 import { JuteError } from "../../../protocol/jute/juteError.ts";
 import { Notification, notificationBytesMax } from "../../../protocol/records/election.ts";
 
-/** Callbacks of a connection for votes. */
+/** Callbacks for an election connection. */
 export interface ElectionSocketHost {
   heard(sid: bigint, notification: Notification): void;
-  /** Called when the connection has ended, or was closed because of invalid input. */
+  /** Called when the connection is lost, or is closed because of invalid input. */
   lost(connection: ElectionSocket, reason: string): void;
-  /** Called for an unreadable notification. As in Apache, it is dropped and the connection stays. */
+  /**
+   * Called for a malformed notification. As in ZooKeeper, the notification is dropped and the connection
+   * stays open.
+   */
   unreadable(sid: bigint, reason: string): void;
-  /** Called when waiting messages can be sent. */
+  /** Called when queued messages can be sent. */
   drained(sid: bigint): void;
 }
 
-/** The connection to one server for votes, whichever side opened it. */
+/** The election connection to one server, regardless of which side opened it. */
 export class ElectionSocket {
   readonly sid: bigint;
-  /** Address of the other machine. Null if it had already disconnected. */
+  /** The peer's address. Null if the peer had already disconnected. */
   readonly remoteAddress: string | null;
-  /** True if it sent a message after another connection came under its id. So there are two servers. */
+  /**
+   * True if this connection received a message after a newer one with the same ID was opened, which means
+   * that two servers share the ID.
+   */
   isBesideAnother = false;
   readonly #socket: Socket;
   readonly #host: ElectionSocketHost;
@@ -28,7 +34,7 @@ export class ElectionSocket {
 
   constructor(sid: bigint, socket: Socket, host: ElectionSocketHost) {
     this.sid = sid;
-    // A socket for both families shows IPv4 addresses in IPv6 form.
+    // A dual-stack socket reports IPv4 addresses in IPv4-mapped IPv6 form.
     this.remoteAddress = socket.remoteAddress?.replace(/^::ffff:/i, "") ?? null;
     this.#socket = socket;
     this.#host = host;
@@ -44,7 +50,10 @@ export class ElectionSocket {
     socket.on("close", () => this.#lose("closed"));
   }
 
-  /** Whether a message would have to wait. Until it is sent, a newer one can replace it. */
+  /**
+   * Whether the socket's write buffer is full. A queued message can be replaced by a newer one until it is
+   * sent.
+   */
   get isFull(): boolean {
     return this.#socket.writableNeedDrain;
   }
@@ -56,7 +65,7 @@ export class ElectionSocket {
     this.#socket.write(Buffer.concat([length, body]));
   }
 
-  /** Closes the connection without informing the host. */
+  /** Closes the connection without notifying the host. */
   close(): void {
     this.#isOver = true;
     this.#splitter.end();

@@ -9,7 +9,7 @@ import type { GuestProof } from "../../core/stats/feedForm.ts";
 import type { ServerContext } from "../running/serverContext.ts";
 import type { PacketStream } from "./packetSocket.ts";
 
-/** The server of a guest, once its data is loaded. */
+/** The server of an unlisted observer, once its data is loaded. */
 export interface GuestServer {
   readonly context: ServerContext;
   readonly data: PeerData;
@@ -18,29 +18,33 @@ export interface GuestServer {
 }
 
 /**
- * What `zabra observe` (src/tools/observe) puts between a server and its ensemble. Such a server opens no
- * port for other servers, and refuses the writes of its clients. No key of zoo.cfg makes one.
+ * The hooks that `zabra observe` (src/tools/observe) installs between a server and its ensemble. The
+ * resulting unlisted observer opens no server-to-server ports and rejects client writes. It cannot be enabled
+ * in zoo.cfg.
  */
 export interface Guest extends GuestWitness {
   readonly proof: GuestProof;
-  /** Why the observer itself delays its synchronization. Null if it does not. */
+  /** The reason the observer is deliberately delaying synchronization, or null if it is not. */
   readonly waitingReason: string | null;
-  /** Why the observer's tree cannot be trusted, for the console. Null if nothing speaks against it. */
+  /**
+   * The reason the observer's tree cannot be trusted, for display in the console. Null if there is no known
+   * problem.
+   */
   readonly proofConcern: string | null;
-  /** The error for an AdminServer request without the super user's credentials. */
+  /** The error message for an AdminServer request without superuser credentials. */
   readonly loginError: string;
-  /** Whether an AdminServer command runs without credentials. */
+  /** Returns whether an AdminServer command can run without credentials. */
   isPublicCommand(name: string): boolean;
   /** Returns the access checks for clients, which are stricter than a member's. */
   createAuth(settings: AuthSettings): Pick<ServerOptions, "access" | "enforcement">;
-  /** Turns the server's metrics into those of `/metrics`. */
+  /** Transforms the server's metrics into the `/metrics` output. */
   exportMetrics(texts: Iterable<string>): Iterable<string>;
-  /** Called before the first connection to the ensemble. An error that it throws ends the start. */
+  /** Called before the first connection to the ensemble. Throwing an error aborts startup. */
   opened(server: GuestServer): void;
-  /** Returns what the learner gets in place of its link to the leader. */
+  /** Wraps the learner's link to the leader. */
   link(link: MasterLink): MasterLink;
-  /** Returns what the packets are read from in place of the leader's socket. */
+  /** Wraps the leader's socket, returning the stream from which packets are read. */
   stream(socket: Socket): PacketStream;
-  /** A voter has answered. Called before the election hears it. */
+  /** Called with each voter's notification, before leader election processes it. */
   heard(sid: bigint, notification: Notification): void;
 }

@@ -1,7 +1,7 @@
 import { InitialMessage, initialAddressBytesMax } from "../../../protocol/records/election.ts";
 
 const sidBytes = 8;
-/** Length of the version, the server id and the length of the addresses. */
+/** Combined size of the version, server ID and address length fields. */
 const headBytes = 20;
 
 /** A complete initial message, and the bytes that followed it. */
@@ -11,8 +11,8 @@ export interface InitialRead {
 }
 
 /**
- * Collects the first message on a connection. Its length is in the middle of the message. Never holds more
- * than the longest valid message.
+ * Buffers the first message on a connection, whose length field is in the middle of the message. Never
+ * buffers more than the longest valid message.
  */
 export class InitialMessageReader {
   #held: Buffer = Buffer.alloc(0);
@@ -32,7 +32,7 @@ export class InitialMessageReader {
     if (held.readBigInt64BE(0) >= 0n) return sidBytes;
     if (held.length < headBytes) return null;
     const length = held.readInt32BE(sidBytes * 2);
-    // For any other length, the codec reports the error.
+    // The codec reports the error for an invalid length.
     return headBytes + (length < 1 || length > initialAddressBytesMax ? 0 : length);
   }
 }

@@ -10,16 +10,16 @@ import type { MemberHost, MemberInputs, MemberOptions } from "./memberHost.ts";
 import { PacketSizes } from "./packetSizes.ts";
 import { PacketSocket } from "./packetSocket.ts";
 
-/** The connection of a learner to its leader, or to a master of observers. There is at most one at a time. */
+/** A learner's connection to its leader or observer master. There is at most one at a time. */
 export class LeaderConnection implements MasterLink {
   readonly #options: MemberOptions;
   readonly #host: MemberHost;
   readonly #member: MemberInputs;
   readonly #sizes: PacketSizes;
-  /** Functions that end what is under way before the leader lets this server in. */
+  /** Functions that cancel pending connection and authentication attempts. */
   readonly #dials = new Set<() => void>();
   #socket: PacketSocket | null = null;
-  /** The server that was dialed last, and the learner that follows it. */
+  /** The most recently dialed server, and the learner that follows it. */
   #upstream: { readonly sid: bigint; readonly learner: Learner } | null = null;
   /** The learner, if it has output to write. */
   #dirty: Learner | null = null;
@@ -43,7 +43,7 @@ export class LeaderConnection implements MasterLink {
       return;
     }
     const { ensemble, tickTimeMs, transport } = this.#options;
-    // All addresses are tried at once, and the first that answers is used.
+    // Dial all addresses concurrently and use the first that connects.
     const reasons: string[] = [];
     const one = (address: ServerAddress): void => {
       const target = { host: address.host, port: portNumberOf(address, port, ensemble) };
@@ -109,13 +109,13 @@ export class LeaderConnection implements MasterLink {
     this.#member.input(() => peer.leaderConnected(learner));
   }
 
-  /** `learner.out` is not empty. It is written out at the end of the turn. */
+  /** Schedules `learner.out` to be written at the end of the event-loop iteration. */
   flushToLeader(learner: Learner): void {
     this.#dirty = learner;
     this.#host.requestTurn();
   }
 
-  /** Writes the output of this turn, and reads on if the learner has room again. */
+  /** Writes the output of this iteration, and resumes reading if the learner has capacity again. */
   flush(): void {
     this.#socket?.goOn();
     const learner = this.#dirty;
@@ -125,7 +125,7 @@ export class LeaderConnection implements MasterLink {
     this.#socket?.flush(learner.out);
   }
 
-  /** Closes the connection, or stops connecting. After that it delivers nothing more. */
+  /** Closes the connection or cancels the connection attempt. No further input is delivered. */
   hangUp(): void {
     this.#giveDialsUp(null);
     if (this.#socket !== null && this.#upstream !== null)
@@ -136,7 +136,7 @@ export class LeaderConnection implements MasterLink {
     this.#dirty = null;
   }
 
-  /** The next bytes are a snapshot. Returns null if the connection is gone. */
+  /** Switches to reading a snapshot from the connection. Returns null if the connection is closed. */
   beginSnapshot(): SnapshotStream | null {
     const socket = this.#socket;
     if (socket === null) return null;

@@ -18,17 +18,20 @@ import { PacketSocket } from "./packetSocket.ts";
 import type { RestoreViaLeader } from "./restoreViaLeader.ts";
 import { discard, type FailureLevel } from "./transportEnd.ts";
 
-/** Most connections on a quorum port, far above the size of any ensemble. Further ones are closed at once. */
+/**
+ * Maximum number of connections on a quorum port, far more than any ensemble needs. Further connections are
+ * closed immediately.
+ */
 const learnersMax = 1000;
 
-/** The port of a leader or of a master of observers, and the connections of its learners. */
+/** The port on which a leader or observer master accepts learners, and the learners' connections. */
 export class LearnersPort implements LearnerLinks {
   readonly #options: MemberOptions;
   readonly #host: MemberHost;
   readonly #member: MemberInputs;
   readonly #sizes: PacketSizes;
   readonly #listeners = new Set<PortListener>();
-  /** Connections whose servers have not yet been checked. */
+  /** Connections whose peers have not been authenticated yet. */
   readonly #unchecked = new Set<Socket>();
   readonly #callers: UnidentifiedCallers;
   readonly #restores: RestoreViaLeader;
@@ -36,9 +39,9 @@ export class LearnersPort implements LearnerLinks {
   readonly #dirty = new Fifo<ConnectedLearner>();
 
   /**
-   * @param callers Unknown callers on all ports between servers, including this one.
+   * @param callers Tracks unidentified connections on all server-to-server ports, including this one.
    *
-   * @param restores Takes over connections that bring a snapshot to restore.
+   * @param restores Takes over connections that deliver a snapshot to restore.
    */
   constructor(
     options: MemberOptions,
@@ -91,13 +94,13 @@ export class LearnersPort implements LearnerLinks {
     listener.open({ host, port }).catch((error: unknown) => {
       if (!this.#listeners.delete(listener)) return;
       const reason = `cannot listen on the ${name} ${port}: ${errorText(error)}`;
-      // One of several addresses is enough, because one network may be down.
+      // Binding one of several addresses is enough, because one network may be down.
       if (this.#listeners.size > 0) this.#host.log.warn(reason);
       else this.#member.input(() => this.#member.peer.portFailed(reason));
     });
   }
 
-  /** Closes the port, and all connections that were not yet checked. */
+  /** Closes the listeners and all connections that have not been authenticated yet. */
   unlisten(): void {
     for (const listener of this.#listeners) void listener.close();
     this.#listeners.clear();
@@ -116,7 +119,7 @@ export class LearnersPort implements LearnerLinks {
       discard(raw);
     };
     const admit = (socket: Socket): void => {
-      // If this server has stopped leading meanwhile, the connection is closed.
+      // Close the connection if this server stopped leading during the handshake.
       this.#callers.becomes(raw, socket);
       if (this.#unchecked.delete(raw)) this.#onChecked(socket);
       else discard(socket);
@@ -150,8 +153,8 @@ export class LearnersPort implements LearnerLinks {
             if (packet.type === restorePacketType) return this.#takeRestore(handler, link.socket, packet);
           }
           isKnown = true;
-          // A client's request may be too large for this server. It must not disconnect the member that
-          // forwards it.
+          // A forwarded client request may exceed this server's size limit. That must not disconnect the
+          // member that forwarded it.
           if (!isTrusted && handler.phase === "serving" && ensemble.config.servers.has(handler.sid)) {
             isTrusted = true;
             link.socket.allow(readableBytesMax(juteLengthMax));
@@ -168,7 +171,7 @@ export class LearnersPort implements LearnerLinks {
     handler.transport = link;
   }
 
-  /** The connection brings a snapshot to restore, and no learner. */
+  /** Hands over a connection that delivers a snapshot to restore rather than belonging to a learner. */
   #takeRestore(handler: ConnectedLearner, socket: PacketSocket, packet: QuorumPacket): void {
     handler.transport = null;
     this.#member.peer.learnerLost(handler, "it brings a snapshot to restore");
@@ -177,18 +180,21 @@ export class LearnersPort implements LearnerLinks {
 
   // ---- output to learners ------------------------------------------------------------------------------
 
-  /** `handler.out` is not empty. It is written out at the end of the turn. */
+  /** Schedules `handler.out` to be written at the end of the event-loop iteration. */
   flushToLearner(handler: ConnectedLearner): void {
     this.#dirty.push(handler);
     this.#host.requestTurn();
   }
 
-  /** Writes the output of this turn. Learners that read slowly or get a snapshot are left for later. */
+  /**
+   * Writes the output of this iteration. Learners that are slow to read or are receiving a snapshot are
+   * deferred.
+   */
   flush(): void {
     for (let left = this.#dirty.length; left > 0; left--) {
       const handler = this.#dirty.shift();
       const link = handler === null ? null : linkOf(handler);
-      // A learner that is lost while it gets a snapshot will never read the rest.
+      // A learner that disconnects while receiving a snapshot will never read the rest.
       if (handler === null || link === null || handler.isClosed) continue;
       if (link.isStreaming || link.socket.isBackedUp) this.#dirty.push(handler);
       else {
@@ -203,7 +209,7 @@ export class LearnersPort implements LearnerLinks {
     this.#host.memberLog.lost(sid, Math.max(0, this.#host.clock.monotonicMs - heardMs));
   }
 
-  /** Writes out `handler.out`, then closes the connection. */
+  /** Flushes `handler.out`, then closes the connection. */
   closeLearner(handler: ConnectedLearner): void {
     this.#recordLoss(handler);
     const link = linkOf(handler);
@@ -241,7 +247,7 @@ export class LearnersPort implements LearnerLinks {
 /** The socket of a learner, attached to its `ConnectedLearner`. */
 class LearnerLink {
   readonly socket: PacketSocket;
-  /** True while a DIFF or a snapshot is being sent. Packets wait until it is complete. */
+  /** True while a DIFF or a snapshot is being sent. Other packets are held until it completes. */
   isStreaming = false;
 
   constructor(socket: PacketSocket) {
@@ -254,8 +260,8 @@ function linkOf({ transport }: ConnectedLearner): LearnerLink | null {
 }
 
 /**
- * Returns the number of a server's port for learners. All masters of observers have the port that this
- * server's configuration names.
+ * Returns the port on which a server accepts learners. All observer masters are assumed to use the port in
+ * this server's configuration.
  */
 export function portNumberOf(
   { quorumPort }: ServerAddress,

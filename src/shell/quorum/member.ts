@@ -30,10 +30,7 @@ export interface MemberDisk {
   readonly fileSystem: FileSystem;
 }
 
-/**
- * A member of an ensemble in this process. Joins `QuorumPeer` with the connections to the other members and
- * with the disk.
- */
+/** An ensemble member running in this process. Connects `QuorumPeer` to the network and the disk. */
 export class Member implements MemberInputs, ElectionNetwork, ElectionConnectionsHost, RoleDoor {
   readonly peer: QuorumPeer;
   addresses: readonly ServerAddress[];
@@ -93,10 +90,13 @@ export class Member implements MemberInputs, ElectionNetwork, ElectionConnection
     this.#election = new ElectionConnections({ ...ensemble, transport, files, callers, ...dialled }, this);
   }
 
-  /** Binds the election port, then starts looking for a leader. Rejects if the port stays taken. */
+  /**
+   * Binds the election port, then starts leader election. Rejects if the port is still in use after all
+   * retries.
+   */
   async start(): Promise<void> {
     try {
-      // A guest has the highest id, so nobody calls it.
+      // An unlisted observer has the highest ID, so other servers never dial it.
       if (this.#options.guest === undefined) await this.#election.listen();
     } catch (error) {
       throw electionRefusal(this.#options.electionPort, error);
@@ -104,7 +104,7 @@ export class Member implements MemberInputs, ElectionNetwork, ElectionConnection
     this.input(() => this.peer.begin());
   }
 
-  /** Writes the output of this turn to the other servers. */
+  /** Writes the output of this event-loop iteration to the other servers. */
   flush(): void {
     this.#learners.flush();
     this.#leader.flush();
@@ -132,9 +132,7 @@ export class Member implements MemberInputs, ElectionNetwork, ElectionConnection
     this.#host.requestTurn();
   }
 
-  /**
-   * Passes a snapshot on to the leader, which restores it for all members. See `RestoreViaLeader.pass`.
-   */
+  /** Forwards a snapshot to the leader, which restores it for all members. See `RestoreViaLeader.pass`. */
   async passRestore(pieces: AsyncIterable<Uint8Array>, bytes: number): Promise<Restored | string> {
     const { ensemble, tickTimeMs } = this.#options;
     const { leader } = this.peer.currentVote;
@@ -187,7 +185,7 @@ export class Member implements MemberInputs, ElectionNetwork, ElectionConnection
   }
 }
 
-/** Returns the settings of the member in the core. Most have the same names there. */
+/** Builds the core's options for this member. Most settings have the same names in the core. */
 function peerOptions({ ensemble, ...options }: MemberOptions): PeerOptions {
   const { forceSnapshotSync, observerMasterPort, oraclePath } = ensemble;
   return {
@@ -208,7 +206,7 @@ function filesOf({ ensemble, folder }: MemberOptions, host: MemberHost): ConfigF
       save();
     } catch (error) {
       host.diskFailed(error);
-      // Abort the current input, which would acknowledge the configuration.
+      // Abort the current input, which would otherwise acknowledge the configuration.
       throw error;
     }
   };

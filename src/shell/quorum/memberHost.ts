@@ -12,52 +12,52 @@ import type { MemberLog } from "./memberLog.ts";
 import type { PeerTransport } from "./peerTransport.ts";
 import type { TakeRestore } from "./restoreReceiver.ts";
 
-/** The server around a member. */
+/** The server that hosts a member. */
 export interface MemberHost extends RoleDoor {
   readonly log: Log;
   readonly memberLog: MemberLog;
   readonly clock: Clock;
-  /** Sets the clock. Must be called before each input. */
+  /** Updates the clock. Must be called before each input. */
   enter(): void;
-  /** Schedules the end of the turn, at which `flush` is called. */
+  /** Schedules the end-of-iteration work, which calls `flush`. */
   requestTurn(): void;
-  /** Runs a function. A bug in it ends this server, but not the process. */
+  /** Runs a function. If it throws, this server shuts down, but the process does not exit. */
   guarded(run: () => void): void;
-  /** Called when a reconfiguration may change the addresses for clients. */
+  /** Called when a reconfiguration may have changed the client addresses. */
   clientAddressIs(addresses: ClientAddresses): void;
-  /** Called when the disk has failed, or its data is unusable. */
+  /** Called when the disk fails or its data is unusable. */
   diskFailed(error: unknown): void;
-  /** Restores a snapshot that a learner passes on. */
+  /** Restores a snapshot forwarded by a learner. */
   readonly restore: TakeRestore;
 }
 
 export interface MemberOptions {
   readonly ensemble: EnsembleConfig;
-  /** Port and address, with the setting that contains them. */
+  /** The election address and port, and the setting that specifies them. */
   readonly electionPort: WantedPort;
   /** Closed together with the member. */
   readonly transport: PeerTransport;
-  /** Reserves open files for the log and the snapshots. */
+  /** Reserves file descriptors for the log and snapshots. */
   readonly files: FileReserve;
   readonly tickTimeMs: number;
   /** Sum of jute.maxbuffer and its extrasize. */
   readonly juteLengthMax: number;
   readonly outboundBytesMax: number;
   readonly metrics: ServerMetrics;
-  /** Folder of the snapshots and the epoch files. */
+  /** Directory that contains the snapshots and epoch files. */
   readonly folder: string;
   readonly snapshotSizeFactor: number;
-  /** Missing for a member. */
+  /** Present only for an unlisted observer. */
   readonly guest?: Guest | undefined;
 }
 
-/** A member as its connections see it: they deliver their inputs to its `QuorumPeer`. */
+/** The interface through which a member's connections deliver input to its `QuorumPeer`. */
 export interface MemberInputs {
   readonly peer: QuorumPeer;
   /** Addresses on which this server listens for other servers. */
   readonly addresses: readonly ServerAddress[];
-  /** Sets the clock and runs a function as one input. Does nothing after the member has stopped. */
+  /** Updates the clock and runs a function as one input. Does nothing after the member has stopped. */
   input(run: () => void): void;
-  /** Like `input`, but the clock is already set. */
+  /** Like `input`, but assumes that the clock has already been updated. */
   take(run: () => void): void;
 }

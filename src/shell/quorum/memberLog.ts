@@ -1,12 +1,12 @@
 import { PeerState, type Notification } from "../../../protocol/records/election.ts";
 import { steadyMs, wallMs } from "../../node/realTime.ts";
 
-/** A vote that this server has sent, or heard from another one. */
+/** A vote that this server sent or received. */
 export interface LoggedVote {
   readonly kind: "vote";
   readonly at: number;
   readonly from: bigint;
-  /** Null if the voter supports nobody yet. */
+  /** Null if the voter has no candidate yet. */
   readonly leader: bigint | null;
   readonly round: bigint;
   readonly epoch: bigint;
@@ -14,18 +14,18 @@ export interface LoggedVote {
   readonly state: number;
 }
 
-/** This server has begun a role, or looks for a leader. */
+/** Records that this server took on a role or entered leader election. */
 export interface LoggedRole {
   readonly kind: "role";
   readonly at: number;
   readonly mode: "leader" | "follower" | "observer" | "read-only" | "looking";
-  /** The epoch of the history that it had then. */
+  /** The server's current epoch at that time. */
   readonly epoch: number;
-  /** Who led then. Null if nobody did. */
+  /** The leader at that time, or null if there was none. */
   readonly leader: bigint | null;
 }
 
-/** When a server was heard last, and when a connection to it has ended since, on the monotonic clock. */
+/** Monotonic times of the last message from a server and of any connection loss since then. */
 interface Contact {
   readonly heardMs: number;
   readonly lostMs: number | null;
@@ -34,19 +34,22 @@ interface Contact {
 const entriesMax = 200;
 const noZxid = -1n;
 
-/** The last votes and roles of a member, so that somebody who looks later sees how its leader was elected. */
+/** A member's recent votes and role changes, retained so that the last election can be inspected later. */
 export class MemberLog {
   #entries: (LoggedVote | LoggedRole)[] = [];
-  /** Number of entries so far. */
+  /** Total number of entries ever added. */
   #count = 0;
-  /** The last vote of each server, since an unchanged one is sent to each of the others, and repeated. */
+  /**
+   * Each server's last vote, used for deduplication: the same vote is sent to every other server and is also
+   * resent.
+   */
   readonly #lastBySid = new Map<bigint, string>();
   readonly #contacts = new Map<bigint, Contact>();
 
   voted(from: bigint, { leader, zxid, electionEpoch, peerEpoch, state }: Notification): void {
     this.#touch(from, { heardMs: steadyMs(), lostMs: null });
     const text = [leader, zxid, electionEpoch, peerEpoch, state].join();
-    // A voter without a candidate names the receiver.
+    // A voter without a candidate puts the recipient's ID in the leader field.
     const isNobody = zxid === noZxid && state === PeerState.LOOKING;
     if (this.#lastBySid.get(from) === text || (isNobody && this.#lastBySid.get(from) === "nobody")) return;
     if (this.#lastBySid.size >= entriesMax) this.#lastBySid.clear();
@@ -61,9 +64,10 @@ export class MemberLog {
   }
 
   /**
-   * A connection to another server has ended, for votes or for transactions.
+   * Records the loss of an election or quorum connection to another server.
    *
-   * @param silentMs How long nothing had come over it. If that is unknown, an earlier loss still counts.
+   * @param silentMs How long the connection had been idle. If unknown, the time of an earlier loss is
+   *   preserved.
    */
   lost(sid: bigint, silentMs = this.lostForMs(sid) ?? 0): void {
     const { heardMs = -Infinity } = this.#contacts.get(sid) ?? {};
@@ -71,18 +75,21 @@ export class MemberLog {
   }
 
   #touch(sid: bigint, contact: Contact): void {
-    // Anybody can call with any id.
+    // Limit the map's size, because a peer can claim any ID.
     if (this.#contacts.size >= entriesMax && !this.#contacts.has(sid)) this.#contacts.clear();
     this.#contacts.set(sid, contact);
   }
 
-  /** Returns for how long no connection to a server is known. Null if none was lost since it was heard. */
+  /**
+   * Returns the time since the connection to a server was lost, or null if no connection has been lost since
+   * its last vote.
+   */
   lostForMs(sid: bigint): number | null {
     const lostMs = this.#contacts.get(sid)?.lostMs ?? null;
     return lostMs === null ? null : steadyMs() - lostMs;
   }
 
-  /** Returns for how long no vote of a server has come. Infinity if there was none. */
+  /** Returns the time since a server's last vote, or Infinity if it has never voted. */
   silentForMs(sid: bigint): number {
     return steadyMs() - (this.#contacts.get(sid)?.heardMs ?? -Infinity);
   }
@@ -93,12 +100,12 @@ export class MemberLog {
     if (this.#entries.length > 2 * entriesMax) this.#entries = this.#entries.slice(-entriesMax);
   }
 
-  /** Number of entries so far. */
+  /** Total number of entries ever added. */
   get count(): number {
     return this.#count;
   }
 
-  /** Returns the entries after the first `seen` ones, as far as they are kept. */
+  /** Returns the entries after the first `seen`, excluding any that have been discarded. */
   since(seen: number): readonly (LoggedVote | LoggedRole)[] {
     const fresh = Math.min(this.#count - seen, entriesMax);
     return fresh <= 0 ? [] : this.#entries.slice(-fresh);

@@ -2,11 +2,13 @@ import { isIP, type LookupFunction } from "node:net";
 import { delay } from "../../node/realTime.ts";
 import { lookupIpv4First } from "../net/hostAddresses.ts";
 
-/** A source of the members' addresses that is more current than DNS. Its methods never reject. */
+/** A source of member addresses that is more up to date than DNS. Its methods never reject. */
 export interface MemberRegistry {
-  /** Returns the host names of the servers that should run, including those that have not joined yet. */
+  /**
+   * Returns the host names of the servers that should be running, including those that have not joined yet.
+   */
   listHosts(): Promise<readonly string[]>;
-  /** Returns the addresses of a host, or none if DNS has to be used. */
+  /** Returns the addresses of a host, or an empty array to fall back to DNS. */
   resolve(host: string): Promise<readonly string[]>;
 }
 
@@ -16,7 +18,7 @@ const registryRetryMs = 250;
 
 let registry: MemberRegistry | null = null;
 
-/** Sets the registry for the whole process, like the DNS resolver that it takes precedence over. */
+/** Sets the registry. It is process-wide, like the DNS resolver that it overrides. */
 export function setMemberRegistry(next: MemberRegistry | null): void {
   registry = next;
 }

@@ -6,9 +6,9 @@ import { findKeptMembers, haveCommonAddress } from "../config/membersInDataDir.t
 import type { EnsembleConfig } from "../config/serverConfig.ts";
 
 /**
- * Returns a warning if zoo.cfg has an older list of members than the data, and null otherwise. This happens
- * to data of Apache with a new zoo.cfg. The list in the data cannot replace the one in zoo.cfg, because the
- * last reconfiguration in the log may never have been committed.
+ * Returns a warning if the membership in zoo.cfg is older than the one in the data, otherwise null. This
+ * happens when ZooKeeper data is used with a new zoo.cfg. The membership in the data cannot override zoo.cfg,
+ * because the last reconfiguration in the log may never have been committed.
  */
 export function olderListWarning(
   { config, configFile, reconfigEnabled }: EnsembleConfig,
@@ -18,7 +18,7 @@ export function olderListWarning(
   if (!reconfigEnabled || configFile === null || config.version !== 0n) return null;
   const agreed = membersIn(tree);
   if (agreed === null || agreed.version === 0n || agreed.fileText === config.fileText) return null;
-  // The configuration has told of a newer list that is kept in dataDir.
+  // Loading the configuration has already reported the newer membership stored in dataDir.
   if (findKeptMembers(configFile, dataDir) !== null) return null;
   if (!haveCommonAddress(config, agreed))
     return (

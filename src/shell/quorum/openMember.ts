@@ -16,19 +16,21 @@ import type { MemberHost } from "./memberHost.ts";
 import { olderListWarning } from "./olderList.ts";
 import type { PeerTransport } from "./peerTransport.ts";
 
-/** Parts of the server from which a member is created. */
+/** The server components needed to create a member. */
 export interface MemberParts {
   readonly ensemble: EnsembleConfig;
   readonly transport: PeerTransport;
   readonly storage: ServerStorage;
-  /** Where the epochs are. Null if all data is kept in memory. */
+  /** The file system that holds the epoch files. Null if all data is kept in memory. */
   readonly fileSystem: FileSystem | null;
   readonly loaded: LoadedData;
-  /** Missing for a member. */
+  /** Present only for an unlisted observer. */
   readonly guest?: Guest | undefined;
 }
 
-/** Creates a member from the loaded data; call its `start` next. `host` returns its callbacks. */
+/**
+ * Creates a member from the loaded data. Call `start` on the result. `host` returns the member's callbacks.
+ */
 export async function openMember(
   context: ServerContext,
   { ensemble, transport, storage, fileSystem, loaded, guest }: MemberParts,
@@ -53,7 +55,7 @@ export async function openMember(
   if (loaded.recovered?.hasLostLogs === true) data.loseLogs();
   data.guest = guest ?? null;
   if (damage !== null) data.lose(damage);
-  // Like Apache, keeps a copy of zoo.cfg, because reconfigurations change the file.
+  // Like ZooKeeper, back up zoo.cfg, because reconfigurations rewrite it.
   if (ensemble.reconfigEnabled && ensemble.isStatic && ensemble.configFile !== null)
     backUpConfig(ensemble.configFile, log);
   const member = new Member(
@@ -78,7 +80,10 @@ export async function openMember(
   return member;
 }
 
-/** Whether the others can have a leader without this member. An oracle lets one of two voters lead alone. */
+/**
+ * Checks whether the other voters can elect a leader without this member. With an oracle, one of two voters
+ * can lead alone.
+ */
 function hasQuorumOfOthers({ config, sid, oraclePath }: EnsembleConfig): boolean {
   const others = new Set([...config.votingMembers].filter((voter) => voter !== sid));
   return config.containsQuorum(others) || (oraclePath !== null && others.size === 1);

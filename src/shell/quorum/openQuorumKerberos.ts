@@ -5,8 +5,9 @@ import { TicketRenewal } from "../kerberos/ticketRenewal.ts";
 import { QuorumKerberos, type QuorumKerberosOptions } from "./quorumKerberos.ts";
 
 /**
- * Finds what logins between servers need. Both sides have a thread of their own: a KDC that is silent keeps
- * this server from logging in, but not the others. Rejects with ZabraError if something is missing.
+ * Sets up Kerberos authentication between servers. The initiator and the acceptor each have their own thread,
+ * so an unresponsive KDC blocks this server's outgoing authentication but not incoming authentication.
+ * Rejects with ZabraError if the setup is incomplete.
  */
 export async function openQuorumKerberos(
   config: QuorumKerberosConfig,

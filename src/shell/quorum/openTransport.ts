@@ -7,7 +7,10 @@ import type { TlsLog } from "../tls/tlsServerOptions.ts";
 import type { KnownHosts } from "./peerTls.ts";
 import { PeerTransport, type PeerLogins } from "./peerTransport.ts";
 
-/** Creates the configured transport to other servers. Rejects with ZabraError if a store is unusable. */
+/**
+ * Creates the configured server-to-server transport. Rejects with ZabraError if a key or trust store is
+ * unusable.
+ */
 export async function openTransport(
   { tls, sasl, tcpKeepAlive, openingMsMax }: EnsembleConfig,
   log: TlsLog,
@@ -25,7 +28,7 @@ export async function openTransport(
   }
 }
 
-/** Creates the logins between servers. Unused modules are not loaded, to keep the start fast. */
+/** Sets up authentication between servers. Modules are loaded on demand to keep startup fast. */
 async function openLogins(
   sasl: QuorumSaslConfig,
   place: DataPlace,

@@ -3,8 +3,9 @@ import { closeSync, constants, openSync, readSync } from "node:fs";
 const yes = "1".charCodeAt(0);
 
 /**
- * Whether the oracle's file begins with 1. A missing or unreadable file counts as no. As in Apache, it is
- * read for each commit of a server that is alone. The call is synchronous, but a pipe does not block it.
+ * Returns whether the oracle file starts with "1". A missing or unreadable file counts as false. As in
+ * ZooKeeper, the file is read on every commit while the server is running without its peer. The read is
+ * synchronous, but does not block on a pipe.
  */
 export function askOracleFile(path: string): boolean {
   try {

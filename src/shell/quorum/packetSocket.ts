@@ -7,47 +7,53 @@ import { SnapshotPieces } from "./snapshotPieces.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { setTimeout, steadyMs } from "../../node/realTime.ts";
 
-/** A socket, or a stream in front of one. */
+/** A socket, or a stream that wraps one. */
 export interface PacketStream extends Duplex {
   setNoDelay(isOn: boolean): unknown;
   setKeepAlive(isOn: boolean, afterMs: number): unknown;
 }
 
-/** Callbacks of a connection between learner and leader. */
+/** Callbacks for a connection between a learner and its leader. */
 export interface PacketSocketHost {
   /** Called before each batch of input. */
   enter(): void;
-  /** Runs a function that delivers one or more packets. Any error in it is a bug. */
+  /** Runs a function that delivers one or more packets. Any error that it throws is a bug. */
   take(run: () => void): void;
-  /** Called for each packet. Its data are views that are only valid during the call. */
+  /** Called for each packet. The packet's buffers are views that are valid only during the call. */
   packet(packet: QuorumPacket): void;
-  /** Called when bytes arrive, even if they complete no packet. */
+  /** Called when bytes arrive, even if they do not complete a packet. */
   heard(): void;
-  /** Whether the owner wants no more packets for now. Reading then stops until `goOn` finds that it does. */
+  /**
+   * Returns whether the owner is applying backpressure. If so, reading pauses until a call to `goOn` finds
+   * that it has cleared.
+   */
   isFull(): boolean;
-  /** Called when reading stops because the owner is too slow, and when it continues. */
+  /** Called when reading pauses because of backpressure, and again when it resumes. */
   held(isHeld: boolean): void;
-  /** Called when all waiting output has been sent. */
+  /** Called when all pending output has been sent. */
   drained(): void;
-  /** Called when the socket is closed, with the time that this took. */
+  /** Called when the socket has closed, with the time it took to close. */
   closed?(elapsedMs: number): void;
-  /** Called once when the connection ends, or is closed for invalid input. Not called after `destroy`. */
+  /**
+   * Called once when the connection is lost or is closed because of invalid input. Not called after
+   * `destroy`.
+   */
   lost(reason: string): void;
 }
 
 /** How long a closed connection may take to send its last bytes. */
 const lingerMs = 2000;
 
-/** If nothing arrives for this long, the system probes the other end: then each second, ten times (libuv). */
+/** Idle time before TCP keepalive probes start. Ten probes are then sent, one per second (libuv). */
 const probeAfterMs = 1000;
 
 /**
- * Most bytes that may wait in the socket. Later output stays with the owner, which has a limit and
- * disconnects a learner that does not read.
+ * Maximum number of bytes buffered in the socket. Further output stays with the owner, which enforces its own
+ * limit and disconnects a learner that is not reading.
  */
 const unsentBytesMax = 1024 * 1024;
 
-/** A larger outbox is released after use. */
+/** An output buffer larger than this is released after use. */
 const outboxKeptBytes = 256 * 1024;
 
 const none = new Uint8Array(0);
@@ -63,7 +69,7 @@ export class PacketSocket {
   #isOver = false;
   #closingMs = 0;
 
-  /** @param dataBytesMax Longest data of one packet. */
+  /** @param dataBytesMax Maximum payload size of a packet. */
   constructor(socket: PacketStream, dataBytesMax: number, host: PacketSocketHost) {
     this.#socket = socket;
     this.#host = host;
@@ -83,33 +89,37 @@ export class PacketSocket {
     socket.on("drain", () => this.#host.drained());
   }
 
-  /** Gives the connection to another owner, which gets all packets after the present one. */
+  /** Transfers the connection to a new owner, which receives all packets after the current one. */
   become(host: PacketSocketHost): void {
     this.#host = host;
   }
 
-  /** Allows longer packets, once the other server is known to be a member. */
+  /** Raises the packet size limit once the peer is known to be a member. */
   allow(dataBytesMax: number): void {
     this.#splitter.allow(dataBytesMax);
     this.#reader.lengthMax = dataBytesMax;
   }
 
-  /** Whether the other server reads more slowly than output is written. `drained` follows. */
+  /**
+   * Whether the peer is reading more slowly than output is written. If so, `drained` is called once it
+   * catches up.
+   */
   get isBackedUp(): boolean {
     return this.#socket.writableLength > unsentBytesMax;
   }
 
-  /** Writes the collected output as one piece. */
+  /** Writes the buffered output in a single write. */
   flush(out: JuteWriter): void {
     if (out.length === 0) return;
     if (!this.#isOver) this.#socket.write(out.chunk());
-    // A plain socket has copied the bytes once it has sent everything. TLS may still be encrypting them.
+    // The buffer can be reused once a plaintext socket has sent everything. A TLS socket may still be
+    // encrypting it.
     const isTaken = this.#isOver || (this.#socket.writableLength === 0 && !("encrypted" in this.#socket));
     if (isTaken && out.capacity <= outboxKeptBytes) out.clear();
     else out.detach(4096);
   }
 
-  /** Resolves when there is room for more. Rejects if the connection has ended. */
+  /** Writes bytes and resolves when the socket can accept more. Rejects if the connection is closed. */
   async write(bytes: Uint8Array): Promise<void> {
     if (this.#isOver) throw new Error("the connection is gone");
     if (this.#socket.write(bytes)) return;
@@ -124,7 +134,7 @@ export class PacketSocket {
     });
   }
 
-  /** Switches to raw bytes until `endRaw`. Called while the packet that precedes them is delivered. */
+  /** Switches to raw bytes until `endRaw`. Must be called while the preceding packet is being delivered. */
   beginRaw(): SnapshotPieces {
     const raw = new SnapshotPieces(
       () => this.#hold(true),
@@ -135,7 +145,7 @@ export class PacketSocket {
     return raw;
   }
 
-  /** Switches back to packets. `rest` holds bytes that were read too far. */
+  /** Switches back to packets. `rest` holds any bytes that were read past the end of the raw data. */
   endRaw(rest: Uint8Array): void {
     const raw = this.#raw;
     this.#raw = null;
@@ -147,7 +157,7 @@ export class PacketSocket {
     this.goOn();
   }
 
-  /** Continues reading if the owner has room again. */
+  /** Resumes reading if the owner has capacity again. */
   goOn(): void {
     if (this.#raw === null) this.#hold(this.#host.isFull());
   }
@@ -201,7 +211,10 @@ export class PacketSocket {
     this.#host.packet(packet);
   }
 
-  /** Makes the system ask the other machine whether it knows the connection. After a restart it does not. */
+  /**
+   * Enables TCP keepalive to check that the peer still knows the connection, which it does not after a
+   * reboot.
+   */
   probe(): void {
     if (!this.#isOver) this.#socket.setKeepAlive(true, probeAfterMs);
   }

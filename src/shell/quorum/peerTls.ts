@@ -20,22 +20,31 @@ import type { TlsLog, TlsServerOptions } from "../tls/tlsServerOptions.ts";
 import type { ZabraError } from "../../core/zabraError.ts";
 import { findHostsAt } from "./memberLookup.ts";
 
-/** Most unfinished handshakes, far above the size of any ensemble. */
+/** Maximum number of pending handshakes, far more than any ensemble needs. */
 const handshakesMax = 1000;
 
-/** A connection between servers has few seconds, in which a silent responder must leave time for lists. */
+/**
+ * A server-to-server connection times out after a few seconds, so an unresponsive OCSP responder must leave
+ * time to fall back to CRLs.
+ */
 const revocation = { silenceMs: 1000 };
 
 /** Returns the host names of all servers in the current configuration. */
 export type KnownHosts = () => Iterable<string>;
 
-/** TLS between servers (`ssl.quorum.*`). By default, both sides must show a certificate for their address. */
+/**
+ * TLS between servers (`ssl.quorum.*`). By default, both sides must present a certificate that matches their
+ * address.
+ */
 export class PeerTls {
-  /** True if this server connects with TLS. Otherwise it only accepts TLS from others. */
+  /**
+   * True if this server uses TLS for outbound connections. Otherwise it only accepts TLS on inbound
+   * connections.
+   */
   readonly dials: boolean;
   readonly #config: QuorumTlsConfig;
   readonly #acceptor: TlsAcceptor;
-  /** One for both directions, or one for each if their stores differ. */
+  /** A single entry shared by both directions, or one per direction if their stores differ. */
   readonly #stores: readonly StoreKeeper[];
   /** Describes outbound connections in messages. */
   readonly #sides: Sides;
@@ -45,7 +54,7 @@ export class PeerTls {
   readonly #knownHosts: KnownHosts;
   #trusted: readonly X509Certificate[];
 
-  /** Throws ZabraError if a store is unusable. */
+  /** Throws ZabraError if a key or trust store is unusable. */
   constructor(config: QuorumTlsConfig, log: TlsLog, knownHosts: KnownHosts) {
     this.dials = config.dials;
     this.#config = config;
@@ -67,7 +76,7 @@ export class PeerTls {
       server: options,
       settings: config.settings,
       outstandingHandshakeLimit: handshakesMax,
-      // The owner of each port logs what happens to its connections.
+      // The owner of each port logs its own connection events.
       log: { warn: () => undefined },
       namesOf: (address) => findHostsAt(address, knownHosts()),
       expectedHosts: knownHosts,
@@ -88,12 +97,14 @@ export class PeerTls {
     ];
   }
 
-  /** When the certificate for other servers ends, in ms since 1970. */
+  /** Expiry time of the certificate presented to other servers, in ms since the Unix epoch. */
   get certificateEndMs(): number {
     return Math.min(...this.#stores.map(({ certificateEndMs }) => certificateEndMs));
   }
 
-  /** Starts TLS on an open connection. Returns a function that cancels it; `end` is then not called. */
+  /**
+   * Starts a TLS handshake on an open connection. Returns a function that cancels it without calling `end`.
+   */
   connect(raw: Socket, host: string, patienceMs: number, end: TransportEnd): () => void {
     const address = raw.remoteAddress ?? host;
     const socket = connect({
@@ -101,7 +112,7 @@ export class PeerTls {
       secureContext: this.#contexts.get(),
       ...(isIP(host) === 0 ? { servername: host } : {}),
       rejectUnauthorized: true,
-      // The name is checked below, because finding the name of an address may take time.
+      // The host name is verified below, because resolving an address to a name is asynchronous.
       checkServerIdentity: () => undefined,
     });
     let isOver = false;
@@ -153,7 +164,7 @@ export class PeerTls {
     if (!hostnameVerification) return;
     if (certificate === undefined) throw new Error("it shows no certificate");
     if (certificateIsFor(certificate, host)) return;
-    // A server that wants to join is called back at its address, not by name.
+    // A joining server is dialed back by IP address, not by name.
     const namesOf =
       isIP(host) === 0 ? undefined : (ip: string): Promise<string[]> => findHostsAt(ip, this.#knownHosts());
     try {
@@ -172,7 +183,7 @@ export class PeerTls {
   accept(socket: Socket, end: TransportEnd): void {
     const ready = (accepted: { readonly socket: Socket }): void => end.ready(accepted.socket);
     const failed = (error: ZabraError): void => {
-      // A connection that only tests whether the port is open is not worth a warning.
+      // A port probe does not warrant a warning.
       const level = error.code === "ERR_TLS_GONE" ? "debug" : "warn";
       end.failed(`TLS: ${inWords(error)}`, level);
     };
@@ -187,15 +198,18 @@ export class PeerTls {
 }
 
 /**
- * Rewrites the message of an error that ends a connection. In TLS 1.3, the other side checks the certificate
- * of the connecting server only after that server considers the connection ready.
+ * Rewrites the message of a fatal connection error. In TLS 1.3, the peer verifies the client certificate only
+ * after the connecting server already considers the connection ready.
  */
 function putInWords(error: Error, sides: Sides): void {
   const reason: unknown = Reflect.get(error, "reason");
   if (typeof reason === "string") error.message = refusalWords(reason, sides);
 }
 
-/** Adds the setting that checks names. The acceptor does not know it, because it serves all ports. */
+/**
+ * Appends the name of the hostname verification setting. The acceptor does not know it, because the same
+ * class serves all ports.
+ */
 function inWords({ message, key }: ZabraError): string {
   return key === "hostnameVerification" ? `${message} (ssl.quorum.clientHostnameVerification)` : message;
 }

@@ -13,39 +13,45 @@ export interface DialTarget {
   readonly port: number;
 }
 
-/** Logins between servers, in one of their ways. */
+/** An authentication mechanism for connections between servers. */
 export interface PeerLogins {
-  /** Logs in at the other server, which was dialled by the name `host`. */
+  /** Authenticates to the server that was dialed as `host`. */
   prove(socket: Socket, end: SaslEnd, host: string): void;
-  /** Checks the login of a server that has connected. */
+  /** Authenticates a server that has connected. */
   check(socket: Socket, end: SaslEnd): void;
   close?(): void;
 }
 
-/** Transport between servers, on both ports: TCP, then TLS and a login if they are configured. */
+/**
+ * The server-to-server transport for the election and quorum ports: TCP, followed by TLS and SASL if
+ * configured.
+ */
 export class PeerTransport {
   readonly #tls: PeerTls | null;
   readonly #sasl: PeerLogins | null;
   readonly #keepAlive: boolean;
-  /** By which name each socket was dialled. */
+  /** The host name that each socket was dialed with. */
   readonly #hosts = new WeakMap<Socket, string>();
 
-  /** @param keepAlive True if the system probes silent connections (tcpKeepAlive). */
+  /** @param keepAlive Whether to enable TCP keepalive (tcpKeepAlive). */
   constructor(tls: PeerTls | null, sasl: PeerLogins | null, keepAlive = false) {
     this.#tls = tls;
     this.#sasl = sasl;
     this.#keepAlive = keepAlive;
   }
 
-  /** When the certificate for other servers ends, in ms since 1970. Infinity without one. */
+  /**
+   * Expiry time of the certificate presented to other servers, in ms since the Unix epoch. Infinity if there
+   * is none.
+   */
   get certificateEndMs(): number {
     return this.#tls?.certificateEndMs ?? Infinity;
   }
 
   /**
-   * Connects to a host. Resolves its name each time and tries its addresses in turn, IPv4 first. Begins again
-   * if the name leads elsewhere meanwhile. Returns a function that cancels the attempt; `end` is then not
-   * called.
+   * Connects to a host. Resolves the name on every call and tries its addresses in order, IPv4 first. Starts
+   * over if the name resolves to different addresses during the attempt. Returns a function that cancels the
+   * attempt without calling `end`.
    */
   dial(target: DialTarget, patienceMs: number, { ready, failed }: TransportEnd): () => void {
     const end: TransportEnd = {
@@ -101,19 +107,21 @@ export class PeerTransport {
     });
   }
 
-  /** Returns a server for connections from other servers. It is not listening yet. */
+  /** Creates a TCP server for connections from other servers. It is not listening yet. */
   listener(onSocket: (socket: Socket) => void): PortServer {
     return createServer({ noDelay: true }, onSocket);
   }
 
-  /** Prepares a connection that another server has opened. */
+  /** Prepares an inbound connection from another server. */
   accept(socket: Socket, end: TransportEnd): void {
     if (this.#keepAlive) socket.setKeepAlive(true);
     if (this.#tls === null) end.ready(socket);
     else this.#tls.accept(socket, end);
   }
 
-  /** Logs in to the other server, if configured. Bytes that follow the login stay on the socket. */
+  /**
+   * Authenticates to the other server, if configured. Bytes received after authentication stay on the socket.
+   */
   prove(socket: Socket, end: TransportEnd): void {
     if (this.#sasl === null) goOn(socket, end);
     else
@@ -124,7 +132,7 @@ export class PeerTransport {
       );
   }
 
-  /** Checks the login of a server that has connected, if required. */
+  /** Authenticates a server that has connected, if required. */
   check(socket: Socket, end: TransportEnd): void {
     if (this.#sasl === null) goOn(socket, end);
     else this.#sasl.check(socket, { ...end, ready: () => goOn(socket, end) });
@@ -136,7 +144,7 @@ export class PeerTransport {
   }
 }
 
-/** Hands the socket over, then resumes it. Bytes that were read too far are on the socket again. */
+/** Hands over the socket, then resumes it. Any bytes read ahead have already been pushed back onto it. */
 function goOn(socket: Socket, end: TransportEnd): void {
   end.ready(socket);
   socket.resume();

@@ -11,53 +11,55 @@ import type { KnownHosts } from "./peerTls.ts";
 import type { PeerLogins } from "./peerTransport.ts";
 import type { QuorumSasl, SaslEnd } from "./quorumSasl.ts";
 
-/** Longest token, in bytes. Those of Active Directory list the groups of a user and reach 64 kB. */
+/** Maximum token size, in bytes. Active Directory tokens include the user's groups and can reach 64 kB. */
 const tokenBytesMax = 65_536;
 const nothing = new Uint8Array(0);
 
-/** What this class needs of `GssLogins`. */
+/** The subset of `GssLogins` that this class uses. */
 export interface KerberosSide extends Pick<GssLogins, "principal" | "forgetTickets" | "close"> {
   begin(target?: string): Pick<GssLogin, "step" | "end">;
 }
 
 export interface QuorumKerberosOptions {
-  /** Logs in at other servers. Null if this server does so by a password, or not at all. */
+  /** Authenticates to other servers. Null if this server uses a password or does not authenticate. */
   readonly learner: KerberosSide | null;
-  /** Checks servers that log in here. Null if they have passwords. */
+  /** Authenticates servers that connect to this one. Null if they use passwords. */
   readonly server: KerberosSide | null;
-  /** Looks after the tickets of `learner`. Null if a key tab gets them. */
+  /** Renews the tickets of `learner`. Null if they are obtained from a keytab. */
   readonly renewal: Pick<TicketRenewal, "close"> | null;
-  /** Serves where `learner` or `server` is null. */
+  /** The fallback used when `learner` or `server` is null. */
   readonly passwords: QuorumSasl;
-  /** Principal of the others, in which `_HOST` stands for the name of each. */
+  /** Service principal of the other servers. `_HOST` is replaced with each server's host name. */
   readonly servicePrincipal: string;
-  /** Realm of the others. Null if it is that of this server. */
+  /** Realm of the other servers. Null if it is the same as this server's. */
   readonly serverRealm: string | null;
-  /** Shortest time between two sets of new tickets, in ms. */
+  /** Minimum interval between ticket refreshes, in ms. */
   readonly renewalMsMin: number;
-  /** True if members count by the names that the DNS has for them. */
+  /** If true, members are identified by their canonical DNS names. */
   readonly canonicalizes: boolean;
-  /** Host names of the members. Only they may log in. */
+  /** Host names of the members. Only these hosts may authenticate. */
   readonly knownHosts: KnownHosts;
-  /** True if servers without a login are refused. */
+  /** If true, unauthenticated servers are rejected. */
   readonly isRequired: boolean;
-  /** Time limit for the other end, in milliseconds. */
+  /** Time limit for the peer to complete authentication, in milliseconds. */
   readonly patienceMs: number;
-  /** Reports failed logins when none is required. */
+  /** Reports authentication failures when authentication is optional. */
   warn(message: string): void;
 }
 
-/** One end of a login: the pure exchange, and the packets that carry it. */
+/**
+ * One side of an authentication exchange: the I/O-free state machine, and callbacks that carry its packets.
+ */
 interface Talk {
   readonly exchange: GssapiClient | GssapiServer;
   readonly login: ReturnType<KerberosSide["begin"]>;
-  /** Sends a token, or ends the login once the user is known. */
+  /** Sends a token, or completes authentication once the user is known. */
   answer(move: GssMove & { readonly kind: "answer" }): void;
   failure(reason: string): void;
 }
 
 /**
- * SASL GSSAPI between servers, in the packets that QuorumSasl uses, too.
+ * SASL GSSAPI authentication between servers, using the same packets as QuorumSasl.
  *
  * Source: spec/peer.md#quorum-sasl, SaslQuorumAuthLearner and SaslQuorumAuthServer.
  */
@@ -68,11 +70,11 @@ export class QuorumKerberos implements PeerLogins {
     this.#options = options;
   }
 
-  /** Logs in at the server `host`. */
+  /** Authenticates to the server `host`. */
   prove(socket: Socket, end: SaslEnd, host: string): void {
     const { learner, passwords } = this.#options;
     if (learner === null) return passwords.prove(socket, end);
-    // The DNS may take seconds, in which the other server may end.
+    // The DNS lookup can take seconds, during which the peer may close the connection.
     const ignore = (): void => undefined;
     socket.on("error", ignore);
     void this.#targetOf(host, learner).then((target) => {
@@ -122,7 +124,7 @@ export class QuorumKerberos implements PeerLogins {
     steps.take(nothing);
   }
 
-  /** Checks the login of a server that has connected, with the same leniency as `QuorumSasl.check`. */
+  /** Authenticates a server that has connected, with the same leniency as `QuorumSasl.check`. */
   check(socket: Socket, end: SaslEnd): void {
     const { server, passwords, isRequired, patienceMs, warn } = this.#options;
     if (server === null) return passwords.check(socket, end);
@@ -186,7 +188,7 @@ export class QuorumKerberos implements PeerLogins {
     this.#options.server?.close();
   }
 
-  /** Returns the principal of a server. Like Java, it has the full name of the host. */
+  /** Returns a server's service principal. As in Java, it contains the fully qualified host name. */
   async #targetOf(host: string, learner: KerberosSide): Promise<string> {
     const { servicePrincipal, serverRealm, canonicalizes } = this.#options;
     const [, ownRealm = ""] = learner.principal.split("@");
@@ -199,11 +201,11 @@ export class QuorumKerberos implements PeerLogins {
   }
 }
 
-/** Takes the moves of an exchange one after the other, whose calls are made elsewhere. */
+/** Drives an exchange one step at a time. The GSSAPI calls themselves run on another thread. */
 class Steps {
   readonly #talk: Talk;
   #isOver = false;
-  /** Whether a call is under way. */
+  /** Whether a GSSAPI call is in progress. */
   isWaiting = false;
 
   constructor(talk: Talk) {
@@ -216,7 +218,7 @@ class Steps {
     this.#go(this.#talk.exchange.take(token));
   }
 
-  /** Forgets the login. */
+  /** Stops the exchange and releases its security context. */
   stop(): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -234,7 +236,10 @@ class Steps {
   }
 }
 
-/** A member may act for nobody else, and its principal has its host (SaslQuorumServerCallbackHandler). */
+/**
+ * A member may not act on behalf of another principal, and its principal must contain a member's host name
+ * (SaslQuorumServerCallbackHandler).
+ */
 function authorizeMember(
   principal: string,
   requested: string,

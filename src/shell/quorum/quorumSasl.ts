@@ -13,25 +13,31 @@ const serverName = "zk-quorum-sasl-md5";
 const nothing = new Uint8Array(0);
 
 export interface QuorumSaslOptions {
-  /** Login of this server when it connects. Null if it has none (quorum.auth.learnerRequireSasl). */
+  /**
+   * Credentials for outbound connections. Null if this server does not authenticate
+   * (quorum.auth.learnerRequireSasl).
+   */
   readonly learner: { readonly user: string; readonly password: string } | null;
   /** Passwords of the servers that connect to this one, by user. */
   readonly users: ReadonlyMap<string, string>;
-  /** True if servers without a login are refused (quorum.auth.serverRequireSasl). */
+  /** If true, unauthenticated servers are rejected (quorum.auth.serverRequireSasl). */
   readonly isRequired: boolean;
-  /** Time limit for the other end, in milliseconds. */
+  /** Time limit for the peer to complete authentication, in milliseconds. */
   readonly patienceMs: number;
-  /** Reports failed logins when none is required. */
+  /** Reports authentication failures when authentication is optional. */
   warn(message: string): void;
 }
 
-/** Result of a login: one of the callbacks, once. Bytes that followed the login are on the socket again. */
+/**
+ * Receives the authentication result. Exactly one callback is called, once. Bytes received after
+ * authentication are pushed back onto the socket.
+ */
 export interface SaslEnd extends Omit<TransportEnd, "ready"> {
   ready(): void;
 }
 
 /**
- * DIGEST-MD5 between servers. The server that connects logs in with QuorumAuthPackets.
+ * DIGEST-MD5 authentication between servers. The connecting server authenticates using QuorumAuthPackets.
  *
  * Source: spec/peer.md#quorum-sasl.
  */
@@ -42,7 +48,10 @@ export class QuorumSasl {
     this.#options = options;
   }
 
-  /** Logs in at another server: sends an empty token, answers the challenge and checks the other's proof. */
+  /**
+   * Authenticates to another server: sends an empty token, responds to the challenge, and verifies the
+   * server's proof.
+   */
   prove(socket: Socket, end: SaslEnd): void {
     const { learner, patienceMs } = this.#options;
     if (learner === null) return end.ready();
@@ -81,8 +90,9 @@ export class QuorumSasl {
   }
 
   /**
-   * Checks the login of a connecting server. If no login is required, a server without one is accepted, and
-   * so is one whose login fails, as in Apache (SaslQuorumAuthServer). A rolling upgrade to SASL needs both.
+   * Authenticates a connecting server. If authentication is optional, a server is accepted even if it does
+   * not authenticate or its authentication fails, as in ZooKeeper (SaslQuorumAuthServer). A rolling upgrade
+   * to SASL needs both cases.
    */
   check(socket: Socket, end: SaslEnd): void {
     const { users, isRequired, patienceMs, warn } = this.#options;
@@ -92,7 +102,7 @@ export class QuorumSasl {
       passwords: users,
       digests: nodeHashFunctions,
       nonce: randomBytes(30).toString("base64"),
-      // No server may act for another user (SaslQuorumServerCallbackHandler).
+      // A server may not act on behalf of another user (SaslQuorumServerCallbackHandler).
       authorize: (user, requested) => (user === requested ? user : null),
     });
     let isChallenged = false;

@@ -1,9 +1,12 @@
 import { connect } from "node:net";
 
-/** Errors that prove that the machine is running. */
+/** Error codes that prove the host is up. */
 const answers = new Set(["ECONNREFUSED", "ECONNRESET"]);
 
-/** Whether a machine answers to a connection attempt, even with a refusal. Resolves the name each time. */
+/**
+ * Checks whether a host responds to a connection attempt, even by refusing it. Resolves the name on every
+ * call.
+ */
 export function isReachable(host: string, port: number, patienceMs: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });

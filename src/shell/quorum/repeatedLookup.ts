@@ -5,26 +5,29 @@ import { lookupMember } from "./memberLookup.ts";
 const lookAgainMs = 500;
 
 /**
- * Looks a host name up for a connection attempt, and again every half second while the attempt lasts. The
- * machine may have a new address that its name did not lead to yet, as a container has after each start. Its
- * old address may swallow everything, and the attempt would last until its time is over.
+ * Resolves a host name for a connection attempt, and again every half second until the attempt ends. The host
+ * may have a new address that DNS did not reflect yet, as happens after every container restart. The old
+ * address may silently drop packets, which would stall the attempt until it times out.
  */
 export class RepeatedLookup {
   readonly #name: string;
   readonly #moved: () => void;
   #timer: NodeJS.Timeout | null = null;
   #isLookingUp = false;
-  /** Addresses that the attempt has got. */
+  /** The addresses that the current attempt is using. */
   #addresses: readonly string[] = [];
 
-  /** @param moved Called when the name leads to other addresses only. The attempt should begin again. */
+  /**
+   * @param moved Called when the name resolves to none of the original addresses. The attempt should be
+   *   restarted.
+   */
   constructor(name: string, moved: () => void) {
     this.#name = name;
     this.#moved = moved;
     if (isIP(name) === 0) this.#timer = setInterval(() => this.#lookAgain(), lookAgainMs);
   }
 
-  /** For the options of `connect`. */
+  /** The `lookup` option for `connect`. */
   readonly lookup: LookupFunction = (name, options, done) => {
     lookupMember(name, options, (error, found, family) => {
       this.#addresses = typeof found === "string" ? [found] : (found ?? []).map(({ address }) => address);
@@ -38,7 +41,7 @@ export class RepeatedLookup {
   }
 
   #lookAgain(): void {
-    // A server for names that does not answer gets one question at a time.
+    // Allow only one lookup at a time, in case the DNS server is unresponsive.
     if (this.#isLookingUp || this.#addresses.length === 0) return;
     this.#isLookingUp = true;
     lookupMember(this.#name, { all: true }, (error, found) => {

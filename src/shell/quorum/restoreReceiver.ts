@@ -6,7 +6,7 @@ import type { PacketSocket } from "./packetSocket.ts";
 import { SnapshotPieces } from "./snapshotPieces.ts";
 import { restorePacket, restorePieceBytesMax, type RestoreSocketHost } from "./restoreSender.ts";
 
-/** Restores a snapshot that the member `sid` passes on. Rejects with ZabraError. */
+/** Restores a snapshot forwarded by the member `sid`. Rejects with ZabraError. */
 export type TakeRestore = (
   pieces: AsyncIterable<Uint8Array>,
   bytes: number,
@@ -14,9 +14,9 @@ export type TakeRestore = (
 ) => Promise<Restored>;
 
 /**
- * Takes over a connection to the quorum port that began with a RestoreCall, and restores the snapshot that
- * follows. The caller had to log in like a learner, whose requests may change all data, too. Resolves when
- * the answer is sent. Rejects with JuteError if the call cannot be read.
+ * Takes over a quorum port connection that started with a RestoreCall, and restores the snapshot that
+ * follows. The sender has passed the same authentication as a learner, whose requests can also modify any
+ * data. Resolves once the response is sent. Rejects with JuteError if the RestoreCall is malformed.
  */
 export async function takeRestore(
   socket: PacketSocket,
@@ -41,7 +41,7 @@ export async function takeRestore(
     isFull: () => isFull,
     held: () => undefined,
     drained: () => undefined,
-    // The last packet has no data. It becomes an empty piece.
+    // The last packet has no data and becomes an empty chunk.
     packet: (packet) => void pieces.push(packet.data ?? new Uint8Array(0), 0, packet.data?.length ?? 0),
     lost: () => {
       isLost = true;
@@ -52,7 +52,7 @@ export async function takeRestore(
   const send = (answer: Uint8Array | null): Promise<void> =>
     socket.write(restorePacket(answer)).catch(() => undefined);
   async function* read(): AsyncGenerator<Uint8Array, undefined> {
-    // Until now, another restore may have been running, and the learner has waited.
+    // Tell the learner to start sending. It has been waiting in case another restore was running.
     await send(null);
     for (;;) {
       const piece = await pieces.next();

@@ -7,32 +7,32 @@ import { ZabraError } from "../../core/zabraError.ts";
 import type { Restored } from "../disk/liveData.ts";
 import { PacketSocket, type PacketSocketHost } from "./packetSocket.ts";
 
-/** Longest data of the leader's answers: a text for operators. */
+/** Maximum payload of the leader's response, which contains a message for operators. */
 const answerBytesMax = 64 * 1024;
-/** Longest piece of the snapshot in one packet. */
+/** Maximum size of a snapshot chunk in one packet. */
 export const restorePieceBytesMax = 64 * 1024;
 
-/** What a connection for a restore needs of its member. */
+/** The member callbacks that a restore connection needs. */
 export type RestoreSocketHost = Pick<PacketSocketHost, "enter" | "take">;
 
-/** Encodes a packet of the type that only restores have. */
+/** Encodes a packet of the restore-specific type. */
 export function restorePacket(data: Uint8Array | null): Uint8Array {
   const out = new JuteWriter(32 + (data?.length ?? 0));
   QuorumPacket.write(out, { type: restorePacketType, zxid: 0n, data, authinfo: null });
   return out.copy();
 }
 
-/** The learner's end of a connection by which it passes a snapshot on to its leader. */
+/** The learner's side of a connection that forwards a snapshot to the leader. */
 export class RestoreSender {
   readonly #socket: PacketSocket;
   readonly #leader: bigint;
-  /** Resolves to whether the leader takes the snapshot. */
+  /** Resolves to whether the leader accepts the snapshot. */
   readonly #taken: Promise<boolean>;
   /** Resolves to null if the connection is lost. */
   readonly #outcome: Promise<RestoreOutcome | null>;
   #isOver = false;
 
-  /** @param socket Connected to the quorum port of the leader, and logged in. */
+  /** @param socket An authenticated connection to the leader's quorum port. */
   constructor(socket: Socket, leader: bigint, host: RestoreSocketHost) {
     this.#leader = leader;
     let take: (isTaken: boolean) => void = () => undefined;
@@ -61,10 +61,10 @@ export class RestoreSender {
   }
 
   /**
-   * Sends the snapshot, and waits for the end of the restore. Resolves to null if the leader closes the
-   * connection without a word, before anything is read from `pieces`. Rejects with ZabraError.
+   * Sends the snapshot and waits for the restore to finish. Resolves to null, without reading from `pieces`,
+   * if the leader closes the connection without responding. Rejects with ZabraError.
    *
-   * @param sid The member that passes the snapshot on.
+   * @param sid The member that forwards the snapshot.
    */
   async pass(sid: bigint, pieces: AsyncIterable<Uint8Array>, bytes: number): Promise<Restored | null> {
     await this.#socket
@@ -81,7 +81,8 @@ export class RestoreSender {
   }
 
   /**
-   * Returns whether the leader was sent all of it. It may answer earlier, for example if it is no snapshot.
+   * Returns whether the entire snapshot was sent. The leader may respond early, for example if the data is
+   * not a snapshot.
    */
   async #send(pieces: AsyncIterable<Uint8Array>): Promise<boolean> {
     try {

@@ -8,28 +8,28 @@ import type { DialTarget, PeerTransport } from "./peerTransport.ts";
 import { RestoreSender, type RestoreSocketHost } from "./restoreSender.ts";
 import { takeRestore, type TakeRestore } from "./restoreReceiver.ts";
 
-/** Why a leader that closes the connection does not take a snapshot, and what to do. */
+/** The explanation and advice given when the leader closes the connection instead of accepting a snapshot. */
 const notKnown =
   "it closes the connection, as servers of Apache do. Stop that server until one of Zabra leads, and send the snapshot " +
   "again, or restore from files (docs/operating.md#restore)";
 
-/** What restores need of their member. */
+/** The member services that a restore needs. */
 export interface RestoreViaLeaderHost extends RestoreSocketHost {
   readonly log: Log;
   readonly restore: TakeRestore;
 }
 
-/** The leader, and where its quorum port is. */
+/** The leader's ID and the addresses of its quorum port. */
 export interface LeaderPlace {
   readonly sid: bigint;
   readonly targets: readonly DialTarget[];
 }
 
-/** The connections of a member that carry snapshots to restore. They outlive the roles of the member. */
+/** Manages a member's connections that carry snapshots to restore. The connections survive role changes. */
 export class RestoreViaLeader {
   readonly #transport: PeerTransport;
   readonly #host: RestoreViaLeaderHost;
-  /** Functions that end what is under way. */
+  /** Functions that cancel the operations in progress. */
   readonly #ends = new Set<() => void>();
 
   constructor(transport: PeerTransport, host: RestoreViaLeaderHost) {
@@ -41,7 +41,7 @@ export class RestoreViaLeader {
     for (const end of this.#ends) end();
   }
 
-  /** Takes over a connection that began with `packet`. */
+  /** Takes over a connection whose first packet was `packet`. */
   take(socket: PacketSocket, packet: QuorumPacket): void {
     const end = (): void => socket.fail("the server is stopping");
     this.#ends.add(end);
@@ -55,12 +55,12 @@ export class RestoreViaLeader {
   }
 
   /**
-   * Passes a snapshot on to the leader, which restores it. If the leader does not take it, resolves to the
-   * reason; nothing was read from `pieces` then. Rejects with ZabraError if the restore has failed.
+   * Forwards a snapshot to the leader, which restores it. If the leader does not accept the snapshot,
+   * resolves to the reason without reading from `pieces`. Rejects with ZabraError if the restore fails.
    *
-   * @param sid This member.
+   * @param sid This member's ID.
    *
-   * @param patienceMs Time for each address of the leader.
+   * @param patienceMs Connection timeout for each of the leader's addresses.
    */
   async pass(
     sid: bigint,
@@ -87,7 +87,7 @@ export class RestoreViaLeader {
     return reason;
   }
 
-  /** Connects and logs in. Resolves to the reason if that fails. */
+  /** Connects and authenticates. On failure, resolves to the reason. */
   #call(target: DialTarget, leader: bigint, patienceMs: number): Promise<RestoreSender | string> {
     return new Promise((resolve) => {
       const settle = (result: RestoreSender | string): void => {

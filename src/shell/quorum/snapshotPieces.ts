@@ -1,7 +1,7 @@
-/** Most bytes of a snapshot that may wait to be read. */
+/** Maximum number of snapshot bytes buffered before the socket is paused. */
 const rawBytesMax = 4 * 1024 * 1024;
 
-/** Pieces of a snapshot from the network. The socket pushes them, and a reader pulls them. */
+/** A queue of snapshot chunks received from the network. The socket pushes chunks and a reader pulls them. */
 export class SnapshotPieces {
   readonly #pause: () => void;
   readonly #resume: () => void;
@@ -29,7 +29,7 @@ export class SnapshotPieces {
     return -1;
   }
 
-  /** Returns the next piece, or null if the connection has ended. */
+  /** Returns the next chunk, or null if the connection has closed. */
   readonly next = (): Promise<Uint8Array | null> => {
     const piece = this.#pieces.shift();
     if (piece !== undefined) {

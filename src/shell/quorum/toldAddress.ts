@@ -1,9 +1,9 @@
 import { isIP } from "node:net";
 
 /**
- * Whether a server says it listens somewhere else than its line in the configuration says. A machine may have
- * several names, and a server may bind all its addresses. So this only compares ports, and hosts if both are
- * numeric.
+ * Checks whether a server's advertised addresses differ from those in the configuration. A machine may have
+ * several names, and a server may bind a wildcard address, so ports are always compared but hosts only if
+ * both are IP addresses.
  */
 export function saysOther(
   told: readonly string[],

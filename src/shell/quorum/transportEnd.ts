@@ -1,15 +1,18 @@
 import type { Socket } from "node:net";
 
-/** Importance of a failure: `debug` none, `info` the other server may be down, `warn` one side refuses. */
+/**
+ * Log level of a failure: `debug` if harmless, `info` if the peer may be down, `warn` if one side rejected
+ * the connection.
+ */
 export type FailureLevel = "debug" | "info" | "warn";
 
-/** Result of a connection attempt, or of an accepted connection: one of the two callbacks, once. */
+/** Receives the result of an outbound or inbound connection setup. Exactly one callback is called, once. */
 export interface TransportEnd {
   ready(socket: Socket): void;
   failed(reason: string, level: FailureLevel): void;
 }
 
-/** Closes a socket. A late error on it must not end the process. */
+/** Destroys a socket, ignoring late errors so that they cannot crash the process. */
 export function discard(socket: Socket): void {
   socket.on("error", () => undefined);
   socket.destroy();

@@ -2,18 +2,21 @@ import type { Socket } from "node:net";
 import { discard } from "./transportEnd.ts";
 
 /**
- * Connections on the ports between servers that have not yet said who they are. Anybody can open them, while
- * a real server identifies itself at once. If open files are scarce, the connections that have been silent
- * for longest are closed. All ports share one list, because callers on one port could otherwise use up the
- * files of another.
+ * Tracks connections on the server-to-server ports that have not identified themselves yet. Anyone can open
+ * such a connection, whereas a real server identifies itself immediately. When file descriptors run low, the
+ * oldest unidentified connections are closed. All ports share one list, because connections on one port could
+ * otherwise exhaust the descriptors needed by another.
  */
 export class UnidentifiedCallers {
   readonly #unknown = new Set<Socket>();
   readonly #admits: (socket: Socket) => boolean;
-  /** Most unknown callers since files were last scarce. Unlimited again when all of them have gone. */
+  /**
+   * Limit on unidentified connections, set when descriptors last ran low. Reset to unlimited once none
+   * remain.
+   */
   #countMax = Infinity;
 
-  /** @param admits Returns whether this connection leaves enough open files. */
+  /** @param admits Returns whether a connection leaves enough free file descriptors. */
   constructor(admits: (socket: Socket) => boolean) {
     this.#admits = admits;
   }
@@ -21,8 +24,8 @@ export class UnidentifiedCallers {
   arrived(socket: Socket): void {
     if (this.#unknown.size === 0) this.#countMax = Infinity;
     this.#add(socket);
-    // Closing one connection for each new one is not enough. The next caller would get the free number and
-    // look harmless, and in the end all files would be in use.
+    // Closing one old connection per new one is not enough: the next connection would reuse the freed
+    // descriptor number and look harmless, and eventually all descriptors would be in use.
     if (!this.#admits(socket)) this.#countMax = Math.floor(this.#unknown.size / 2);
     for (const oldest of this.#unknown) {
       if (this.#unknown.size <= this.#countMax) return;
@@ -31,7 +34,7 @@ export class UnidentifiedCallers {
     }
   }
 
-  /** Replaces a connection by the socket that continues it after a handshake. */
+  /** Replaces a raw socket with the socket that wraps it after a handshake. */
   becomes(socket: Socket, next: Socket): void {
     if (this.#unknown.delete(socket)) this.#add(next);
   }

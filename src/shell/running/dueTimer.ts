@@ -6,21 +6,21 @@ import type { ServerClock } from "../time/serverClock.ts";
 import type { Machines, ServerContext } from "./serverContext.ts";
 import { StallWatch } from "./stallWatch.ts";
 
-/** Calls `tick` of the core and of the peer at their `nextDueMs`, then ends the turn. */
+/** Calls `tick` on the core and the peer at their `nextDueMs`, then runs the end-of-iteration work. */
 export class DueTimer {
   readonly #clock: ServerClock;
   readonly #machines: Machines;
   readonly #life: Lifecycle;
   readonly #turn: TurnEnd;
   readonly #log: Log;
-  /** Longest time for which stalls defer the expiry of sessions. */
+  /** Maximum time for which event-loop stalls can defer session expiry. */
   readonly #holdMsMax: number;
   readonly #stalls: StallWatch;
   #timer: NodeJS.Timeout | null = null;
   #timerDueMs = Infinity;
-  /** Until this time no client counts as silent. Milliseconds of the monotonic clock. */
+  /** No session expires before this time, in ms on the monotonic clock. */
   #heldUntilMs = 0;
-  /** When the current hold began, and the total length of its stalls. */
+  /** When the current deferral started, and the total duration of its stalls. */
   #hold: { readonly startMs: number; stalledMs: number } | null = null;
   #isGoingOn = false;
 
@@ -40,20 +40,25 @@ export class DueTimer {
     this.#stalls.stop();
   }
 
-  /** Called at the end of each turn. Sets the timer again if something has become due earlier. */
+  /**
+   * Called at the end of each event-loop iteration. Re-arms the timer if the next deadline has moved earlier.
+   */
   keepUp(): void {
     if (this.#nextDueMs() < this.#timerDueMs) this.arm();
     else this.#watch();
   }
 
-  /** Goes on with work that did not fit into a turn, and watches for stalls while they can cost a client. */
+  /**
+   * Continues work left over from an iteration, and watches for stalls while there are connections or
+   * sessions that they could affect.
+   */
   #watch(): void {
     const { core } = this.#machines;
     if (core === null || !this.#life.isServing) return;
     if (core.connections.size > 0 || core.timeouts.size > 0 || core.sessions.count > 0) this.#stalls.start();
     else this.#stalls.stop();
     if (!core.hasWorkLeft || this.#isGoingOn) return;
-    // A timer would leave the processor idle for a millisecond after each portion.
+    // A timer would leave the CPU idle for a millisecond after each batch.
     this.#isGoingOn = true;
     setImmediate(this.#goOn);
   }
@@ -73,25 +78,25 @@ export class DueTimer {
     return Math.min(coreDueMs, core?.leases.nextDueMs ?? Infinity, peer?.nextDueMs ?? Infinity);
   }
 
-  /** Sets the timer to whatever is due next. Must be called for each new core. */
+  /** Arms the timer for the next deadline. Must be called for each new core. */
   arm(): void {
     if (!this.#life.isServing) return;
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timerDueMs = this.#nextDueMs();
     const delayMs = Math.min(Math.max(1, this.#timerDueMs - this.#clock.monotonicMs), 60_000);
     const atMs = this.#clock.monotonicMs + delayMs;
-    // The ports decide whether the process stays alive.
+    // Only the listeners should keep the process alive.
     this.#timer = setTimeout(() => this.#timeHasCome(atMs), delayMs).unref();
     this.#watch();
   }
 
   /**
-   * Handles a timer that is due. After a stall of the event loop, the input that arrived meanwhile is read
-   * before any session can expire, and sessions get the time of the stall back. A leader needs that time to
-   * ask its learners for their sessions: a large transaction that has stalled the leader stalls them next.
-   * Further stalls extend the hold, but to no more than one tick, or `syncLimit` ticks in an ensemble, so
-   * sessions do expire if the event loop stalls all the time. Apache needs none of this: its threads read
-   * and expire sessions while another one is stalled.
+   * Handles the timer firing. After an event-loop stall, pending input is read before any session can expire,
+   * and expiry is deferred by the length of the stall. A leader needs that time to poll its learners for
+   * their sessions, because a large transaction that stalled the leader stalls the learners next. Further
+   * stalls extend the deferral up to one tick, or `syncLimit` ticks in an ensemble, so sessions still expire
+   * if the event loop stalls continuously. ZooKeeper needs none of this, because it reads input and expires
+   * sessions on separate threads that keep running while another thread is stalled.
    */
   #timeHasCome(atMs: number): void {
     this.#clock.enter();
@@ -114,7 +119,7 @@ export class DueTimer {
       this.#hold = null;
       this.#life.guarded(() => core?.tick(), undefined);
     } else {
-      // Leases cannot wait, because another server may expire their sessions.
+      // Leases cannot be deferred, because another server may expire their sessions.
       this.#life.guarded(() => core?.leases.tick(), undefined);
     }
     this.#life.guarded(() => peer?.tick(), undefined);

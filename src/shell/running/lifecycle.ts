@@ -3,21 +3,26 @@ import { errorText } from "../../core/thrown.ts";
 import { ExitCode } from "../exitCodes.ts";
 import type { Log } from "../log/log.ts";
 
-/** How a server ended: as requested, or by an error that it has logged. */
+/** How a server terminated: on request, or because of an error that it has logged. */
 export interface ServerEnd {
   readonly exitCode: ExitCode;
 }
 
-/** State of a server from start to end. It ends either by `stop` or by its first failure. */
+/**
+ * Tracks a server's state from startup to termination. A server terminates on `stop` or on its first failure.
+ */
 export class Lifecycle {
-  /** Resolves once, when the server has ended. It stays pending if the server could not start. */
+  /** Resolves when the server has terminated. Stays pending if the server fails to start. */
   readonly closed: Promise<ServerEnd>;
   readonly #settleClosed: (end: ServerEnd) => void;
   readonly #log: Log;
   readonly #tearDown: () => Promise<unknown>;
   #state: LifeState = "starting";
 
-  /** @param tearDown Releases everything after a failure: input and output at once, the rest in its time. */
+  /**
+   * @param tearDown Releases all resources after a failure. It stops I/O immediately and releases the rest
+   *   asynchronously.
+   */
   constructor(log: Log, tearDown: () => Promise<unknown>) {
     this.#log = log;
     this.#tearDown = tearDown;
@@ -43,17 +48,17 @@ export class Lifecycle {
     this.#state = "serving";
   }
 
-  /** Records that the start was given up. The caller learns of it from the error of `start`. */
+  /** Records that startup was aborted. The caller is informed by the error from `start`. */
   notStarted(): void {
     this.#state = "stopped";
   }
 
-  /** Ends the server with `finish`, which runs once. Further calls wait for the same end. */
+  /** Shuts down the server by running `finish` once. Further calls wait for the same shutdown. */
   async stop(finish: () => Promise<void>): Promise<void> {
     if (this.#state === "starting" || this.#state === "serving") {
       this.#state = "stopping";
       await finish();
-      // If the last writes could not be synced, the server has failed and ends by that failure.
+      // If the last writes could not be synced, the server has failed and exits with that failure's code.
       if (!this.hasFailed) this.#end(ExitCode.EXECUTION_FINISHED);
     }
     await this.closed;
@@ -71,7 +76,10 @@ export class Lifecycle {
     this.#settleClosed({ exitCode });
   }
 
-  /** Calls the core. A bug in it ends this server, but not a process that the server is embedded in. */
+  /**
+   * Calls into the core. If the call throws, this server shuts down, but a process that embeds it keeps
+   * running.
+   */
   guarded<T>(run: () => T, otherwise: T): T {
     try {
       return run();
@@ -81,7 +89,7 @@ export class Lifecycle {
     }
   }
 
-  /** Ends the server after a bug, like `guarded`. For hot paths that cannot afford a closure. */
+  /** Shuts down the server after a bug, like `guarded`. For hot paths that cannot afford a closure. */
   crash(error: unknown): void {
     const text = errorText(error);
     this.fail(

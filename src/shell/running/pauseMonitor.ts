@@ -4,9 +4,9 @@ import { timerMsMax } from "../time/longTimer.ts";
 import { clearTimeout, setTimeout, steadyMs } from "../../node/realTime.ts";
 
 /**
- * Detects pauses of the event loop (jvm.pause.monitor). A timer that fires late was held up by a garbage
- * collection, a long task or the machine. Nothing else in the process ran during that time. As in Apache, the
- * metric gets the delay of every timer, even 0. The thresholds only apply to the log (JvmPauseMonitor).
+ * Detects event-loop pauses (jvm.pause.monitor). A timer that fires late was delayed by garbage collection, a
+ * long task or the machine, and nothing else in the process ran during that time. As in ZooKeeper, the metric
+ * records every timer's delay, even 0. The thresholds apply only to logging (JvmPauseMonitor).
  */
 export class PauseMonitor {
   readonly #config: JvmPauseConfig;

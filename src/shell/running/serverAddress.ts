@@ -1,6 +1,6 @@
 /**
- * Addresses on which a running server listens. Ports are the actual ones, even if 0 was configured. -1 means
- * that there is no such port.
+ * The addresses that a running server listens on. Ports are the bound ones, even if 0 was configured. -1
+ * means that the port is not open.
  */
 export interface ServerAddress {
   readonly host: string;
@@ -8,7 +8,10 @@ export interface ServerAddress {
   readonly securePort: number;
 }
 
-/** Returns `host:port` for people, with the TLS port if there is no other. Without either, "no port". */
+/**
+ * Formats the address as `host:port` for display, using the TLS port if there is no plaintext port. Returns
+ * "no port" if there is neither.
+ */
 export function addressText({ host, port, securePort }: ServerAddress): string {
   const shownPort = port === -1 ? securePort : port;
   if (shownPort === -1) return "no port";

@@ -8,17 +8,17 @@ import type { Log } from "../log/log.ts";
 import type { TurnEnd } from "./turnEnd.ts";
 import type { ServerClock } from "../time/serverClock.ts";
 
-/** The state machines of the core that are running. Only src/shell/server/server.ts sets them. */
+/** The core's running state machines. Only src/shell/server/server.ts sets them. */
 export interface Machines {
   /** Serves clients. Null while this server has no role. */
   readonly core: ZooKeeperServer | null;
-  /** The metrics of all roles. Null until the data is loaded. */
+  /** Metrics shared by all roles. Null until the data is loaded. */
   readonly metrics: ServerMetrics | null;
-  /** Runs elections and the roles that follow from them. Null on a standalone server. */
+  /** Runs leader elections and the resulting roles. Null on a standalone server. */
   readonly peer: QuorumPeer | null;
 }
 
-/** Objects that the parts of one server share. Each part takes what it needs. */
+/** Dependencies shared by the components of one server. Each component uses the ones it needs. */
 export interface ServerContext {
   readonly config: ServerConfig;
   readonly log: Log;

@@ -1,30 +1,28 @@
 import { clearInterval, setInterval, steadyMs } from "../../node/realTime.ts";
 
-/** Bounds of the time between two looks. Each look wakes an idle server. */
+/** Bounds on the polling interval. Each poll wakes an idle server. */
 const lookMsMin = 50;
 const lookMsMax = 250;
-/** Shorter stalls are normal and cost no session. */
+/** Shorter stalls are normal and do not cause sessions to expire. */
 const stallMsMin = 100;
 
 /**
- * Detects that the event loop stood still, because of a long task, a garbage collection or a suspended
- * machine. Input that arrived during a stall has not been read yet, so no client may be counted as silent.
+ * Detects event-loop stalls caused by a long task, garbage collection or a suspended machine. Input that
+ * arrived during a stall has not been read yet, so clients must not be treated as inactive.
  */
 export class StallWatch {
   readonly #lookMs: number;
   #timer: NodeJS.Timeout | null = null;
   #lookedMs = 0;
-  /** The longest time between two looks since `take`. */
+  /** The longest interval between polls since the last call to `take`. */
   #gapMs = 0;
 
-  /**
-   * A stall that is shorter than an eighth of a tick may pass unnoticed. A session has two ticks at least.
-   */
+  /** A stall shorter than an eighth of a tick may go undetected. A session timeout is at least two ticks. */
   constructor(tickTimeMs: number) {
     this.#lookMs = Math.min(Math.max(tickTimeMs / 8, lookMsMin), lookMsMax);
   }
 
-  /** Does nothing if it is watching already. */
+  /** Does nothing if already started. */
   start(): void {
     if (this.#timer !== null) return;
     this.#lookedMs = steadyMs();
@@ -45,8 +43,8 @@ export class StallWatch {
   }
 
   /**
-   * Returns how long the longest stall since the last call has taken at most, in milliseconds, or 0 if it was
-   * short. `lateMs` is the delay of the caller's own timer.
+   * Returns an upper bound on the longest stall since the last call, in milliseconds, or 0 if it was
+   * negligible. `lateMs` is how late the caller's own timer fired.
    */
   take(lateMs: number): number {
     if (this.#timer === null) return 0;

@@ -1,12 +1,12 @@
 import { setImmediate, steadyMs } from "../../node/realTime.ts";
 import type { ServerContext } from "./serverContext.ts";
 
-/** Clients wait for this long at most before they have their turn. */
+/** Maximum time that compaction runs before yielding to clients. */
 const partMs = 1;
-/** Compactions take at most this share of the time. */
+/** Maximum fraction of time spent on compaction. */
 const timeShare = 1 / 20;
 
-/** Compacts the tree of a server in small parts, while clients are served. */
+/** Compacts a server's tree incrementally while it continues to serve clients. */
 export class TreeCompaction {
   readonly #context: Pick<ServerContext, "life" | "machines">;
   readonly #onReleased: () => void;
@@ -14,13 +14,15 @@ export class TreeCompaction {
   #busyMs = 0;
   #nextMs = -Infinity;
 
-  /** @param onReleased Called at the end if there is memory that the next garbage collection frees. */
+  /**
+   * @param onReleased Called after a compaction that released memory for the next garbage collection to free.
+   */
   constructor(context: Pick<ServerContext, "life" | "machines">, onReleased: () => void) {
     this.#context = context;
     this.#onReleased = onReleased;
   }
 
-  /** Begins, unless a compaction is running or has just ended. */
+  /** Starts a compaction, unless one is running or has just finished. */
   start(): void {
     const { core } = this.#context.machines;
     if (core === null || this.#isRunning || steadyMs() < this.#nextMs) return;

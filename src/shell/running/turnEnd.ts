@@ -4,7 +4,7 @@ import type { MemoryGuard } from "../limits/memoryGuard.ts";
 import type { ReadLatency } from "../time/readLatency.ts";
 import { clearImmediate, setImmediate } from "../../node/realTime.ts";
 
-/** The parts of a server that have something to do at the end of a turn. */
+/** The server components that have work to do at the end of an event-loop iteration. */
 export interface TurnParts {
   readonly storage: Pick<ServerStorage, "flush" | "flushIfDue" | "hasGathered">;
   readonly clients: { writeOut(): void };
@@ -17,54 +17,57 @@ interface CoreHolder {
   readonly core: Pick<ZooKeeperServer, "metrics"> | null;
 }
 
-/** Hears when clients are answered. */
+/** Observes when client requests are handled and their replies are sent. */
 export interface TurnTap {
-  /** A chunk of a client's input was handled. */
+  /** Called after a chunk of client input has been handled. */
   handled(): void;
-  /** The replies of the turn are sent. */
+  /** Called after the replies of an event-loop iteration have been sent. */
   sent(): void;
 }
 
 /**
- * Collects the work of one turn of the event loop. First all input of the poll phase is handled. Then the
- * check phase writes once to the log and once to each connection. Whoever passes input to the core requests
- * the end of the turn.
+ * Batches the output of one event-loop iteration. The poll phase first handles all input. The check phase
+ * then writes once to the log and once to each connection. Any code that passes input to the core must
+ * request this end-of-iteration flush.
  */
 export class TurnEnd {
   /** Writes to the other servers. Null on a standalone server. */
   member: { flush(): void } | null = null;
   /** Null unless metrics are exported. */
   reads: ReadLatency | null = null;
-  /** Null unless a console is open. */
+  /** Null unless the console is enabled. */
   tap: TurnTap | null = null;
   readonly #machines: CoreHolder;
   readonly #isAlone: boolean;
   #parts: TurnParts | null = null;
   #immediate: NodeJS.Immediate | null = null;
-  /** Chunks received from clients since the last sync of the log. One with requests left counts twice. */
+  /**
+   * Number of chunks received from clients since the last log sync. A chunk with deferred requests counts
+   * twice.
+   */
   #inputs = 0;
   #isFlushing = false;
 
-  /** @param isAlone True if the process runs nothing but this server, which has no other members. */
+  /** @param isAlone True for a standalone server that has the process to itself. */
   constructor(machines: CoreHolder, isAlone: boolean) {
     this.#machines = machines;
     this.#isAlone = isAlone;
   }
 
-  /** Called once, before the first turn ends. */
+  /** Called once, before the first flush. */
   use(parts: TurnParts): void {
     this.#parts = parts;
   }
 
-  /** Schedules the end of this turn. Cheap if it is already scheduled. */
+  /** Schedules the end-of-iteration flush. Cheap if it is already scheduled. */
   request(): void {
     this.#immediate ??= setImmediate(() => this.run());
   }
 
   /**
-   * Called when a chunk of a client's requests has been handled. `isAll` is true if none of it is left for a
-   * later turn. Flushes the log if it is due, so that neither the local disk nor the learners wait for the
-   * end of a long turn.
+   * Called after a chunk of client requests has been handled. `isAll` is true if none of it was deferred to a
+   * later iteration. Flushes the log if a flush is due, so that neither the local disk nor the learners wait
+   * for a long iteration to end.
    */
   handedOver(isAll: boolean): void {
     this.#inputs += isAll ? 1 : 2;
@@ -78,13 +81,12 @@ export class TurnEnd {
     if (parts.storage.flushIfDue()) this.member?.flush();
   }
 
-  /** Ends the turn at once. */
+  /** Runs the end-of-iteration flush immediately. */
   run(): void {
     this.#cancel();
     const parts = this.#parts;
     if (parts === null) return;
-    // Proposals are sent before the local sync begins, because a learner's ack takes longer than this
-    // server's own.
+    // Send proposals before starting the local sync, because a learner's ack takes longer than the local one.
     if (parts.storage.hasGathered) {
       this.member?.flush();
       parts.memory.stir();
@@ -100,11 +102,11 @@ export class TurnEnd {
   }
 
   /**
-   * Whether the main thread may wait for the sync itself. This is faster, and harmless while only one client
-   * sends requests and waits for replies. In an ensemble the thread stays free, because other servers expect
-   * answers to their pings. On a standalone server, Apache also lets reads and pings wait for the disk
-   * (SyncRequestProcessor). During a turn the disk works in parallel with this thread, so only the end of a
-   * turn may wait.
+   * Returns whether the main thread may block on the sync. Blocking is faster, and harmless when a single
+   * client is sending requests and waiting for the replies. In an ensemble the thread never blocks, because
+   * other servers expect responses to their pings. A standalone ZooKeeper server also makes reads and pings
+   * wait for the disk (SyncRequestProcessor). During an iteration, the disk works in parallel with this
+   * thread, so only the end-of-iteration flush may block.
    */
   mayWaitForDisk(): boolean {
     const isQuiet = this.#isFlushing && this.#inputs <= 1;
@@ -112,7 +114,7 @@ export class TurnEnd {
     return isQuiet && this.#isAlone;
   }
 
-  /** From now on, no turn writes anything. */
+  /** Disables all further flushes. */
   stop(): void {
     this.#cancel();
     this.#parts = null;

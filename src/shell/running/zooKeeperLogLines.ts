@@ -4,16 +4,19 @@ import type { ServerAddress } from "./serverAddress.ts";
 import type { ServerContext } from "./serverContext.ts";
 
 /*
- * Log lines of Apache ZooKeeper that test containers and start scripts wait for, with its exact wording. Each
- * is logged only once the state that it announces has been reached.
+ * Apache ZooKeeper log lines that test containers and startup scripts wait for, with the exact original
+ * wording. Each line is logged only after the state it announces has been reached.
  */
 
-/** Only a server that stands in for ZooKeeper logs these lines. Elsewhere they would be noise. */
+/**
+ * These lines are logged only when the server runs as a drop-in replacement for ZooKeeper. Otherwise they
+ * would be noise.
+ */
 function isEnabled({ source, log }: ServerConfig): boolean {
   return source.file !== null || log.format === "apache";
 }
 
-/** Logs that the start is complete. A member of an ensemble may still lack a quorum. */
+/** Logs that startup is complete. An ensemble member may not have a quorum yet. */
 export function logStarted({ config, log }: ServerContext, bound: ServerAddress): void {
   if (!isEnabled(config)) return;
   const { clientAddress, secureClientAddress } = config.network;
@@ -23,7 +26,7 @@ export function logStarted({ config, log }: ServerContext, bound: ServerAddress)
     [secureClientAddress, bound.securePort],
   ] as const) {
     if (address === null || port === -1) continue;
-    // Java prints `name/address`. It has no name for a literal, except for the default address.
+    // Java prints `name/address`. The name is empty for an IP literal, except for the default address.
     const { host } = address;
     const isLiteral = host === null ? isFromServerLine : /^[\d.]+$|:/.test(host);
     const ip = host === null ? "0.0.0.0" : isLiteral ? host : bound.host;

@@ -6,20 +6,23 @@ import { ElectionDials } from "../quorum/electionDials.ts";
 import { ElectionSocket } from "../quorum/electionSocket.ts";
 import type { PeerTransport } from "../quorum/peerTransport.ts";
 
-/** What a server says of itself at its election port. */
+/** The status that a server reports on its election port. */
 export interface ServerWord {
   readonly hasData: boolean;
-  /** Of its list of members; 0 if that is the one of zoo.cfg. */
+  /** Version of the server's member list, or 0 if the list comes from zoo.cfg. */
   readonly version: bigint;
 }
 
-/** The id of one who asks is above all others, so it replaces no connection and is not called back. */
+/**
+ * Queries use an ID above all server IDs, so the queried server neither replaces an existing connection nor
+ * dials back.
+ */
 export const askerSidMin = 2n ** 62n;
 const answerMsMax = 2000;
 
 /**
- * Asks servers at their election ports, as one without a vote does, with the TLS and the login of a member.
- * Resolves with those that have answered.
+ * Queries servers on their election ports as a non-voter, using a member's TLS settings and credentials.
+ * Resolves with the status of each server that replied.
  */
 export async function askServers(
   ensemble: EnsembleConfig,
@@ -33,7 +36,8 @@ export async function askServers(
       const version = /^version=([0-9a-f]+)$/m.exec(answer?.config ?? "")?.[1];
       if (answer === null || version === undefined) return;
       const hasData = answer.zxid !== -1n || answer.state !== PeerState.LOOKING;
-      // An empty server names itself. A name may still lead to an address that another one has by now.
+      // An empty server proposes itself as leader, which identifies it. A stale DNS record may point to an
+      // address that has been reassigned to another server.
       if (!hasData && version === "0" && answer.leader !== server.sid) return;
       words.set(server.sid, { hasData, version: BigInt(`0x${version}`) });
     }),

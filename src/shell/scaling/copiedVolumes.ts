@@ -20,7 +20,7 @@ import { readScaling, type Scaling } from "./scalingSettings.ts";
  * copy must not start until the operator adopts it. See docs/design/reconfiguration.md#copied-volumes.
  */
 
-/** Where the volumes last ran. */
+/** The deployment in which the volumes were last used. */
 interface Location {
   /** This server according to ZABRA_MEMBER_ADDRESS. */
   readonly server: QuorumServer;
@@ -31,8 +31,9 @@ interface Location {
 const locationFileName = "members.location";
 
 /**
- * Returns a stored member of the original deployment if the volumes are a copy that the next start adopts,
- * and null if they belong here. Throws a ZabraError for a copy without ZABRA_ADOPT_VOLUMES. Writes nothing.
+ * Checks whether the volumes were copied from another deployment. Returns a stored member of the original
+ * deployment if they are a copy that the next startup will adopt, or null if they belong to this deployment.
+ * Throws a ZabraError if they are a copy and ZABRA_ADOPT_VOLUMES is not enabled. Does not write to disk.
  */
 export function checkVolumes(
   config: ServerConfig,
@@ -56,10 +57,10 @@ export function checkVolumes(
 }
 
 /**
- * Adopts copied volumes, records where the volumes run, and resolves with the configuration to start with.
- * Rejects as {@link checkVolumes} does.
+ * Adopts copied volumes, records the deployment that uses them, and resolves with the configuration to start
+ * with. Rejects with the same errors as {@link checkVolumes}.
  *
- * @param reloadConfig Loads the configuration again, after the stored member lists were rewritten.
+ * @param reloadConfig Reloads the configuration after the stored member lists have been rewritten.
  */
 export async function prepareVolumes(
   loaded: ServerConfig,
@@ -84,7 +85,7 @@ export async function prepareVolumes(
 
 /**
  * A StatefulSet that was copied along with its volumes may still have the original namespace in its
- * variables.
+ * environment variables.
  */
 function rejectOtherNamespace({ ensemble, serverOf }: Scaling, domain: string): void {
   const { host } = serverOf(ensemble.sid).addresses[0];
@@ -105,8 +106,8 @@ function isAdoptionEnabled({ ZABRA_ADOPT_VOLUMES: value = "" }: Environment): bo
 }
 
 /**
- * Returns a stored member that belongs to another deployment, preferably this server's own entry. Returns
- * null if there is none. Members with other addresses are legitimate where an operator added them by hand.
+ * Returns a stored member that belongs to another deployment, preferably this server's own entry, or null if
+ * there is none. A member with a different address is legitimate if an operator added it manually.
  */
 function findOriginalMember(
   { ensemble, configFile, serverOf }: Scaling,
@@ -124,9 +125,9 @@ function findOriginalMember(
   if (mayAdopt && original.sid === sid) return original;
   const stored = readLocation(dataDir);
   if (stored !== null && (stored.domain !== domain || !isLocal(stored.server))) return original;
-  // A matching location proves nothing: earlier releases stored none, and the list may have been copied
-  // over it. The list belongs here if this server's address is unchanged, or if it was written under this
-  // configuration.
+  // A matching location is not conclusive: earlier releases did not store a location, and the member list may
+  // have been overwritten with a copy. The list belongs to this deployment if this server's address is
+  // unchanged, or if the list was written under the current configuration.
   const isInPlace =
     (original.sid !== sid && members.some(isLocal)) ||
     findKeptMembers(configFile, dataDir)?.isInForce === true ||
@@ -144,12 +145,15 @@ function describeAdoption(env: Environment): { enable: string; disable: string }
 function rewriteMemberLists(scaling: Scaling, dataDir: string, log: Log): void {
   const { sid, config, lastSeenConfig, rewritten } = scaling.ensemble;
   const files = new DynamicFiles(scaling.configFile, sid, log, rewritten, dataDir);
-  // The committed list comes last: until it is replaced, the next start repeats the adoption.
+  // Write the committed list last, so that an interrupted adoption is repeated on the next startup.
   if (lastSeenConfig !== null) files.saveProposed(relocate(lastSeenConfig, scaling));
   files.saveCommitted(relocate(config, scaling), false);
 }
 
-/** Changes only the addresses. IDs, roles and the version decide quorums and elections, so they must stay. */
+/**
+ * Changes only the addresses. IDs, roles and the version affect quorums and elections, so they must be
+ * preserved.
+ */
 function relocate({ servers, version }: QuorumConfig, { serverOf }: Scaling): QuorumConfig {
   return new QuorumConfig(
     [...servers.values()].map(({ sid, isParticipant }) => ({ ...serverOf(sid), isParticipant })),

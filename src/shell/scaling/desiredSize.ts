@@ -2,10 +2,13 @@ import { ZabraError } from "../../core/zabraError.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import type { SizeSource } from "./sizeSource.ts";
 
-/** The pods of a scale-down that began just before an outage have stopped after this time. */
+/** Maximum time for pods to terminate after a scale-down that began just before an outage. */
 const terminationMsMax = 60_000;
 
-/** The desired size. If the source has failed, it is only the best guess, and no member may be removed. */
+/**
+ * The desired ensemble size. If the size source has failed, this is only an estimate, and no member may be
+ * removed.
+ */
 export type Size =
   | { readonly error: null; readonly replicas: number }
   | {
@@ -19,7 +22,7 @@ export type Size =
 /** Tracks the desired size through outages of its source. */
 export class DesiredSize {
   readonly #source: SizeSource;
-  /** The last answer, and the size that the Helm release declared at that time. */
+  /** The last size that the source returned, and the size that the Helm release declared at that time. */
   #last: { readonly replicas: number; readonly declared: number | null } | null = null;
   #outage: { readonly error: ZabraError; readonly sinceMs: number } | null = null;
   #isRetrying = false;
@@ -28,12 +31,15 @@ export class DesiredSize {
     this.#source = source;
   }
 
-  /** When the current outage began, or null if the source answers. */
+  /** When the current outage began, or null if the source is available. */
   get failingSinceMs(): number | null {
     return this.#outage?.sinceMs ?? null;
   }
 
-  /** During an outage, retries in the background so that a source that hangs delays nothing. */
+  /**
+   * Returns the desired size. During an outage, retries in the background so that an unresponsive source does
+   * not block the caller.
+   */
   async read(members: readonly bigint[]): Promise<Size> {
     let outage = this.#outage;
     if (outage !== null) this.#retry(members);
@@ -44,7 +50,7 @@ export class DesiredSize {
     }
     const [declared, last] = [await this.#source.declaredReplicas(), this.#last];
     const replicas = last !== null && last.declared === declared ? last.replicas : declared;
-    // A server that has just been removed still follows. It must not become a member again.
+    // A server that has just been removed still follows the leader, and must not be added back as a member.
     const mayBeShrinking = last !== null && steadyMs() - outage.sinceMs < terminationMsMax;
     const joinLimit = mayBeShrinking ? 0 : (replicas ?? this.#source.defaultJoinLimit);
     return { error: outage.error, replicas, joinLimit };

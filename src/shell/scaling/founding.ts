@@ -13,15 +13,18 @@ import { askServers, type ServerWord } from "./askServers.ts";
 import type { Scaling } from "./scalingSettings.ts";
 import { named, sidsUpTo, type Trouble, type TroubleNote } from "./troubleNote.ts";
 
-/** The version of the list with which server 1 begins alone: above that of zoo.cfg, and below every zxid. */
+/**
+ * Version of the bootstrap member list, which contains only server 1. It is higher than the version of the
+ * list in zoo.cfg and lower than any zxid.
+ */
 export const foundingVersion = 1n;
 const pauseMs = 500;
-/** Without the size source, servers up to this ID are probed in case the ensemble has grown. */
+/** If the size source is unavailable, servers up to this ID are probed in case the ensemble has grown. */
 const probedSidMax = 9;
 
 /**
- * Decides whether this server bootstraps a new ensemble, and prepares its data directory if so. Only an empty
- * server 1 does. Resolves with the configuration to start with.
+ * Decides whether this server bootstraps a new ensemble, and prepares its data directory if so. Only server 1
+ * can bootstrap, and only if it has no data. Resolves with the configuration to start with.
  */
 export async function settleFounding(
   serverConfig: ServerConfig,
@@ -47,7 +50,8 @@ export async function settleFounding(
     note.set(null);
   }
   log.info("no server has data: this one founds the ensemble, and the others join it");
-  // The list comes first. Data without it would count as that of all servers in zoo.cfg.
+  // Write the member list first. Without it, the data would be treated as belonging to an ensemble of all
+  // servers in zoo.cfg.
   const config = new QuorumConfig([serverOf(1n)], foundingVersion);
   mkdirSync(disk.dataDir, { recursive: true });
   if (ensemble.isStatic) backUpConfig(configFile, log);
@@ -63,8 +67,9 @@ export async function settleFounding(
 }
 
 /**
- * Throws a ZabraError if a member has lost the volume of its logs alone. With its last snapshot it would
- * vote, although it has forgotten the writes that it has acknowledged since then.
+ * Throws a ZabraError if a member has lost its transaction log volume but still has its snapshots. The member
+ * would otherwise vote based on its last snapshot, even though it has lost the writes that it acknowledged
+ * after that snapshot.
  */
 export function refuseLostLogs({ dataDir, dataLogDir }: Pick<DiskConfig, "dataDir" | "dataLogDir">): void {
   const logs = join(dataLogDir, "version-2");
@@ -88,9 +93,10 @@ function lacksData(folder: string): boolean {
 type Query = (sids: readonly bigint[]) => Promise<ReadonlyMap<bigint, ServerWord>>;
 
 /**
- * Waits until every server that may have a volume reports that it is empty (true), or until any server knows
- * of an ensemble (false). Without the size source, the set of those servers is an estimate. It is then only
- * trusted after `initLimit` ticks, and if no server beyond it knows of an ensemble either.
+ * Waits until every server that may have a volume reports that it is empty (true), or until any server
+ * reports an existing ensemble (false). If the size source is unavailable, the set of servers to query is an
+ * estimate. The estimate is trusted only after `initLimit` ticks, and only if no server with a higher ID
+ * reports an ensemble either.
  */
 async function isNewEnsemble(
   { disk, sessions }: ServerConfig,
@@ -104,7 +110,7 @@ async function isNewEnsemble(
   const graceMs = ensemble.initLimit * sessions.tickTimeMs;
   let sourceAnsweredMs = steadyMs();
   let scope = findScope(scaling);
-  // Rejoining a running ensemble must not wait for a source that hangs.
+  // An unresponsive size source must not delay rejoining a running ensemble.
   const early = query([...ensemble.config.servers.keys()]).then(knowsEnsemble);
   if (await Promise.race([early, scope.then(({ isEstimate }) => isEstimate && early)])) return false;
   for (; ; await delay(pauseMs), scope = findScope(scaling)) {

@@ -25,7 +25,7 @@ export function parseNamespaceDomain(resolvConf: string): string {
   return normalizeHost(/^search[ \t]+([^.\s]+\.svc\.\S+)/m.exec(resolvConf)?.[1] ?? "");
 }
 
-/** Whether both servers have the same quorum addresses, however their hosts are spelled. */
+/** Whether both servers have the same quorum addresses, treating equivalent host names as equal. */
 export function hasSameAddresses(
   { addresses }: QuorumServer,
   { addresses: others }: QuorumServer,
@@ -41,7 +41,8 @@ export function hasSameAddresses(
 
 function isSameHost(first: string, second: string, domain: string): boolean {
   const labels = domain === "" ? [] : domain.split(".");
-  // A pod's search list is its namespace domain, and that domain without its first label or two.
+  // A pod's DNS search list contains its namespace domain, and that domain with the first one or two labels
+  // removed.
   const suffixes = ["", ...labels.slice(0, 3).map((_, index) => `.${labels.slice(index).join(".")}`)];
   const [short, long] = [first, second].map(normalizeHost).sort((a, b) => a.length - b.length);
   return suffixes.some((suffix) => short + suffix === long);

@@ -15,16 +15,21 @@ import { nextMembers, ownMembers, soleSurvivorConfig, type MemberStep } from "./
 import type { Scaling } from "./scalingSettings.ts";
 import { doubtOf, named, sidMax, sidsUpTo, type Trouble, type TroubleNote } from "./troubleNote.ts";
 
-/** Polling intervals of the size source: the longer one is for followers, which only report problems. */
+/**
+ * Intervals for polling the size source. Followers use the longer interval because they only report problems.
+ */
 const leaderPauseMs = 1000;
 const otherPauseMs = 5000;
-/** Time between two looks at the state of this server. */
+/** Interval for polling the state of this server. */
 const glanceMs = 100;
-/** Longest wait of a server that stops for its removal. Its container must be given more. */
+/**
+ * Maximum time that a stopping server waits to be removed. The container's termination grace period must be
+ * longer.
+ */
 const leaveMsMax = 45_000;
 /** A stopping server stops retrying once the size source has been failing for this long. */
 const doubtMsMax = 5000;
-/** Minimum timeout of a stopping server's query. */
+/** Minimum timeout for a query that a stopping server sends to the size source. */
 const lastQueryMs = 1000;
 
 /** Keeps the number of members at the desired size, with one reconfiguration at a time. */
@@ -43,7 +48,7 @@ export class MemberKeeper {
     this.#size = new DesiredSize(scaling.source);
   }
 
-  /** Resolves when the server ends. */
+  /** Runs the reconciliation loop. Resolves when the server stops. */
   async run(): Promise<void> {
     let [seen, askedMs] = ["", -Infinity];
     for (; this.#context.life.state === "serving"; await delay(glanceMs)) {
@@ -60,15 +65,16 @@ export class MemberKeeper {
   }
 
   /**
-   * Called before the server stops. If it goes for good, this resolves when it is removed and follows the
-   * leader of the rest: until then its vote may be needed. In doubt it is a stop, and the server stays a
-   * member.
+   * Called before the server stops. If the server is leaving permanently, this resolves once it has been
+   * removed and follows the leader of the remaining members, because its vote may be needed until then. If it
+   * is unclear whether the server is leaving, this is treated as an ordinary shutdown and the server remains
+   * a member.
    */
   async leave(): Promise<void> {
     const { ensemble, source, serverOf } = this.#scaling;
     const { log, life, machines } = this.#context;
     const own = (): bigint[] => ownMembers(this.#peer.config, serverOf);
-    // One that only the proposed list has is about to be a member.
+    // A server that appears only in the proposed configuration is about to become a member.
     const isOut = (): boolean =>
       this.#peer.config.servers.has(ensemble.sid)
         ? !own().includes(ensemble.sid)
@@ -107,7 +113,7 @@ export class MemberKeeper {
     const replicas = size.error === null ? size.replicas : size.joinLimit;
     if (this.#leads() && replicas > 0) {
       const going = new Set<bigint>();
-      // Members are never removed on a guess.
+      // Never remove members based on an estimated size.
       const surplus = size.error === null ? own.filter((sid) => sid > replicas) : [];
       for (const sid of surplus) if (await source.isGoing(sid)) going.add(sid);
       const sight = { sid: ensemble.sid, config, replicas, following: this.#following(), going };
@@ -119,7 +125,10 @@ export class MemberKeeper {
     return this.#trouble(size) ?? (size.error === null ? null : describeOutage(size.error));
   }
 
-  /** Finishes 2 → 1 if the leaving server was killed before its removal. See `soleSurvivorConfig`. */
+  /**
+   * Completes a scale-down from two servers to one if the departing server was killed before it was removed.
+   * See `soleSurvivorConfig`.
+   */
   #continueAlone(replicas: number): void {
     const { life, log, clock, turn } = this.#context;
     const { ensemble, serverOf } = this.#scaling;
@@ -144,7 +153,7 @@ export class MemberKeeper {
     log.info(
       "the other member stopped before its removal; this server has every acknowledged write and continues alone",
     );
-    // An election stores and activates a newer configuration that it receives, even from a non-voter.
+    // Leader election stores and activates any newer configuration that it receives, even from a non-voter.
     const vote = { leader: askerSidMin, zxid: -1n, electionEpoch: 0n, peerEpoch: 0n };
     const notification = {
       ...vote,
@@ -156,7 +165,7 @@ export class MemberKeeper {
     turn.request();
   }
 
-  /** Whether this server leads, and no change is under way. */
+  /** Whether this server is the leader and no reconfiguration is in progress. */
   #leads(): boolean {
     const core = this.#peer.leader?.server ?? null;
     if (core?.role.kind !== "leader" || core.writePath.isStopped) return false;
@@ -175,12 +184,13 @@ export class MemberKeeper {
   }
 
   /**
-   * While an ensemble is moved to these settings, some members run without reconfigEnabled. They keep their
-   * list whatever the leader commits, so none of them may stay, and those that go must be a minority.
+   * Reports a problem if members without reconfigEnabled block the change. Such members exist while an
+   * ensemble is being migrated to automatic scaling. They keep their member list regardless of what the
+   * leader commits, so all of them must be leaving, and they must be a minority.
    */
   async #unable(config: QuorumConfig, going: ReadonlySet<bigint>): Promise<Trouble | null> {
     const { ensemble, source } = this.#scaling;
-    // Otherwise a reconfiguration has made the list.
+    // A nonzero counter means that the member list came from a reconfiguration.
     if (counterOf(config.version) !== 0) return null;
     const { log, config: settings } = this.#context;
     const others = [...config.servers.values()].filter(
@@ -197,7 +207,10 @@ export class MemberKeeper {
     };
   }
 
-  /** The core refuses the change if the list is not the one that it was made from, or lacks a majority. */
+  /**
+   * Proposes the reconfiguration. The core rejects it if it is based on an outdated member list, or if the
+   * new configuration lacks a quorum.
+   */
   #propose({ kind, sids, config }: MemberStep): void {
     const { life, log, clock, turn } = this.#context;
     if (life.state !== "serving" || !this.#leads() || this.#peer.config.version !== config.version) return;

@@ -5,7 +5,7 @@ import { ownMembers } from "./nextMembers.ts";
 import type { Scaling } from "./scalingSettings.ts";
 import { doubtOf, named, sidsUpTo, type Trouble } from "./troubleNote.ts";
 
-/** What every server knows. */
+/** The view of the ensemble that is available on every server. */
 export interface MemberSight {
   readonly sid: bigint;
   readonly config: QuorumConfig;
@@ -23,7 +23,7 @@ type Rules = Pick<Scaling, "source" | "serverOf">;
 
 const unknownLoss = "not known: acknowledged writes may exist only on the lost volumes";
 
-/** Explains why a server finds no leader, if lost volumes or a change of size are the cause. */
+/** Explains why there is no leader, if the cause is lost volumes or a size change. */
 export function whyNoLeader(sight: MemberSight, contact: LookingContact, rules: Rules): Trouble | null {
   const { sid, config, replicas, hasData, dataDir } = sight;
   const { steps } = rules.source;
@@ -61,7 +61,10 @@ function explainScaleDown(sight: MemberSight, { source, serverOf }: Rules): Trou
   };
 }
 
-/** Without a size, the loss of the highest members may be a scale-down or an outage. */
+/**
+ * If the desired size is unknown, losing the members with the highest IDs may indicate either a scale-down or
+ * an outage.
+ */
 function explainUnknownSize(sight: MemberSight, { silent }: LookingContact, rules: Rules): Trouble | null {
   const { config, replicas, error } = sight;
   const last = highest(ownMembers(config, rules.serverOf));
@@ -94,7 +97,8 @@ function explainLostData(sight: MemberSight, contact: LookingContact, { source }
       advice: `first start ${named(down)}. To find out what is wrong, ${source.steps.inspect(down[0])}`,
       loss: unknownLoss,
     };
-  // These are too few to form a quorum among themselves, so they elect a server that has data.
+  // The selected empty servers are too few to form a quorum on their own, so they will elect a server that
+  // has data.
   const needed = empty.slice(0, Math.floor(voters.length / 2) + 1 - intact.length);
   return {
     reason,
@@ -105,7 +109,9 @@ function explainLostData(sight: MemberSight, contact: LookingContact, { source }
   };
 }
 
-/** Explains why the members of an ensemble that has a leader differ from the desired ones. */
+/**
+ * Explains why the actual membership differs from the desired membership in an ensemble that has a leader.
+ */
 export function whyOtherMembers(
   sight: MemberSight,
   silent: readonly bigint[],
@@ -143,7 +149,9 @@ export function whyOtherMembers(
   };
 }
 
-/** Reports a source that cannot be queried. An ensemble of fixed size does not need access to it. */
+/**
+ * Describes a size source that cannot be queried. A fixed-size ensemble does not need access to the source.
+ */
 export function describeOutage(error: ZabraError): Trouble {
   if (error.code !== "NOT_NOW") return doubtOf(error, "the ensemble cannot be scaled");
   return {

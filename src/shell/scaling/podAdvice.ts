@@ -13,13 +13,13 @@ const dataCodes: readonly ProblemCode[] = [
 ];
 
 /**
- * Returns the text that follows a startup error in a pod, or null outside a pod. The container exits, so
- * `kubectl exec` cannot run the doctor or change a file there.
+ * Returns the advice to append to a startup error in a pod, or null outside a pod. The container exits after
+ * the error, so the operator cannot use `kubectl exec` to run `zabra doctor` or edit a file.
  */
 export function startupAdviceForPod(error: unknown, env: Environment): string | null {
   const pod = findOwnPod(env);
   if (pod === null) return null;
-  // Such an error already ends with its own commands.
+  // The error's advice already ends with the commands to run.
   if (error instanceof ZabraError && error.advice.includes("kubectl ")) return "";
   const { commands, sid } = pod;
   const code = error instanceof ZabraError ? error.code : "FAILED";
@@ -30,7 +30,9 @@ export function startupAdviceForPod(error: unknown, env: Environment): string | 
     : `. For details, ${shell}`;
 }
 
-/** Adds to a configuration warning how to act on it in a pod. Returns it unchanged outside a pod. */
+/**
+ * Appends pod-specific instructions to a configuration warning. Outside a pod, returns the warning unchanged.
+ */
 export function adaptWarningToPod(text: string, env: Environment): string {
   const commands = findOwnPod(env)?.commands;
   if (commands === undefined || /\b(kubectl|helm) /.test(text)) return text;

@@ -92,14 +92,14 @@ export class PodCommands implements OperatorSteps {
     };
   }
 
-  /** Says where a setting is changed. An edit of zoo.cfg would be lost with the pod. */
+  /** Explains where to change a setting. Edits to zoo.cfg would be lost when the pod is replaced. */
   get settingsHint(): string {
     return this.#env["ZABRA_SCALE_COMMAND"]
       ? "zoo.cfg is generated, so change settings in the chart's values (config, tls or logins) and run helm upgrade"
       : `zoo.cfg is generated, so change settings in ZOO_CFG_EXTRA: ${this.#kubectl} edit statefulset/${this.#set}`;
   }
 
-  /** Says what protects the quorum and election ports of a pod. */
+  /** Explains how the quorum and election ports of a pod are protected. */
   get firewallHint(): string {
     const policy = "a NetworkPolicy is such a firewall, if the cluster's network plugin enforces it";
     return this.#env["ZABRA_SCALE_COMMAND"]
@@ -114,7 +114,10 @@ export class PodCommands implements OperatorSteps {
       : `${this.#kubectl} scale statefulset/${this.#set} --replicas=${replicas}`;
   }
 
-  /** A claim is deleted only after its pod, so the first command must not wait. */
+  /**
+   * A PersistentVolumeClaim is not deleted until its pod has been deleted, so the first command must not
+   * wait.
+   */
   #deleteVolumes(sids: readonly bigint[]): string {
     const pods = sids.map((sid) => this.#pod(sid));
     const claims = pods.flatMap((pod) => [`data-${pod}`, `datalog-${pod}`]);
@@ -127,7 +130,7 @@ export class PodCommands implements OperatorSteps {
   }
 }
 
-/** Returns the commands for the pod that this process runs in, and its server ID. Null outside a pod. */
+/** Returns the commands and the server ID for the pod that this process runs in, or null outside a pod. */
 export function findOwnPod(env: Environment): { commands: PodCommands; sid: bigint } | null {
   const { ZABRA_STATEFULSET: set = "", HOSTNAME: host = "" } = env;
   const [, name, ordinal] = /^(.+)-(\d+)$/.exec(host) ?? [];

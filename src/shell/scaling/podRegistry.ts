@@ -3,10 +3,13 @@ import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { MemberRegistry } from "../quorum/memberLookup.ts";
 import { sidMax } from "./troubleNote.ts";
 
-/** The queries of the Kubernetes API server that the registry needs. Each may reject or hang. */
+/** The Kubernetes API queries that the registry needs. Any query may reject or hang. */
 export interface PodSource {
   replicas(members: readonly bigint[]): Promise<number>;
-  /** Returns the IP addresses of a server's pod, or none if it has none or `host` is not its DNS name. */
+  /**
+   * Returns the IP addresses of a server's pod. The result is empty if the pod has no address or `host` is
+   * not its DNS name.
+   */
   podAddresses(sid: bigint, host: string): Promise<readonly string[]>;
 }
 
@@ -17,10 +20,10 @@ const responseTtlMs = 200;
 const errorTtlMs = 10_000;
 
 /**
- * Resolves the members' host names through the API server. A pod gets a new address at every start, and
- * CoreDNS keeps serving the old record, or its absence, for up to 30 s. Until then, the other servers could
- * neither reach the pod nor match its certificate to its address. The API server is optional: once it has
- * failed, nothing waits for it until it responds again.
+ * Resolves the members' host names through the API server. A pod gets a new address each time it starts, and
+ * CoreDNS keeps serving the stale record or a cached negative response for up to 30 s. During that time, the
+ * other servers could neither reach the pod nor match its certificate to its address. The API server is
+ * optional: after a failure, lookups do not wait for it until it responds again.
  */
 export class PodRegistry implements MemberRegistry {
   readonly #source: PodSource;

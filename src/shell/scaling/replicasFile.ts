@@ -6,10 +6,15 @@ import { shellWord } from "../shellWord.ts";
 import type { OperatorSteps, SizeSource } from "./sizeSource.ts";
 import { named } from "./troubleNote.ts";
 
-/** A file with the number of servers, which all of them read. Without the file, nobody is removed. */
+/**
+ * Reads the desired ensemble size from a file that all servers share. If the file is missing, no member is
+ * removed.
+ */
 export class ReplicasFile implements SizeSource {
   readonly name: string;
-  /** A container beyond the first list may be running without being wanted. */
+  /**
+   * A container that is not in the initial server list may be running even though it is not meant to join.
+   */
   readonly defaultJoinLimit: number;
   readonly steps: OperatorSteps = {
     scale: (replicas) => `run: echo ${replicas} >${shellWord(this.name)}`,
@@ -20,7 +25,7 @@ export class ReplicasFile implements SizeSource {
     shell: (sid) => `run this in server ${sid}: zkCli.sh`,
   };
 
-  /** @param firstCount Number of servers in the first list. */
+  /** @param firstCount Number of servers in the initial server list. */
   constructor(file: string, firstCount: number) {
     this.name = file;
     this.defaultJoinLimit = firstCount;
@@ -43,7 +48,10 @@ export class ReplicasFile implements SizeSource {
     );
   }
 
-  /** Whoever lowers the number stops the containers after they have left. */
+  /**
+   * Always true: the operator lowers the size first, and stops the containers after they have left the
+   * ensemble.
+   */
   isGoing(): Promise<boolean> {
     return Promise.resolve(true);
   }

@@ -9,7 +9,10 @@ import { readScaling } from "./scalingSettings.ts";
 import { StatefulSet } from "./statefulSet.ts";
 import { TroubleNote } from "./troubleNote.ts";
 
-/** Starts a server of an ensemble whose members follow a number. Rejects as any start does. */
+/**
+ * Starts a server whose ensemble membership tracks a desired size. Rejects with the same errors as a regular
+ * startup.
+ */
 export async function runServer(
   loaded: ServerConfig,
   hooks: RunHooks,

@@ -6,16 +6,19 @@ import { ReplicasFile } from "./replicasFile.ts";
 import type { SizeSource } from "./sizeSource.ts";
 import { StatefulSet } from "./statefulSet.ts";
 
-/** How the number of servers becomes a list of members. */
+/** Settings that map the desired ensemble size to a member list. */
 export interface Scaling {
   readonly ensemble: EnsembleConfig;
   readonly configFile: string;
   readonly source: SizeSource;
-  /** Returns the line server.N of the container with this number. */
+  /** Returns the `server.N` entry for the container with the given server ID. */
   readonly serverOf: (sid: bigint) => QuorumServer;
 }
 
-/** Reads the variables. Throws a ZabraError if they are wrong, or if zoo.cfg is not safe with them. */
+/**
+ * Reads the scaling settings from the environment. Throws a ZabraError if they are invalid or unsafe to
+ * combine with the settings in zoo.cfg.
+ */
 export function readScaling({ ensemble, disk, auth }: ServerConfig, env: Environment): Scaling {
   const pattern = env["ZABRA_MEMBER_ADDRESS"] ?? "";
   if (!/\{(id|ordinal)\}/.test(pattern))

@@ -8,26 +8,34 @@ export interface SizeSource {
   readonly steps: OperatorSteps;
   /** The highest server ID that may join while no size is known. */
   readonly defaultJoinLimit: number;
-  /** Resolves with the number of servers. 0 stops all servers and changes no member. */
+  /**
+   * Resolves with the desired number of servers. A size of 0 stops all servers without changing the
+   * membership.
+   */
   replicas(members: readonly bigint[], timeoutMs?: number): Promise<number>;
-  /** Whether the container of a server beyond that number is gone or terminating. */
+  /** Whether the container of a surplus server has exited or is terminating. */
   isGoing(sid: bigint): Promise<boolean>;
-  /** Resolves with the highest ID of a server that may have a volume, whether it runs or not. */
+  /**
+   * Resolves with the highest ID of any server that may have a volume, whether or not the server is running.
+   */
   highestWithVolume(): Promise<number>;
-  /** Resolves with the size that the Helm release declares, or null without one. Never rejects. */
+  /** Resolves with the size that the Helm release declares, or null if there is no release. Never rejects. */
   declaredReplicas(): Promise<number | null>;
-  /** Estimates `highestWithVolume` without querying the source. `ownHost` is the name of this server. */
+  /** Estimates `highestWithVolume` without querying the source. `ownHost` is this server's host name. */
   estimateHighestWithVolume(ownHost: string): Promise<number>;
 }
 
-/** Instructions for an operator. Each is an imperative that ends a message, with its command last. */
+/**
+ * Instructions for an operator. Each method returns an imperative clause that is appended to a message and
+ * ends with the command to run.
+ */
 export interface OperatorSteps {
   scale(replicas: bigint): string;
-  /** Lets empty servers vote. */
+  /** Allows empty servers to vote. */
   initialize(sids: readonly bigint[], dataDir: string): string;
-  /** Empties both volumes of these servers. */
+  /** Deletes the contents of both volumes of each given server. */
   deleteData(sids: readonly bigint[]): string;
-  /** Shows whether a server runs, and its log. */
+  /** Shows a server's status and log. */
   inspect(sid: bigint): string;
   /** Opens an interactive ZooKeeper shell. */
   shell(sid: bigint): string;

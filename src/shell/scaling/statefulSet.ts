@@ -16,7 +16,7 @@ const requestTimeoutMs = 5000;
 export class StatefulSet implements SizeSource {
   readonly name: string;
   readonly steps: PodCommands;
-  /** Kubernetes runs only the pods that are wanted. */
+  /** No limit is needed, because Kubernetes runs only the desired pods. */
   readonly defaultJoinLimit = sidMax;
   readonly #set: string;
   readonly #env: Environment;
@@ -59,7 +59,7 @@ export class StatefulSet implements SizeSource {
     return Array.isArray(addresses) ? addresses.map((each) => String(field(each, "ip"))) : [];
   }
 
-  /** A claim has the name of its template, a word without hyphen, followed by that of its pod. */
+  /** A claim is named `<template>-<pod>`, where the template name contains no hyphen. */
   async highestWithVolume(): Promise<number> {
     const claims = field(await this.#get("api/v1", "persistentvolumeclaims"), "items");
     if (!Array.isArray(claims)) throw new ZabraError("the API server names no volume claims", "see its log");
@@ -75,7 +75,7 @@ export class StatefulSet implements SizeSource {
     return this.#readChartValue("replicas");
   }
 
-  /** The headless Service has one address for each pod, including pods whose server does not listen yet. */
+  /** The headless Service has one address for each pod, including pods whose server is not listening yet. */
   async estimateHighestWithVolume(ownHost: string): Promise<number> {
     const service = isIP(ownHost) === 0 ? /^[^.]+\.(.+)/.exec(ownHost)?.[1] : undefined;
     const addresses = service === undefined ? [] : await lookup(service, { all: true }).catch(() => []);
@@ -86,7 +86,10 @@ export class StatefulSet implements SizeSource {
     );
   }
 
-  /** Reads a number from the chart's ConfigMap, which the kubelet keeps up to date without a pod's token. */
+  /**
+   * Reads a number from the chart's ConfigMap. The kubelet keeps it up to date, so no service account token
+   * is needed.
+   */
   async #readChartValue(key: string): Promise<number | null> {
     const directory = this.#env["ZABRA_SIZE_DIR"];
     const text = directory ? (await readFile(`${directory}/${key}`, "utf8").catch(() => "")).trim() : "";
@@ -116,7 +119,7 @@ export class StatefulSet implements SizeSource {
   async #ask(group: string, what: string, timeoutMs: number): Promise<{ status: number; body: unknown }> {
     const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = this.#env;
     if (host === undefined) throw new Error("KUBERNETES_SERVICE_HOST is not set");
-    // The token is replaced from time to time.
+    // Read the token for every request, because it is rotated periodically.
     const read = (name: string): Promise<string> => readFile(`${serviceAccountDir}/${name}`, "utf8");
     const [token, ca, namespace] = [await read("token"), await read("ca.crt"), await read("namespace")];
     const path = `/${group}/namespaces/${namespace.trim()}/${what}`;

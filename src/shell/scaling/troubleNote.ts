@@ -5,21 +5,24 @@ import { Notice, ZabraError } from "../../core/zabraError.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import type { Log } from "../log/log.ts";
 
-/** Why the members differ from the desired ones, and what to do. No text has a line break. */
+/**
+ * Why the actual membership differs from the desired membership, and how to fix it. All fields are
+ * single-line strings.
+ */
 export interface Trouble {
   readonly reason: string;
   readonly advice: string;
-  /** What is or may be lost. Absent if no data is at risk. */
+  /** Describes the actual or potential data loss. Absent if no data is at risk. */
   readonly loss?: string;
   /** True if nothing is wrong with the ensemble, so the message is only informational. */
   readonly isNote?: boolean;
 }
 
-/** A session ID has one byte for its server. */
+/** Highest server ID. A session ID reserves one byte for the server ID. */
 export const sidMax = 255;
 const fileName = "members.trouble";
 
-/** Reports a persistent problem: once in the log, and in a file in dataDir for `zabra doctor`. */
+/** Reports a persistent problem by logging it once and writing it to a file in dataDir for `zabra doctor`. */
 export class TroubleNote {
   readonly #file: string;
   readonly #log: Pick<Log, "info" | "warn">;
@@ -28,7 +31,10 @@ export class TroubleNote {
   #isNote = false;
   #reported: Trouble | null = null;
 
-  /** @param patienceMs What is over sooner belongs to an ordinary start or change. */
+  /**
+   * @param patienceMs How long a problem must persist before it is reported. Shorter problems are normal
+   *   during startup or reconfiguration.
+   */
   constructor(dataDir: string, log: Pick<Log, "info" | "warn">, patienceMs: number) {
     this.#file = join(dataDir, fileName);
     this.#log = log;
@@ -73,7 +79,7 @@ export class TroubleNote {
   }
 }
 
-/** Returns what the server of this folder has noted last, or null. */
+/** Returns the last problem that the server recorded in this data directory, or null if there is none. */
 export function readTrouble(dataDir: string): Trouble | null {
   try {
     const [reason, advice = "", loss = "", weight] = readFileSync(join(dataDir, fileName), "utf8").split(
@@ -87,7 +93,7 @@ export function readTrouble(dataDir: string): Trouble | null {
   }
 }
 
-/** Returns the trouble of a source that cannot be asked. Throws any other error again. */
+/** Converts a failed size source query into a `Trouble`. Rethrows any error that is not a ZabraError. */
 export function doubtOf(error: unknown, effect: string): Trouble {
   if (!(error instanceof ZabraError)) throw error;
   return { reason: `${effect}, because ${error.reason}`, advice: error.advice };
@@ -98,7 +104,7 @@ export function named(sids: readonly bigint[]): string {
   return `server${sids.length === 1 ? "" : "s"} ${sids.toSorted((one, other) => Number(one - other)).join(", ")}`;
 }
 
-/** Returns the numbers of the servers from 1 to `count`. */
+/** Returns the server IDs from 1 to `count`. */
 export function sidsUpTo(count: number): bigint[] {
   return Array.from({ length: count }, (_, index) => BigInt(index + 1));
 }

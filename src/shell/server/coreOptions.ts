@@ -15,10 +15,10 @@ import { nodeHashFunctions } from "../../node/nodeHashFunctions.ts";
 import { saslPasswords } from "../config/jaasFile.ts";
 import type { Guest } from "../quorum/guest.ts";
 
-/** Most bytes, beyond one reply, that may wait for a client that does not read. */
+/** Maximum number of bytes, beyond a single reply, that may be queued for a client that is not reading. */
 const outboundBytesMax = 64 * 1024 * 1024;
 
-/** Returns the options of the core, taken from the configuration. */
+/** Builds the core's options from the server configuration. */
 export function coreOptions(
   config: ServerConfig,
   auth: Pick<
@@ -89,7 +89,7 @@ export function coreOptions(
 /**
  * Builds access control, enforced authentication and SASL from the configuration. Throws ZabraError.
  *
- * @param beginKerberos Begins a client's login by Kerberos; null if clients do not log in by it.
+ * @param beginKerberos Starts Kerberos authentication for a client. Null if clients do not use Kerberos.
  */
 export function authSetup(
   config: ServerConfig,

@@ -20,14 +20,18 @@ import { addCommandRoutes } from "../admin/commandRoutes.ts";
 import { createHostCheck } from "../admin/hostGuard.ts";
 import { addHealthRoutes } from "../admin/healthRoutes.ts";
 
-/** How many ports the console tries after its first one. */
+/** Maximum number of additional ports that the console tries if its first port is in use. */
 const portsMax = 100;
 
-/** Opens the AdminServer. Null if it is off, or if its port cannot be opened, which costs a warning. */
+/**
+ * Starts the AdminServer. Returns null if it is disabled, or logs a warning and returns null if its port
+ * cannot be opened.
+ */
 export async function openAdmin(source: OperationsSource): Promise<HttpPort | null> {
   const { config, log } = source;
   const { admin } = config;
-  // The start has warned about a port that another setting claims. That port may open later.
+  // Startup has already warned if another setting claims this port. Leave the port free, because that
+  // listener may open later.
   if (admin === null || (await isAdminPortClaimed(config))) return null;
   const port = makePort(admin, source);
   if (port === null) return null;
@@ -38,7 +42,7 @@ export async function openAdmin(source: OperationsSource): Promise<HttpPort | nu
     await port.close();
     return null;
   }
-  // Whoever is called later wants to see what has happened before.
+  // Start recording now, so that an operator who opens the console later can see earlier events.
   if (admin.console) recorderOf(source);
   const url = urlOf(admin, port.port);
   const places = admin.address.host === null ? ", on all addresses" : "";
@@ -48,7 +52,7 @@ export async function openAdmin(source: OperationsSource): Promise<HttpPort | nu
   return port;
 }
 
-/** Opens the port, or the next free one if it is taken and nobody wrote it down. */
+/** Listens on the port. If the port is in use and was not configured explicitly, tries the next free port. */
 async function openOneOf(
   port: HttpPort,
   { address, mayMove }: AdminConfig,
@@ -87,12 +91,15 @@ function makePort(admin: AdminConfig, source: OperationsSource): HttpPort | null
   return new HttpPort(routes, files, options, (text) => log.warn(text));
 }
 
-/** The path of the console, which leaves `/` to the commands if they are there. */
+/** Returns the path of the console: `/`, unless the admin commands are served there. */
 function consolePath({ commandUrl }: AdminConfig): string {
   return commandUrl === "" ? "/console" : "/";
 }
 
-/** Returns null for plain HTTP, and undefined if the stores are unusable. The port then stays closed. */
+/**
+ * Returns null for plain HTTP, or undefined if the TLS stores are unusable, in which case the port stays
+ * closed.
+ */
 function makeTls({ tls }: AdminConfig, log: Log): AdminTls | null | undefined {
   if (tls === null) return null;
   try {
@@ -106,13 +113,13 @@ function makeTls({ tls }: AdminConfig, log: Log): AdminTls | null | undefined {
 function reasonOf(config: ServerConfig, error: unknown): string {
   const [claim] = adminClaims(config);
   const isDefault = config.source.effective.get("admin.serverPort")?.origin === "default";
-  // Two servers on one machine usually both have the default.
+  // Two servers on the same machine usually conflict because both use the default port.
   if (isDefault && errorCode(error) === "EADDRINUSE")
     return `port ${claim.port} is taken; set admin.serverPort for one of its own`;
   return errorText(listenRefusal(claim, error));
 }
 
-/** Returns the URL of the port without a slash at its end. */
+/** Returns the base URL of the AdminServer, without a trailing slash. */
 function urlOf({ address: { host }, tls }: AdminConfig, port: number): string {
   const name = host === null || isWildcard(host) ? "localhost" : host;
   return `${tls === null ? "http" : "https"}://${hostAndPort(name, port)}`;

@@ -6,16 +6,16 @@ import { logStarted } from "../running/zooKeeperLogLines.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 
 /**
- * How long the HTTP ports may wait for the end of the start. Loading their modules takes some 20 ms, which
- * would make each start slower. But a start that takes long must be observable.
+ * Maximum time to defer opening the HTTP ports while the server starts. Loading their modules takes about 20
+ * ms, which would slow down every startup, but a slow startup must still be observable.
  */
 const patienceMs = 300;
 
-/** Opens the HTTP ports of a server after its start, or during a long one. */
+/** Opens the HTTP ports of a server after startup, or during startup if it is slow. */
 export class Operations {
   readonly #source: OperationsSource;
   readonly #isWanted: boolean;
-  /** Whether the ports open with the start, and not when `opened` is called. */
+  /** Whether the ports open automatically at startup rather than when `opened` is called. */
   readonly #isAutomatic: boolean;
   #timer: NodeJS.Timeout | null = null;
   #ports: Promise<OpenPorts | null> | null = null;
@@ -28,18 +28,20 @@ export class Operations {
     this.#isAutomatic = this.#isWanted && !isOnDemand;
   }
 
-  /** The client port listens. */
+  /** Called once the client port is listening. */
   starting(): void {
     if (this.#isAutomatic) this.#timer = setTimeout(() => void this.opened(), patienceMs);
   }
 
-  /** The start is over. */
+  /** Called when startup is complete. */
   started(): void {
     logStarted(this.#source, this.#source.health().clients.address);
     if (this.#isAutomatic) void this.opened();
   }
 
-  /** Resolves when the ports are open, and opens them if need be. Null if there are none. */
+  /**
+   * Opens the ports if necessary, and resolves when they are open. Resolves with null if there are no ports.
+   */
   opened(): Promise<OpenPorts | null> {
     clearTimeout(this.#timer ?? undefined);
     if (!this.#isWanted || this.#isOver) return Promise.resolve(null);
@@ -47,7 +49,7 @@ export class Operations {
     return this.#ports;
   }
 
-  /** Serves a connection as one to the AdminServer's port. Closes it if there is none. */
+  /** Hands a connection to the AdminServer, or closes the connection if there is no AdminServer. */
   async admit(socket: Socket): Promise<void> {
     const admin = (await this.opened())?.admin ?? null;
     if (admin === null) socket.destroy();

@@ -41,17 +41,19 @@ import { TreeCompaction } from "../running/treeCompaction.ts";
 
 export interface RunHooks {
   readonly log: Log;
-  /** True if the process runs nothing but this server. Its main thread may then wait for the disk. */
+  /** True if the process runs only this server, in which case the main thread may block on disk I/O. */
   readonly ownsProcess?: boolean;
-  /** Called at each look at the memory: twice a second or more often, unless the server is idle. */
+  /** Called on every memory check, which runs at least twice a second unless the server is idle. */
   readonly atWork?: ((core: ZooKeeperServer) => void) | undefined;
-  /** Only a test server and a member of `zabra ensemble` have them. */
+  /** Test hooks. Set only for a test server or a member of `zabra ensemble`. */
   readonly seams?: TestSeams;
-  /** Only `zabra observe` has one. */
+  /** Set only by `zabra observe`. */
   readonly guest?: Guest;
 }
 
-/** A server in this process. Connects the core with disk, clients and, in an ensemble, other servers. */
+/**
+ * An in-process server. Connects the core to the disk, to clients and, in an ensemble, to the other servers.
+ */
 export class Server {
   readonly #config: ServerConfig;
   readonly #log: Log;
@@ -77,21 +79,21 @@ export class Server {
   /** Opens connections to the other servers. Null on a standalone server, as is `#member`. */
   #transport: PeerTransport | null = null;
   #member: Member | null = null;
-  /** Null if the audit log is off. */
+  /** Null if audit logging is disabled. */
   #audit: ServerAudit | null = null;
   readonly #seams: TestSeams | undefined;
   readonly #guest: Guest | undefined;
   #data: Promise<RunningData> | null = null;
-  /** Snapshot and restore while the server runs. */
+  /** Snapshot and restore operations on the running server. */
   readonly liveData: LiveData = {
     role: async () => (await this.#loadRunningData()).role(),
     snapshot: async () => (await this.#loadRunningData()).snapshot(),
     restore: async (pieces, bytes) => (await this.#loadRunningData()).restore(pieces, bytes),
   };
-  /** Loads the data during the start; null before and after. */
+  /** Loads the data during startup. Null before and after loading. */
   #loader: TreeLoader | null = null;
 
-  /** @param durable The disk. Null if all data is kept in memory. */
+  /** @param durable The persistent storage, or null if all data is kept in memory. */
   constructor(
     config: ServerConfig,
     durable: DurableDisk | null,
@@ -162,7 +164,7 @@ export class Server {
     return this.#context;
   }
 
-  /** What `readiness` and `liveness` look at. */
+  /** The inputs of the `readiness` and `liveness` checks. */
   get health(): HealthSources {
     return {
       context: this.#context,
@@ -193,32 +195,32 @@ export class Server {
     ));
   }
 
-  /** Port of the AdminServer. -1 if it is off. Resolves when the port is open. */
+  /** Resolves with the AdminServer's port once it is open, or with -1 if the AdminServer is disabled. */
   async adminPort(): Promise<number> {
     return (await this.#operations.opened())?.admin?.port ?? -1;
   }
 
-  /** Serves a connection as one to the AdminServer's port. Closes it if there is none. */
+  /** Hands a connection to the AdminServer, or closes the connection if there is no AdminServer. */
   admitHttp(socket: Socket): Promise<void> {
     return this.#operations.admit(socket);
   }
 
-  /** Port of the Prometheus exporter. -1 if it is off. Resolves when the port is open. */
+  /** Resolves with the Prometheus exporter's port once it is open, or with -1 if the exporter is disabled. */
   async metricsPort(): Promise<number> {
     return (await this.#operations.opened())?.metrics?.port ?? -1;
   }
 
-  /** Resolves once, when the server has ended for any reason. Never rejects. */
+  /** Resolves when the server has stopped for any reason. Never rejects. */
   get closed(): Promise<ServerEnd> {
     return this.#life.closed;
   }
 
-  // ---- start -------------------------------------------------------------------------------------------
+  // ---- startup -----------------------------------------------------------------------------------------
 
   /**
-   * Binds the ports, locks the data folder, loads the data and begins to serve. Resolves when the server
-   * accepts writes. Ports and lock come before the data: a second server, started by mistake, must not repair
-   * files that the first one is writing.
+   * Binds the ports, locks the data directory, loads the data and starts serving. Resolves when the server
+   * accepts writes. The ports and the lock are acquired before the data is loaded, so that a second server
+   * started by mistake cannot repair files that the first server is writing.
    */
   async start(): Promise<void> {
     const { ensemble } = this.#config;
@@ -226,7 +228,7 @@ export class Server {
     const startedMs = this.#clock.monotonicMs;
     try {
       if (this.#config.audit.enabled) this.#audit = await this.#openAudit();
-      // Key stores and logins are part of the configuration, so they are checked before anything else.
+      // Key stores and credentials are part of the configuration, so validate them first.
       if (ensemble !== null) this.#transport = await this.#openTransport(ensemble);
       this.#clients.kerberos = await this.#openKerberos();
       await this.#clients.listen();
@@ -238,7 +240,7 @@ export class Server {
         taps: this.#toldToConsole.taps,
         traceMask: () => (this.#log.level === "trace" ? this.#clients.traceMask.value : 0n),
       });
-      // This also creates missing folders.
+      // This also creates any missing directories.
       await this.#disk.lock();
       const data = await loadData(
         this.#config,
@@ -304,7 +306,7 @@ export class Server {
       this.#disk.onSnapshotDue();
   }
 
-  /** Starts looking for the other servers. Clients are accepted whenever this server has a role. */
+  /** Starts leader election. Clients are accepted whenever this server has a role. */
   async #join(ensemble: EnsembleConfig, roles: ServingRole, loaded: LoadedData): Promise<void> {
     const member = await this.#openMember(ensemble, roles, loaded);
     this.#member = member;
@@ -320,7 +322,7 @@ export class Server {
     if (transport === null) throw new Error("a member of an ensemble needs a way to the others");
     const { openMember } = await import("../quorum/openMember.ts");
     const { storage, fileSystem } = this.#disk;
-    // The loaded tree may be replaced, and must not stay in memory then.
+    // Capture only the metrics, so that the loaded tree can be garbage collected if it is replaced.
     const { metrics } = loaded;
     const parts = { ensemble, transport, storage, fileSystem, loaded, guest: this.#guest };
     return openMember(this.#context, parts, (data) => ({
@@ -348,9 +350,12 @@ export class Server {
     this.#disk.startPurge();
   }
 
-  // ---- end ---------------------------------------------------------------------------------------------
+  // ---- shutdown ----------------------------------------------------------------------------------------
 
-  /** Accepts no more clients, answers what is in flight, syncs the log and closes. May be called again. */
+  /**
+   * Stops accepting clients, responds to in-flight requests, syncs the log and shuts down. Safe to call more
+   * than once.
+   */
   stop(): Promise<void> {
     return this.#life.stop(() => this.#finish());
   }
@@ -370,12 +375,12 @@ export class Server {
     await this.#audit?.close();
     this.#disk.release();
     this.#turn.stop();
-    // Node frees closed ports between two turns of the event loop. Without such a moment, servers that are
-    // started and stopped one after the other would all stay in memory.
+    // Node frees closed ports between event-loop iterations. Without yielding here, servers that are started
+    // and stopped back to back would all stay in memory.
     await new Promise((freed) => setImmediate(freed));
   }
 
-  /** Releases everything after a failure. From here on, nothing is received, sent or logged. */
+  /** Releases all resources after a failure. Nothing is received, sent or logged after this point. */
   #tearDown(): Promise<void> {
     this.#audit?.server("serverStop", "invoked");
     this.#stopTimers();
@@ -391,7 +396,7 @@ export class Server {
     return Promise.allSettled(ends).then(() => this.#disk.release());
   }
 
-  /** Releases everything after a failed start. */
+  /** Releases all resources after a failed startup. */
   async #giveUp(): Promise<void> {
     this.#audit?.server("serverStart", "failure");
     await this.#audit?.close();

@@ -15,20 +15,20 @@ import type { DueTimer } from "../running/dueTimer.ts";
 import { logRoleEstablished } from "../running/zooKeeperLogLines.ts";
 import { OperatorsView } from "../views/operatorsView.ts";
 
-/** The parts of a server that its roles use. */
+/** The server components that every role uses. */
 export interface RoleParts {
   readonly context: ServerContext;
-  /** Gets the core of each role. */
+  /** Holds the core of the current role. */
   readonly machines: { -readonly [Name in keyof Machines]: Machines[Name] };
   readonly disk: ServerDisk;
   readonly clients: ClientDoor;
   readonly memory: MemoryGuard;
   readonly timer: DueTimer;
-  /** Only a test server has them. */
+  /** Test hooks. Set only for a test server. */
   readonly seams?: Pick<TestSeams, "core" | "began"> | undefined;
 }
 
-/** Serves clients in one role after another. Each role has a `ZooKeeperServer` of its own. */
+/** Serves clients as the server moves from one role to the next. Each role gets a new `ZooKeeperServer`. */
 export class ServingRole {
   readonly #parts: RoleParts;
   readonly #options: ServerOptions;
@@ -43,12 +43,12 @@ export class ServingRole {
     this.#startedMs = startedMs;
   }
 
-  /** What operators see of the present role. Null while this server has none. */
+  /** The operator-facing view of the current role, or null while this server has no role. */
   get view(): OperatorsView | null {
     return this.#view;
   }
 
-  /** Begins a role, and lets clients in. */
+  /** Starts a role and begins accepting clients. */
   openDoor(state: Omit<RecoveredState, "log">, role: Role, mode: ServerMode): ZooKeeperServer {
     const { context, machines, disk, clients, memory, timer, seams } = this.#parts;
     const { config, log, clock } = context;
@@ -62,7 +62,7 @@ export class ServingRole {
     const sources = { context, mode, clients, storage: disk.storage, startedMs: this.#startedMs };
     const view = new OperatorsView(core, sources);
     this.#view = view;
-    // Clients see a leader with leaderServes=no as a server without a role.
+    // To clients, a leader with leaderServes=no looks like a server that has no role.
     if (mode === "leader" && config.ensemble?.leaderServes === false)
       log.info("leading without clients of its own (leaderServes=no)");
     else clients.open(core, view);
@@ -71,7 +71,7 @@ export class ServingRole {
     return core;
   }
 
-  /** Checked for each role, because the data may also come from a leader or from a restore. */
+  /** Runs at the start of every role, because the data may also have come from a leader or a restore. */
   #warnOfOversizedZnodes({ tree }: ZooKeeperServer): void {
     const { config, log } = this.#parts.context;
     const warning = checkOversizedZnodes(tree, config.limits.juteMaxBufferBytes)?.text;
@@ -79,7 +79,7 @@ export class ServingRole {
     this.#lastSizeWarning = warning;
   }
 
-  /** The role is over. Its client connections are already closed. */
+  /** Ends the current role. Its client connections are already closed. */
   closeDoor(): void {
     this.#parts.machines.core = null;
     this.#view = null;
@@ -87,8 +87,8 @@ export class ServingRole {
   }
 
   /**
-   * Replaces the data of a standalone server. The writes in flight are finished and answered first. Then all
-   * clients are disconnected, and new ones are served from the restored state.
+   * Replaces the data of a standalone server. In-flight writes are completed and answered first. All clients
+   * are then disconnected, and new connections are served from the restored state.
    */
   async replaceAlone({ tree, timeouts, zxid }: RestoredState, prepared: PreparedState): Promise<void> {
     const { context, machines, disk } = this.#parts;
@@ -104,7 +104,8 @@ export class ServingRole {
       turn.run();
       await prepared.install();
     } catch (error) {
-      // The core has stopped, so the server ends. The disk has the old state or the new one.
+      // The core has already stopped, so the server must shut down. The disk holds either the old state or
+      // the new state.
       disk.failed(error);
       throw error;
     }

@@ -1,7 +1,7 @@
 import { checkOptions, shown, type OptionKind, type OptionKinds } from "../../core/optionKinds.ts";
 import { findKey } from "../config/findKey.ts";
 
-/** Takes whole numbers, also as the text that a variable of the environment has. */
+/** Accepts an integer, given as a number or as a string such as the value of an environment variable. */
 export function wholeNumber(least: number, most: number, write: string): OptionKind {
   return {
     takes: (value) =>
@@ -20,10 +20,10 @@ export const host: OptionKind = {
   write: "an address, such as 127.0.0.1",
 };
 
-/** Keys of zoo.cfg with their values. */
+/** Accepts an object that maps zoo.cfg settings to their values. */
 export const keys: OptionKind = {
   takes(value) {
-    // A Map has its entries elsewhere.
+    // Reject iterables such as Map, whose entries are not stored as properties.
     if (typeof value !== "object" || value === null || Symbol.iterator in value) return false;
     for (const [key, each] of Object.entries(value))
       if (each !== undefined && each !== null && !/^(string|number|boolean|bigint)$/.test(typeof each))
@@ -39,10 +39,10 @@ const ownNames: Readonly<Record<string, string | undefined>> = {
 };
 
 /**
- * Returns the options without those that are undefined or null. Throws a TypeError that says what to write if
- * one has a value that it does not take, or if there is none of that name.
+ * Validates the options and returns them with undefined and null values removed. Throws a TypeError that
+ * explains the fix if an option is unknown or has an invalid value.
  *
- * @param owner The function that takes them.
+ * @param owner Name of the function that accepts the options.
  */
 export function startOptions<Options extends object>(
   owner: string,
@@ -60,7 +60,7 @@ export function startOptions<Options extends object>(
   return found;
 }
 
-/** Returns an object without the entries that are undefined or null. */
+/** Returns a copy of the object with undefined and null values removed. */
 export function withoutEmpty<Form extends object>(form: Form): Form {
   const copy = { ...form };
   for (const name in copy) if (copy[name] === undefined || copy[name] === null) delete copy[name];

@@ -8,32 +8,33 @@ import type { PeerTransport } from "../quorum/peerTransport.ts";
 import type { ServerContext } from "../running/serverContext.ts";
 import type { ServerClock } from "../time/serverClock.ts";
 
-/** A server as the test server sees it from inside. */
+/** The server internals that are exposed to the test server. */
 export interface ServerInside {
   readonly context: ServerContext;
-  /** Serves a client that came by no port, with the identities of its `origin`. */
+  /** Serves a client that did not connect through a port, using the identities of its `origin`. */
   admit(accepted: AcceptedClient): void;
 }
 
 /**
- * What a test server (src/testing) or `zabra ensemble` (../breaking) puts between one server and the world.
- * No key or option of `startServer` can set any of it. A server without it checks for it once, at its start.
+ * Test hooks that a test server (src/testing) or `zabra ensemble` (../breaking) inserts between a server and
+ * the platform. They cannot be set through any setting or `startServer` option. A server without hooks checks
+ * for them only once, at startup.
  */
 export interface TestSeams {
-  /** The clock of everything but the core. */
+  /** The clock for everything except the core. */
   readonly clock: ServerClock;
-  /** The folders of log, snapshots and epochs. */
+  /** Storage for the transaction log, snapshots and epochs. */
   readonly disk: DurableDisk;
-  /** The way to the other members. Null for a server alone. */
+  /** The transport to the other members. Null for a standalone server. */
   readonly transport: PeerTransport | null;
-  /** Whether the HTTP ports open only when somebody asks for them. */
+  /** Whether the HTTP ports open only on demand. */
   readonly httpOnDemand: boolean;
-  /** Called before the start. */
+  /** Called before the server starts. */
   opened(inside: ServerInside): void;
-  /** Returns what the server gets in place of an accepted client. */
+  /** Intercepts an accepted client, and returns the client that the server should use instead. */
   client(accepted: AcceptedClient): AcceptedClient;
-  /** Called at the beginning of each role. Returns the options and the clock of its core. */
+  /** Called at the start of each role. Returns the options and the clock for that role's core. */
   core(options: ServerOptions, clock: Clock, role: Role): { options: ServerOptions; clock: Clock };
-  /** Called with the core of each role before its first input. */
+  /** Called with each role's core before the core receives any input. */
   began(core: ZooKeeperServer): void;
 }

@@ -1,5 +1,5 @@
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
-/** Longest delay of a Node timer, a little less than 25 days. Node treats a longer delay as 1 ms. */
+/** Maximum delay of a Node timer, just under 25 days. Node treats a longer delay as 1 ms. */
 export const timerMsMax = 2 ** 31 - 1;
 
 /** A timer that fires once, after a delay of any length. It does not keep the process alive. */

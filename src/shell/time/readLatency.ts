@@ -3,15 +3,16 @@ import { steadyMs } from "../../node/realTime.ts";
 import type { ServerClock } from "./serverClock.ts";
 
 /**
- * Measures reads that are answered in the turn in which they come, for the Prometheus exporter. Their time
- * runs from the arrival of their chunk of input to the end of the turn, when the replies are sent. The core
- * cannot measure it, because its clock stands still meanwhile. All reads of a chunk are counted at once.
+ * Measures the latency of reads that are answered in the same event-loop iteration in which they arrive, for
+ * the Prometheus exporter. Latency runs from the arrival of the input chunk to the end of the iteration, when
+ * the replies are sent. The core cannot measure this, because its clock is frozen during that time. All reads
+ * in a chunk are recorded together.
  */
 export class ReadLatency {
   readonly #latencies: Latencies;
   readonly #clock: ServerClock;
   #seenCount = 0;
-  /** The chunks of this turn: when each came, and its number of reads. */
+  /** Arrival time and read count of each chunk in the current event-loop iteration. */
   #starts: number[] = [];
   #counts: number[] = [];
 
@@ -20,7 +21,7 @@ export class ReadLatency {
     this.#clock = clock;
   }
 
-  /** The core has handled a chunk of input. */
+  /** Called after the core has processed a chunk of input. */
   handled(): void {
     const count = this.#latencies.promptReadCount - this.#seenCount;
     if (count === 0) return;
@@ -29,7 +30,7 @@ export class ReadLatency {
     this.#counts.push(count);
   }
 
-  /** The replies of the turn are sent. */
+  /** Called after the replies of the current event-loop iteration have been sent. */
   sent(): void {
     this.handled();
     if (this.#starts.length === 0) return;

@@ -1,16 +1,19 @@
 import type { Clock } from "../../core/clock.ts";
 import { bootOffsetMs, steadyMs, wallMs } from "../../node/realTime.ts";
 
-/** The clocks that the core reads. They stand still while the core handles one input. */
+/** The clocks that the core reads. They do not advance while the core processes an input. */
 export class ServerClock implements Clock {
-  /** Milliseconds since the machine started. Session ids are derived from it. */
+  /** Milliseconds since the machine booted. Session IDs are derived from this value. */
   monotonicMs = 0;
-  /** Milliseconds since the process started, with fractions. */
+  /** Milliseconds since the process started, with sub-millisecond precision. */
   exactMs = 0;
   #wallMs = 0;
   #isWallSet = false;
 
-  /** Wall clock time, read on first use. Reads do not need it, and it takes as long as finding a znode. */
+  /**
+   * Wall-clock time, fetched lazily. Read requests do not need it, and fetching it costs as much as a znode
+   * lookup.
+   */
   get wallMs(): number {
     if (!this.#isWallSet) this.#wallMs = wallMs();
     this.#isWallSet = true;
@@ -21,7 +24,7 @@ export class ServerClock implements Clock {
     return Math.floor(steadyMs() + bootOffsetMs) - this.monotonicMs;
   }
 
-  /** Sets both clocks. Must be called before each input to the core. */
+  /** Updates both clocks. Must be called before each input to the core. */
   enter(): void {
     this.exactMs = steadyMs();
     this.monotonicMs = Math.floor(this.exactMs + bootOffsetMs);

@@ -2,17 +2,20 @@ import type { ServerMetrics } from "../../core/stats/serverMetrics.ts";
 import type { Recovered } from "../../core/storage/recovery.ts";
 import { steadyMs } from "../../node/realTime.ts";
 
-/** Measures the parts of a start (ZKDatabase.loadDataBase, FileTxnSnapLog.restore) from its creation. */
+/**
+ * Times the phases of startup (ZKDatabase.loadDataBase, FileTxnSnapLog.restore), starting when this object is
+ * created.
+ */
 export class StartTimes {
   readonly #startMs = steadyMs();
   #snapshotLoadedMs = this.#startMs;
 
-  /** Marks that a snapshot is loaded. If several had to be tried, the last call counts. */
+  /** Records that a snapshot has been loaded. If several snapshots are tried, the last call wins. */
   snapshotLoaded(): void {
     this.#snapshotLoadedMs = steadyMs();
   }
 
-  /** Records the metrics when all is loaded. Those of the logs are left out if there was no data. */
+  /** Records the metrics once loading is complete. Omits the transaction log metrics if there was no data. */
   loaded(metrics: ServerMetrics, { snapshotZxid, txnCount }: Recovered, mismatchCount: number): void {
     const { summaries, counters } = metrics;
     const nowMs = steadyMs();

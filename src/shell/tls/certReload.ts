@@ -16,36 +16,41 @@ export interface CertReloadOptions {
   /** The role whose stores are watched. The default is `server`. */
   readonly role?: TlsRole;
   readonly readFile: ReadFile;
-  /** Called with each new context that could be built, usually TlsAcceptor.setContext. */
+  /** Called with each new context that was built successfully. Usually `TlsAcceptor.setContext`. */
   readonly apply: (options: TlsServerOptions) => void;
-  /** If false, a change is only reported and has no effect. True by default. */
+  /** If false, changes are reported but not applied. Defaults to true. */
   readonly isOn?: boolean;
   readonly log: TlsLog;
-  /** Quiet time after a change before the files are read, because programs replace them one by one. */
+  /** How long to wait after a change before reading the files, because tools replace them one at a time. */
   readonly debounceMs?: number;
   /**
-   * Interval between unprompted checks: some file systems send nothing, and parent folders may be swapped.
+   * Polling interval. Polling is needed because some file systems do not emit change events, and parent
+   * directories may be swapped.
    */
   readonly pollMs?: number;
 }
 
 const DEBOUNCE_MS = 500;
-/** Most times that a new change delays reading. Otherwise a busy folder could delay it for ever. */
+/**
+ * Maximum number of times that a change restarts the debounce timer. Without a limit, a busy directory could
+ * delay the reload forever.
+ */
 const RESTARTS_MAX = 20;
 const POLL_MS = 60_000;
-/** Settings that turn on reloading. */
+/** Settings that enable reloading. */
 const RELOAD_KEYS = {
   "ssl.": "client.certReload",
   "ssl.quorum.": "sslQuorumReloadCertFiles",
-  // These are always read again, so that nobody needs the name of a key.
+  // These stores are always reloaded, so there is no setting to name.
   "metricsProvider.ssl.": "",
 } as const;
 
 /**
  * Reloads the store and password files of a TLS port when they change (`client.certReload`,
- * `sslQuorumReloadCertFiles`). It watches their folders. So it notices a file that is replaced by a rename,
- * or by a swapped link beside it, as in Kubernetes. Only a change of the content counts. If the new files
- * cannot be loaded, the current ones stay in use and an error is logged, until the files change again.
+ * `sslQuorumReloadCertFiles`). It watches the parent directories, so it also detects a file that is replaced
+ * by a rename or by swapping a symlink in the same directory, as Kubernetes does. Only content changes
+ * trigger a reload. If the new files cannot be loaded, an error is logged and the current stores stay in use
+ * until the files change again.
  */
 export class CertReload {
   readonly #options: CertReloadOptions;
@@ -61,7 +66,8 @@ export class CertReload {
     this.#files = storeFiles(selectStores(options.settings, options.role ?? "server"));
     this.#fingerprint = this.#readAll().fingerprint;
     for (const folder of new Set(this.#files.map((file) => dirname(file)))) this.#watch(folder);
-    // Reading blocks the server if a network volume hangs. A mere warning is not worth that risk.
+    // Reading blocks the server if a network volume hangs, so do not poll when the only result would be a
+    // warning.
     if (options.isOn === false) return;
     this.#poll = setInterval(() => this.check(), options.pollMs ?? POLL_MS);
     this.#poll.unref();
@@ -119,7 +125,10 @@ export class CertReload {
     this.#debounce.unref();
   }
 
-  /** Reads all files once. The new context is built from the same contents, so it never mixes two states. */
+  /**
+   * Reads each file once. The new context is built from the same bytes as the fingerprint, so it never mixes
+   * two versions.
+   */
   #readAll(): { fingerprint: string; readFile: ReadFile } {
     const contents = new Map<string, Uint8Array>();
     const failures = new Map<string, unknown>();
@@ -153,7 +162,7 @@ export class StoreKeeper {
   readonly #reload: CertReload;
   readonly #dates: DateReminder;
 
-  /** @param server Content of the stores at the start. Its warnings were already logged. */
+  /** @param server Contents of the stores at startup. Their warnings have already been logged. */
   constructor(server: TlsServerOptions, options: CertReloadOptions) {
     const { settings, log, apply } = options;
     this.#dates = new DateReminder({ prefix: settings.prefix, stores: server, log });
@@ -166,7 +175,7 @@ export class StoreKeeper {
     });
   }
 
-  /** When the certificate of this port ends, in ms since 1970. */
+  /** Expiration time of this port's certificate, in milliseconds since 1970. */
   get certificateEndMs(): number {
     return this.#dates.keysEndMs;
   }

@@ -10,22 +10,28 @@ import type { TlsLog } from "./tlsServerOptions.ts";
 import type { TlsPrefix } from "./tlsDefaults.ts";
 import { clearInterval, setInterval, wallMs } from "../../node/realTime.ts";
 
-/** Time needed to renew a certificate: 30 days. */
+/** Warning period that leaves enough time to renew a certificate: 30 days. */
 const SOON_MS = 30 * 24 * 60 * 60 * 1000;
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-/** Larger trust stores are collections of public authorities, some of which have always expired. */
+/**
+ * A larger trust store is assumed to be a bundle of public CAs, which always includes some expired
+ * certificates.
+ */
 const OWN_TRUSTED_MAX = 10;
 
-/** Content of the stores of one port. */
+/** Contents of one port's key store and trust store. */
 export type DatedStores = Pick<TlsServerOptions, "keys" | "trusted" | "trustStoreName" | "clientAuth">;
 
-/** Returns a warning with a remedy for each certificate that is not valid, or expires within 30 days. */
+/**
+ * Returns a warning with a suggested fix for each certificate that is outside its validity period or expires
+ * within 30 days.
+ */
 export function dateWarnings(stores: DatedStores, prefix: TlsPrefix, nowMs: number): Notice[] {
   return [...keyWarnings(stores.keys, prefix, nowMs), ...trustWarnings(stores, prefix, nowMs)];
 }
 
-/** Checks the trust store. A certificate is replaced if one with the same subject is valid in its place. */
+/** Checks the trust store. Skips a certificate if a valid replacement with the same subject exists. */
 function trustWarnings(stores: DatedStores, prefix: TlsPrefix, nowMs: number): Notice[] {
   const { trusted, trustStoreName = "trustStore", clientAuth } = stores;
   if (clientAuth === "NONE" || trusted.length > OWN_TRUSTED_MAX) return [];
@@ -48,7 +54,7 @@ function trustWarnings(stores: DatedStores, prefix: TlsPrefix, nowMs: number): N
   });
 }
 
-/** Checks the key store. A certificate is replaced if one with all its names is valid in its place. */
+/** Checks the key store. Skips a certificate if a valid replacement covers all of its names. */
 function keyWarnings(entries: readonly KeyStoreEntry[], prefix: TlsPrefix, nowMs: number): Notice[] {
   return entries.flatMap((entry) => {
     const span = chainSpan(entry.chain);
@@ -72,8 +78,8 @@ function keyWarnings(entries: readonly KeyStoreEntry[], prefix: TlsPrefix, nowMs
 }
 
 /**
- * Returns when the first certificate of a key store ends that no other one replaces, in ms since 1970.
- * Infinity without a certificate.
+ * Returns the earliest expiration time among the key store's certificates that have no replacement, in
+ * milliseconds since 1970. Returns Infinity if there are no certificates.
  */
 export function keysEndMs(entries: readonly KeyStoreEntry[]): number {
   const dated = entries.map(({ chain }) => ({ own: chain[0], span: chainSpan(chain) }));
@@ -91,7 +97,7 @@ function flawOf({ fromMs, untilMs }: Span, nowMs: number): string | null {
   return untilMs - nowMs < SOON_MS ? `ends on ${day(untilMs)} UTC` : null;
 }
 
-/** Whether a certificate is valid for all alternative names of another one. */
+/** Whether `certificate` is valid for all subject alternative names of `other`. */
 function hasNamesOf(certificate: X509Certificate, other: X509Certificate): boolean {
   const names = (other.subjectAltName ?? "").matchAll(/(?:^|, )(?:DNS|IP Address):([^,"]+)/g);
   return Array.from(names, ([, name]) => name.replace(/^\*\./, "any.")).every((name) =>
@@ -101,18 +107,18 @@ function hasNamesOf(certificate: X509Certificate, other: X509Certificate): boole
 
 export interface DateReminderOptions {
   readonly prefix: TlsPrefix;
-  /** Stores whose dates were already checked at the start. */
+  /** Stores whose validity periods were already checked at startup. */
   readonly stores: DatedStores;
   readonly log: Pick<TlsLog, "warn">;
   /** Returns the wall clock time in milliseconds. */
   readonly now?: () => number;
 }
 
-/** Repeats {@link dateWarnings} while a server runs, each warning once a day. */
+/** Logs the {@link dateWarnings} while the server runs, repeating each warning once a day. */
 export class DateReminder {
   readonly #options: DateReminderOptions;
   readonly #timer: NodeJS.Timeout;
-  /** Warnings given since the last {@link check}. */
+  /** Warnings logged since the last {@link check}. */
   readonly #told: Set<string>;
   #stores: DatedStores;
   #keysEndMs: number;
@@ -131,14 +137,14 @@ export class DateReminder {
     return this.#keysEndMs;
   }
 
-  /** Checks new stores, after they have been reloaded. */
+  /** Switches to the reloaded stores and checks them. */
   replace(stores: DatedStores): void {
     this.#stores = stores;
     this.#keysEndMs = keysEndMs(stores.keys);
     this.#tell();
   }
 
-  /** Repeats all warnings. Called once a day. */
+  /** Logs all current warnings again. Called once a day. */
   check(): void {
     this.#told.clear();
     this.#tell();

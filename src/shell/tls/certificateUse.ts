@@ -8,7 +8,7 @@ import { Notice, ZabraError } from "../../core/zabraError.ts";
 import { withSecurityLevel } from "../../node/securityLevel.ts";
 import { hasWeakHash } from "./revocation/signedBy.ts";
 
-/** Side that shows a certificate: the one that accepts a connection, or the one that opens it. */
+/** The side that presents a certificate: the server accepts the connection, and the client initiates it. */
 export type KeyUse = "server" | "client";
 
 const ANY_USE = "2.5.29.37.0";
@@ -25,11 +25,11 @@ const DIGITAL_SIGNATURE = 0x80;
 const KEY_ENCIPHERMENT = 0x20;
 
 /**
- * Whether the keyUsage and extendedKeyUsage of a certificate allow a use, by the rules of the JDK's key
- * manager. A certificate without these extensions allows everything.
+ * Whether a certificate's keyUsage and extendedKeyUsage allow the given use, following the rules of the JDK's
+ * key manager. A certificate without these extensions allows any use.
  */
 export function isMadeFor(certificate: X509Certificate, use: KeyUse): boolean {
-  // Node's name for extendedKeyUsage. Undefined if the certificate has none.
+  // Node exposes extendedKeyUsage as `keyUsage`. It is undefined if the certificate lacks the extension.
   const purposes: readonly string[] | undefined = certificate.keyUsage;
   if (purposes !== undefined && !purposes.some((purpose) => PURPOSES[use].includes(purpose))) return false;
   const bits = keyUsageBits(certificate.raw);
@@ -56,7 +56,7 @@ function keyUsageBits(certificate: Uint8Array): number | null {
   return null;
 }
 
-/** A period in milliseconds of the wall clock. It includes `fromMs` and ends just before `untilMs`. */
+/** A wall-clock interval in milliseconds, from `fromMs` (inclusive) to `untilMs` (exclusive). */
 export interface Span {
   readonly fromMs: number;
   readonly untilMs: number;
@@ -64,11 +64,14 @@ export interface Span {
 
 /** Returns the period in which a certificate is valid. */
 export function validSpan({ validFrom, validTo }: Pick<X509Certificate, "validFrom" | "validTo">): Span {
-  // The last second is still valid.
+  // The certificate remains valid through the last second of `validTo`.
   return { fromMs: Date.parse(validFrom), untilMs: Date.parse(validTo) + 1000 };
 }
 
-/** Returns when a chain of certificates is valid. Its root is ignored: the other side uses its own copy. */
+/**
+ * Returns the validity period of a certificate chain. The root is ignored, because the peer uses its own
+ * copy.
+ */
 export function chainSpan(chain: readonly X509Certificate[]): Span {
   const spans = chain
     .filter((certificate, index) => index === 0 || certificate.subject !== certificate.issuer)
@@ -92,14 +95,15 @@ export function isWithin({ fromMs, untilMs }: Span, nowMs: number): boolean {
   return fromMs <= nowMs && nowMs < untilMs;
 }
 
-/** Shorter RSA keys are refused by the JVM as well. */
+/** Minimum RSA key size. The JVM also rejects shorter keys. */
 const RSA_BITS_MIN = 1024;
 /** The smallest curve that OpenSSL accepts at security level 1. */
 const EC_BITS_MIN = 160;
 
 /**
- * Tests each key with OpenSSL. A certificate that is only too weak for OpenSSL is used with a warning, as in
- * Apache. Nothing changes for other certificates. Throws {@link ZabraError} if no key is usable.
+ * Tests each key with OpenSSL. If the only problem is that OpenSSL considers the certificate too weak, it is
+ * still used, as in ZooKeeper, and a warning is returned. Other certificates are unaffected. Throws
+ * {@link ZabraError} if no key is usable.
  */
 export function usableKeys(entries: readonly KeyStoreEntry[]): { keys: KeyStoreEntry[]; warnings: Notice[] } {
   const keys: KeyStoreEntry[] = [];
@@ -135,8 +139,9 @@ function findRejection({ key, cert }: KeyStoreEntry, level: 0 | 1): string | nul
 }
 
 /**
- * OpenSSL 3.0 rejects its own chain for a weak signature, but OpenSSL 3.5 only rejects the peer's. Neither
- * checks the signature of a self-signed certificate.
+ * Checks the chain for weak signatures. OpenSSL 3.0 rejects a weak signature in the local chain, but OpenSSL
+ * 3.5 rejects one only in the peer's chain. Neither version checks the signature of a self-signed
+ * certificate.
  */
 function findWeakSignature({ chain }: KeyStoreEntry): string | null {
   for (const { raw, subject, issuer } of chain) {

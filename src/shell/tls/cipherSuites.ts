@@ -1,10 +1,10 @@
 import { ZabraError } from "../../core/zabraError.ts";
 
 /**
- * Default cipher suites by their JVM names, in order of preference. The list joins that of Apache's X509Util
- * up to 3.9.5 with that of Java 17, which Apache uses since 3.9.6. The TLS_RSA suites have no forward
- * secrecy: old traffic can be read once the server's key is known. They are only for clients that offer
- * nothing else.
+ * Default cipher suites by their JVM names, in order of preference. The list combines the defaults of
+ * ZooKeeper's X509Util up to 3.9.5 with those of Java 17, which ZooKeeper has used since 3.9.6. The TLS_RSA
+ * suites lack forward secrecy: recorded traffic can be decrypted if the server's key is compromised. They are
+ * included only for clients that offer nothing else.
  */
 export const DEFAULT_CIPHERSUITES: readonly string[] = [
   "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
@@ -32,10 +32,13 @@ export const DEFAULT_CIPHERSUITES: readonly string[] = [
   "TLS_CHACHA20_POLY1305_SHA256",
 ];
 
-/** A signal and not a suite. JVM lists may contain it, and OpenSSL always does what it requests. */
+/**
+ * A signaling value rather than a real cipher suite. JVM lists may contain it, and OpenSSL always enables the
+ * behavior that it requests.
+ */
 const RENEGOTIATION_INFO = "TLS_EMPTY_RENEGOTIATION_INFO_SCSV";
 
-/** TLS 1.2 suites with weak encryption are missing. Java disables them, too. */
+/** TLS 1.2 suites with weak encryption are omitted. Java also disables them. */
 const OPENSSL_KEY_EXCHANGES: Readonly<Record<string, string>> = {
   ECDHE_ECDSA: "ECDHE-ECDSA-",
   ECDHE_RSA: "ECDHE-RSA-",
@@ -56,15 +59,15 @@ const OPENSSL_CIPHERS: Readonly<Record<string, string>> = {
 const NOT_A_SUITE =
   /^(ECDHE_(ECDSA|RSA)_WITH_AES_256_CBC_SHA256|(DHE_RSA|RSA)_WITH_AES_256_CBC_SHA384|RSA_WITH_CHACHA20_POLY1305_SHA256)$/;
 
-/** Cipher suites by protocol, in the given order, with OpenSSL's names. */
+/** OpenSSL cipher suite names, grouped by protocol version, in the configured order. */
 export interface OpensslSuites {
   readonly tls13: readonly string[];
   readonly tls12: readonly string[];
 }
 
 /**
- * Translates JVM names of cipher suites. Throws {@link ZabraError} for a name without an equivalent in
- * OpenSSL. If it were ignored, the server would silently offer less than its operator configured.
+ * Translates JVM cipher suite names to OpenSSL names. Throws {@link ZabraError} for a name that has no
+ * OpenSSL equivalent, because ignoring it would silently offer fewer suites than the operator configured.
  */
 export function toOpensslSuites(names: readonly string[], setting: string): OpensslSuites {
   const tls13: string[] = [];

@@ -1,21 +1,28 @@
-/** What a client says about itself in the first message of a handshake (RFC 8446, 4.1.2). */
+/** Fields parsed from the client's first handshake message (RFC 8446, 4.1.2). */
 export interface ClientHello {
   /** The requested host name (SNI). */
   readonly hostName: string | undefined;
-  /** Key types, by Node's names, whose certificates the client can check. Undefined if it does not say. */
+  /**
+   * Certificate key types that the client can verify, using Node's names. Undefined if the client does not
+   * specify them.
+   */
   readonly kinds: ReadonlySet<string> | undefined;
 }
 
-/** Stands for bytes that are no valid ClientHello. OpenSSL then refuses them with its own reason. */
+/**
+ * The result for input that is not a valid ClientHello. OpenSSL then rejects the input with its own error.
+ */
 const UNKNOWN: ClientHello = { hostName: undefined, kinds: undefined };
 
-/** Content type of a TLS handshake record. A ZooKeeper frame that begins with it would exceed 352 MiB. */
+/**
+ * Content type of a TLS handshake record. A ZooKeeper frame that starts with this byte would exceed 352 MiB.
+ */
 export const TLS_HANDSHAKE = 0x16;
 const CLIENT_HELLO = 1;
 const RECORD_HEAD_BYTES = 5;
 /**
- * Limits for a ClientHello that is examined. Clients send 200 to a few thousand bytes in one or two records.
- * OpenSSL handles larger ones, without a choice of keys for them.
+ * Limits on the ClientHello messages that are parsed. Clients typically send 200 to a few thousand bytes in
+ * one or two records. Larger messages are passed to OpenSSL without key selection.
  */
 const HELLO_BYTES_MAX = 32 * 1024;
 const RECORDS_MAX = 64;
@@ -37,7 +44,7 @@ const SCHEMES: Readonly<Record<number, string>> = {
 };
 const OLD_SCHEME_KINDS: Readonly<Record<number, string>> = { 1: "rsa", 3: "ec" };
 
-/** TLS 1.2 suites that need an EC key (…_ECDSA_…), as ranges of their numbers. */
+/** ID ranges of the TLS 1.2 cipher suites that require an EC key (…_ECDSA_…). */
 const ECDSA_SUITES: readonly (readonly [number, number])[] = [
   [0xc006, 0xc00a],
   [0xc023, 0xc024],
@@ -68,8 +75,8 @@ export function readClientHello(bytes: Buffer): ClientHello | undefined {
 
 function parse(body: Buffer): ClientHello {
   try {
-    // The message consists of the version, random bytes, and lists preceded by their lengths: session id,
-    // suites, compression, extensions.
+    // The message consists of the version, the random bytes, and these length-prefixed fields: session ID,
+    // cipher suites, compression methods and extensions.
     const sessionId = 34;
     const suites = sessionId + 1 + body.readUInt8(sessionId);
     const compression = suites + 2 + body.readUInt16BE(suites);
@@ -96,7 +103,7 @@ function readExtensions(body: Buffer, start: number): Map<number, Buffer> {
   return extensions;
 }
 
-/** Reads the host name from its extension: length of the list, type of name (0), length of the name, name. */
+/** Reads the host name from the SNI extension. Layout: list length, name type (0), name length, name. */
 function hostNameOf(extension: Buffer | undefined): string | undefined {
   if (extension === undefined || extension.length < 6 || extension[2] !== 0) return undefined;
   const name = extension.toString("latin1", 5, 5 + extension.readUInt16BE(3)).replace(/\.$/, "");
@@ -113,7 +120,10 @@ function kindsOf(schemes: readonly number[]): Set<string> {
   return new Set(kinds.filter((kind) => kind !== undefined));
 }
 
-/** Narrows the key types. In TLS 1.2, a suite also determines the key type. */
+/**
+ * Restricts the key types to those that the offered cipher suites allow. In TLS 1.2, the suite also
+ * determines the key type.
+ */
 function narrowBySuites(
   kinds: ReadonlySet<string> | undefined,
   suites: readonly number[],
@@ -128,7 +138,9 @@ function narrowBySuites(
   return new Set([...bySuite].filter((kind) => kinds?.has(kind) ?? true));
 }
 
-/** Whether a number says nothing about keys: a TLS 1.3 suite, a signal, or GREASE (RFC 8701). */
+/**
+ * Whether a cipher suite ID implies no key type: a TLS 1.3 suite, a signaling value, or GREASE (RFC 8701).
+ */
 function isSignal(suite: number): boolean {
   return suite >> 8 === 0x13 || suite === 0x00ff || suite === 0x5600 || (suite & 0x0f0f) === 0x0a0a;
 }

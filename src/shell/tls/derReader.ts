@@ -1,6 +1,6 @@
-/** One DER value, as views of the buffer that it was read from. */
+/** A DER value. Its byte arrays are views into the source buffer. */
 export interface DerValue {
-  /** Identifier octet: class, constructed bit, and a number below 31. */
+  /** Identifier octet: class, constructed bit, and a tag number below 31. */
   readonly tag: number;
   /** View of the content. */
   readonly content: Uint8Array;
@@ -14,23 +14,23 @@ export const DER_OID = 0x06;
 export const DER_SEQUENCE = 0x30;
 export const DER_SET = 0x31;
 const CONSTRUCTED = 0x20;
-/** Most nested values of indefinite length. */
+/** Maximum nesting depth of indefinite-length values. */
 const NESTING_MAX = 32;
 
-/** Error for DER that is truncated, or of another type than expected. */
+/** Thrown when DER input is truncated or has an unexpected type. */
 export class DerError extends Error {}
 
 /**
  * Reads consecutive DER values from a buffer without copying it. Supports what X.509 names and PKCS #12 need:
- * tags of one byte and lengths of up to 4 bytes. Also supports two features of BER that streaming programs
- * use: indefinite lengths, and octet strings in pieces. Throws {@link DerError}.
+ * single-byte tags and length fields of up to 4 bytes. Also supports two BER features that streaming encoders
+ * use: indefinite lengths and constructed octet strings. Throws {@link DerError}.
  */
 export class DerReader {
   readonly #bytes: Uint8Array;
   readonly #depth: number;
   #offset = 0;
 
-  /** @param depth Number of values of indefinite length that enclose these bytes. */
+  /** @param depth Number of indefinite-length values that enclose these bytes. */
   constructor(bytes: Uint8Array, depth = 0) {
     this.#bytes = bytes;
     this.#depth = depth;
@@ -45,7 +45,7 @@ export class DerReader {
     return this.done ? -1 : this.#byteAt(this.#offset);
   }
 
-  /** Reads the next value. Throws if `tag` is given and differs. */
+  /** Reads the next value. Throws if `tag` is given and does not match. */
   read(tag?: number): DerValue {
     const start = this.#offset;
     const found = this.#byteAt(start);
@@ -110,7 +110,7 @@ export class DerReader {
     return value;
   }
 
-  /** Reads an OCTET STRING, whole or in pieces. `tag` replaces the usual tag. */
+  /** Reads a primitive or constructed OCTET STRING. `tag` overrides the default tag. */
   readOctets(tag: number = DER_OCTET_STRING, nesting = 0): Uint8Array {
     if (this.peekTag() !== (tag | CONSTRUCTED)) return this.read(tag).content;
     if (nesting === NESTING_MAX) throw new DerError("octet string in too many pieces inside each other");
@@ -120,7 +120,7 @@ export class DerReader {
     return Buffer.concat(pieces);
   }
 
-  /** Reads an OBJECT IDENTIFIER as dotted text. */
+  /** Reads an OBJECT IDENTIFIER in dotted-decimal notation. */
   readOid(): string {
     return oidText(this.read(DER_OID).content);
   }
@@ -131,7 +131,7 @@ export class DerReader {
   }
 }
 
-/** Converts the content of an object identifier to dotted text. */
+/** Converts the content of an object identifier to dotted-decimal notation. */
 export function oidText(content: Uint8Array): string {
   const arcs: bigint[] = [];
   let arc = 0n;
@@ -154,7 +154,7 @@ function hex(tag: number): string {
 const UTC_TIME = 0x17;
 const GENERALIZED_TIME = 0x18;
 
-/** Whether the next value is a time. */
+/** Whether the next value is a UTCTime or a GeneralizedTime. */
 export function isTimeNext(reader: DerReader): boolean {
   return [UTC_TIME, GENERALIZED_TIME].includes(reader.peekTag());
 }

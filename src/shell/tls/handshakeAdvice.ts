@@ -1,6 +1,6 @@
 import type { TlsPrefix } from "./tlsDefaults.ts";
 
-/** The two sides of a connection, for messages. */
+/** Describes both ends of a connection, for use in error messages. */
 export interface Sides {
   readonly other: "client" | "other server";
   /** True if this server opened the connection. */
@@ -9,7 +9,7 @@ export interface Sides {
   /** Names of the stores in use, without the prefix. The defaults are `keyStore` and `trustStore`. */
   readonly keyStoreName?: string;
   readonly trustStoreName?: string;
-  /** On a port for HTTP: the setting that admits clients without a certificate. */
+  /** For an HTTP port, the setting that allows clients without a certificate. */
   readonly admitsAll?: string | undefined;
 }
 
@@ -25,7 +25,9 @@ function trustStoreSetting({ prefix, trustStoreName = "trustStore" }: Sides): st
 const NO_TLS =
   /^(wrong version number|packet length too long|unknown protocol|http request|https proxy request)$/;
 
-/** Explains which side refused a handshake, why, and which setting helps. Includes OpenSSL's `reason`. */
+/**
+ * Explains which side rejected a handshake, why, and which setting to change. Includes OpenSSL's `reason`.
+ */
 export function refusalWords(reason: string, sides: Sides): string {
   const { other, prefix, admitsAll = `${prefix}clientAuth=none` } = sides;
   const alert = /\balert (.+)$/.exec(reason)?.[1];
@@ -47,7 +49,10 @@ export function refusalWords(reason: string, sides: Sides): string {
   }
 }
 
-/** Says that the other side has closed the connection. Zabra sends no alert when it refuses a certificate. */
+/**
+ * Returns the message for a peer that closed the connection during the handshake. Zabra does not send an
+ * alert when it rejects a certificate.
+ */
 export function closedWords({ other }: Pick<Sides, "other">): string {
   const advice = "; if it refuses this server's certificate, its own log says why";
   return `closed before the handshake ended${other === "other server" ? advice : ""}`;
@@ -79,7 +84,7 @@ function alertWords(alert: string, sides: Sides): string {
   return `the ${other} ended the handshake (${alert})`;
 }
 
-/** Returns what to do about an alert (RFC 8446, 6.2) that is about the certificate of this server. */
+/** Returns the suggested fix for an alert (RFC 8446, 6.2) about this server's certificate. */
 function certificateRemedy(alert: string, sides: Sides): string | undefined {
   const { other } = sides;
   const own = keyStoreSetting(sides);
@@ -104,7 +109,7 @@ function certificateRemedy(alert: string, sides: Sides): string | undefined {
   }
 }
 
-/** Explains by OpenSSL's code why the other side's certificate is not trusted, with the remedy. */
+/** Explains why the peer's certificate is not trusted and how to fix it, based on OpenSSL's error code. */
 export function distrustWords(code: string, sides: Sides): string {
   return `its certificate is not trusted (${code})${remedyOf(code, sides)}`;
 }

@@ -8,13 +8,16 @@ import { chooseKeys } from "./keyChoice.ts";
 import { contextWith } from "./secureContext.ts";
 import { wallMs } from "../../node/realTime.ts";
 
-/** Most contexts that are kept. Host names come from the other side, so there may be many. */
+/**
+ * Maximum number of cached contexts. The peer supplies the host name, so there can be many different key
+ * selections.
+ */
 const CHOICES_MAX = 64;
 
 /**
- * Provides a context with suitable keys for each handshake, and reuses it for the same choice of keys. When a
- * certificate of this server or a trusted one becomes valid or expires, all contexts are created again. Older
- * sessions cannot be resumed then.
+ * Provides a TLS context with suitable keys for each handshake, and caches it per key selection. When a
+ * server certificate or a trusted certificate becomes valid or expires, all contexts are recreated, and
+ * earlier TLS sessions cannot be resumed.
  */
 export class HandshakeContexts<Context> {
   readonly #use: KeyUse;
@@ -37,19 +40,19 @@ export class HandshakeContexts<Context> {
     this.#steady = steadySpanOf(server, now());
   }
 
-  /** Uses other stores for all later handshakes. */
+  /** Replaces the stores for all subsequent handshakes. */
   replace(server: TlsServerOptions): void {
     this.#server = server;
     this.#steady = steadySpanOf(server, this.#now());
     this.#made.clear();
   }
 
-  /** Whether the choice of keys depends on the client. */
+  /** Whether key selection depends on the client. */
   get dependsOnClient(): boolean {
     return this.#server.keys.length > 1;
   }
 
-  /** Returns the context for a handshake that begins now. */
+  /** Returns the context for a new handshake. */
   get(hello?: ClientHello): Context {
     const nowMs = this.#now();
     if (!isWithin(this.#steady, nowMs)) this.replace(this.#server);

@@ -11,14 +11,14 @@ const SUN_KEY_PROTECTOR = "1.3.6.1.4.1.42.2.17.1.1";
 const DIGEST_BYTES = 20;
 
 /**
- * Reads a Java KeyStore of version 1 or 2:
+ * Parses a Java KeyStore of version 1 or 2:
  *
  *     magic u32 | version u32 | count u32 | entries | digest
  *     entry: tag u32 (1 key, 2 certificate) | alias (u16 length) | time u64 | key and chain, or certificate
- *     digest: SHA-1(password as UTF-16BE | "Mighty Aphrodite" | all before)
+ *     digest: SHA-1(password as UTF-16BE | "Mighty Aphrodite" | all preceding bytes)
  *
- * Checks the digest before anything else is used. Keys are opened with the same password, as in Apache.
- * Throws {@link StoreFormatError} or {@link StorePasswordError}.
+ * Verifies the digest before using any other data. Keys are decrypted with the store password, as in
+ * ZooKeeper. Throws {@link StoreFormatError} or {@link StorePasswordError}.
  */
 export function parseJks(bytes: Uint8Array, password: string): StoreContent {
   if (bytes.length < 12 + DIGEST_BYTES) throw new StoreFormatError("the JKS file is cut short");
@@ -63,8 +63,8 @@ function checkIntegrity(bytes: Uint8Array, password: string): void {
 }
 
 /**
- * Opens a key with Sun's key protector: salt(20) | key XOR stream | SHA-1(password | key). The stream is
- * SHA-1(password | salt), then SHA-1(password | previous block), and so on.
+ * Decrypts a key that is protected by Sun's key protector: salt(20) | key XOR keystream | SHA-1(password |
+ * key). The keystream is SHA-1(password | salt), then SHA-1(password | previous block), and so on.
  */
 function openKey(protectedKey: Uint8Array, alias: string, password: string): Uint8Array {
   const data = protectedOctets(protectedKey, alias);
@@ -124,7 +124,10 @@ class JksReader {
     return this.#view.getUint32(this.#offset - 4);
   }
 
-  /** Reads a text of Java's writeUTF. It differs a little from UTF-8, which is harmless in a message. */
+  /**
+   * Reads a string written by Java's writeUTF. That encoding differs slightly from UTF-8, which is harmless
+   * in error messages.
+   */
   text(): string {
     this.take(2);
     return Buffer.from(this.take(this.#view.getUint16(this.#offset - 2))).toString("utf8");

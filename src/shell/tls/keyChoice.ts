@@ -3,25 +3,25 @@ import type { KeyUse } from "./certificateUse.ts";
 import type { KeyStoreEntry } from "./keyStore.ts";
 import { certificateIsFor } from "./peerName.ts";
 
-/** What is known about a handshake when its certificate is chosen. */
+/** The criteria for selecting a certificate during a handshake. */
 export interface KeyWish {
   readonly use: KeyUse;
   readonly nowMs: number;
-  /** Host name that the client requests. */
+  /** The host name that the client requested. */
   readonly hostName?: string | undefined;
-  /** Key types that the other side can check. All types if undefined. */
+  /** Key types that the peer can verify. Undefined means all types. */
   readonly kinds?: ReadonlySet<string> | undefined;
 }
 
 /**
- * Chooses the keys that a handshake may show. Like the JDK's key manager, prefers the first one that fits
- * best. If several types (RSA, EC) fit equally well, returns the first of each. OpenSSL then uses what the
- * other side prefers.
+ * Selects the keys whose certificates may be presented in a handshake. Like the JDK's key manager, prefers
+ * the first of the best matches. If several key types (RSA, EC) match equally well, returns the first key of
+ * each type, and OpenSSL picks the type that the peer prefers.
  */
 export function chooseKeys(entries: readonly KeyStoreEntry[], wish: KeyWish): readonly KeyStoreEntry[] {
   const { kinds } = wish;
   const known = kinds === undefined ? entries : entries.filter(({ kind }) => kinds.has(kind));
-  // If the other side can check none of them, OpenSSL reports that in its alert.
+  // If the peer supports none of the key types, OpenSSL reports that in its alert.
   const ranked = (known.length === 0 ? entries : known).map((entry) => ({
     entry,
     flaw: flawOf(entry, wish),
@@ -33,7 +33,10 @@ export function chooseKeys(entries: readonly KeyStoreEntry[], wish: KeyWish): re
   return [...chosen.values()];
 }
 
-/** Returns how badly a key fits; 0 is best. The order is the JDK's: other name, wrong date, other purpose. */
+/**
+ * Ranks a key, where 0 is the best match. Uses the JDK's order, from least to most severe: host name
+ * mismatch, outside the validity period, wrong key usage.
+ */
 function flawOf({ chain }: KeyStoreEntry, { use, nowMs, hostName }: KeyWish): number {
   const [own] = chain;
   if (!isMadeFor(own, use)) return 3;

@@ -12,36 +12,39 @@ import { StoreFormatError, StorePasswordError } from "./storeContent.ts";
 import { storeKind, storeKindOf } from "./storeFormat.ts";
 import type { StoreSettings } from "./tlsDefaults.ts";
 
-/** Reads a whole file. This is readFileSync of `node:fs`, or a replacement in tests. */
+/** Reads an entire file. This is `readFileSync` from `node:fs`, or a stub in tests. */
 export type ReadFile = (path: string) => Uint8Array;
 
 /** A private key with its certificate. */
 export interface KeyStoreEntry {
-  /** Place of the key, for messages. */
+  /** Location of the key, for error messages. */
   readonly where: string;
-  /** Node's name for the type of key: rsa, ec, … */
+  /** Node's name for the key type, such as rsa or ec. */
   readonly kind: string;
   /** Unencrypted PKCS #8 key in PEM. */
   readonly key: string;
   /** The chain in PEM. */
   readonly cert: string;
-  /** The key's own certificate, followed by its issuers as far as the store contains them. */
+  /** The key's certificate, followed by any of its issuers that the store contains. */
   readonly chain: readonly X509Certificate[];
-  /** True if OpenSSL only accepts the certificate at its lowest security level, as one signed with SHA-1. */
+  /**
+   * True if OpenSSL accepts the certificate only at its lowest security level, for example because it is
+   * signed with SHA-1.
+   */
   readonly isWeak?: boolean;
 }
 
 type OpenedKey = Omit<StoredKey, "open"> & { readonly pkcs8: Uint8Array };
 type OpenedStore = Pick<StoreContent, "trusted"> & { readonly keys: readonly OpenedKey[] };
 
-/** Largest accepted store. A wrong location must not fill the memory. */
+/** Maximum store size, so that a misconfigured location cannot exhaust memory. */
 const STORE_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Called with why a key is not used although others are. */
+/** Called with the reason when a key is skipped but other keys are usable. */
 export type LeftOut = (notice: Notice) => void;
 
 /**
- * Loads all keys of a store that have a certificate, in their order. `name` is the name of the setting in
+ * Loads all keys that have a certificate, in store order. `name` is the setting name to use in error
  * messages, such as `ssl.keyStore`. Throws {@link ZabraError} if no key is usable.
  */
 export function loadKeyStore(
@@ -86,7 +89,10 @@ function usable<Item, Made>(
   return made;
 }
 
-/** Returns an entry for each certificate of the key. A renewed one may be stored beside the old one. */
+/**
+ * Returns one entry per certificate of the key. A store may contain both a renewed certificate and the old
+ * one.
+ */
 function entriesOf({ pkcs8, chain }: OpenedKey, where: string): KeyStoreEntry[] {
   const key = parseKey(pkcs8, where);
   const certificates = chain.map((der) => parseCertificate(der, where));
@@ -108,7 +114,10 @@ function entriesOf({ pkcs8, chain }: OpenedKey, where: string): KeyStoreEntry[] 
   });
 }
 
-/** Builds a chain by issuers, in any order of the store. Prefers an issuer's certificate that ends last. */
+/**
+ * Builds a chain by following issuers, regardless of their order in the store. If an issuer has several
+ * certificates, prefers the one that expires last.
+ */
 function chainFrom(own: X509Certificate, all: readonly X509Certificate[]): X509Certificate[] {
   const latestFirst = all.toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
   const chain: X509Certificate[] = [];
@@ -130,8 +139,8 @@ function hasSigned(issuer: X509Certificate, issued: X509Certificate): boolean {
 
 /**
  * Loads the trusted certificates of a store as PEM. In a PEM file, all certificates are trusted. In JKS and
- * PKCS12, only trusted entries are, because Java does not trust the certificates of key entries. Throws
- * {@link ZabraError}.
+ * PKCS12 files, only trusted certificate entries are, because Java does not trust the certificates of key
+ * entries. Throws {@link ZabraError}.
  */
 export function loadTrustStore(settings: StoreSettings, readFile: ReadFile, name: string): string[] {
   const { trusted } = loadStore(settings, readFile, name);
@@ -145,7 +154,10 @@ export function loadTrustStore(settings: StoreSettings, readFile: ReadFile, name
   return trusted.map((der) => parseCertificate(der, `${name}.location=${settings.location}`).toString());
 }
 
-/** Returns the password of a store. Removes the last line end of a file. Throws {@link ZabraError}. */
+/**
+ * Returns the password of a store. Strips the trailing newline from a password file. Throws
+ * {@link ZabraError}.
+ */
 export function readPassword(settings: StoreSettings, readFile: ReadFile, name: string): string {
   const { passwordPath, password } = settings;
   if (passwordPath === undefined || passwordPath === "") return password ?? "";
@@ -163,7 +175,7 @@ function loadStore(
   settings: StoreSettings,
   readFile: ReadFile,
   name: string,
-  /** Undefined for a trust store, whose keys are not opened. */
+  /** Undefined for a trust store, whose keys are not decrypted. */
   leftOut?: (error: unknown) => void,
 ): OpenedStore {
   const where = `${name}.location=${settings.location}`;
@@ -206,8 +218,8 @@ function passwordRemedy({ passwordPath }: StoreSettings, password: string, name:
 }
 
 /**
- * Tries the password as written, then without blanks around it. Editors and shells add blanks and line ends,
- * but a blank may also belong to the password.
+ * Tries the password as is, then with surrounding whitespace trimmed. Editors and shells add spaces and
+ * newlines, but whitespace may also be part of the password.
  */
 function openWithEither<T>(open: (password: string) => T, password: string, trimmed: string): T {
   try {

@@ -3,10 +3,10 @@ import { createDecipheriv, createHash, createHmac, pbkdf2Sync } from "node:crypt
 import type { DerReader } from "./derReader.ts";
 import { decryptRc2Cbc } from "./rc2.ts";
 
-/** An algorithm that this file does not support, named in the message. It does not mean a wrong password. */
+/** Thrown for an unsupported algorithm, which the message names. It does not indicate a wrong password. */
 export class UnsupportedAlgorithmError extends Error {}
 
-/** Most iterations, as in Java. More would mean an attack or a damaged file. */
+/** Maximum iteration count, as in Java. A higher count indicates an attack or a corrupt file. */
 const ITERATIONS_MAX = 5_000_000;
 
 const PBES2 = "1.2.840.113549.1.5.13";
@@ -24,7 +24,7 @@ const CIPHERS: Readonly<Record<string, { readonly name: string; readonly keyByte
   "2.16.840.1.101.3.4.1.42": { name: "aes-256-cbc", keyBytes: 32 },
   "1.2.840.113549.3.7": { name: "des-ede3-cbc", keyBytes: 24 },
 };
-/** The old algorithms of PKCS #12 appendix C, all with SHA-1. */
+/** The legacy algorithms from PKCS #12 appendix C, all of which use SHA-1. */
 const PKCS12_PBES: Readonly<Record<string, { readonly name: "3des" | "rc2"; readonly keyBytes: number }>> = {
   "1.2.840.113549.1.12.1.3": { name: "3des", keyBytes: 24 },
   "1.2.840.113549.1.12.1.4": { name: "3des", keyBytes: 16 },
@@ -33,9 +33,10 @@ const PKCS12_PBES: Readonly<Record<string, { readonly name: "3des" | "rc2"; read
 };
 
 /**
- * Decrypts data with a password. `algorithm` reads the content of an AlgorithmIdentifier. Supports PBES2 (RFC
- * 8018) with PBKDF2 and AES or 3DES, and the PKCS #12 algorithms (RFC 7292) with 3DES or RC2. Throws {@link
- * UnsupportedAlgorithmError}, or any other error if the password is wrong or the data is damaged.
+ * Decrypts data with a password. `algorithm` is a reader for the content of an AlgorithmIdentifier. Supports
+ * PBES2 (RFC 8018) with PBKDF2 and AES or 3DES, and the PKCS #12 algorithms (RFC 7292) with 3DES or RC2.
+ * Throws {@link UnsupportedAlgorithmError} for other algorithms. Any other error means that the password is
+ * wrong or the data is corrupt.
  */
 export function decryptWithPassword(algorithm: DerReader, password: string, data: Uint8Array): Uint8Array {
   const oid = algorithm.readOid();
@@ -76,7 +77,9 @@ function decryptCbc(name: string, key: Uint8Array, iv: Uint8Array, data: Uint8Ar
   return Buffer.concat([decipher.update(data), decipher.final()]);
 }
 
-/** Reads the iterations of a key derivation. The limit keeps a damaged file from blocking the server. */
+/**
+ * Reads the iteration count of a key derivation. The limit prevents a corrupt file from blocking the server.
+ */
 export function readIterations(reader: DerReader): number {
   const iterations = reader.readSmallInteger();
   if (iterations < 1 || iterations > ITERATIONS_MAX) {
@@ -99,9 +102,9 @@ export function pkcs12Mac(
 }
 
 /**
- * Derives a key (RFC 7292 appendix B.2). `id` is 1 for keys, 2 for initial vectors and 3 for MAC keys. A null
- * password has no bytes. An empty one has the two zero bytes that end every password. Programs disagree on
- * which of them means "no password".
+ * Derives a key (RFC 7292 appendix B.2). `id` is 1 for encryption keys, 2 for initialization vectors and 3
+ * for MAC keys. A null password is encoded as no bytes, and an empty password as just the two-byte NUL
+ * terminator. Implementations disagree on which of these means "no password".
  */
 export function pkcs12DeriveKey(
   hash: string,
@@ -127,7 +130,10 @@ export function pkcs12DeriveKey(
   return Buffer.concat(out).subarray(0, bytes);
 }
 
-/** Adds `addend` + 1 to `input` from `at`, as big-endian numbers of equal length. Drops the last carry. */
+/**
+ * Adds `addend` + 1 to the block of `input` at offset `at`, treating both as big-endian numbers of equal
+ * length. Discards the final carry.
+ */
 function addPlusOne(input: Buffer, at: number, addend: Buffer): void {
   let carry = 1;
   for (let i = addend.length - 1; i >= 0; i--) {
@@ -145,7 +151,7 @@ function repeated(bytes: Uint8Array, blockBytes: number): Buffer {
   return out;
 }
 
-/** Encodes a password as UTF-16, high byte first, which both PKCS #12 and JKS hash. */
+/** Encodes a password as UTF-16BE, the encoding that both PKCS #12 and JKS use for hashing. */
 export function bmpBytes(password: string): Buffer {
   return Buffer.from(password, "utf16le").swap16();
 }

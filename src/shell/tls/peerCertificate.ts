@@ -6,10 +6,10 @@ import { chainSpan, validSpan } from "./certificateUse.ts";
 import { closedWords, distrustWords, refusalWords } from "./handshakeAdvice.ts";
 import type { Sides } from "./handshakeAdvice.ts";
 
-/** Most certificates that are returned of a peer's chain. */
+/** Maximum number of certificates returned from a peer's chain. */
 const CHAIN_MAX = 10;
 
-/** Returns a peer's own certificate, followed by its known issuers. */
+/** Returns a peer's leaf certificate, followed by its known issuers. */
 export function chainOf(certificate: X509Certificate | undefined): X509Certificate[] {
   const chain: X509Certificate[] = [];
   for (
@@ -22,13 +22,16 @@ export function chainOf(certificate: X509Certificate | undefined): X509Certifica
   return chain;
 }
 
-/** Explains why the certificate of a connection is refused, with OpenSSL's code. */
+/** Returns an error that explains why the peer's certificate was rejected, including OpenSSL's error code. */
 export function certificateError(socket: TLSSocket, sides: Sides): ZabraError {
   const reason: unknown = socket.authorizationError;
   return new ZabraError(distrustWords(String(reason), sides), "", { code: "ERR_TLS_PEER" });
 }
 
-/** Explains why a handshake failed: which side refused it, OpenSSL's reason, and the remedy. */
+/**
+ * Returns an error that explains a failed handshake: which side rejected it, OpenSSL's reason, and the
+ * suggested fix.
+ */
 export function handshakeError(error: Error, socket: TLSSocket, sides: Sides): ZabraError {
   const authorization: unknown = socket.authorizationError;
   if (authorization !== null && authorization !== undefined) return certificateError(socket, sides);
@@ -41,18 +44,21 @@ export function handshakeError(error: Error, socket: TLSSocket, sides: Sides): Z
 }
 
 /**
- * Most chains to remember that expire before their own certificate. They are rare, because few issuers sign
- * for longer than they are valid.
+ * Maximum number of tracked chains in which an issuer expires before the leaf certificate. Such chains are
+ * rare, because few CAs issue certificates that outlive their own.
  */
 const SHORT_CHAINS_MAX = 10_000;
 
 /**
- * Ends resumed sessions when their certificates expire. OpenSSL checks certificates only in the first
- * handshake, and a resumed session only knows the peer's own one.
+ * Rejects resumed TLS sessions whose certificates have expired. OpenSSL verifies certificates only in the
+ * initial handshake, and a resumed session retains only the peer's leaf certificate.
  */
 export class ResumedSessions {
   readonly #sides: Sides;
-  /** End of each chain in milliseconds of the wall clock, by the fingerprint of its first certificate. */
+  /**
+   * Expiration time of each chain in wall-clock milliseconds, keyed by the fingerprint of its leaf
+   * certificate.
+   */
   readonly #shortChains = new Map<string, number>();
 
   constructor(sides: Sides) {
@@ -64,7 +70,7 @@ export class ResumedSessions {
     const [own] = chain;
     const ownEndMs = validSpan(own).untilMs;
     const endMs = chainSpan(chain).untilMs;
-    // If the end has already passed, OpenSSL has used another certificate from the trust store instead.
+    // If the chain has already expired, OpenSSL must have used a different certificate from the trust store.
     if (endMs < ownEndMs && endMs > nowMs) this.#remember(own.fingerprint256, endMs);
     if (nowMs >= Math.min(ownEndMs, this.#shortChains.get(own.fingerprint256) ?? Infinity))
       throw new ZabraError(distrustWords("CERT_HAS_EXPIRED", this.#sides), "", { code: "ERR_TLS_PEER" });

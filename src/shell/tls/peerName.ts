@@ -5,16 +5,19 @@ import { isIP } from "node:net";
 
 import { commonName } from "./x500Name.ts";
 
-/** Returns the host name of an address, or undefined. A name only counts if it resolves to the address. */
+/**
+ * Returns the host name of an address, or undefined. A name is returned only if it resolves back to the
+ * address.
+ */
 export type ReverseLookup = (address: string) => Promise<string | undefined>;
 
 /** Returns names that are known to resolve to an address, such as those in a configuration. */
 export type NamesLookup = (address: string) => Promise<readonly string[]>;
 
 /**
- * Whether a certificate is valid for an address or host name, by the rules of Apache's ZKHostnameVerifier. If
- * there are subject alternative names for hosts or addresses, only they count. Otherwise the common name
- * counts. `*` stands for one label.
+ * Whether a certificate is valid for an address or host name, following the rules of ZooKeeper's
+ * ZKHostnameVerifier. If the certificate has DNS or IP subject alternative names, only those are checked.
+ * Otherwise the common name is checked. `*` matches one label.
  */
 export function certificateIsFor(certificate: X509Certificate, host: string): boolean {
   const named = /(^|, )(DNS|IP Address):/.test(certificate.subjectAltName ?? "");
@@ -26,12 +29,13 @@ export function certificateIsFor(certificate: X509Certificate, host: string): bo
 }
 
 /**
- * Checks the certificate of a connected peer. It must be valid for the peer's address, for one of the `known`
- * names of that address, or for the name that `reverse` returns. Throws {@link ZabraError} with the code
- * ERR_TLS_PEER. If the certificate is valid for one of the `expected` hosts, the error points to DNS.
+ * Verifies the certificate of a connected peer. It must be valid for the peer's address, for one of the
+ * `known` names of that address, or for the name that `reverse` returns. Throws {@link ZabraError} with the
+ * code ERR_TLS_PEER. If the certificate is valid for one of the `expected` hosts, the error names DNS as the
+ * likely cause.
  *
- * DIFFERS: on the client port, Apache's TLS engine does not know who connected. It compares each certificate
- * with 127.0.0.1 (fips-mode off) or with no name at all (on).
+ * DIFFERS: on the client port, ZooKeeper's TLS engine does not know the peer's address. It verifies every
+ * certificate against 127.0.0.1 (fips-mode off) or against no name at all (fips-mode on).
  */
 export async function checkPeerName(
   certificate: X509Certificate,
@@ -58,7 +62,10 @@ export async function checkPeerName(
   throw new ZabraError(message, "", { code: "ERR_TLS_PEER", key: "hostnameVerification" });
 }
 
-/** Finds a name with the system's resolver, including the hosts file, like Java's InetAddress.getHostName. */
+/**
+ * Performs a reverse lookup with the system resolver, including the hosts file, like Java's
+ * InetAddress.getHostName.
+ */
 export const reverseDnsLookup: ReverseLookup = async (address) => {
   try {
     const { hostname } = await lookupService(address, 0);

@@ -5,13 +5,13 @@ import { UnsupportedAlgorithmError, decryptWithPassword } from "./passwordEncryp
 import { StoreFormatError, StorePasswordError } from "./storeContent.ts";
 
 /**
- * Content of a PEM file. As in Apache's PemReader, a block counts if its label ends in CERTIFICATE or PRIVATE
- * KEY. Text around the blocks is ignored.
+ * Contents of a PEM file. As in ZooKeeper's PemReader, a block is recognized if its label ends in CERTIFICATE
+ * or PRIVATE KEY. Text outside the blocks is ignored.
  */
 export interface PemContent {
-  /** Certificates in DER, in the order of the file. */
+  /** DER-encoded certificates, in file order. */
   readonly certificates: readonly Uint8Array[];
-  /** Keys in the order of the file. */
+  /** Private keys, in file order. */
   readonly keys: readonly PemKey[];
 }
 
@@ -19,17 +19,17 @@ export interface PemKey {
   /** Node's name for the encoding of `der`. */
   readonly type: "pkcs8" | "pkcs1" | "sec1";
   readonly der: Uint8Array;
-  /** `old` is OpenSSL's own format from before PKCS #8. */
+  /** `old` is OpenSSL's traditional format, which predates PKCS #8. */
   readonly encrypted: "no" | "pkcs8" | "old";
 }
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----\s+(?!\s)((?:(?!-----)[^])*)-----END \1-----/g;
 
-/** Splits a PEM text into its blocks. Decrypts nothing. Throws {@link StoreFormatError}. */
+/** Splits PEM text into blocks without decrypting them. Throws {@link StoreFormatError}. */
 export function parsePem(text: string): PemContent {
   const certificates: Uint8Array[] = [];
   const keys: PemKey[] = [];
-  // In templates and environment variables, line ends may be written as the two characters \n.
+  // In templates and environment variables, newlines may be escaped as a literal \n.
   for (const [, label, body] of text.replaceAll("\\n", "\n").matchAll(BLOCK)) {
     if (label.endsWith("CERTIFICATE")) certificates.push(decodeCertificate(body));
     else if (label.endsWith("PRIVATE KEY")) keys.push(decodeKey(label, body));
@@ -42,7 +42,9 @@ export function parsePem(text: string): PemContent {
   return { certificates, keys };
 }
 
-/** Decodes only the first value. In a TRUSTED CERTIFICATE, OpenSSL's own data follows it. */
+/**
+ * Decodes only the first DER value. In a TRUSTED CERTIFICATE block, it is followed by OpenSSL-specific data.
+ */
 function decodeCertificate(body: string): Uint8Array {
   try {
     return new DerReader(decodeBase64(body)).read().whole;

@@ -32,18 +32,18 @@ const EXPLICIT_0 = 0xa0;
 const IMPLICIT_0 = 0x80;
 const NESTING_MAX = 8;
 
-/** Content of all bags, before keys and certificates are matched. */
+/** Contents of all bags, before keys are matched with certificates. */
 interface Bags {
   readonly keys: { readonly alias: string; readonly localKeyId: string; readonly open: () => Uint8Array }[];
   readonly certs: { readonly localKeyId: string; readonly trusted: boolean; readonly der: Uint8Array }[];
 }
 
 /**
- * Reads a PKCS #12 file (RFC 7292) as written by keytool of Java 6 to 25 and by openssl. Its encryption may
- * be AES or 3DES with PBES2, 3DES or RC2 with the old algorithms, or none. Its integrity may be protected by
- * a password with any SHA, or not at all. Also reads the BER files of BouncyCastle and NSS. Node's `pfx`
- * option cannot be used, because it supports neither Oracle's trusted entries nor RC2. Throws {@link
- * StoreFormatError} or {@link StorePasswordError}.
+ * Parses a PKCS #12 file (RFC 7292) as written by openssl or by keytool from Java 6 to 25. The file may be
+ * unencrypted, or use PBES2 with AES or 3DES, or the legacy algorithms with 3DES or RC2. It may have a
+ * password-based MAC with any SHA variant, or no MAC. Also parses the BER-encoded files that BouncyCastle and
+ * NSS write. Node's `pfx` option cannot be used, because it supports neither Oracle's trusted entries nor
+ * RC2. Throws {@link StoreFormatError} or {@link StorePasswordError}.
  */
 export function parsePkcs12(bytes: Uint8Array, password: string): StoreContent {
   try {
@@ -62,7 +62,7 @@ export function parsePkcs12(bytes: Uint8Array, password: string): StoreContent {
   }
 }
 
-/** Rewrites an error for the owner of the file. */
+/** Converts a low-level parsing error into a user-facing error. */
 function inWords(error: unknown): unknown {
   if (error instanceof DerError)
     return new StoreFormatError(`not a PKCS #12 file that can be read: ${error.message}`);
@@ -179,8 +179,8 @@ function readAttributes(bag: DerReader): { alias: string; localKeyId: string; tr
 }
 
 /**
- * Gives each key all certificates, beginning with those that have its local id. Some programs write no ids,
- * so the code that loads the store finds the key's own certificate and its issuers.
+ * Assigns all certificates to every key, starting with those that match the key's localKeyId. Some tools do
+ * not write these IDs, so the caller identifies each key's certificate and its issuers.
  */
 function assemble({ keys, certs }: Bags): StoreContent {
   const chainOf = (localKeyId: string): Uint8Array[] => {

@@ -1,7 +1,7 @@
 /**
- * Decrypts RC2 in CBC mode (RFC 2268). OpenSSL 3 has no RC2 in its default provider. But before Java 8u301
- * and 11.0.12, keytool encrypted the certificates in each PKCS #12 file with 40-bit RC2. Existing trust
- * stores therefore need it. No secret depends on it.
+ * Decrypts RC2 in CBC mode (RFC 2268). OpenSSL 3 omits RC2 from its default provider, but existing trust
+ * stores need it: before Java 8u301 and 11.0.12, keytool encrypted the certificates in every PKCS #12 file
+ * with 40-bit RC2. It is not used to protect any secret.
  */
 export function decryptRc2Cbc(
   key: Uint8Array,
@@ -29,7 +29,10 @@ function withoutPadding(plain: Uint8Array): Uint8Array {
   return plain.subarray(0, plain.length - count);
 }
 
-/** Expands a key to 64 words (RFC 2268 section 2). It has 1 to 128 bytes, of which `effectiveBits` count. */
+/**
+ * Expands a key of 1 to 128 bytes into 64 words (RFC 2268 section 2). `effectiveBits` is the effective key
+ * length.
+ */
 function expandKey(key: Uint8Array, effectiveBits: number): Uint16Array {
   const bytes = new Uint8Array(128);
   bytes.set(key);
@@ -45,7 +48,10 @@ function expandKey(key: Uint8Array, effectiveBits: number): Uint16Array {
 
 const ROTATIONS = [1, 2, 3, 5];
 
-/** Decrypts a block (RFC 2268 section 4): 5 mixing rounds, mashing, 6, mashing, 5, all in reverse. */
+/**
+ * Decrypts a block (RFC 2268 section 4) by reversing 5 mixing rounds, a mashing round, 6 mixing rounds, a
+ * mashing round and 5 mixing rounds.
+ */
 function decryptBlock(words: Uint16Array, block: Uint8Array): Uint8Array {
   const r = new Uint16Array(4);
   for (let i = 0; i < 4; i++) r[i] = block[2 * i] | (block[2 * i + 1] << 8);

@@ -21,13 +21,14 @@ const SESSION_CONTEXT = {
 } as const;
 
 /**
- * Loads the stores and checks all TLS settings of a server port. Throws {@link ZabraError} with a text for
- * the operator.
+ * Loads the stores and validates all TLS settings of a server port. Throws {@link ZabraError} with a message
+ * for the operator.
  *
- * As in Apache, no certificate is trusted without a trust store, because Apache's x509 provider refuses each
- * one. The trust store may contain any certificate of a chain, even the client's own.
+ * As in ZooKeeper, no certificate is trusted without a trust store, because ZooKeeper's x509 provider rejects
+ * all certificates in that case. The trust store may contain any certificate in a chain, including the
+ * client's leaf certificate.
  *
- * @param role With `client`, loads the stores for outbound connections.
+ * @param role Pass `client` to load the stores for outbound connections.
  */
 export function buildSecureContextOptions(
   settings: TlsSettings,
@@ -65,7 +66,8 @@ export function buildSecureContextOptions(
       minVersion: protocols.minVersion,
       maxVersion: protocols.maxVersion,
       ...ciphers,
-      // A resumed session only has the peer's own certificate, and revocation also asks about its issuers.
+      // A resumed session retains only the peer's leaf certificate, but revocation checking also needs its
+      // issuers.
       secureOptions:
         protocols.secureOptions | (settings.crl || settings.ocsp ? constants.SSL_OP_NO_TICKET : 0),
       sessionIdContext: SESSION_CONTEXT[prefix],
@@ -92,7 +94,7 @@ export function buildSecureContextOptions(
   return { ...options, context: contextWith(options, chooseKeys(keys, { use: role, nowMs })) };
 }
 
-/** Returns the context options with other keys. */
+/** Returns a copy of the context options that uses the given keys. */
 export function contextWith(
   { context }: Pick<TlsServerOptions, "context">,
   keys: readonly KeyStoreEntry[],
@@ -104,7 +106,10 @@ export function contextWith(
   return withSecurityLevel({ ...chosen, secureOptions }, 0);
 }
 
-/** Refuses security options that do not exist here. If they were ignored, an operator would rely on them. */
+/**
+ * Rejects unsupported security options. Ignoring them would leave the operator relying on protection that
+ * does not exist.
+ */
 function refuseUnsupported({ prefix, authProvider }: TlsSettings): void {
   if (authProvider !== undefined && authProvider !== "" && authProvider !== "x509") {
     throw new ZabraError(
@@ -151,7 +156,7 @@ function cipherOptions(
   return {
     ciphers: usable.join(":"),
     ...(needsDh ? { dhparam: "auto" } : {}),
-    // If the list has no TLS 1.3 suites, OpenSSL would offer its own ones.
+    // If no TLS 1.3 suites are configured, disable TLS 1.3. OpenSSL would otherwise offer its default suites.
     ...(tls13.length === 0 ? { maxVersion: "TLSv1.2" } : {}),
   };
 }

@@ -1,20 +1,26 @@
-/** Content of a store of any type, in DER, before Node parses it. */
+/** DER-encoded contents of a store of any type, before Node parses them. */
 export interface StoreContent {
   readonly keys: readonly StoredKey[];
-  /** Certificates that the store marks as trusted. Those of key entries are not. */
+  /** Certificates that the store marks as trusted. Certificates of key entries are not trusted. */
   readonly trusted: readonly Uint8Array[];
 }
 
 export interface StoredKey {
   readonly alias: string;
-  /** Returns the PKCS #8 PrivateKeyInfo. Throws an error below, as a key may have its own password. */
+  /**
+   * Returns the PKCS #8 PrivateKeyInfo. May throw one of the errors below, because a key can have a separate
+   * password.
+   */
   readonly open: () => Uint8Array;
-  /** Certificates of the key or of its issuers, in any order. */
+  /** Certificates of the key and its issuers, in any order. */
   readonly chain: readonly Uint8Array[];
 }
 
-/** Error for an unreadable store, except for a wrong password. The text follows "<file>: ". */
+/**
+ * Thrown when a store is unreadable for any reason other than a wrong password. The message is meant to
+ * follow "<file>: ".
+ */
 export class StoreFormatError extends Error {}
 
-/** Error for a password that does not open the store or one of its keys. */
+/** Thrown when the password does not decrypt the store or one of its keys. */
 export class StorePasswordError extends Error {}

@@ -8,7 +8,10 @@ import type { StoreSettings } from "./tlsDefaults.ts";
 
 export type StoreKind = "JKS" | "PEM" | "PKCS12";
 
-/** Returns the store type by setting or file extension, like Apache's KeyStoreFileType, which lacks .pfx. */
+/**
+ * Returns the store type from the setting or the file extension, like ZooKeeper's KeyStoreFileType. Unlike
+ * ZooKeeper, also accepts .pfx.
+ */
 export function storeKind(settings: StoreSettings, name: string): StoreKind {
   const type = (settings.type ?? "").toUpperCase();
   const named = type === "" ? extname(settings.location).toLowerCase() : type;
@@ -48,8 +51,8 @@ export function storeKind(settings: StoreSettings, name: string): StoreKind {
 }
 
 /**
- * Returns the actual type of a store. Java reads JKS and PKCS12 under either name, and since Java 9, keytool
- * writes PKCS12 into .jks files.
+ * Detects the actual type of a store. Java reads both JKS and PKCS12 regardless of which of the two is
+ * configured, and since Java 9, keytool writes PKCS12 to .jks files.
  */
 export function storeKindOf(bytes: Uint8Array, named: StoreKind, where: string, name: string): StoreKind {
   const found = sniffStore(bytes);

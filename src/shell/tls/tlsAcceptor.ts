@@ -23,40 +23,51 @@ import type { TlsIdentity } from "./x509Identity.ts";
 import { clearTimeout, setImmediate, setTimeout, wallMs } from "../../node/realTime.ts";
 import { getWrappedSocket, replaceSecureContext } from "../../node/nodeInternals.ts";
 
-/** A connection that is ready for use. Its owner must listen to `error` before the callback returns. */
+/**
+ * A connection that is ready for use. The caller must attach an `error` listener before the callback returns.
+ */
 export interface AcceptedSocket {
   readonly socket: Socket;
-  /** False for a plain connection on a port with unification. */
+  /** False for a plaintext connection on a port with port unification. */
   readonly secure: boolean;
-  /** Certificates in DER, the peer's own first. Empty without one. A resumed session has only the first. */
+  /**
+   * The peer's DER-encoded certificates, leaf first. Empty if the peer sent none. A resumed session has only
+   * the leaf.
+   */
   readonly chain: readonly Uint8Array[];
-  /** Ids for the connection, in this order. */
+  /** The identities to add to the connection, in order. */
   readonly identities: readonly TlsIdentity[];
 }
 
 export interface TlsAcceptorOptions {
   readonly server: TlsServerOptions;
   readonly settings: TlsSettings;
-  /** Most outstanding handshakes (`netty.server.outstandingHandshake.limit`). No limit if 0 or less. */
+  /**
+   * Maximum number of outstanding handshakes (`netty.server.outstandingHandshake.limit`). Unlimited if 0 or
+   * less.
+   */
   readonly outstandingHandshakeLimit: number;
   readonly log: Pick<TlsLog, "warn">;
-  /** On a port for HTTP: the setting that admits clients without a certificate, for log lines. */
+  /** For an HTTP port, the setting that allows clients without a certificate. Used in log messages. */
   readonly admitsAll?: string;
-  /** Time limit for a handshake. The default is 10000, as in Netty. */
+  /** Handshake timeout. Defaults to 10000, as in Netty. */
   readonly handshakeTimeoutMs?: number;
-  /** Returns names of an address to compare a certificate with, before DNS is used. */
+  /**
+   * Returns the known host names of an address. The certificate is checked against these names before DNS is
+   * queried.
+   */
   readonly namesOf?: NamesLookup;
   /** Returns the hosts that are expected to connect. Only used to explain a failed host name check. */
   readonly expectedHosts?: () => Iterable<string>;
   /** Replaces DNS in tests. */
   readonly reverseLookup?: ReverseLookup;
-  /** Replaces lists and responders in tests. */
+  /** Replaces CRL downloads and OCSP requests in tests. */
   readonly revocation?: RevocationSeams;
-  /** Returns the wall clock time in milliseconds, with which certificates are checked. */
+  /** Returns the wall-clock time in milliseconds, for checking certificate validity. */
   readonly now?: () => number;
 }
 
-/** For each accepted socket, exactly one of these two callbacks is called, once. */
+/** For each accepted socket, either `OnReady` or `OnError` is called exactly once. */
 type OnReady = (accepted: AcceptedSocket) => void;
 type OnError = (error: ZabraError) => void;
 
@@ -73,11 +84,12 @@ const DETECTION_TIMEOUT_MS = 5_000;
 const ENDPOINTS = ["remotePort", "remoteAddress", "localPort", "localAddress"] as const;
 
 /**
- * Prepares accepted TCP connections. On secureClientPort, TLS starts at once. With port unification, the
- * first byte decides between TLS and plain. A failure only costs its own connection and one short log line.
+ * Sets up TLS on accepted TCP connections. On secureClientPort, the handshake starts immediately. With port
+ * unification, the first byte determines whether the connection is TLS or plaintext. A failure closes only
+ * the affected connection and logs one short line.
  */
 export class TlsAcceptor {
-  /** Servers by choice of keys. Each handles the handshakes for one choice. */
+  /** One TLS server per key selection, which handles the handshakes that use those keys. */
   readonly #servers: HandshakeContexts<TlsServer>;
   readonly #settings: TlsSettings;
   readonly #clientAuth: ClientAuth;
@@ -101,7 +113,7 @@ export class TlsAcceptor {
     this.#settings = settings;
     this.#clientAuth = server.clientAuth;
     this.#limit = outstandingHandshakeLimit;
-    // Like Apache, ignores a time below 1 ms.
+    // Like ZooKeeper, ignore a timeout below 1 ms.
     const { handshakeDetectionTimeoutMs } = settings;
     this.#detectionTimeoutMs =
       handshakeDetectionTimeoutMs < 1 ? DETECTION_TIMEOUT_MS : handshakeDetectionTimeoutMs;
@@ -159,22 +171,25 @@ export class TlsAcceptor {
     return this.#handshakesExceeded;
   }
 
-  /** Sets keys, certificates and trust for later handshakes. Existing connections are not affected. */
+  /**
+   * Sets the keys, certificates and trust store for subsequent handshakes. Existing connections are not
+   * affected.
+   */
   setContext(server: TlsServerOptions): void {
     this.#servers.replace(server);
     this.#trusted = server.trusted;
   }
 
-  /** Accepts a connection on secureClientPort, where the handshake must start at once. */
+  /** Accepts a connection on secureClientPort, where the client must start with a TLS handshake. */
   acceptTls(socket: Socket, onReady: OnReady, onError: OnError): void {
     const pending = this.#begin(socket, onReady, onError);
     if (pending !== undefined) this.#shakeHands(pending);
   }
 
   /**
-   * Accepts a connection on a port with unification, after a look at its first byte, for which it has
-   * `ssl.handshakeDetectionTimeoutMillis`. A plain `socket` is handed over directly. The caller must not have
-   * read from it.
+   * Accepts a connection on a port with port unification. Waits up to `ssl.handshakeDetectionTimeoutMillis`
+   * for the first byte to detect TLS. A plaintext `socket` is passed through unchanged. The caller must not
+   * have read from it.
    */
   acceptUnified(socket: Socket, onReady: OnReady, onError: OnError): void {
     const pending = this.#begin(socket, onReady, onError);
@@ -215,7 +230,9 @@ export class TlsAcceptor {
     }
   }
 
-  /** Closes all connections that are not ready yet. The others belong to their owners. */
+  /**
+   * Closes all pending connections. The caller is responsible for connections that were already handed over.
+   */
   close(): void {
     const error = new ZabraError("the server stops", "", { code: "ERR_TLS_GONE" });
     for (const pending of this.#pendingByRaw.values()) this.#fail(pending, error);
@@ -234,7 +251,7 @@ export class TlsAcceptor {
       return undefined;
     }
     const onClose = (): void => {
-      // Runs after the error that node:tls reports for the same event, because that error says more.
+      // Defer, so that the more informative error that node:tls emits for the same event is handled first.
       setImmediate(() =>
         this.#fail(pending, new ZabraError(closedWords(this.#sides), "", { code: "ERR_TLS_HANDSHAKE" })),
       );
@@ -270,8 +287,9 @@ export class TlsAcceptor {
   }
 
   /**
-   * Finds the pending connection of a TLSSocket. If Node does not expose the wrapped socket, compares both
-   * endpoints. A socket that is already closed has none, so the log then lacks the reason for its failure.
+   * Finds the pending connection for a TLSSocket. If Node does not expose the wrapped socket, matches on the
+   * local and remote endpoints. A closed socket has no endpoints, so in that case the log omits the reason
+   * for the failure.
    */
   #pendingOf(socket: TLSSocket): Pending | undefined {
     const wrapped = getWrappedSocket(socket);
@@ -316,14 +334,17 @@ export class TlsAcceptor {
       );
       return;
     }
-    // The connection was closed while others were asked.
+    // The connection may have closed during the host name or revocation check.
     if (!this.#end(pending)) return;
     pending.raw.on("error", ignore);
     pending.onReady(accepted);
     socket.off("error", ignore);
   }
 
-  /** Returns the peer's certificate, if any. With WANT, OpenSSL has not refused an invalid one. */
+  /**
+   * Returns the peer's certificate, if any. Throws if it is invalid, because OpenSSL does not reject invalid
+   * certificates with WANT.
+   */
   #trustedCertificate(socket: TLSSocket): X509Certificate | undefined {
     if (this.#clientAuth === "NONE") return undefined;
     const certificate = socket.getPeerX509Certificate();
@@ -337,9 +358,10 @@ export class TlsAcceptor {
   }
 
   /**
-   * Returns the DNS lookup for name checks. On the client port in fips-mode, Apache uses Java's own check,
-   * which never uses DNS. DIFFERS: between servers in fips-mode, the default, Apache checks no names. Here
-   * Apache's own check always applies.
+   * Returns the reverse DNS lookup for host name verification. On the client port in fips-mode, ZooKeeper
+   * uses Java's built-in verification, which never queries DNS. DIFFERS: in fips-mode, which is the default,
+   * ZooKeeper does not verify host names between servers. Zabra always applies ZooKeeper's own verification
+   * rules.
    */
   #dnsLookup(): ReverseLookup | undefined {
     const { allowReverseDnsLookup, fipsMode, prefix } = this.#settings;
@@ -348,12 +370,12 @@ export class TlsAcceptor {
   }
 }
 
-/** OpenSSL's trust settings that follow a certificate, in DER: trusted for clientAuth. */
+/** DER-encoded OpenSSL trust settings to append to a certificate, marking it as trusted for clientAuth. */
 const TRUSTED_FOR_CLIENTS = Buffer.from("300c300a06082b06010505070302", "hex");
 
 /**
- * Formats a certificate so that a chain may end at it, even if it is an intermediate CA. Unlike
- * `allowPartialTrustChain`, this does not work for a client's own certificate.
+ * Formats a certificate as a trust anchor, so that a chain may end at it even if it is an intermediate CA.
+ * Unlike `allowPartialTrustChain`, this does not work for a client's leaf certificate.
  */
 function formatTrustAnchor({ raw }: X509Certificate): string {
   const lines = Buffer.concat([raw, TRUSTED_FOR_CLIENTS])
@@ -363,5 +385,5 @@ function formatTrustAnchor({ raw }: X509Certificate): string {
 }
 
 function ignore(): void {
-  // The `close` event that follows is enough.
+  // The error is handled through the `close` event that follows.
 }

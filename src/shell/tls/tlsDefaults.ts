@@ -1,21 +1,21 @@
 /** Location and password of a key or trust store (`ssl.keyStore.*`, `ssl.trustStore.*`). */
 export interface StoreSettings {
   readonly location: string;
-  /** No password if empty or absent. As in Apache, the file at `passwordPath` overrides `password`. */
+  /** Empty or absent means no password. As in ZooKeeper, the file at `passwordPath` overrides `password`. */
   readonly password?: string | undefined;
   readonly passwordPath?: string | undefined;
-  /** JKS, PEM or PKCS12 in any case. By default, the file extension decides. */
+  /** JKS, PEM or PKCS12 (case-insensitive). By default, the type is inferred from the file extension. */
   readonly type?: string | undefined;
 }
 
 /**
- * Settings `ssl.*` (client port) or `ssl.quorum.*` (peer ports), as written in the configuration. A setting
- * that nobody wrote is `undefined`. {@link defaultTlsSettings} returns Apache's defaults.
+ * The `ssl.*` (client port) or `ssl.quorum.*` (peer ports) settings, as written in the configuration.
+ * Settings that are not configured are `undefined`. {@link defaultTlsSettings} returns ZooKeeper's defaults.
  */
 export interface TlsSettings {
   /**
-   * `ssl.`, `ssl.quorum.` or `metricsProvider.ssl.`. Part of the names in messages; also decides the default
-   * protocols.
+   * `ssl.`, `ssl.quorum.` or `metricsProvider.ssl.`. Prefixes the setting names in messages, and also
+   * determines the default protocols.
    */
   readonly prefix: TlsPrefix;
   readonly keyStore?: StoreSettings | undefined;
@@ -24,25 +24,25 @@ export interface TlsSettings {
   readonly clientKeyStore?: StoreSettings | undefined;
   /** `server.trustStore.*`. Replaces `trustStore` for inbound connections. */
   readonly serverTrustStore?: StoreSettings | undefined;
-  /** One JVM name, such as TLSv1.3. */
+  /** A single JVM protocol name, such as TLSv1.3. */
   readonly protocol?: string | undefined;
-  /** JVM names, separated by commas. */
+  /** Comma-separated JVM protocol names. */
   readonly enabledProtocols?: string | undefined;
-  /** JVM names, separated by commas. */
+  /** Comma-separated JVM cipher suite names. */
   readonly ciphersuites?: string | undefined;
-  /** NEED, WANT or NONE in any case. The default is NEED. */
+  /** NEED, WANT or NONE (case-insensitive). Defaults to NEED. */
   readonly clientAuth?: string | undefined;
-  /** Turns name checks on. If false, `clientHostnameVerification` has no effect. */
+  /** Enables host name verification. If false, `clientHostnameVerification` has no effect. */
   readonly hostnameVerification: boolean;
   readonly clientHostnameVerification: boolean;
   readonly allowReverseDnsLookup: boolean;
   readonly crl: boolean;
   readonly ocsp: boolean;
-  /** `fips-mode`. README.md describes the little that it changes. */
+  /** `fips-mode`. See README.md for its limited effects. */
   readonly fipsMode: boolean;
-  /** `ssl.authProvider`. Only x509 exists. */
+  /** `ssl.authProvider`. Only x509 is supported. */
   readonly authProvider?: string | undefined;
-  /** `X509AuthenticationProvider.superUser`: subject with super rights. */
+  /** `X509AuthenticationProvider.superUser`: the certificate subject that gets superuser privileges. */
   readonly superUser?: string | undefined;
   readonly handshakeDetectionTimeoutMs: number;
 }
@@ -72,7 +72,10 @@ export function selectStores(settings: TlsSettings, role: TlsRole): RoleStores {
   };
 }
 
-/** Returns Apache's defaults for a prefix. Names of clients are checked between peers only. */
+/**
+ * Returns ZooKeeper's defaults for a prefix. Client host names are verified only on connections between
+ * peers.
+ */
 export function defaultTlsSettings(prefix: TlsPrefix): TlsSettings {
   const peers = prefix === "ssl.quorum.";
   return {

@@ -2,24 +2,24 @@ import type { Socket } from "node:net";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { TLS_HANDSHAKE } from "./clientHello.ts";
 
-/** Result of a look at the first bytes: one of the two callbacks, once. */
+/** Callbacks for the result of peeking at a connection's first bytes. Exactly one of them is called, once. */
 export interface LookEnd<Answer> {
   seen(answer: Answer): void;
-  /** Called if the other side closes the connection first. */
+  /** Called if the peer closes the connection before there is a result. */
   gone(): void;
 }
 
-/** What a client turns out to speak: one of the three callbacks, once. */
+/** Callbacks for the result of protocol detection. Exactly one of them is called, once. */
 export interface Speech {
   tls(): void;
   plain(): void;
-  /** Called if the client closes the connection before its first byte. */
+  /** Called if the client closes the connection before sending any data. */
   gone(): void;
 }
 
 /**
- * Finds out whether a client of a port with unification uses TLS. A first byte of 0x16 means TLS. Any other
- * byte means plain, and so does silence for `detectionMs`.
+ * Detects whether a client uses TLS on a port with port unification. A first byte of 0x16 means TLS. The
+ * connection is treated as plaintext if it starts with any other byte or sends nothing within `detectionMs`.
  */
 export function tlsOrPlain(socket: Socket, detectionMs: number, { tls, plain, gone }: Speech): void {
   const stopLooking = lookAhead(socket, (bytes) => bytes[0] === TLS_HANDSHAKE, {
@@ -40,8 +40,9 @@ export function tlsOrPlain(socket: Socket, detectionMs: number, { tls, plain, go
 }
 
 /**
- * Collects the first bytes of a connection until `look` returns an answer. Puts them back on the socket
- * before it reports the answer. Nobody may have read from the socket before. Returns a function that cancels.
+ * Buffers the first bytes of a connection until `look` returns a result, then pushes the bytes back onto the
+ * socket and reports the result. The socket must not have been read from yet. Returns a function that cancels
+ * the operation.
  */
 export function lookAhead<Answer>(
   socket: Socket,

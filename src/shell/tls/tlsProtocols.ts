@@ -4,27 +4,28 @@ import type { SecureVersion } from "node:tls";
 
 import type { TlsSettings } from "./tlsDefaults.ts";
 
-/** Enabled protocols in the form that node:tls expects. */
+/** Enabled protocols in the format that node:tls expects. */
 export interface ProtocolOptions {
   readonly minVersion: SecureVersion;
   readonly maxVersion: SecureVersion;
-  /** Bits SSL_OP_NO_…, or 0 for none. */
+  /** Bitmask of SSL_OP_NO_… flags, or 0 for none. */
   readonly secureOptions: number;
-  /** Warnings about configured protocols that stay off. */
+  /** Warnings about configured protocols that remain disabled. */
   readonly warnings: readonly Notice[];
 }
 
-/** Protocols that all current JVMs disable (jdk.tls.disabledAlgorithms). Naming them has no effect. */
+/** Protocols that all current JVMs disable (jdk.tls.disabledAlgorithms). Configuring them has no effect. */
 const DISABLED: ReadonlySet<string> = new Set(["SSLv2Hello", "SSLv3", "TLSv1", "TLSv1.1"]);
 
 /**
- * Returns the protocols that a server offers, as in Apache 3.9.6:
+ * Returns the protocols that a server offers, as in ZooKeeper 3.9.6:
  *
- * - If enabledProtocols is set, it is the list.
- * - Otherwise `protocol` counts alone if it is set. On a peer port, the values TLSv1.3 and TLS are ignored.
- * - Otherwise the protocols are TLSv1.3 and TLSv1.2.
+ * - If enabledProtocols is set, it is used as is.
+ * - Otherwise, if `protocol` is set, only that protocol is enabled. On a peer port, the values TLSv1.3 and
+ *   TLS are ignored.
+ * - Otherwise, TLSv1.3 and TLSv1.2 are enabled.
  *
- * Throws {@link ZabraError} for unknown names, or if no protocol is left.
+ * Throws {@link ZabraError} if a name is unknown or no usable protocol remains.
  */
 export function protocolOptions(settings: TlsSettings): ProtocolOptions {
   const { prefix, enabledProtocols, protocol } = settings;
@@ -54,7 +55,7 @@ export function protocolOptions(settings: TlsSettings): ProtocolOptions {
   return {
     minVersion: versions[0],
     maxVersion: versions[versions.length - 1],
-    // Apache does the same by jdk.tls.rejectClientInitiatedRenegotiation.
+    // ZooKeeper also disables renegotiation, through jdk.tls.rejectClientInitiatedRenegotiation.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     warnings: off.map(
       (name) => new Notice("warn", `${setting}: ${name} stays off, as in current JVMs, since it is weak`),

@@ -1,6 +1,9 @@
 import { DER_SET, DerReader, oidText } from "./derReader.ts";
 
-/** Attribute names of RFC 2253. Java prints any other type as a dotted number with a hexadecimal value. */
+/**
+ * Attribute keywords from RFC 2253. Java prints any other attribute type as a dotted-decimal OID with a
+ * hexadecimal value.
+ */
 const KEYWORDS: Readonly<Record<string, string>> = {
   "2.5.4.3": "CN",
   "2.5.4.6": "C",
@@ -27,12 +30,13 @@ const TEXT_ENCODINGS: Readonly<Record<number, "utf-8" | "latin1" | "utf-16be">> 
 const VISIBLE_STRING = 0x1a;
 
 /**
- * Formats a DER Name exactly like Java's `X500Principal.getName()`, because x509 ACLs contain this text. The
- * names are in reverse order. Several values of one set are joined by `+` in their encoded order.
+ * Formats a DER Name exactly like Java's `X500Principal.getName()`, because x509 ACLs contain this string.
+ * The RDNs are printed in reverse order. The values of a multi-valued RDN are joined by `+` in their encoded
+ * order.
  *
- * test/fixtures/tls/names.json contains the output of Java 25. Java 17 and older read all string types as
- * UTF-8. They therefore print BMPString, and non-ASCII letters in the three 8-bit types, as garbage. Two
- * different subjects may even look the same there. Throws DerError for anything but a Name.
+ * test/fixtures/tls/names.json contains the output of Java 25. Java 17 and older decode all string types as
+ * UTF-8, so they garble BMPString values and non-ASCII characters in the three 8-bit types. Two different
+ * subjects may even print identically on those versions. Throws DerError if the input is not a Name.
  */
 export function nameRfc2253(name: Uint8Array): string {
   const sets: string[] = [];
@@ -44,7 +48,10 @@ export function nameRfc2253(name: Uint8Array): string {
   return sets.reverse().join(",");
 }
 
-/** Returns the subject of a DER certificate in the same form, the id of the x509 scheme. Throws DerError. */
+/**
+ * Returns the subject of a DER certificate, formatted by `nameRfc2253`. This is the ID in the x509 scheme.
+ * Throws DerError.
+ */
 export function subjectRfc2253(certificate: Uint8Array): string {
   return nameRfc2253(certificateSubject(certificate));
 }
@@ -76,8 +83,8 @@ export function commonName(certificate: Uint8Array): string | undefined {
 }
 
 /**
- * Returns a text that two names share if they are the same by RFC 5280, 7.1: the string types, the case and
- * the number of blanks do not count. `more` are sets to add at the end, as `comparableSet` gives them.
+ * Normalizes a Name so that names that match under RFC 5280, 7.1 produce the same string: string types, case
+ * and repeated whitespace are ignored. `more` contains RDNs to append, normalized by `comparableSet`.
  */
 export function comparableName(name: Uint8Array, ...more: readonly string[]): string {
   const sets: string[] = [];
@@ -86,7 +93,7 @@ export function comparableName(name: Uint8Array, ...more: readonly string[]): st
   return JSON.stringify([...sets, ...more]);
 }
 
-/** Returns the same for one set of attributes (RelativeDistinguishedName), given by its content. */
+/** Like `comparableName`, but for the content of a single RelativeDistinguishedName. */
 export function comparableSet(set: Uint8Array): string {
   const attributes: string[] = [];
   for (const reader = new DerReader(set); !reader.done;) {
@@ -120,7 +127,9 @@ function escapeValue(value: string): string {
   return blanks(escaped.slice(0, start)) + escaped.slice(start, end) + blanks(escaped.slice(end));
 }
 
-/** Decodes a string value and keeps a byte order mark. Undefined if the tag is no text type. */
+/**
+ * Decodes a string value, preserving any byte order mark. Returns undefined if the tag is not a text type.
+ */
 function decodeText(tag: number, octets: Uint8Array): string | undefined {
   const encoding = TEXT_ENCODINGS[tag];
   if (encoding === undefined) return undefined;

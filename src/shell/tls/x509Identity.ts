@@ -1,18 +1,18 @@
 import { subjectRfc2253 } from "./x500Name.ts";
 
-/** An id that a connection gets from TLS. */
+/** An identity that a connection obtains from its TLS certificate. */
 export interface TlsIdentity {
   readonly scheme: "x509" | "super";
   readonly id: string;
 }
 
 /**
- * Returns the ids of a connection with a trusted certificate, as Apache's X509AuthenticationProvider does.
- * They are `x509` with the subject, preceded by `super` if the subject equals
- * `X509AuthenticationProvider.superUser`. Without a certificate (clientAuth WANT or NONE) there are no ids,
- * and the connection is still served.
+ * Returns the identities of a connection with a trusted certificate, as ZooKeeper's
+ * X509AuthenticationProvider does: an `x509` identity for the subject, preceded by a `super` identity if the
+ * subject equals `X509AuthenticationProvider.superUser`. A connection without a certificate (clientAuth WANT
+ * or NONE) has no identities but is still served.
  *
- * @param certificate DER of the peer's own certificate, already verified
+ * @param certificate The peer's DER-encoded leaf certificate, already verified.
  */
 export function x509Identities(
   certificate: Uint8Array | undefined,

@@ -6,7 +6,7 @@ import type { ConnectedLearner } from "../../core/zab/leader/connectedLearner.ts
 import type { LearnerConnections } from "../../core/zab/leader/learnerConnections.ts";
 import type { ServerClock } from "../time/serverClock.ts";
 
-/** Shows the ensemble to operators, as the member `sid` sees it at this moment. */
+/** Returns the operator-facing view of the ensemble, as currently seen by member `sid`. */
 export function ensembleView(
   peer: QuorumPeer,
   sid: bigint,

@@ -15,16 +15,16 @@ import { wallMs } from "../../node/realTime.ts";
 import type { ServerContext } from "../running/serverContext.ts";
 import { roleName } from "../../core/stats/roleName.ts";
 
-/**
- * The parts of a server that its health depends on. Reading them costs next to nothing and writes nothing.
- */
+/** The server components that determine its health. Reading them is cheap and has no side effects. */
 export interface HealthSources {
   readonly context: Pick<ServerContext, "clock" | "config" | "life" | "machines">;
   readonly clients: { readonly address: ServerAddress };
   readonly guest?: { readonly waitingReason: string | null } | undefined;
   readonly disk: { readonly syncingMs: number };
   readonly memory: { readonly state: MemoryState };
-  /** When the certificates of this server end, in ms since 1970. Infinity without one. */
+  /**
+   * Expiration times of this server's certificates, in ms since 1970. Infinity if there is no certificate.
+   */
   certificateEnds(): CertificateEnds;
   /** Null if no data is being loaded. */
   loading(): LoadProgress | null;
@@ -32,9 +32,9 @@ export interface HealthSources {
 
 export type CertificateEnds = Readonly<Record<CertificateUser, number>>;
 
-/** Which server answers. A health check compares it with the configuration. */
+/** Identifies the responding server. A health check compares this with the configuration. */
 export interface HealthIdentity {
-  /** The number in `myid`; 0 on a standalone server. */
+  /** The ID from `myid`, or 0 on a standalone server. */
   readonly serverId: number;
   /** Ports as in `conf`: -1 means none. */
   readonly clientPort: number;
@@ -44,26 +44,30 @@ export interface HealthIdentity {
 }
 
 /**
- * The answer to /livez and /readyz, as JSON has it. `codes` and `reasons` have one element each for every
- * reason. Codes are stable, and reasons are for people.
+ * The JSON response of /livez and /readyz. `codes` and `reasons` are parallel arrays with one element per
+ * reason. The codes are stable, and the reasons are human-readable.
  */
 export type HealthAnswer = HealthIdentity & {
   readonly reasons: readonly string[];
   readonly codes: readonly HealthCode[];
 } & ({ readonly live: boolean } | { readonly ready: boolean });
 
-/** Tells whether the process works, with or without a leader. An answer proves that the event loop turns. */
+/**
+ * Reports whether the process is alive, whether or not there is a leader. Any response proves that the event
+ * loop is running.
+ */
 export function liveness(sources: HealthSources): HealthAnswer {
   const why = whyNotLive(sources.context.life.state);
   return { live: why === null, ...reasonsOf(why === null ? [] : [why]), ...identityOf(sources) };
 }
 
 /**
- * Tells whether clients should be sent to this server. Balancers and Kubernetes take "not ready" as an order.
- * So a server is ready unless another one would do better, and its reasons for concern are named anyway.
+ * Reports whether clients should be routed to this server. Load balancers and Kubernetes stop sending traffic
+ * to a server that is not ready. A server therefore reports ready unless another server would serve clients
+ * better, and lists any concerns in either case.
  */
 export function readiness(sources: HealthSources): HealthAnswer {
-  // Ages are measured from this moment, not from the last input.
+  // Update the clock, so that ages are measured from now rather than from the last input.
   sources.context.clock.enter();
   let why = healthReasons(factsOf(sources));
   const text = sources.guest?.waitingReason;
@@ -72,12 +76,15 @@ export function readiness(sources: HealthSources): HealthAnswer {
   return { ready: isReady(reasons.codes), ...reasons, ...identityOf(sources) };
 }
 
-/** Returns the HTTP status of an answer: 200, or 503. */
+/** Returns the HTTP status for a health response: 200 or 503. */
 export function healthStatus(answer: HealthAnswer): 200 | 503 {
   return isWell(answer) ? 200 : 503;
 }
 
-/** Returns the answer as text: `ready`, `live` or their contrary, and one line for each reason. */
+/**
+ * Formats a health response as plain text: `ready`, `live`, `not ready` or `not live`, followed by one line
+ * per reason.
+ */
 export function healthText(answer: HealthAnswer): string {
   const word = "ready" in answer ? "ready" : "live";
   return [isWell(answer) ? word : `not ${word}`, ...answer.reasons, ""].join("\n");

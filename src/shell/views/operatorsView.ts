@@ -31,7 +31,7 @@ import type { ServerAddress } from "../running/serverAddress.ts";
 import type { ServerContext } from "../running/serverContext.ts";
 import { ensembleView } from "./ensembleView.ts";
 
-/** What the operators' view reads beside the core. */
+/** The data sources that `OperatorsView` reads in addition to the core. */
 export interface ViewSources {
   readonly context: ServerContext;
   readonly mode: ServerMode;
@@ -41,20 +41,20 @@ export interface ViewSources {
   readonly startedMs: number;
 }
 
-/** What operators see of a server in one role (see serverView.ts). Each value is read when somebody asks. */
+/** The operator-facing view of a server in one role (see serverView.ts). Each value is read on demand. */
 export class OperatorsView implements ServerView {
   readonly #core: ZooKeeperServer;
   readonly #sources: ViewSources;
   readonly #asking: ClientConnection | null;
 
-  /** @param asking The connection that asks. It is shown without interest ops, as in Apache. */
+  /** @param asking The requesting connection. It is shown with no interest ops, as in ZooKeeper. */
   constructor(core: ZooKeeperServer, sources: ViewSources, asking: ClientConnection | null = null) {
     this.#core = core;
     this.#sources = sources;
     this.#asking = asking;
   }
 
-  /** Returns the same view for an answer to `connection`. */
+  /** Returns a copy of this view for responding to `connection`. */
   askedBy(connection: ClientConnection): OperatorsView {
     return new OperatorsView(this.#core, this.#sources, connection);
   }
@@ -64,7 +64,10 @@ export class OperatorsView implements ServerView {
     return context.life.isServing ? mode : null;
   }
 
-  /** Null on a standalone server. A read-only one shows nothing of its ensemble (ReadOnlyZooKeeperServer). */
+  /**
+   * Null on a standalone server, and on a read-only server, which reports nothing about its ensemble
+   * (ReadOnlyZooKeeperServer).
+   */
   get #peer(): QuorumPeer | null {
     const { context, mode } = this.#sources;
     return mode === "read-only" ? null : context.machines.peer;
@@ -156,7 +159,7 @@ export class OperatorsView implements ServerView {
     return { local, global: this.#byExpiry(sessions.buckets(), sessions.globalCount, idOf) };
   }
 
-  /** Copies the members of all buckets, so that the view stays the same while it is being read. */
+  /** Copies the members of all buckets, so that the view does not change while it is being read. */
   #byExpiry<Queued, T>(
     buckets: readonly ExpiryBucket<Queued>[],
     memberCount: number,
@@ -210,7 +213,7 @@ export class OperatorsView implements ServerView {
     };
   }
 
-  /** Lines of the word `conf` that only a member of an ensemble has. */
+  /** The part of the `conf` command's output that applies only to ensemble members. */
   #quorumConf(): QuorumConf | null {
     const { context, mode } = this.#sources;
     const { ensemble } = context.config;
@@ -302,7 +305,9 @@ function listed<S, T>(source: readonly S[], viewOf: (element: S) => T): Listed<T
   };
 }
 
-/** Yields the elements of all portions, and undefined as a pause after each portion. */
+/**
+ * Yields the elements of each batch, followed by undefined to mark a point at which the consumer may pause.
+ */
 function* inSteps<T>(portions: Iterable<readonly T[]>): Generator<T | undefined> {
   for (const portion of portions) {
     yield* portion;

@@ -4,12 +4,15 @@ import { ZOOKEEPER_VERSION } from "../../core/stats/apacheVersion.ts";
 /** Version of the package, which scripts/bundle.mjs inserts into the built program. */
 declare const PACKAGE_VERSION: string | undefined;
 
-/** Returns a text such as `zabra 0.1.0 (as Apache ZooKeeper 3.9.6, on Node 20…)`. */
+/** Returns a version string such as `zabra 0.1.0 (as Apache ZooKeeper 3.9.6, on Node 20…)`. */
 export function versionText(): string {
   return `zabra ${packageVersion()} (as Apache ZooKeeper ${ZOOKEEPER_VERSION}, on Node ${process.versions.node})`;
 }
 
-/** Reads the version from package.json. Its distance differs between the sources and the built modules. */
+/**
+ * Reads the version from package.json, whose relative path differs between the source tree and the built
+ * modules.
+ */
 function packageVersion(): string {
   if (typeof PACKAGE_VERSION === "string") return PACKAGE_VERSION;
   for (const path of ["../../package.json", "../../../package.json", "../../../../package.json"]) {

@@ -5,30 +5,30 @@ import type { CutOptions, TestServer, TestServerMember } from "../testServer.ts"
 import type { TestSpace } from "../testSpace.ts";
 import type { TreeForm } from "../znodes/treeForm.ts";
 
-/** What a call has brought. */
+/** The inputs of a control API request. */
 interface Asked {
-  /** What stands for `<id>` in the path, or "". */
+  /** The value of the `<id>` path parameter, or "" if there is none. */
   readonly id: string;
   readonly query: URLSearchParams;
   readonly body: unknown;
 }
 
-/** One call of the control. */
+/** An endpoint of the control API. */
 export interface ControlCall<Target = TestServer> {
   readonly method: string;
-  /** Its path, with `<id>` for a part that differs. */
+  /** The path pattern, with `<id>` as the placeholder for the path parameter. */
   readonly path: string;
-  /** As somebody would write it. */
+  /** An example path and query string, for error messages. */
   readonly example: string;
-  /** Names of its parameters. */
+  /** Names of the accepted query parameters. */
   readonly parameters: readonly string[];
-  /** An example of its body. Without one it takes none. */
+  /** An example request body. If absent, the endpoint accepts no body. */
   readonly body?: string;
-  /** What it answers; `{}` for undefined. */
+  /** Handles the request and returns the response body. A result of undefined is sent as `{}`. */
   readonly run: (target: Target, asked: Asked) => unknown;
 }
 
-/** The calls that a space has, too, below `/spaces/<id>`. */
+/** Endpoints that are also available for each space, under `/spaces/<id>`. */
 const actCalls: readonly ControlCall<TestActs>[] = [
   call("GET /sessions", (acts) => acts.sessions()),
   call("GET /sessions/<id>", (acts, { id }) => acts.sessions(id)),
@@ -106,7 +106,7 @@ function cutOptions(query: URLSearchParams): CutOptions {
   throw new ZabraError(`silent is ${JSON.stringify(silent)}`, "write true or false", { code: "BAD_REQUEST" });
 }
 
-/** @param example Method, path and parameters, such as `GET /tree?path=/`. */
+/** @param example Method, path and query string, such as `GET /tree?path=/`. */
 function call<Target>(example: string, run: ControlCall<Target>["run"], body?: string): ControlCall<Target> {
   const [method, path, query] = example.split(/[ ?]/);
   const parameters = [...new URLSearchParams(query).keys()];
@@ -122,13 +122,16 @@ function wholeNumber(text: string | null, name: string): number {
   );
 }
 
-/** A call, and what stands for `<id>` in its path. */
+/** A matched endpoint and the value of its `<id>` path parameter. */
 interface FoundCall<Target> {
   readonly call: ControlCall<Target>;
   readonly params: string;
 }
 
-/** Finds a call by its method and path. Throws a `ZabraError` that names the calls there are. */
+/**
+ * Finds an endpoint by method and path. If there is no match, throws a `ZabraError` that lists the available
+ * endpoints.
+ */
 export function findCall(method: string, path: string): FoundCall<TestServer> {
   const [, space, below] = /^\/spaces\/([^/]+)(\/.+)$/.exec(path) ?? [];
   if (below === undefined) return findIn([...actCalls, ...serverCalls], method, path);
@@ -160,7 +163,10 @@ function findIn<Target>(
   throw new ZabraError(`there is no ${path}`, `there are ${known(calls)}`, { code: "NOT_FOUND" });
 }
 
-/** Returns the part of a path that stands for `<id>`, "" if there is none, or null for another path. */
+/**
+ * Matches a path against a pattern. Returns the value of `<id>`, "" if the pattern has no parameter, or null
+ * if the path does not match.
+ */
 function idIn(pattern: string, path: string): string | null {
   const parts = path.replace(/(.)\/$/, "$1").split("/");
   const wanted = pattern.split("/");

@@ -3,16 +3,16 @@ import { ZabraError } from "../../core/zabraError.ts";
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
 
-/** Names under which programs of this machine reach the loopback. */
+/** Host header values that local programs use to reach the loopback interface. */
 const ownHost = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d+)?$/i;
 
-/** Tells whether only programs on this machine can reach an address. */
+/** Whether an address is reachable only from this machine. */
 function isLoopback(host: string): boolean {
   const plain = host.replace(/^\[(.*)\]$/, "$1");
   return plain === "localhost" || plain === "::1" || (isIP(plain) === 4 && plain.startsWith("127."));
 }
 
-/** Throws a `Refusal` if the control would be open to other machines without a token. */
+/** Throws a `ZabraError` if the control API would be reachable from other machines without a token. */
 export function checkAddress(host: string, token: string | undefined): void {
   if (token === "") throw new ZabraError("the token is empty", "write one that nobody guesses");
   if (isLoopback(host) || token !== undefined) return;
@@ -20,9 +20,10 @@ export function checkAddress(host: string, token: string | undefined): void {
 }
 
 /**
- * Throws a `ZabraError` for a call that this control must not carry out. With a token, calls carry it.
- * Without one, the control listens on the loopback only, and must not obey web pages in a browser of this
- * machine: they send an Origin, or come by a name that leads here.
+ * Throws a `ZabraError` if a request is not authorized. If a token is configured, every request must include
+ * it. Otherwise the control API listens only on the loopback interface, and must reject requests from web
+ * pages in a local browser. Those requests either have an Origin header or use another host name that
+ * resolves to this machine.
  */
 export function checkCaller(headers: IncomingHttpHeaders, token: string | undefined): void {
   if (token !== undefined) {
@@ -43,7 +44,7 @@ export function checkCaller(headers: IncomingHttpHeaders, token: string | undefi
     throw new ZabraError("web pages cannot call this", "use curl or a test", { code: "FORBIDDEN" });
 }
 
-/** Compares in a time that tells nothing about the token. */
+/** Compares in constant time, so that timing reveals nothing about the token. */
 function isEqual(found: string, wanted: string): boolean {
   const hash = (text: string): Buffer => createHash("sha256").update(text).digest();
   return timingSafeEqual(hash(found), hash(wanted));

@@ -6,15 +6,18 @@ import type { TestServer } from "../testServer.ts";
 import { findCall } from "./controlCalls.ts";
 import { checkCaller } from "./controlGate.ts";
 
-/** Longest body: a tree of some million znodes. */
+/** Maximum request body size, large enough for a tree with a few million znodes. */
 const bodyBytesMax = 256 * 1024 * 1024;
 
-/** Returns the HTTP server of the control. It listens nowhere: connections are handed to it. */
+/**
+ * Creates the HTTP server for the control API. It does not listen on a port; the caller hands connections to
+ * it.
+ */
 export function controlServer(server: TestServer, token: string | undefined): Server {
   return createServer((request, response) => {
     answer(server, token, request)
       .then((value) => send(response, 200, value ?? {}))
-      // An answer may be too long for a text, too.
+      // This also catches a response that is too large to serialize into a string.
       .catch((error: unknown) => send(response, httpStatusOf(error), { error: errorText(error) }));
   });
 }
@@ -38,7 +41,7 @@ async function answer(
   try {
     return await call.run(server, { id: params, query: searchParams, body });
   } catch (error) {
-    // What the engine refuses about an id is mostly that there is no such thing.
+    // When a request with an ID is rejected, the usual cause is that the ID does not exist.
     if (error instanceof ZabraError && error.code === "REFUSED" && params !== "")
       throw new ZabraError(error.reason, error.advice, { code: "NOT_FOUND" });
     throw error;
@@ -51,7 +54,7 @@ async function read(request: IncomingMessage): Promise<string> {
     throw new ZabraError(tooLong, "", { code: "TOO_LONG" });
   const chunks: Buffer[] = [];
   let length = 0;
-  // The refusal needs the connection, which the usual iterator closes.
+  // The default iterator would destroy the connection, which is still needed to send the error response.
   const body: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false });
   for await (const chunk of body) {
     length += chunk.length;
@@ -61,12 +64,15 @@ async function read(request: IncomingMessage): Promise<string> {
   return Buffer.concat(chunks).toString("utf8").trim();
 }
 
-/** The id of a session as a number, alone or first in kazoo's pair. `JSON.parse` would round it. */
+/**
+ * Matches a session ID given as a JSON number, either alone or as the first element of kazoo's tuple.
+ * `JSON.parse` would round it.
+ */
 const longSessionId = /("(?:session|ephemeral)"\s*:\s*(?:\[\s*)?)(-?[1-9]\d{15,18})(?=\s*[,}])/g;
 
 /**
- * Writes such ids as text. A number that no session has stays, and is refused later: its sender has most
- * likely rounded it.
+ * Rewrites numeric session IDs as strings to preserve their precision. A number that matches no session is
+ * left unchanged and rejected later, because the sender has most likely already rounded it.
  */
 async function withExactIds(json: string, server: TestServer): Promise<string> {
   if (json.search(longSessionId) === -1) return json;

@@ -4,8 +4,8 @@ import { isWildcard, listenHost } from "../../shell/config/listenAddress.ts";
 import { checkPortOverlap } from "../../shell/net/portGuard.ts";
 
 /**
- * A port for HTTP, of the control or of the console. What answers there is loaded with the first connection,
- * since most tests have none.
+ * An HTTP port for the control API or the console. The handler is loaded lazily on the first connection,
+ * because most tests never connect.
  */
 export class LatePort {
   readonly #host: string;
@@ -13,7 +13,7 @@ export class LatePort {
   readonly #sockets = new Set<Socket>();
   readonly #listener;
 
-  /** @param port 0 for any free one. */
+  /** @param port The port to listen on, or 0 for any free port. */
   constructor(host: string, port: number, serve: (socket: Socket) => Promise<unknown>) {
     this.#host = host;
     this.#port = port;
@@ -25,7 +25,7 @@ export class LatePort {
     });
   }
 
-  /** Begins to listen. Rejects if the port cannot be bound. */
+  /** Starts listening. Rejects if the port cannot be bound. */
   async open(): Promise<void> {
     const host = listenHost(this.#host);
     await checkPortOverlap(host, this.#port);
@@ -33,7 +33,7 @@ export class LatePort {
     await once(this.#listener, "listening");
   }
 
-  /** Such as http://127.0.0.1:40002. */
+  /** The base URL, such as http://127.0.0.1:40002. */
   get url(): string {
     const address = this.#listener.address();
     const port = typeof address === "object" ? (address?.port ?? 0) : 0;

@@ -11,22 +11,30 @@ import { partingOf, type CutOptions, type TestServerMember } from "../testServer
 import type { TestEvent } from "../timeline.ts";
 import { describedIn, type TreeEntry, type TreeForm } from "../znodes/treeForm.ts";
 
-/** Calls the control. Resolves with its answer, or rejects with its refusal. */
+/**
+ * Sends a request to the control API. Resolves with the response body, or rejects with the returned error.
+ */
 type Ask = <Answer = unknown>(method: string, path: string, body?: unknown) => Promise<Answer>;
 
-/** A fault on a server in another process. */
+/** A fault injected into a server in another process. */
 export interface RemoteFault {
   readonly id: string;
-  /** Asks for the requests that it has struck so far: `await fault.hits`. Empty once it is lifted. */
+  /**
+   * Fetches the requests that the fault has affected so far: `await fault.hits`. Empty after the fault is
+   * cleared.
+   */
   readonly hits: Promise<readonly FaultHit[]>;
   lift(): Promise<void>;
 }
 
-/** The acts of a server or a space in another process. Each does what that of `TestServer` does. */
+/**
+ * Operations on a server or a space in another process. Each behaves like the `TestServer` method of the same
+ * name.
+ */
 class RemoteActs {
-  /** For clients. */
+  /** The connect string for clients. */
   readonly connectString: string;
-  /** URL of the control over HTTP. */
+  /** URL of the HTTP control API. */
   readonly control: string;
   readonly #ask: Ask;
 
@@ -37,22 +45,25 @@ class RemoteActs {
     this.#ask = askAt(control, token);
   }
 
-  /** Describes all sessions. With an id, the list has that session alone, or nothing once it has ended. */
+  /**
+   * Lists all sessions. If an ID is given, the list contains only that session, or is empty if the session
+   * has ended.
+   */
   async sessions(id: SessionId = "all"): Promise<readonly SessionInfo[]> {
     return this.#ask("GET", sessionPath(id));
   }
 
-  /** Ends a session now, as after its timeout. `all` ends each. */
+  /** Expires a session immediately, as if it had timed out. Pass `all` to expire every session. */
   async expire(id: SessionId): Promise<void> {
     await this.#ask("POST", `${sessionPath(id)}/expire`);
   }
 
-  /** Cuts the connection of a session, which lives on. `all` cuts each. */
+  /** Closes a session's connection without ending the session. Pass `all` to disconnect every session. */
   async disconnect(id: SessionId): Promise<void> {
     await this.#ask("POST", `${sessionPath(id)}/disconnect`);
   }
 
-  /** Adds a fault. Rejects with an Error that says what to write instead. */
+  /** Injects a fault. If the fault is invalid, rejects with an Error that explains how to fix it. */
   async fault(order: FaultOrder): Promise<RemoteFault> {
     const session = order?.on?.session;
     const sent = session === undefined ? order : { ...order, on: { ...order.on, session: idText(session) } };
@@ -69,54 +80,60 @@ class RemoteActs {
     };
   }
 
-  /** The faults that were not lifted, used-up ones too. */
+  /** Lists the faults that have not been cleared, including exhausted ones. */
   faults(): Promise<readonly (FaultOrder & { readonly id: string; readonly hits: readonly FaultHit[] })[]> {
     return this.#ask("GET", "/faults");
   }
 
-  /** Lifts one fault, or all. */
+  /** Clears the fault with the given ID, or all faults if no ID is given. */
   async liftFault(id?: string): Promise<void> {
     await this.#ask("DELETE", id === undefined ? "/faults" : `/faults/${encodeURIComponent(id)}`);
   }
 
-  /** Reads data and owners of all znodes below a path. */
+  /** Reads the data and the ephemeral owner of every znode under a path. */
   async tree(path = "/"): Promise<Record<string, TreeEntry>> {
     return this.#ask("GET", `/tree?path=${encodeURIComponent(path)}`);
   }
 
-  /** Creates znodes with an open ACL, or sets them, and creates the parents that are missing. */
+  /**
+   * Creates znodes with an open ACL, or updates their data if they exist. Also creates any missing parents.
+   */
   async load(tree: TreeForm): Promise<void> {
-    // JSON would turn a Map into an empty tree, and leave out what is undefined.
+    // Validate before serializing, because JSON would turn a Map into an empty tree and drop undefined
+    // values.
     describedIn(tree, "/anywhere");
     await this.#ask("PUT", "/tree", tree);
   }
 
-  /** Makes room for the next test: lifts the faults and deletes the znodes. Clients stay connected. */
+  /**
+   * Resets the state for the next test by clearing all faults and deleting the znodes. Clients stay
+   * connected.
+   */
   async reset(): Promise<void> {
     await this.#ask("POST", "/reset");
   }
 
-  /** Keeps the present znodes. Resolves with the id that `rollback` takes. */
+  /** Saves the current znodes. Resolves with a checkpoint ID to pass to `rollback`. */
   async checkpoint(): Promise<string> {
     return (await this.#ask<{ id: string }>("POST", "/checkpoint")).id;
   }
 
-  /** Brings names, data and ACLs back by ordinary transactions. */
+  /** Restores the paths, data and ACLs of a checkpoint, using ordinary transactions. */
   async rollback(id: string): Promise<void> {
     await this.#ask("POST", `/rollback/${encodeURIComponent(id)}`);
   }
 
-  /** Returns what has happened, in its order, from the event after number `since`. */
+  /** Returns the events after event number `since`, in chronological order. */
   events(since = 0): Promise<TestEvent[]> {
     return this.#ask("GET", `/events?since=${encodeURIComponent(since)}`);
   }
 
-  /** Lets `ms` pass on the virtual clock. A space refuses it. */
+  /** Advances the virtual clock by `ms`. Rejects if called on a space. */
   async advance(ms: number): Promise<void> {
     await this.#ask("POST", `/clock/advance?ms=${encodeURIComponent(ms)}`);
   }
 
-  /** Returns the acts of one of the servers. The first one has the id 1. A space refuses each of them. */
+  /** Returns the operations for one server. IDs start at 1. On a space, all of these operations reject. */
   server(
     id: number,
   ): Omit<TestServerMember, "connectString" | "isServing" | "state" | "isCutFrom" | "isLeader"> {
@@ -137,17 +154,17 @@ class RemoteActs {
   }
 }
 
-/** What the control says of a space. */
+/** A space as described by the control API. */
 interface SpaceForm {
   readonly id: string;
   readonly connectString: string;
   readonly root: string;
 }
 
-/** A space on a server in another process. Its acts concern its own clients and znodes alone. */
+/** A space on a server in another process. Its operations affect only its own clients and znodes. */
 export class RemoteSpace extends RemoteActs {
   readonly id: string;
-  /** Its root on the whole server, such as /space-1. */
+  /** The absolute path of the space's root znode, such as /space-1. */
   readonly root: string;
   readonly #remove: () => Promise<unknown>;
   #removed: Promise<unknown> | null = null;
@@ -160,18 +177,18 @@ export class RemoteSpace extends RemoteActs {
     this.#remove = () => askAt(control, token)("DELETE", `/spaces/${id}`);
   }
 
-  /** Closes its ports, ends its sessions and deletes its root. May be called again. */
+  /** Closes the space's ports, ends its sessions and deletes its root znode. Safe to call more than once. */
   async remove(): Promise<void> {
     await (this.#removed ??= this.#remove());
   }
 
-  /** For `await using space = await server.space()`. */
+  /** Supports `await using space = await server.space()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.remove();
   }
 }
 
-/** What the control says of one of the servers. */
+/** An ensemble member as described by the control API. */
 interface MemberForm {
   readonly id: number;
   readonly connectString: string;
@@ -179,7 +196,7 @@ interface MemberForm {
   readonly leader: boolean;
 }
 
-/** A test server in another process. Whoever has started it stops it. */
+/** A test server in another process. The code that started the server is responsible for stopping it. */
 export class RemoteServer extends RemoteActs {
   readonly #token: string | undefined;
 
@@ -189,19 +206,21 @@ export class RemoteServer extends RemoteActs {
     this.#token = token;
   }
 
-  /** Makes a space: a root of its own for tests that run beside others on this server. */
+  /**
+   * Creates a space: an isolated root znode for tests that run concurrently with other tests on this server.
+   */
   async space(): Promise<RemoteSpace> {
     const form = await askAt(this.control, this.#token)<SpaceForm>("POST", "/spaces");
     return new RemoteSpace(form, this.control, this.#token);
   }
 
-  /** Asks which servers serve, and which one leads. */
+  /** Reports which servers are serving clients and which server is the leader. */
   servers(): Promise<readonly MemberForm[]> {
     return askAt(this.control, this.#token)("GET", "/servers");
   }
 }
 
-/** @internal Resolves once the control has answered. */
+/** @internal Resolves once the control API has responded. */
 export async function reachServer(control: unknown, token: string | undefined): Promise<RemoteServer> {
   const [, url] = (typeof control === "string" && /^(http:\/\/[^/?#]+)\/?$/.exec(control)) || [];
   if (url === undefined || !URL.canParse(url))
@@ -228,7 +247,10 @@ const codeByStatus: Readonly<Record<number, ProblemCode | undefined>> = {
   409: "CONFLICT",
 };
 
-/** Each call has a connection of its own, so nothing stays open. It is no `fetch`, since tests mock that. */
+/**
+ * Each request uses a new connection, so no sockets stay open. Does not use `fetch`, because tests often mock
+ * it.
+ */
 function askAt(control: string, token: string | undefined): Ask {
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
   return async (method, path, body) => {

@@ -6,17 +6,20 @@ import { setImmediate } from "../../node/realTime.ts";
 import { until } from "./until.ts";
 import type { Wires } from "./wires.ts";
 
-/** What is due at one moment. */
+/** The sessions and znodes that expire at a given time. */
 interface Due {
   readonly atMs: number;
   readonly sessionIds: readonly bigint[];
   readonly paths: readonly string[];
 }
 
-/** Turns of the event loop in which a connection that has ended is noticed. */
+/** Number of event-loop iterations needed to detect a closed connection. */
 const turnsOfInput = 4;
 
-/** Lets virtual time pass: sessions without a client, TTL and container znodes end in the order of time. */
+/**
+ * Advances virtual time. Sessions without a client, TTL znodes and container znodes expire in chronological
+ * order.
+ */
 export class Advance {
   readonly #members: readonly EngineMember[];
   readonly #wires: Wires;
@@ -29,10 +32,10 @@ export class Advance {
     this.#clock = clock;
   }
 
-  /** Resolves when everything has happened that is due within this time. */
+  /** Advances the clock by `ms`. Resolves when all expirations due in that period have been processed. */
   by(ms: number): Promise<void> {
     const done = this.#last.then(async () => {
-      // Whoever has just left must not count as connected, so what has arrived is read first.
+      // Process pending input first, so that a client that has just disconnected does not count as connected.
       for (let turn = 0; turn < turnsOfInput; turn++) await new Promise((go) => setImmediate(go));
       await this.#to(this.#clock.now() + ms);
     });
@@ -41,7 +44,10 @@ export class Advance {
   }
 
   async #to(endMs: number): Promise<void> {
-    /** Znodes that were to go at this moment. One that stays has got children meanwhile. */
+    /**
+     * Znodes already submitted for deletion at the current time. Any that still exist have gained children in
+     * the meantime.
+     */
     let tried = new Set<string>();
     for (;;) {
       const leader = await leaderOf(this.#members);
@@ -56,14 +62,14 @@ export class Advance {
     }
   }
 
-  /** Sets the clock. Connected clients count as heard at that moment. */
+  /** Sets the clock, and marks all connected clients as active at the new time. */
   #set(nowMs: number): void {
     this.#clock.set(nowMs);
     for (const session of this.#wires.sessions.values()) if (session.isAttended) session.heardMs = nowMs;
     for (const member of this.#members) member.hearAll();
   }
 
-  /** Returns what is due next, until `endMs`. Null if nothing is. */
+  /** Returns the next expirations that are due by `endMs`, or null if there are none. */
   #next(leader: EngineMember, endMs: number, tried: ReadonlySet<string>): Due | null {
     const nowMs = this.#clock.now();
     const lonely = Array.from(this.#wires.sessions.values()).filter(({ isAttended }) => !isAttended);
@@ -81,7 +87,10 @@ export class Advance {
     };
   }
 
-  /** Returns sessions that no client on a wire has, such as one that was left inside this process. */
+  /**
+   * Returns the sessions that have no client and are not tracked by `Wires`, such as an abandoned in-process
+   * session.
+   */
   #orphans({ core }: EngineMember): bigint[] {
     const isAttended = (id: bigint): boolean =>
       this.#members.some((member) => (member.core?.sessions.get(id)?.connection ?? null) !== null);
@@ -90,7 +99,7 @@ export class Advance {
     );
   }
 
-  /** Returns when the next TTL or container znode is due, up to `endMs`; Infinity if none is. */
+  /** Returns when the next TTL or container znode expires, or Infinity if none expires by `endMs`. */
   #nodesDueMs(leader: EngineMember, nowMs: number, endMs: number, tried: ReadonlySet<string>): number {
     const isDue = (atMs: number): boolean => this.#nodesDue(leader, atMs, tried).length > 0;
     if (!isDue(endMs)) return Infinity;
@@ -106,7 +115,8 @@ export class Advance {
 
   #nodesDue({ core }: EngineMember, atMs: number, tried: ReadonlySet<string>): string[] {
     if (core === null) return [];
-    // The tree removes what is older than its time, and here a znode ends as soon as it is as old.
+    // Add 1 ms: the tree expires a znode only when its age exceeds the limit, but here it must expire on
+    // reaching the limit.
     const wallMs = this.#clock.wallMs - this.#clock.now() + atMs + 1;
     const { containerMaxNeverUsedMs } = core.options;
     return core.tree.expiredContainers(wallMs, containerMaxNeverUsedMs).filter((path) => !tried.has(path));

@@ -1,11 +1,14 @@
 import type { Strike } from "./faultyWire.ts";
 
-/** Numbers from 0 to below 1 that follow from a seed: the same seed gives the same ones, on every machine. */
+/**
+ * A seeded pseudorandom generator for numbers in [0, 1). The same seed produces the same sequence on every
+ * machine.
+ */
 export class SeededDraws {
   #state: number;
 
   constructor(seed: string) {
-    // FNV-1a mixes the characters; similar seeds must not give similar first numbers.
+    // Hash the seed with FNV-1a, so that similar seeds do not produce similar initial values.
     let hash = 0x811c9dc5;
     for (let at = 0; at < seed.length; at++) hash = Math.imul(hash ^ seed.charCodeAt(at), 0x01000193);
     this.#state = hash | 0;
@@ -21,11 +24,14 @@ export class SeededDraws {
   }
 }
 
-/** The part of all requests that is struck. */
+/** Fraction of requests that get a random fault. */
 const struckShare = 1 / 30;
 const delayMsMax = 200;
 
-/** Draws once, for one request of a session. Null if nothing strikes it, as in most cases. */
+/**
+ * Draws a random fault for one request of a session, consuming one random number. Returns null for most
+ * requests.
+ */
 export function drawStrike(draws: SeededDraws): Strike | null {
   const drawn = draws.next() / struckShare;
   if (drawn >= 1) return null;

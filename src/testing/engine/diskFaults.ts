@@ -3,13 +3,16 @@ import type { FaultList, LiveFault } from "./faultList.ts";
 import { HeldLine } from "./heldLine.ts";
 import { diskError, type DiskTrouble } from "./memoryDisk.ts";
 
-/** The faults of all disks of an engine. They strike the logs, on which every write waits. */
+/**
+ * Injects disk faults for all servers in a test cluster. The faults affect the transaction logs, which every
+ * write waits for.
+ */
 export class DiskFaults {
   readonly #faults: () => FaultList;
   readonly #lines = new Map<number, HeldLine>();
-  /** Until when a slow disk stands still, by the steady clock. */
+  /** When the current stall of each slow-disk fault ends, on the monotonic clock. */
   readonly #untilMs = new Map<LiveFault, number>();
-  /** The servers that a full disk has ended. */
+  /** The servers that each full-disk fault has shut down. */
   readonly #ended = new Map<LiveFault, Set<number>>();
 
   constructor(faults: () => FaultList) {
@@ -33,7 +36,7 @@ export class DiskFaults {
     return diskError("ENOSPC", "no space left on device");
   }
 
-  /** While a slow disk stands still, all servers that it concerns wait: a quorum must not hide it. */
+  /** A slow-disk stall blocks all matching servers, so that a quorum of other servers cannot mask it. */
   #sync(server: number, line: HeldLine, done: () => void): void {
     const now = steadyMs();
     for (const [fault, untilMs] of this.#untilMs)
@@ -44,7 +47,7 @@ export class DiskFaults {
     line.add(done, 0, fault.ms, fault);
   }
 
-  /** Undoes the fault. Returns the servers that it has ended. */
+  /** Clears the effects of a fault. Returns the servers that it shut down. */
   lifted(fault: LiveFault): readonly number[] {
     this.#untilMs.delete(fault);
     for (const line of this.#lines.values()) line.release(fault);

@@ -21,24 +21,24 @@ import { joinedSockets } from "./memberSocket.ts";
 import { MemoryDisk } from "./memoryDisk.ts";
 import type { Wires } from "./wires.ts";
 
-/** What the members of an engine share. */
+/** State shared by all members of a test cluster. */
 export interface MemberParts {
   readonly options: EngineOptions;
-  /** Port for clients of each member, or 0 for any free one. */
+  /** Client port of each member, or 0 for any free port. */
   readonly ports: readonly number[];
   readonly log: Log;
   readonly wires: Wires;
   readonly disks: DiskFaults;
-  /** Null if there is one server only. */
+  /** Null for a standalone server. */
   readonly net: MemberNet | null;
   readonly clock: SessionClock;
-  /** Called when a member begins to lead others. */
+  /** Called when a member becomes the leader of the ensemble. */
   leads(member: number): void;
-  /** Resolves when the member serves clients, or if it cannot: too few others are there. */
+  /** Resolves when the member is serving clients, or when it cannot serve because there is no quorum. */
   served(member: EngineMember): Promise<void>;
 }
 
-/** One server of the engine. Its data and its port outlast its stops. */
+/** A server in the test cluster. It keeps its data and its port across restarts. */
 export class EngineMember {
   readonly id: number;
   readonly #parts: MemberParts;
@@ -52,7 +52,7 @@ export class EngineMember {
   #frameBytesMax = 0;
   #isPaused = false;
   #isIsolated = false;
-  /** The start or stop in progress. The next one waits for it. */
+  /** The start or stop in progress. The next start or stop waits for it. */
   #change: Promise<void> = Promise.resolve();
 
   constructor(id: number, parts: MemberParts) {
@@ -62,7 +62,7 @@ export class EngineMember {
     this.#port = parts.ports[id - 1];
   }
 
-  /** The address that it listens on. */
+  /** The address that the server listens on. */
   get host(): string {
     return this.#parts.options.host ?? "127.0.0.1";
   }
@@ -73,36 +73,41 @@ export class EngineMember {
     return `${reached.includes(":") && !reached.startsWith("[") ? `[${reached}]` : reached}:${this.#port}`;
   }
 
-  /** The server's state machine. Null while it serves nobody. */
+  /** The server's state machine, or null while the server is not serving clients. */
   get core(): ZooKeeperServer | null {
     return this.isServing ? (this.#inside?.context.machines.core ?? null) : null;
   }
 
-  /** Whether all others can reach it: it runs, and neither stands still nor is cut off. */
+  /**
+   * Whether all other members can reach this server: it is running, and is neither paused nor partitioned.
+   */
   get isInTouch(): boolean {
     const isCutOff = this.#isIsolated || this.#parts.net?.hasCutLine(this.id) === true;
     return this.#server !== null && !this.#isPaused && !isCutOff;
   }
 
-  /** Whether it answers clients. */
+  /** Whether the server is serving clients. */
   get isServing(): boolean {
     const context = this.#inside?.context;
     return context?.life.isServing === true && !this.#isPaused && context.machines.core?.stopped === false;
   }
 
-  /** Whether it decides on writes. True for a server alone. */
+  /** Whether this server is the leader. Also true for a standalone server. */
   get isLeader(): boolean {
     const kind = this.core?.role.kind;
     return kind === "alone" || kind === "leader";
   }
 
-  /** Calls `listener` with the core of the present role, and of each later one before its first input. */
+  /**
+   * Calls `listener` with the core of the current role, and with the core of each later role before it
+   * receives any input.
+   */
   eachRole(listener: (core: ZooKeeperServer) => void): void {
     this.#roleListeners.push(listener);
     if (this.core !== null) listener(this.core);
   }
 
-  /** Serves a connection as one to its AdminServer. Closes it if there is none. */
+  /** Hands a connection to this server's AdminServer, or closes the connection if there is no AdminServer. */
   async admitHttp(socket: Socket): Promise<void> {
     if (this.#server === null) return void socket.destroy();
     this.#httpSockets.add(socket);
@@ -110,13 +115,16 @@ export class EngineMember {
     await this.#server.admitHttp(socket);
   }
 
-  /** Serves a client that has come by the port of a space. Closes it while the server does not run. */
+  /**
+   * Serves a client that connected through a space's port. Closes the connection if the server is not
+   * running.
+   */
   admit(accepted: AcceptedClient, space: EngineSpace): void {
     if (this.#server === null) accepted.socket.destroy();
     else this.#inside?.admit(this.#wired(accepted, space));
   }
 
-  /** Puts a wire between a client and the server. */
+  /** Inserts a `FaultyWire` between a client and the server. */
   #wired(accepted: AcceptedClient, space: EngineSpace | null): AcceptedClient {
     const { wires } = this.#parts;
     const isRunning = (): boolean => this.#inside?.context.life.isServing === true;
@@ -127,7 +135,10 @@ export class EngineMember {
     return { ...accepted, socket: wire };
   }
 
-  /** Returns a connection with the identity `super`. `sessions()` leaves it out, and no fault strikes it. */
+  /**
+   * Opens an in-process connection with the `super` identity. It is omitted from `sessions()` and is not
+   * affected by faults.
+   */
   connectInside(): Duplex {
     if (this.#inside === null || !this.isServing)
       throw new ZabraError(`server ${this.id} serves nobody now`, "start, resume or rejoin it first");
@@ -138,7 +149,10 @@ export class EngineMember {
     return client;
   }
 
-  /** Gives the core an input, as a client would. Does nothing while the server serves nobody. */
+  /**
+   * Runs a function as an input to the core, like a client request. Does nothing if the server is not
+   * serving.
+   */
   input(run: (core: ZooKeeperServer) => void): void {
     const { core } = this;
     if (core === null || this.#inside === null) return;
@@ -149,8 +163,7 @@ export class EngineMember {
   }
 
   /**
-   * No connection counts as silent at this moment of the sessions' clock, not even while the server stands
-   * still.
+   * Marks all connections as active at the current time of the session clock, even if the server is paused.
    */
   hearAll(): void {
     const core = this.#inside?.context.machines.core ?? null;
@@ -164,12 +177,12 @@ export class EngineMember {
 
   // ---- start and stop ----------------------------------------------------------------------------------
 
-  /** Resolves when it serves clients again, or looks for the others in vain. */
+  /** Resolves when the server is serving clients again, or when it is running but cannot reach a quorum. */
   start(): Promise<void> {
     return this.#after(async () => {
       const server = this.#server;
       if (server !== null && this.#inside?.context.life.isServing === false) {
-        // A failure has ended it, and its port may still be closing.
+        // The server shut down after a failure, and its port may still be closing.
         this.#cutSilent();
         await server.closed;
         this.#server = null;
@@ -206,13 +219,16 @@ export class EngineMember {
     const server = await withLoosePorts(() => runServer(config, { log, seams: this.#seams(durable) }));
     this.#server = server;
     this.#port = server.address.port;
-    // A full disk ends the server, as it would end its process.
+    // A full disk shuts down the server, just as it would terminate a real server process.
     void server.closed.then(() => {
       if (this.#server === server) this.#server = null;
     });
   }
 
-  /** The port closes only when the last connection has ended, and these do not end by themselves. */
+  /**
+   * Closes silenced connections. They never close on their own, and the port does not close until all
+   * connections have.
+   */
   #cutSilent(): void {
     for (const wire of this.#parts.wires.of(this.id)) if (wire.isSilent) wire.cut();
   }
@@ -246,12 +262,12 @@ export class EngineMember {
 
   // ---- faults ------------------------------------------------------------------------------------------
 
-  /** Stands still as after SIGSTOP, until `resume`. */
+  /** Pauses the server as SIGSTOP would, until `resume` is called. */
   pause(): void {
     if (this.#isPaused || this.#server === null) return;
     this.#isPaused = true;
     this.#clock.pause();
-    // A console would go on showing the role that it had.
+    // Disconnect consoles, which would otherwise keep showing the server's last role.
     for (const socket of this.#httpSockets) socket.destroy();
     this.#parts.net?.freeze(this.id);
     for (const wire of this.#parts.wires.of(this.id)) wire.freeze();
@@ -265,13 +281,13 @@ export class EngineMember {
     for (const wire of this.#parts.wires.of(this.id)) wire.thaw();
   }
 
-  /** Cuts it from the others, not from its clients, until `rejoin`. */
+  /** Partitions the server from the other members, but not from its clients, until `rejoin` is called. */
   isolate(parting: Parting = "closed"): void {
     this.#isIsolated = true;
     this.#parts.net?.isolate(this.id, parting);
   }
 
-  /** Cuts it from one other member, until one of the two does `rejoin`. */
+  /** Partitions the server from one other member, until `rejoin` is called on either of them. */
   cut(other: number, parting: Parting): void {
     this.#parts.net?.cut(this.id, other, parting);
   }

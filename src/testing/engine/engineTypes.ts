@@ -1,77 +1,83 @@
 import type { OwnLog } from "../../shell/log/embeddingLog.ts";
 import type { LogLevel } from "../../shell/log/logLevel.ts";
 
-/** Options of `startEngine`. All of them are optional. */
+/** Options for `startEngine`. All are optional. */
 export interface EngineOptions {
   /** Number of servers, 1 by default. */
   readonly servers?: number;
-  /** Port of the first server; the others have the next ones. By default each takes any free port. */
+  /**
+   * Port of the first server. The other servers use consecutive ports. By default, each server uses any free
+   * port.
+   */
   readonly port?: number;
-  /** Address to listen on. The default is the loopback. */
+  /** Address to listen on. Defaults to the loopback address. */
   readonly host?: string;
-  /** With `virtual`, sessions, TTL and container znodes only end during `advance`. */
+  /** With `virtual`, sessions, TTL znodes and container znodes expire only during `advance`. */
   readonly clock?: "real" | "virtual";
-  /** Seed of random faults. There are none without it. */
+  /** Seed for random fault injection. If omitted, no random faults are injected. */
   readonly chaos?: string | number;
-  /** Whether the servers have a console. It is loaded when somebody looks at it. */
+  /** Whether to enable the web console. It is loaded on first access. */
   readonly console?: boolean;
-  /** More keys, written as in zoo.cfg. */
+  /** Additional zoo.cfg settings. */
   readonly config?: Readonly<Record<string, string | number | boolean>>;
-  /** As for `startServer`: a level, or a log. By default nothing is logged. */
+  /** A log level or a logger, as for `startServer`. By default, nothing is logged. */
   readonly log?: LogLevel | OwnLog;
 }
 
 /**
- * The id of a session in any form that a client gives it: text as `SessionInfo` has it, also without 0x or
- * in decimal digits, a bigint, or the eight bytes of node-zookeeper-client. `all` stands for each. A number
- * beyond 2^53 is refused, since it has lost digits.
+ * A session ID in any format that clients use: a hexadecimal string as in `SessionInfo` (with or without 0x),
+ * a decimal string, a bigint, or the eight bytes that node-zookeeper-client returns. `all` selects every
+ * session. A number above 2^53 is rejected, because it has lost precision.
  */
 export type SessionId = string | number | bigint | Uint8Array;
 
-/** A session of a client. Ids are written like 0x1000a2b3c4d0000. */
+/** A client session. IDs are formatted like 0x1000a2b3c4d0000. */
 export interface SessionInfo {
   readonly id: string;
-  /** The server that its client was connected to last. */
+  /** ID of the server that the client last connected to. */
   readonly server: number;
   readonly connected: boolean;
   /** Address of the client, as host:port. */
   readonly address: string;
   readonly timeoutMs: number;
-  /** Time since its last request. */
+  /** Time since the session's last request. */
   readonly silentMs: number;
   readonly watches: number;
   readonly ephemerals: readonly string[];
 }
 
-/** What happened between a client and a server. */
+/** An event between a client and a server. */
 export interface WireEvent {
   readonly what:
     "connected" | "disconnected" | "expired" | "closed" | "watch-set" | "watch-fired" | "fault" | "leader";
-  /** Milliseconds since the start of the engine. */
+  /** Milliseconds since the test cluster started. */
   readonly atMs: number;
   readonly session?: string;
   readonly path?: string;
   readonly server?: number;
-  /** Of a fault: what it does, as in `Fault.do`. */
+  /** For a fault event, the kind of fault, as in `Fault.do`. */
   readonly do?: string;
-  /** Of a fault: the request that it struck. */
+  /** For a fault event, the operation that triggered the fault. */
   readonly op?: string;
 }
 
-/** What a fault has struck. */
+/** A record of a fault being triggered. */
 export interface FaultHit {
   readonly session?: string;
   readonly op?: string;
   readonly path?: string;
   readonly server?: number;
-  /** Milliseconds since the start of the engine. */
+  /** Milliseconds since the test cluster started. */
   readonly atMs: number;
 }
 
-/** A fault that was added and not lifted. One that is used up strikes nothing more. */
+/**
+ * A fault that has been added and not yet cleared. An exhausted fault remains listed but does not trigger
+ * again.
+ */
 export interface ActiveFault {
   readonly id: string;
-  /** The fault as it was added. */
+  /** The fault definition that was passed in. */
   readonly fault: Readonly<Record<string, unknown>>;
   readonly hits: readonly FaultHit[];
   lift(): Promise<void>;

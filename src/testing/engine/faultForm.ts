@@ -18,16 +18,16 @@ const kinds = [
 
 export type FaultKind = (typeof kinds)[number];
 
-/** A fault as it was asked for, checked and with all defaults. */
+/** A validated fault definition with defaults applied. */
 export interface FaultForm {
   readonly do: FaultKind;
-  /** Null where any will do. */
+  /** For each of these filters, null matches anything. */
   readonly op: OpName | null;
   readonly path: PathPattern | null;
-  /** The ids that `on.session` may stand for. */
+  /** The possible interpretations of `on.session` as a session ID. */
   readonly sessionIds: readonly bigint[] | null;
   readonly server: number | null;
-  /** How often it strikes. Infinity until it is lifted. */
+  /** How many times the fault triggers. Infinity means until it is cleared. */
   readonly times: number;
   readonly share: number;
   readonly ms: number;
@@ -36,14 +36,14 @@ export interface FaultForm {
 
 const kindsWithMs: ReadonlySet<string> = new Set(["delay", "delay-event", "slow-disk"]);
 const diskKinds: ReadonlySet<string> = new Set(["slow-disk", "full-disk"]);
-/** Names of acts that make an event. */
+/** Operations that trigger a watch event. */
 const eventOps: readonly string[] = ["create", "delete", "set", "children"];
 const msMax = 2 ** 31 - 1;
 
 /**
- * Reads a fault from JSON. Throws a ZabraError that says what to write instead.
+ * Parses a fault definition from JSON. If it is invalid, throws a ZabraError that explains how to fix it.
  *
- * @param root Of the space that it is for.
+ * @param root Root znode of the space that the fault applies to.
  */
 export function readFault(value: unknown, servers: number, root = "/"): FaultForm {
   const example = '{"do":"lose-reply","on":{"op":"create"}}';
@@ -72,7 +72,7 @@ export function readFault(value: unknown, servers: number, root = "/"): FaultFor
   };
 }
 
-/** Returns the refusal of an act that cannot be confined to a space. */
+/** Returns the error for an operation that cannot be limited to a single space. */
 export function sharedBySpaces(act: string): ZabraError {
   return new ZabraError(`${act}, which all spaces share`, "start a test server of its own for this test", {
     code: "BAD_REQUEST",
@@ -80,11 +80,12 @@ export function sharedBySpaces(act: string): ZabraError {
 }
 
 /**
- * Reads the id of a session in any form that a client gives it: hexadecimal as `sessions()` shows it, also
- * without 0x; a number with or without a sign; the eight bytes of node-zookeeper-client; kazoo's pair of id
- * and password.
+ * Parses a session ID in any format that clients use: hexadecimal as shown by `sessions()` (with or without
+ * 0x), a signed or unsigned number, the eight bytes that node-zookeeper-client returns, or kazoo's tuple of
+ * ID and password.
  *
- * @returns The ids that it may stand for, the likeliest first: some digits are a number in both systems.
+ * @returns The possible IDs, most likely first. A string of digits can be valid as both decimal and
+ *   hexadecimal.
  */
 export function readSessionId(value: unknown): readonly bigint[] {
   if (Array.isArray(value) && value.length === 2 && !Array.isArray(value[0])) return readSessionId(value[0]);
@@ -171,7 +172,10 @@ function readMs(value: unknown, kind: FaultKind): number {
   );
 }
 
-/** Reads ConnectionLoss, CONNECTION_LOSS or ConnectionLossException, and numbers. */
+/**
+ * Parses an error code given as a number or as a name, such as ConnectionLoss, CONNECTION_LOSS or
+ * ConnectionLossException.
+ */
 function readCode(value: unknown): number {
   if (typeof value === "number" && Number.isInteger(value) && value !== 0 && Math.abs(value) <= msMax)
     return value;
@@ -197,7 +201,7 @@ function textOf(value: unknown, name: string, example: string): string {
   throw new ZabraError(`${name} is ${shown(value)}`, `write a text such as "${example}"`);
 }
 
-/** Returns a value as a message has it. */
+/** Formats a value for an error message. */
 export function shown(value: unknown): string {
   if (value === undefined) return "missing";
   const plain = typeof value === "bigint" || typeof value === "function" || typeof value === "symbol";
@@ -205,7 +209,7 @@ export function shown(value: unknown): string {
   try {
     return JSON.stringify(value);
   } catch {
-    // It has a bigint somewhere, or refers to itself.
+    // The value contains a bigint or a circular reference.
     return "an object that is no JSON";
   }
 }
@@ -214,20 +218,20 @@ function listed(names: readonly string[]): string {
   return `${names.slice(0, -1).join(", ")} or ${names.at(-1)}`;
 }
 
-/** A path in a request. The server adds ten digits to that of a sequential create. */
+/** A path in a request. For a sequential create, the server appends ten digits to it. */
 export interface AskedPath {
   readonly path: string;
   readonly isSequential: boolean;
 }
 
 /**
- * Paths as in `/locks/*` and `/locks/**`: one star stands for one level or a part of its name, two for
- * everything below.
+ * A glob pattern for paths, such as `/locks/*` or `/locks/**`. A single asterisk matches one path segment or
+ * part of a segment, and a double asterisk matches all descendants.
  */
 export class PathPattern {
   readonly #form: RegExp;
 
-  /** @throws ZabraError if it does not begin with a slash. */
+  /** @throws ZabraError if the pattern does not start with a slash. */
   constructor(text: string, root = "/") {
     if (!text.startsWith("/"))
       throw new ZabraError(

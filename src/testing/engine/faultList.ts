@@ -8,35 +8,38 @@ import type { OpName } from "./opNames.ts";
 import { seenFrom } from "./rootedPaths.ts";
 
 /**
- * What the engine knows of a space. A connection belongs to the space whose port it has come by, and a
- * session to that of its first connection, whichever port it takes later.
+ * The test cluster's view of a space. A connection belongs to the space whose port it connected to. A session
+ * belongs to the space of its first connection, even if it later reconnects through another port.
  */
 export interface EngineSpace {
   readonly root: string;
-  /** The faults that strike its clients alone. */
+  /** Faults that affect only this space's clients. */
   readonly faults: FaultList;
-  /** Number of sessions that it has had. Chaos draws by it, so other spaces do not change what it does. */
+  /**
+   * Number of sessions created in this space so far. Chaos mode derives each session's seed from it, so other
+   * spaces do not affect the random faults.
+   */
   sessionCount: number;
-  /** Is told of what happens to its clients, with the paths of the whole server. */
+  /** Receives the events of this space's clients. Paths are absolute, not relative to the space's root. */
   hear(event: WireEvent): void;
 }
 
-/** What a fault may strike: a request, an event or the disk of a server. */
+/** The target of a fault: a request, a watch event or a server's disk. */
 export interface Target {
   readonly server: number;
   readonly sessionId?: bigint;
   readonly op?: OpName | null;
   readonly paths?: readonly AskedPath[] | undefined;
-  /** The space of the client. */
+  /** The space that the client belongs to. */
   readonly space?: EngineSpace | null;
 }
 
-/** Most hits that a fault remembers. A test that wants more looks at `events()`. */
+/** Maximum number of hits recorded per fault. Tests that need more can use `events()`. */
 const hitsMax = 10_000;
-/** Without an op, a fault leaves these alone: clients send them by themselves. */
+/** Operations that clients send automatically. A fault affects them only if it names them in `op`. */
 const unasked: ReadonlySet<OpName | null> = new Set<OpName | null>(["ping", "connect", "close"]);
 
-/** A fault from `add` to `lift`. */
+/** A fault that is active, from `add` until `lift`. */
 export class LiveFault implements ActiveFault, Strike {
   readonly id: string;
   readonly fault: Readonly<Record<string, unknown>>;
@@ -74,12 +77,12 @@ export class LiveFault implements ActiveFault, Strike {
     return this.form.code;
   }
 
-  /** Whether it strikes connections, whatever they ask. */
+  /** Whether the fault applies to entire connections rather than to specific requests. */
   get isForConnections(): boolean {
     return this.form.do === "silence" && this.form.op === null && this.form.path === null;
   }
 
-  /** Whether it would strike this target, if its share and its times allow it. */
+  /** Whether the target matches the fault's filters, ignoring `share` and `times`. */
   fits({ server, sessionId, op, paths = [] }: Target): boolean {
     const { form } = this;
     if (form.server !== null && form.server !== server) return false;
@@ -90,19 +93,19 @@ export class LiveFault implements ActiveFault, Strike {
     return path === null || paths.some((asked) => path.matches(asked));
   }
 
-  /** Whether it strikes. If so, it has one time less. */
+  /** Returns whether the fault triggers for this target, and decrements the remaining count if it does. */
   strikes(target: Target): boolean {
     if (this.#left === 0 || this.isLifted || !this.fits(target) || !this.draws()) return false;
     this.#left--;
     return true;
   }
 
-  /** Whether its share has room for the next target. */
+  /** Randomly decides whether the next target is affected, with probability `share`. */
   draws(): boolean {
     return this.form.share === 1 || this.#draws.next() < this.form.share;
   }
 
-  /** Takes one of its times, for whatever it strikes at once. */
+  /** Decrements the remaining count by one, for a trigger that affects several targets at the same time. */
   takeTime(): void {
     this.#left--;
   }
@@ -118,20 +121,20 @@ export class LiveFault implements ActiveFault, Strike {
   }
 }
 
-/** Most faults at a time. Each request looks at all of them. */
+/** Maximum number of active faults. Every request is checked against all of them. */
 const faultsMax = 1000;
 
-/** What faults have to do with. */
+/** The callbacks through which a `FaultList` interacts with the test cluster. */
 export interface FaultHost {
-  /** Tells of an event and returns its time. */
+  /** Emits an event and returns its timestamp. */
   emit(event: Omit<WireEvent, "atMs">, space: EngineSpace | null): number;
-  /** Called for each new fault, which may strike at once. */
+  /** Called for each new fault, which may trigger immediately. */
   added(fault: LiveFault): void;
-  /** Resolves when nothing is left of the fault. */
+  /** Called when a fault is cleared. Resolves when all of its effects have been undone. */
   lifted(fault: LiveFault): Promise<void>;
 }
 
-/** The faults of an engine or a space, in the order of their adding. The first one that fits strikes. */
+/** The faults of a test cluster or a space, in insertion order. The first matching fault triggers. */
 export class FaultList {
   readonly #seed: string;
   readonly #servers: number;
@@ -140,7 +143,9 @@ export class FaultList {
   readonly #root: string;
   #count = 0;
 
-  /** @param root Of a space. The paths of its faults and their hits begin there. */
+  /**
+   * @param root Root znode of the space. The paths in its faults and their hits are relative to this root.
+   */
   constructor(seed: string, servers: number, host: FaultHost, root = "/") {
     this.#root = root;
     this.#seed = seed;
@@ -148,7 +153,10 @@ export class FaultList {
     this.#host = host;
   }
 
-  /** Adds a fault, an object as in docs. Throws an ZabraError that says what to write instead. */
+  /**
+   * Adds a fault, given as an object in the documented format. If it is invalid, throws a ZabraError that
+   * explains how to fix it.
+   */
   add(value: unknown): ActiveFault {
     const form = readFault(value, this.#servers, this.#root);
     if (this.#live.size >= faultsMax)
@@ -156,7 +164,7 @@ export class FaultList {
     const id = String(++this.#count);
     const draws = new SeededDraws(`${this.#seed}/fault ${id}`);
     const written: Record<string, unknown> = { ...Object(value) };
-    // In the one form that JSON has, too.
+    // Normalize the session ID to a hexadecimal string, which can be serialized as JSON.
     if (form.sessionIds !== null)
       written["on"] = { ...Object(written["on"]), session: formatHex(form.sessionIds[0]) };
     const fault = new LiveFault(id, written, form, draws, async (lifted) => {
@@ -172,7 +180,7 @@ export class FaultList {
     return [...this.#live.values()];
   }
 
-  /** Rejects with an ZabraError if there is no such fault. */
+  /** Clears a fault. Rejects with a ZabraError if there is no such fault. */
   async lift(id: string): Promise<void> {
     const fault = this.#live.get(id);
     if (fault === undefined) {
@@ -186,7 +194,9 @@ export class FaultList {
     await Promise.all(Array.from(this.#live.values(), (fault) => fault.lift()));
   }
 
-  /** Returns the fault that strikes the target, or null. `isMeant` tells which kinds can. */
+  /**
+   * Returns the fault that triggers for the target, or null. `isMeant` selects the eligible kinds of fault.
+   */
   strike(target: Target, isMeant: (fault: LiveFault) => boolean): LiveFault | null {
     for (const fault of this.#live.values())
       if (isMeant(fault) && fault.strikes(target)) {
@@ -196,14 +206,14 @@ export class FaultList {
     return null;
   }
 
-  /** Notes what a fault has struck. Of a multi, it names the first path that the fault is about. */
+  /** Records a hit. For a multi, records the first path that matches the fault. */
   hit(fault: LiveFault, target: Target): void {
     const { path } = fault.form;
     const paths = target.paths?.filter((asked) => path === null || path.matches(asked));
     fault.hit(seenFrom(this.#root, this.tell(fault.do, { ...target, paths })));
   }
 
-  /** Tells of a fault that has struck. */
+  /** Emits the event for a triggered fault and returns the hit. */
   tell(kind: FaultKind, { server, sessionId = 0n, op, paths = [], space = null }: Target): FaultHit {
     const path = paths.at(0)?.path;
     const hit = {

@@ -9,66 +9,66 @@ import { HeldLine } from "./heldLine.ts";
 import type { FaultKind } from "./faultForm.ts";
 import { readRequest, readAnswer, readEvent, type AskedRequest, type Answer } from "./frameReader.ts";
 
-/** A fault that has struck a request or an event. */
+/** A fault that was triggered by a request or a watch event. */
 export interface Strike {
   readonly do: FaultKind;
   readonly ms: number;
   readonly code: number;
-  /** True after the fault was lifted. What it has not done by then, it does not do. */
+  /** True once the fault has been cleared. Any effect that is still pending is then skipped. */
   readonly isLifted: boolean;
 }
 
-/** The server of a connection. */
+/** The server side of a connection. */
 export interface WireServer {
   readonly id: number;
   readonly frameBytesMax: number;
-  /** Whether it runs. One that has ended closes its connections. */
+  /** Whether the server is running. A server that has stopped closes its connections. */
   isRunning(): boolean;
 }
 
-/** Everything around the connections. */
+/** Callbacks through which a `FaultyWire` reports its activity. */
 export interface WireHost {
-  /** Called for each request as it arrives. Returns what strikes it. */
+  /** Called for each request as it arrives. Returns the fault to apply, if any. */
   asked(wire: FaultyWire, request: AskedRequest): Strike | null;
-  /** The server is about to get a request. */
+  /** Called just before a request is forwarded to the server. */
   passed(wire: FaultyWire, request: AskedRequest): void;
-  /** The server has answered, whether the client will read it or not. */
+  /** Called when the server responds, whether or not the response will reach the client. */
   answered(wire: FaultyWire, request: AskedRequest, answer: Answer): void;
-  /** The client has a session, and knows it. */
+  /** Called when a session has been established and the connect response has been passed on to the client. */
   opened(wire: FaultyWire): void;
-  /** A watch has fired. Returns what strikes the event. */
+  /** Called when a watch fires. Returns the fault to apply to the event, if any. */
   fired(wire: FaultyWire, type: number, path: string): Strike | null;
-  /** The client is gone, or was cut off. */
+  /** Called when the client disconnects or is forcibly disconnected. */
   left(wire: FaultyWire): void;
-  /** The server is done with the connection, and the client may notice. */
+  /** Called when the server has closed the connection and the close is not hidden from the client. */
   released(wire: FaultyWire): void;
 }
 
-/** A request that waits for its answer. */
+/** A request that is awaiting its response. */
 interface Asked {
   readonly request: AskedRequest;
   readonly strike: Strike | null;
-  /** Takes the place of the server's answer, for a request that the server never gets. */
+  /** Runs instead of the server's response, for a request that is never forwarded to the server. */
   readonly instead: ((zxid: bigint) => void) | null;
 }
 
-/** Bytes that may wait in each direction before the sender has to wait. */
+/** Maximum number of bytes buffered in each direction before backpressure is applied. */
 const heldBytesMax = 1024 * 1024;
 const lingerMs = 5000;
 
 /**
- * Stands between a client's socket and the server, and does to both what faults demand. The server takes it
- * for the socket.
+ * A proxy that sits between a client's socket and the server and injects faults in both directions. The
+ * server uses it as the client's socket.
  *
- *     client -> requests -> #toServer, where delays hold them -> server
- *     client <- #toClient, where delays hold them <- answers and events <- server
+ *     client -> requests -> #toServer (delay queue) -> server
+ *     client <- #toClient (delay queue) <- responses and events <- server
  */
 export class FaultyWire extends Duplex implements ClientStream {
   bytesWritten = 0;
   #timer: NodeJS.Timeout | null = null;
   readonly address: string;
   readonly server: WireServer;
-  /** The client has ended its side. */
+  /** True once the client has closed its side of the connection. */
   hasLeft = false;
   readonly #socket: ClientStream;
   readonly #isSecure: boolean;
@@ -80,18 +80,24 @@ export class FaultyWire extends Duplex implements ClientStream {
   #waiting: Asked[] = [];
   #isFirstRequest = true;
   #isFirstAnswer = true;
-  /** The server gets no more requests: one was cut off before it. */
+  /**
+   * True once a request has been dropped or the connection closed. Later requests are not forwarded to the
+   * server.
+   */
   #isDeaf = false;
-  /** What has cut the client off without its knowledge. */
+  /** The fault that is silently dropping this connection's traffic, if any. */
   #silencer: Strike | null = null;
   #isCut = false;
   #isOver = false;
   #lastZxid = 0n;
-  /** Answers of one write of the server, which leave with one write. */
+  /**
+   * Collects the responses from a single server write, so that they are also sent to the client in a single
+   * write.
+   */
   #gathered: Buffer[] | null = null;
-  /** Tells the server that its last bytes are sent. */
+  /** Notifies the server that its final bytes have been sent. */
   #finished: (() => void) | null = null;
-  /** Ends the server's write for which there is no room. */
+  /** Completes the server's write that is blocked by backpressure. */
   #taken: (() => void) | null = null;
 
   constructor({ socket, secure, origin }: AcceptedClient, server: WireServer, host: WireHost) {
@@ -110,7 +116,8 @@ export class FaultyWire extends Duplex implements ClientStream {
       rest: (bytes) => this.#toClient.add(() => this.#send(bytes), bytes.length),
     });
     if (secure) disableWritev(socket);
-    // After a four-letter word, a client may end its side and still wait for the answer.
+    // After sending a four-letter command, a client may half-close the connection and still wait for the
+    // response.
     socket.allowHalfOpen = true;
     socket.on("data", (chunk: Buffer) => this.#arrived(chunk));
     socket.on("drain", () => this.#takeMore());
@@ -119,7 +126,7 @@ export class FaultyWire extends Duplex implements ClientStream {
     socket.on("close", () => this.#gone());
   }
 
-  /** Whether the client is cut off without knowing it. */
+  /** Whether the connection's traffic is being dropped without the client being notified. */
   get isSilent(): boolean {
     return this.#silencer !== null;
   }
@@ -150,7 +157,7 @@ export class FaultyWire extends Duplex implements ClientStream {
     else this.#toServer.add(pass, frame.length);
   }
 
-  /** Returns what happens in place of an answer. Null if the server is to answer. */
+  /** Returns the action that replaces the server's response, or null if the server should respond. */
   #insteadOf({ xid }: AskedRequest, strike: Strike | null): Asked["instead"] {
     switch (strike?.do) {
       case "drop-request":
@@ -177,7 +184,7 @@ export class FaultyWire extends Duplex implements ClientStream {
   #ended(): void {
     this.hasLeft = true;
     this.#host.left(this);
-    // The server was done before, and only the silence has kept the connection open.
+    // The server has already closed its side, and only the silence fault kept the connection open.
     if (this.destroyed) return this.cut();
     this.#requests.end();
     this.#toServer.add(() => this.#give(null));
@@ -198,7 +205,7 @@ export class FaultyWire extends Duplex implements ClientStream {
     if (this.isSilent) return done();
     this.#taken = done;
     this.#gathered = [];
-    // The server uses its memory again.
+    // Copy the chunk, because the server reuses its buffer.
     this.#answers.push(Buffer.from(chunk));
     const gathered = this.#gathered;
     this.#gathered = null;
@@ -229,13 +236,16 @@ export class FaultyWire extends Duplex implements ClientStream {
     this.#settle();
   }
 
-  /** Answers in place of the server whatever no earlier request holds up. */
+  /**
+   * Runs the replacement action for each intercepted request that is not waiting behind an earlier request.
+   */
   #settle(): void {
     for (let first = this.#waiting.at(0); first !== undefined; first = this.#waiting.at(0)) {
       const { instead } = first;
       if (instead === null) return;
       this.#waiting.shift();
-      // A later zxid would tell the client that it has seen events that are still delayed.
+      // Capture the zxid now. A later zxid would imply that the client has seen events that are still
+      // delayed.
       const zxid = this.#lastZxid;
       this.#toClient.add(() => instead(zxid));
     }
@@ -279,7 +289,7 @@ export class FaultyWire extends Duplex implements ClientStream {
     done(error);
   }
 
-  /** Calls `then` after this time. The server limits by it how long the last bytes may take. */
+  /** Calls `then` after `ms`. The server uses this to limit how long flushing the final bytes may take. */
   setTimeout(ms: number, then?: () => void): this {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = ms === 0 || then === undefined || this.destroyed ? null : setTimeout(then, ms);
@@ -294,7 +304,7 @@ export class FaultyWire extends Duplex implements ClientStream {
 
   // ---- faults ------------------------------------------------------------------------------------------
 
-  /** Ends the connection after what was sent before. */
+  /** Closes the connection after flushing the data that has already been sent. */
   cut(isReset = false): void {
     if (this.#isCut) return;
     this.#isCut = true;
@@ -319,7 +329,7 @@ export class FaultyWire extends Duplex implements ClientStream {
     this.#gathered = this.#gathered === null ? null : [];
   }
 
-  /** From now on nothing passes in either direction, and the connection stays open until `cut`. */
+  /** Drops all further traffic in both directions, but keeps the connection open until `cut` is called. */
   silence(silencer: Strike): void {
     this.#sendGathered();
     this.#silencer ??= silencer;
@@ -327,7 +337,10 @@ export class FaultyWire extends Duplex implements ClientStream {
     this.#takeMore();
   }
 
-  /** A fault was lifted: what it holds back goes on, and what it has silenced is cut. */
+  /**
+   * Handles a cleared fault: releases any data that it delayed, and closes the connection if it was silenced
+   * by that fault.
+   */
   lifted(strike: Strike): void {
     if (this.#silencer === strike) return this.cut();
     this.#toServer.release(strike);
@@ -345,7 +358,7 @@ export class FaultyWire extends Duplex implements ClientStream {
   }
 }
 
-/** An answer that only has an error. */
+/** Builds a response that contains only a reply header with an error code. */
 function errorAnswer(xid: number, zxid: bigint, code: number): Buffer {
   const answer = Buffer.alloc(20);
   answer.writeInt32BE(16);

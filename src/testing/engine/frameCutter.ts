@@ -1,31 +1,31 @@
-/** The receiver of what a `FrameCutter` cuts out. */
+/** Receives the output of a `FrameCutter`. */
 export interface CutSink {
-  /** Takes a frame with its length in front. */
+  /** Receives a frame, including its length prefix. */
   frame(bytes: Buffer): void;
-  /** Takes bytes that form no frames, from here to the end of the stream. */
+  /** Receives unframed bytes. Once this is called, it receives the rest of the stream. */
   rest(bytes: Buffer): void;
 }
 
 /**
- * Cuts a stream into frames, like `FrameSplitter` of protocol/frames.ts, but loses nothing: a length that no
- * frame can have, and all that follows, goes on as it came.
+ * Splits a stream into frames, like `FrameSplitter` in protocol/frames.ts, but never discards data: an
+ * invalid length prefix and everything after it are passed through unchanged.
  */
 export class FrameCutter {
   readonly #sink: CutSink;
   readonly #isFrame: (length: number) => boolean;
   #chunks: Buffer[] = [];
   #held = 0;
-  /** Bytes that the next frame has, or 4 as long as its length is unknown. */
+  /** Size of the next frame in bytes, or 4 until its length prefix has been read. */
   #needed = 4;
   #isRaw = false;
 
-  /** @param isFrame Returns whether a frame may have this length. */
+  /** @param isFrame Returns whether a length is valid for a frame. */
   constructor(isFrame: (length: number) => boolean, sink: CutSink) {
     this.#isFrame = isFrame;
     this.#sink = sink;
   }
 
-  /** Whether the stream has ceased to have frames. */
+  /** Whether framing has stopped and bytes are being passed through unchanged. */
   get isRaw(): boolean {
     return this.#isRaw;
   }
@@ -54,7 +54,7 @@ export class FrameCutter {
     this.#held = bytes.length;
   }
 
-  /** The stream is over: the beginning of an unfinished frame goes on, too. */
+  /** Ends the stream, passing through any incomplete frame. */
   end(): void {
     if (this.#held > 0) this.#sink.rest(this.#take());
   }

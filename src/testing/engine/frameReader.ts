@@ -13,21 +13,21 @@ import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
 import type { AskedPath } from "./faultForm.ts";
 import { opNameOf, type OpName } from "./opNames.ts";
 
-/** What a request asks for, as far as a test can see it. */
+/** The fields of a request that are visible to tests. */
 export interface AskedRequest {
   readonly xid: number;
-  /** Null for a type that no client may send. */
+  /** Null for a request type that clients are not allowed to send. */
   readonly op: OpName | null;
   readonly paths: readonly AskedPath[];
-  /** Paths on which it sets a watch if it succeeds. */
+  /** Paths on which the request sets a watch if it succeeds. */
   readonly watched: readonly string[];
-  /** The session that a ConnectRequest wants back; 0 in every other case. */
+  /** The session that a ConnectRequest tries to resume, or 0 in all other cases. */
   readonly sessionId: bigint;
 }
 
 /**
- * Reads a request without its length. Whatever cannot be read has no paths: the server gets it as it is, and
- * answers it as always.
+ * Parses a request without its length prefix. A malformed request is reported with no paths. It is still
+ * forwarded unchanged, so the server handles it as usual.
  */
 export function readRequest(bytes: Uint8Array, isFirst: boolean): AskedRequest {
   const reader = new JuteReader(bytes, 0, bytes.length, Infinity);
@@ -49,7 +49,7 @@ function orElse<T>(read: () => T, otherwise: T): T {
   }
 }
 
-/** What the bodies of requests have in common. */
+/** Fields that are common to request bodies. */
 interface RequestFields {
   readonly path?: string | null;
   readonly prefixPath?: string | null;
@@ -81,19 +81,19 @@ function pathsIn({ prefixPath = null, path = prefixPath, flags }: RequestFields)
   return path === null ? [] : [{ path, isSequential: sequentialModes.has(flags) }];
 }
 
-/** What the server says: the head of an answer, and of the first one its session. */
+/** A server response: the reply header, or the session fields for the connect response. */
 export interface Answer {
   readonly xid: number;
   readonly zxid: bigint;
   readonly err: number;
-  /** 0 if the server refuses the session, and in every later answer. */
+  /** 0 if the server rejects the session, and in all responses after the connect response. */
   readonly sessionId: bigint;
   readonly timeoutMs: number;
 }
 
 const headBytes = 16;
 
-/** Reads an answer without its length. */
+/** Parses a response without its length prefix. */
 export function readAnswer(bytes: Uint8Array, isFirst: boolean): Answer {
   const answer = { xid: 0, zxid: 0n, err: 0, sessionId: 0n, timeoutMs: 0 };
   return orElse(() => {
@@ -103,7 +103,7 @@ export function readAnswer(bytes: Uint8Array, isFirst: boolean): Answer {
   }, answer);
 }
 
-/** Returns the event in a message of the server, or null if it is an answer. */
+/** Returns the watch event in a server message, or null if the message is a regular response. */
 export function readEvent(bytes: Uint8Array, { xid }: Answer): { type: number; path: string } | null {
   if (xid !== Xid.NOTIFICATION) return null;
   const { type, path } = WatcherEvent.decode(bytes, headBytes);

@@ -3,24 +3,24 @@ import { clearTimeout, setTimeout, steadyMs } from "../../node/realTime.ts";
 interface Step {
   readonly run: () => void;
   readonly bytes: number;
-  /** What holds the step back; `release` of the same object ends that. */
+  /** The cause of the delay. Passing the same object to `release` ends the delay. */
   readonly cause: object | null;
   dueMs: number;
 }
 
-/** Steps in one direction of a connection. What comes later waits behind what is held back. */
+/** A FIFO delay queue for one direction of a connection. Later steps wait behind a delayed step. */
 export class HeldLine {
   #steps: Step[] = [];
   #timer: NodeJS.Timeout | null = null;
   #isFrozen = false;
-  /** Bytes of all steps that wait. */
+  /** Total size of all queued steps, in bytes. */
   heldBytes = 0;
 
   get isEmpty(): boolean {
     return this.#steps.length === 0;
   }
 
-  /** Runs a step, at once or when it is its turn. */
+  /** Runs a step immediately if possible, or queues it behind its delay and any earlier steps. */
   add(run: () => void, bytes = 0, delayMs = 0, cause: object | null = null): void {
     if (delayMs === 0 && this.isEmpty && !this.#isFrozen) return run();
     this.#steps.push({ run, bytes, cause, dueMs: steadyMs() + delayMs });
@@ -28,19 +28,19 @@ export class HeldLine {
     if (this.#steps.length === 1) this.#goOn();
   }
 
-  /** Runs a step that waits behind nothing but a freeze. */
+  /** Runs a step ahead of any delayed steps. If the queue is frozen, the step is queued instead. */
   pass(run: () => void): void {
     if (this.#isFrozen) this.add(run);
     else run();
   }
 
-  /** Holds nothing back any more for this reason. */
+  /** Ends all delays that have the given cause. */
   release(cause: object): void {
     for (const step of this.#steps) if (step.cause === cause) step.dueMs = 0;
     this.#goOn();
   }
 
-  /** Holds everything back until `thaw`. */
+  /** Holds all steps until `thaw` is called. */
   freeze(): void {
     this.#isFrozen = true;
     this.#stopTimer();
@@ -51,7 +51,7 @@ export class HeldLine {
     this.#goOn();
   }
 
-  /** Forgets what waits. */
+  /** Discards all queued steps. */
   clear(): void {
     this.#steps = [];
     this.heldBytes = 0;

@@ -1,16 +1,17 @@
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { isNodeTestLoaded, unrefServerHandle } from "../../node/nodeInternals.ts";
 
-/** Is true within `withLoosePorts`. Null before its first use, since it slows all promises down. */
+/** Stores true inside `withLoosePorts`. Created lazily, because AsyncLocalStorage slows down all promises. */
 let isLoose: AsyncLocalStorage<boolean> | null = null;
 
 /**
- * Runs what opens ports. Under node:test they do not keep the process alive, so a forgotten `stop()` does not
- * hang the run. In every other program they do: a script may start a server and have nothing else to do.
+ * Runs a function that opens ports. Under node:test, the ports do not keep the process alive, so a missing
+ * `stop()` does not hang the test run. In any other program they do, because a script may start a server and
+ * have nothing else to do.
  */
 export async function withLoosePorts<Result>(open: () => Promise<Result>): Promise<Result> {
-  // Only that runner waits until nothing is open. An environment variable would not identify it, because
-  // programs that a test starts inherit the variable.
+  // Only node:test waits for all handles to close. An environment variable cannot identify it, because child
+  // processes of a test inherit the variable.
   if (!isNodeTestLoaded()) return open();
   const within = (isLoose ??= new AsyncLocalStorage());
   const hook = createHook({

@@ -4,15 +4,15 @@ import { Notice } from "../../core/zabraError.ts";
 import type { ServerConfig } from "../../shell/config/serverConfig.ts";
 import type { EngineOptions } from "./engineTypes.ts";
 
-/** Most servers of one engine. ZooKeeper itself is hardly run with more voters. */
+/** Maximum number of servers in a test cluster. ZooKeeper is rarely run with more voters. */
 export const serversMax = 9;
 
-/** Where the members find each other. No network has these places: see `memberNet.ts`. */
+/** Ports for connections between members. They exist only in the in-memory network: see `memberNet.ts`. */
 const peerPorts = { quorum: 1, election: 2 };
 
 /**
- * Keys for a server that lives for one test. Sessions get any timeout from 100 ms on, TTL znodes are switched
- * on, and a lost member is noticed within a second or two.
+ * Default settings for a short-lived test server. Any session timeout of 100 ms or more is granted, TTL
+ * znodes are enabled, and a failed member is detected within one or two seconds.
  */
 const testKeys: Readonly<Record<string, string | number | boolean>> = {
   tickTime: 100,
@@ -24,7 +24,7 @@ const testKeys: Readonly<Record<string, string | number | boolean>> = {
   preAllocSize: 64,
 };
 
-/** Keys that the test server sets itself, and what to write instead. */
+/** Settings that the test server manages itself, each with the advice to show if the user sets it. */
 const ourKeys: readonly (readonly [RegExp, string])[] = [
   [/^(?:server|group|weight)\./, "write the number of servers into the option servers"],
   [/^clientPort$/, "write it into the option port"],
@@ -32,7 +32,7 @@ const ourKeys: readonly (readonly [RegExp, string])[] = [
   [/^data(?:Log)?Dir$/, "remove it, since the data is in memory"],
 ];
 
-/** Returns the configuration of the server `id`, by the ports for clients of all servers. */
+/** Returns the configuration of server `id`, given the client ports of all servers. */
 export function memberConfig(
   options: EngineOptions,
   id: number,
@@ -54,7 +54,7 @@ export function memberConfig(
   const folder = `/server-${id}`;
   return {
     config: { ...config, disk: { ...config.disk, memoryOnly: false, dataDir: folder, dataLogDir: folder } },
-    // The others are about keys that the test server has chosen.
+    // Keep only the notices about the user's settings. The rest concern settings that the test server chose.
     notices: notices.filter(({ text }) => Object.keys(written).some((key) => text.includes(key))),
   };
 }
@@ -63,7 +63,7 @@ function bracketed(host: string): string {
   return host.includes(":") && !host.startsWith("[") ? `[${host}]` : host;
 }
 
-/** Refuses keys that would contradict the options, or lead to folders. */
+/** Rejects settings that would conflict with the options or point to directories on disk. */
 function refuseOurs(written: Readonly<Record<string, unknown>>): void {
   for (const key of Object.keys(written)) {
     const instead = ourKeys.find(([form]) => form.test(key))?.[1];

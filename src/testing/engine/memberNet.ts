@@ -6,7 +6,7 @@ import type { TransportEnd } from "../../shell/quorum/transportEnd.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../../node/realTime.ts";
 import { joinedSockets, type MemberSocket } from "./memberSocket.ts";
 
-/** A port of a member, which only the other members can reach. */
+/** An in-memory listening port that only other members can reach. */
 class MemberPort extends EventEmitter implements PortServer {
   listening = false;
   maxConnections = 0;
@@ -42,7 +42,7 @@ class MemberPort extends EventEmitter implements PortServer {
   }
 }
 
-/** The way to the other members, for one of them. */
+/** One member's transport to the other members. */
 class MemberTransport extends PeerTransport {
   readonly #net: MemberNet;
   readonly #member: number;
@@ -57,7 +57,10 @@ class MemberTransport extends PeerTransport {
     return new MemberPort(this.#net, this.#member, onSocket);
   }
 
-  /** Connects as soon as the port is open and both members are in touch. So nobody has to try again. */
+  /**
+   * Connects as soon as the port is open and the two members can reach each other, so the caller does not
+   * need to retry.
+   */
   override dial({ host, port }: DialTarget, patienceMs: number, end: TransportEnd): () => void {
     const net = this.#net;
     const giveUp = (): void => {
@@ -81,24 +84,28 @@ class MemberTransport extends PeerTransport {
 }
 
 /**
- * How members are parted. `closed` ends their connections. `silent` keeps them open and lets nothing through;
- * as with TCP, what was sent meanwhile arrives afterwards, if both ends have waited.
+ * The type of network partition. `closed` closes the connections between the members. `silent` keeps them
+ * open but delivers nothing. As with TCP, data sent during a silent partition is delivered after it heals,
+ * unless either end has closed the connection.
  */
 export type Parting = "closed" | "silent";
 
-/** A line between two members that is cut. */
+/** A partitioned link between two members. */
 interface CutLine {
   readonly members: readonly number[];
   readonly parting: Parting;
 }
 
-/** The network between the members of an engine, in memory. Its connections can be cut and held up. */
+/** The in-memory network between the members of a test cluster. Its connections can be closed or stalled. */
 export class MemberNet {
-  /** Open ports by host:port. */
+  /** Listening ports, keyed by host:port. */
   readonly ports = new Map<string, MemberPort>();
-  /** Connects for which somebody waits. Each one removes itself. */
+  /** Pending connection attempts. Each attempt removes itself when it completes. */
   readonly dials = new Set<() => void>();
-  /** Both ends of each connection, until both are closed: the news of one's end may be held up. */
+  /**
+   * Both ends of each connection. An entry is kept until both ends have closed, because delivery of a close
+   * may be delayed.
+   */
   readonly #connections = new Set<readonly MemberSocket[]>();
   readonly #isolated = new Map<number, Parting>();
   readonly #cutLines = new Map<string, CutLine>();
@@ -108,7 +115,10 @@ export class MemberNet {
     return new MemberTransport(this, member);
   }
 
-  /** Returns the caller's end of a connection. Null if nobody listens there, or if the two are parted. */
+  /**
+   * Returns the caller's end of a new connection, or null if nothing is listening at the address or the two
+   * members are partitioned.
+   */
   connect(from: number, place: string): Socket | null {
     const port = this.ports.get(place);
     if (port === undefined || this.#partings(from, port.member).length > 0) return null;
@@ -123,7 +133,7 @@ export class MemberNet {
     return ends[0];
   }
 
-  /** Tries all connects again, in the next turn. */
+  /** Retries all pending connection attempts in the next event-loop iteration. */
   dialSoon(): void {
     setImmediate(() => {
       for (const dial of Array.from(this.dials)) if (this.dials.has(dial)) dial();
@@ -135,7 +145,7 @@ export class MemberNet {
     this.#settleAll();
   }
 
-  /** Cuts the one line between two members. */
+  /** Partitions the link between two members. */
   cut(one: number, other: number, parting: Parting): void {
     this.#cutLines.set(lineName(one, other), { members: [one, other], parting });
     this.#settleAll();
@@ -149,7 +159,7 @@ export class MemberNet {
     return [...this.#cutLines.values()].some(({ members }) => members.includes(member));
   }
 
-  /** Ends the isolation of a member, and mends each of its lines that is cut. */
+  /** Ends a member's isolation and heals all of its partitioned links. */
   rejoin(member: number): void {
     this.#isolated.delete(member);
     for (const [name, { members }] of this.#cutLines)
@@ -158,7 +168,7 @@ export class MemberNet {
     this.dialSoon();
   }
 
-  /** Holds up everything to and from a member, until `thaw`. */
+  /** Stalls all traffic to and from a member until `thaw` is called. */
   freeze(member: number): void {
     this.#frozen.add(member);
     this.#settleAll();
@@ -178,13 +188,13 @@ export class MemberNet {
     for (const ends of Array.from(this.#connections)) this.#settle(ends);
   }
 
-  /** Closes a connection, holds it up or lets it go on, by the state of its two members. */
+  /** Closes, stalls or resumes a connection, depending on the state of its two members. */
   #settle(ends: readonly MemberSocket[]): void {
     const [one, other] = ends.map(({ member }) => member);
     const partings = this.#partings(one, other);
     const isClosed = partings.includes("closed");
     const isHeld = (partings.length > 0 && !isClosed) || this.#frozen.has(one) || this.#frozen.has(other);
-    // A member that stands still learns of the end when it goes on.
+    // A paused member does not see the close until it resumes.
     for (const end of ends) if (isClosed && !this.#frozen.has(end.member)) end.destroy();
     for (const { line } of ends) {
       if (isHeld) line.freeze();
@@ -198,8 +208,8 @@ function lineName(one: number, other: number): string {
 }
 
 /**
- * Returns so many different ports that are free at this moment. Somebody else may take one of them before a
- * server does.
+ * Returns `count` distinct ports that are currently free. Another process may take one of them before a
+ * server binds it.
  *
  * @param host Address that the servers will listen on.
  */

@@ -4,12 +4,12 @@ import { setImmediate } from "../../node/realTime.ts";
 import { HeldLine } from "./heldLine.ts";
 
 /**
- * One end of a connection inside this process: a socket for the server, which touches no network. What one
- * end writes, the other one reads.
+ * One end of an in-process connection. The server treats it as a socket, but it does not use the network:
+ * data written to one end is read from the other.
  */
 export class MemberSocket extends Socket {
   readonly member: number;
-  /** What this end has written and the other one has not read. */
+  /** Data that this end has written but that has not yet been delivered to the other end. */
   readonly line = new HeldLine();
   #other: MemberSocket | null = null;
   #taken: (() => void) | null = null;
@@ -17,7 +17,7 @@ export class MemberSocket extends Socket {
   constructor(member: number) {
     super();
     this.member = member;
-    // Otherwise Node writes what has waited to the network.
+    // Otherwise Node would send buffered writes to the real network.
     disableWritev(this);
   }
 
@@ -29,7 +29,7 @@ export class MemberSocket extends Socket {
     this.#other?.goOn();
   }
 
-  /** The other end has room again. */
+  /** Called when the other end can accept more data. */
   goOn(): void {
     const taken = this.#taken;
     this.#taken = null;
@@ -37,7 +37,7 @@ export class MemberSocket extends Socket {
   }
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
-    // The server uses its memory again.
+    // Copy the chunk, because the server reuses its buffer.
     const bytes = Buffer.from(chunk);
     this.line.add(() => {
       const other = this.#other;
@@ -58,21 +58,21 @@ export class MemberSocket extends Socket {
     const other = this.#other;
     this.#other = null;
     this.goOn();
-    // As with a real connection, the other end learns of it later, and not while it stands still.
+    // As with a real connection, the other end sees the close asynchronously, and not while it is paused.
     if (other !== null) setImmediate(() => this.line.add(() => other.lose()));
     done(error);
-    // Node leaves this event of a socket to whoever closes it.
+    // Node does not emit `close` automatically for sockets, so emit it here.
     setImmediate(() => this.emit("close", error !== null));
   }
 
-  /** The other end is gone. */
+  /** Called when the other end has closed. */
   lose(): void {
     this.#other = null;
     if (!this.destroyed) this.destroy();
   }
 }
 
-/** Returns both ends of a new connection, by the members that have them. */
+/** Returns both ends of a new connection between the two given members. */
 export function joinedSockets(caller: number, called: number): [MemberSocket, MemberSocket] {
   const ends: [MemberSocket, MemberSocket] = [new MemberSocket(caller), new MemberSocket(called)];
   ends[0].join(ends[1]);

@@ -3,15 +3,15 @@ import { logZxid } from "../../core/storage/fileNames.ts";
 import type { DirectoryEntry, FileHandle, FileSystem, OpenMode } from "../../core/storage/fileSystem.ts";
 import { setImmediate } from "../../node/realTime.ts";
 
-/** What may go wrong with the disk. */
+/** Fault injection hooks for a disk. */
 export interface DiskTrouble {
-  /** Returns the error with which a write to the log fails, or null. */
+  /** Returns the error that a transaction log write should fail with, or null. */
   write(): Error | null;
-  /** Calls `done` when the log may count as synced: at once, unless the disk is slow. */
+  /** Calls `done` when the log sync completes, which is immediately unless a slow-disk fault is active. */
   sync(done: () => void): void;
 }
 
-/** Content of a file. It may outlast the file's name. */
+/** The contents of a file. Open handles can still use them after the file is removed. */
 class Content {
   bytes: Uint8Array = new Uint8Array(0);
   length = 0;
@@ -27,10 +27,10 @@ class Content {
   }
 }
 
-/** Most bytes that a growing file reserves beyond its length. */
+/** Maximum number of bytes that a growing file allocates beyond its length. */
 const growthMax = 16 * 1024 * 1024;
 
-/** The folders of one server, in memory. They outlast the server. */
+/** An in-memory file system for one server. Its contents survive server restarts. */
 export class MemoryDisk implements FileSystem {
   readonly #folders = new Map<string, Map<string, Content>>();
   readonly #trouble: DiskTrouble;
@@ -98,7 +98,7 @@ function openFile(content: Content, trouble: DiskTrouble, isLog: boolean): FileH
       content.bytes.set(bytes, position);
       done(null);
     },
-    /** The end of one sync may begin the next one, whose end is then told in a later turn. */
+    /** A sync's callback may start the next sync, which then completes in a later event-loop iteration. */
     datasync(done) {
       const tell = (): void => {
         isTelling = true;
@@ -118,12 +118,12 @@ function openFile(content: Content, trouble: DiskTrouble, isLog: boolean): FileH
   };
 }
 
-/** On Windows, `join` makes backslashes. */
+/** Normalizes path separators, because `join` uses backslashes on Windows. */
 function plain(path: string): string {
   return path.replaceAll("\\", "/");
 }
 
-/** Returns an error as Node's file system has it. */
+/** Creates an error shaped like a Node file system error. */
 export function diskError(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${path}`), { code });
 }

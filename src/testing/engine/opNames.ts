@@ -1,6 +1,8 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 
-/** The acts of clients by the names that faults and events use. All kinds of one act have one name. */
+/**
+ * Maps the operation names used in faults and events to opcodes. All variants of an operation share one name.
+ */
 const codesByName = {
   create: [OpCode.create, OpCode.create2, OpCode.createContainer, OpCode.createTTL],
   delete: [OpCode.delete, OpCode.deleteContainer],
@@ -31,15 +33,15 @@ const nameByCode = new Map(
   opNames.flatMap((name) => codesByName[name].map((code): [number, OpName] => [code, name])),
 );
 
-/** Returns the name of a request's type, or null for a number that no request has. */
+/** Returns the operation name for an opcode, or null for an unknown opcode. */
 export function opNameOf(code: number): OpName | null {
   return nameByCode.get(code) ?? null;
 }
 
-/** Reads a name as users write it, such as `get` or `getData`. Null if there is none. */
+/** Parses a user-supplied operation name, such as `get` or `getData`. Returns null for an unknown name. */
 export function readOpName(text: string): OpName | null {
   if (isOpName(text)) return text;
-  // ZooKeeper's own names are understood, too.
+  // Also accept ZooKeeper's opcode names.
   const code = Object.entries(OpCode).find(([name]) => name === text)?.[1];
   return code === undefined ? null : opNameOf(code);
 }

@@ -1,16 +1,19 @@
-/** Returns the server's path for the path of a client that has this root. */
+/** Converts a client's path to a server path, given the client's chroot. */
 export function pathBelow(root: string, path: string): string {
   if (root === "/") return path;
   return path === "/" ? root : root + path;
 }
 
-/** Returns a path as a client with this root sees it. A path outside of the root stays as it is. */
+/**
+ * Converts a server path to the path seen by a client with the given chroot. A path outside the chroot is
+ * returned unchanged.
+ */
 export function pathSeenFrom(root: string, path: string): string {
   if (path === root) return "/";
   return root !== "/" && path.startsWith(`${root}/`) ? path.slice(root.length) : path;
 }
 
-/** Returns an event or a hit as a client with this root sees it. */
+/** Returns an event or a fault hit with its path made relative to the given chroot. */
 export function seenFrom<Told extends { readonly path?: string }>(root: string, told: Told): Told {
   return told.path === undefined ? told : { ...told, path: pathSeenFrom(root, told.path) };
 }

@@ -5,7 +5,7 @@ import type { Log, LogMethod } from "../../shell/log/log.ts";
 import type { EngineMember } from "./engineMember.ts";
 import { until, untilLed } from "./until.ts";
 
-/** Resolves with the member that decides on writes. Rejects if none is found. */
+/** Resolves with the leader, or rejects if there is none. */
 export async function leaderOf(members: readonly EngineMember[]): Promise<EngineMember> {
   const leader = await untilLed(members);
   if (leader !== undefined) return leader;
@@ -15,7 +15,10 @@ export async function leaderOf(members: readonly EngineMember[]): Promise<Engine
   );
 }
 
-/** Ends sessions that only this server knows (localSessionsEnabled). No transaction tells of them. */
+/**
+ * Expires local sessions (localSessionsEnabled). Only this server knows about them, so no transaction is
+ * needed.
+ */
 function endLocal(core: ZooKeeperServer, ids: readonly bigint[]): void {
   for (const id of ids) {
     const session = core.localSessions?.get(id);
@@ -25,7 +28,9 @@ function endLocal(core: ZooKeeperServer, ids: readonly bigint[]): void {
   }
 }
 
-/** Ends sessions as after their timeout. Resolves when all serving members have applied it. */
+/**
+ * Expires sessions as if they had timed out. Resolves when all serving members have applied the expiration.
+ */
 export async function endSessions(members: readonly EngineMember[], ids: readonly bigint[]): Promise<void> {
   const areGone = (): boolean =>
     members.every(({ core }) => core === null || ids.every((id) => !core.timeouts.has(id)));
@@ -40,15 +45,15 @@ export async function endSessions(members: readonly EngineMember[], ids: readonl
         core.leaderWrites?.expire(session);
       }
     });
-    // If the leader is lost meanwhile, the next one has to do it.
+    // If the leader fails in the meantime, retry with the next leader.
     await until(() => areGone() || !leader.isLeader);
   } while (!areGone());
 }
 
-/** What a server logs when it ends a session whose time is over. */
+/** The messages that a server logs when a session times out. */
 const expiryTexts: readonly string[] = ["session expired", "local session expired"];
 
-/** Returns the same log, which calls `expired` for each session that a server ends after its timeout. */
+/** Wraps a logger so that `expired` is called for each session that a server expires after a timeout. */
 export function expiryLog(log: Log, expired: (sessionId: bigint) => void): Log {
   const info: LogMethod = (first: string | Readonly<Record<string, unknown>>, message?: string): void => {
     if (typeof first === "string") return log.info(first);
@@ -56,6 +61,6 @@ export function expiryLog(log: Log, expired: (sessionId: bigint) => void): Log {
     const id = expiryTexts.includes(message ?? "") ? parseHex(String(first["session"])) : null;
     if (id !== null) expired(id);
   };
-  // The other methods are those of the log, which may need what they find in `this`.
+  // Inherit from the original logger, because its other methods may depend on state in `this`.
   return Object.create(log, { info: { value: info }, level: { value: log.level, writable: true } });
 }

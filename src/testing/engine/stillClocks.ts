@@ -3,18 +3,24 @@ import type { ServerOptions } from "../../core/server/serverOptions.ts";
 import { bootOffsetMs, steadyMs, wallMs } from "../../node/realTime.ts";
 import { ServerClock } from "../../shell/time/serverClock.ts";
 
-/** The clock by which sessions, TTL and container znodes end. */
+/** The clock that determines when sessions, TTL znodes and container znodes expire. */
 export interface SessionClock {
-  /** Milliseconds since any moment. */
+  /** Milliseconds since an arbitrary point in time. */
   now(): number;
-  /** Returns clock and options for the core of a server in one role, which has `clock` otherwise. */
+  /**
+   * Returns the clock and options for a server's core in one role. `clock` is the clock that the core would
+   * use by default.
+   */
   core(options: ServerOptions, clock: Clock): { options: ServerOptions; clock: Clock };
 }
 
-/** A session ends at most this long after its timeout. */
+/** Maximum delay between a session's timeout and its expiration. */
 const tickMsMax = 100;
 
-/** Real time. Sessions end soon after their timeout, however long the ticks of the ensemble are. */
+/**
+ * The real-time session clock. Sessions expire soon after their timeout, regardless of the ensemble's tick
+ * time.
+ */
 export const realSessionClock: SessionClock = {
   now: steadyMs,
   core: (options, clock) => ({
@@ -24,14 +30,14 @@ export const realSessionClock: SessionClock = {
 };
 
 /**
- * Distance of the virtual clock from the real one, by which servers set their timers. So nothing is ever due
- * by itself. Session ids have room for 2^40 ms.
+ * Offset of the virtual clock from the real clock, which servers use for their timers. The offset ensures
+ * that nothing ever expires on its own. The timestamp in a session ID can hold up to 2^40 ms.
  */
 const aheadMs = 2 ** 39;
-/** A session that is due by this tick outlives every test. `Advance` ends sessions instead. */
+/** A tick time so long that no session expires during a test. `Advance` expires sessions instead. */
 const endlessTickMs = 2 ** 50;
 
-/** Time that stands still until somebody lets it pass. All servers of an engine share it. */
+/** A clock that moves only when it is explicitly advanced. All servers in a test cluster share it. */
 export class VirtualSessionClock implements SessionClock {
   #nowMs = 0;
   readonly #startWallMs = wallMs();
@@ -41,7 +47,7 @@ export class VirtualSessionClock implements SessionClock {
     return this.#nowMs;
   }
 
-  /** Milliseconds since 1970. The times of znodes are taken from here. */
+  /** Milliseconds since 1970. Znode timestamps come from this clock. */
   get wallMs(): number {
     return this.#startWallMs + this.#nowMs;
   }
@@ -51,7 +57,7 @@ export class VirtualSessionClock implements SessionClock {
   }
 
   core(options: ServerOptions): { options: ServerOptions; clock: Clock } {
-    // Session ids begin with the time at which a role begins, so two roles must never have the same one.
+    // Session IDs include the start time of the role, so each role must have a unique start time.
     const zeroMs = Math.max(this.#lastZeroMs + 1, Math.floor(aheadMs + bootOffsetMs + steadyMs()));
     this.#lastZeroMs = zeroMs;
     const nowMs = (): number => this.#nowMs;
@@ -69,7 +75,7 @@ export class VirtualSessionClock implements SessionClock {
   }
 }
 
-/** The clock of a member. It stands still while the member does, and goes on from there. */
+/** A member's clock. It stops while the member is paused, and then resumes from the same value. */
 export class MemberClock extends ServerClock {
   #pausedMs = 0;
   #lostMs = 0;

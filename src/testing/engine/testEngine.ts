@@ -17,7 +17,9 @@ import { realSessionClock, VirtualSessionClock } from "./stillClocks.ts";
 import { until } from "./until.ts";
 import { Wires, type WireSession } from "./wires.ts";
 
-/** Starts the servers. Resolves when a write succeeds. Rejects with an ZabraError for a wrong option. */
+/**
+ * Starts the servers. Resolves when they accept writes. Rejects with a ZabraError if an option is invalid.
+ */
 export async function startEngine(options: EngineOptions = {}): Promise<TestEngine> {
   const { servers = 1 } = options;
   if (!Number.isInteger(servers) || servers < 1 || servers > serversMax)
@@ -25,7 +27,7 @@ export async function startEngine(options: EngineOptions = {}): Promise<TestEngi
   const log = await embeddingLog(options.log);
   for (let tries = 1; ; tries++) {
     const ports = await portsOf(options, servers);
-    // One server needs no network, and starts sooner without it.
+    // A standalone server needs no network, and starts faster without loading it.
     const net = servers === 1 ? null : new (await import("./memberNet.ts")).MemberNet();
     const engine = new TestEngine(options, ports, net, log);
     try {
@@ -33,7 +35,7 @@ export async function startEngine(options: EngineOptions = {}): Promise<TestEngi
       return engine;
     } catch (error) {
       await engine.stop();
-      // Another program has taken a port that was free a moment ago.
+      // Retry if another process took a port after it was found to be free.
       const isTaken = systemCode(error) === "EADDRINUSE";
       if (options.port !== undefined || !isTaken || tries === triesMax) throw error;
     }
@@ -43,8 +45,8 @@ export async function startEngine(options: EngineOptions = {}): Promise<TestEngi
 const triesMax = 5;
 
 /**
- * Returns the port of each server. Several servers know each other's from the start, since they stand in
- * the configuration that clients read. A lone one takes any free port when it starts.
+ * Returns the client port of each server. An ensemble needs all ports before it starts, because they appear
+ * in the configuration that clients read. A standalone server picks any free port at startup.
  */
 async function portsOf({ port, host }: EngineOptions, servers: number): Promise<readonly number[]> {
   if (port !== undefined) return Array.from({ length: servers }, (_, index) => port + index);
@@ -53,11 +55,11 @@ async function portsOf({ port, host }: EngineOptions, servers: number): Promise<
   return freeClientPorts(servers, host ?? "127.0.0.1");
 }
 
-/** The servers of a test, and what can be done to them. */
+/** A test cluster: the servers of a test and the operations on them. */
 export class TestEngine {
-  /** By id, beginning with 1. */
+  /** The members in ID order. IDs start at 1. */
   readonly members: readonly EngineMember[];
-  /** Of `EngineOptions.chaos`. */
+  /** The seed from `EngineOptions.chaos`. */
   readonly seed: string | number | null;
   readonly faults: FaultList;
   readonly #startedMs = steadyMs();
@@ -68,7 +70,7 @@ export class TestEngine {
   readonly #virtual: VirtualSessionClock | null;
   readonly #advance: Advance | null;
 
-  /** @param ports Port for clients of each server, or 0 for any free one. */
+  /** @param ports Client port of each server, or 0 for any free port. */
   constructor(options: EngineOptions, ports: readonly number[], net: MemberNet | null, log: Log) {
     this.seed = options.chaos ?? null;
     this.#virtual = options.clock === "virtual" ? new VirtualSessionClock() : null;
@@ -100,12 +102,15 @@ export class TestEngine {
     return this.members.map((member) => member.connectString).join(",");
   }
 
-  /** Milliseconds since the start, as in events and hits. */
+  /** Milliseconds since the test cluster started. Events and fault hits use this timestamp. */
   get atMs(): number {
     return Math.floor(steadyMs() - this.#startedMs);
   }
 
-  /** Returns a new list of faults, which strike the clients of one space, or with null all clients. */
+  /**
+   * Creates a fault list that applies to the clients of one space, or to all clients if `spaceOf` returns
+   * null.
+   */
   faultList(root: string, spaceOf: () => EngineSpace | null): FaultList {
     const host: FaultHost = {
       emit: (event, space) => this.#emit(event, space),
@@ -117,14 +122,15 @@ export class TestEngine {
 
   #emit(event: Omit<WireEvent, "atMs">, space: EngineSpace | null = null): number {
     const { atMs } = this;
-    // After a spread with a further key, V8 keeps a hidden class for each event.
+    // Use Object.assign, because a spread followed by another property makes V8 retain a hidden class per
+    // event.
     const timed = Object.assign({}, event, { atMs });
     for (const listener of this.#listeners) listener(timed);
     space?.hear(timed);
     return atMs;
   }
 
-  /** Calls `listener` for each event, until the returned function is called. */
+  /** Calls `listener` for each event. Returns a function that unsubscribes it. */
   listen(listener: (event: WireEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -132,16 +138,16 @@ export class TestEngine {
 
   // ---- sessions ----------------------------------------------------------------------------------------
 
-  // With a space, each of these acts knows the sessions of that space alone.
+  // If a space is given, each of these operations sees only the sessions in that space.
 
-  /** Describes all sessions, or the one with an id if it has not ended. */
+  /** Lists all sessions, or only the session with the given ID if it has not ended. */
   sessions(id: SessionId = "all", space: EngineSpace | null = null): SessionInfo[] {
     return this.#find(id, space)
       .filter((session) => session.wire !== null || this.#isAlive(session.id))
       .map((session) => this.#describe(session));
   }
 
-  /** Whether a session without a client goes on. Without a leader nobody can end it. */
+  /** Whether a disconnected session is still alive. Sessions cannot expire while there is no leader. */
   #isAlive(id: bigint): boolean {
     const leader = this.members.find(({ isLeader }) => isLeader)?.core ?? null;
     if (leader === null || leader.timeouts.has(id)) return true;
@@ -168,7 +174,10 @@ export class TestEngine {
     };
   }
 
-  /** Ends a session, or with `all` each, as after its timeout. Resolves when all members have applied it. */
+  /**
+   * Expires a session as if it had timed out, or every session for `all`. Resolves when all members have
+   * applied the expiration.
+   */
   async expire(id: SessionId, space: EngineSpace | null = null): Promise<void> {
     const ids = this.#sessionsOf(id, space).map((session) => session.id);
     if (ids.length === 0) return;
@@ -176,12 +185,12 @@ export class TestEngine {
     for (const each of ids) this.#wires.expired(each);
   }
 
-  /** Cuts the connection of a session, or with `all` each. The sessions live on. */
+  /** Closes the connection of a session, or of every session for `all`. The sessions stay alive. */
   async disconnect(id: SessionId, space: EngineSpace | null = null): Promise<void> {
     for (const { wire } of this.#sessionsOf(id, space)) wire?.cut();
   }
 
-  /** Cuts the connections of a space, also those that have no session yet, and ends its sessions. */
+  /** Closes all connections of a space, including those without a session yet, and expires its sessions. */
   async vacate(space: EngineSpace): Promise<void> {
     this.#wires.cutAll(space);
     await this.expire("all", space);
@@ -195,7 +204,7 @@ export class TestEngine {
     return named.filter(isOurs).slice(0, 1);
   }
 
-  /** Throws a ZabraError that names the sessions there are, if none has the id. */
+  /** Finds sessions by ID. If there is no match, throws a ZabraError that lists the existing sessions. */
   #sessionsOf(id: SessionId, space: EngineSpace | null): WireSession[] {
     const found = this.#find(id, space);
     if (id === "all" || found.length > 0) return found;
@@ -207,7 +216,7 @@ export class TestEngine {
     );
   }
 
-  /** Lets time pass on the virtual clock. Resolves when everything that was due has happened. */
+  /** Advances the virtual clock. Resolves when all expirations due in that period have been processed. */
   async advance(wanted: number): Promise<void> {
     if (this.#advance === null)
       throw new ZabraError(
@@ -225,14 +234,14 @@ export class TestEngine {
 
   // ---- servers -----------------------------------------------------------------------------------------
 
-  /** Brings back stopped, paused and isolated members. */
+  /** Restarts stopped members, resumes paused members and heals all partitions. */
   async healAll(): Promise<void> {
     for (const member of this.members) {
       member.rejoin();
       member.resume();
     }
     await Promise.all(this.members.map((member) => member.start()));
-    // The first ones had no quorum yet.
+    // Wait again, because the members that started first did not have a quorum yet.
     await Promise.all(this.members.map((member) => this.#served(member)));
   }
 

@@ -1,9 +1,9 @@
 import { setTimeout } from "../../node/realTime.ts";
 
-/** How long an act waits for a leader. An election takes less than a second. */
+/** Maximum time that an operation waits for a leader. An election takes less than a second. */
 const leaderMsMax = 10_000;
 
-/** Resolves with true when `isSo` returns true, or with false after `patienceMs`. */
+/** Polls `isSo`. Resolves with true once it returns true, or with false after `patienceMs`. */
 export function until(isSo: () => boolean, patienceMs = Infinity): Promise<boolean> {
   return new Promise((resolve) => {
     let leftMs = patienceMs;
@@ -17,8 +17,8 @@ export function until(isSo: () => boolean, patienceMs = Infinity): Promise<boole
 }
 
 /**
- * Resolves with the member that decides on writes, or with undefined if there is none for too long, or if
- * `isOver` returns true.
+ * Waits for a leader and resolves with it. Resolves with undefined if the wait times out or `isOver` returns
+ * true first.
  */
 export async function untilLed<Member extends { readonly isLeader: boolean }>(
   members: readonly Member[],

@@ -9,11 +9,11 @@ import type { EngineSpace, FaultList, LiveFault, Target } from "./faultList.ts";
 import type { Answer, AskedRequest } from "./frameReader.ts";
 import type { OpName } from "./opNames.ts";
 
-/** What the connections of clients have to do with. */
+/** The parts of the test cluster that `Wires` depends on. */
 export interface WiresHost {
   readonly seed: string | null;
   readonly faults: FaultList;
-  /** The clock of the sessions, in ms. */
+  /** Current time of the session clock, in milliseconds. */
   now(): number;
   emit(event: Omit<WireEvent, "atMs">, space: EngineSpace | null): void;
 }
@@ -26,7 +26,10 @@ const requestKinds: ReadonlySet<FaultKind> = new Set<FaultKind>([
   "delay",
   "error",
 ]);
-/** Clients send these by themselves, so that chaos would not repeat if it drew for them. */
+/**
+ * Clients send these operations automatically, so drawing random faults for them would make chaos mode
+ * nondeterministic.
+ */
 const drawless: ReadonlySet<OpName | null> = new Set<OpName | null>(["ping", "connect", "close", null]);
 
 const opByEvent: ReadonlyMap<number, OpName> = new Map<number, OpName>([
@@ -37,7 +40,8 @@ const opByEvent: ReadonlyMap<number, OpName> = new Map<number, OpName>([
 ]);
 
 /**
- * All connections of clients, on all servers, and their sessions. Each connection calls what `WireHost` has.
+ * Tracks all client connections on all servers, and their sessions. Each connection reports its activity
+ * through the `WireHost` methods.
  */
 export class Wires implements WireHost {
   readonly sessions = new Map<bigint, WireSession>();
@@ -45,7 +49,7 @@ export class Wires implements WireHost {
   readonly #wires = new Set<FaultyWire>();
   readonly #sessionByWire = new WeakMap<FaultyWire, WireSession>();
   readonly #spaceByWire = new WeakMap<FaultyWire, EngineSpace | null>();
-  /** Counts the sessions that belong to no space. */
+  /** Counts the sessions that do not belong to any space. */
   readonly #outside = { sessionCount: 0 };
 
   constructor(host: WiresHost) {
@@ -57,7 +61,7 @@ export class Wires implements WireHost {
     return Array.from(this.#wires).filter((wire) => wire.server.id === server);
   }
 
-  /** @param space The one whose port the client has come by. */
+  /** @param space The space whose port the client connected to. */
   add(wire: FaultyWire, space: EngineSpace | null): void {
     this.#wires.add(wire);
     if (space !== null) this.#spaceByWire.set(wire, space);
@@ -67,17 +71,20 @@ export class Wires implements WireHost {
     return this.#spaceByWire.get(wire) ?? null;
   }
 
-  /** Cuts all connections of a space. */
+  /** Closes all connections of a space. */
   cutAll(space: EngineSpace): void {
     for (const wire of Array.from(this.#wires)) if (this.#spaceOf(wire) === space) wire.cut();
   }
 
-  /** Returns the fault that strikes. Those of the client's space come before those of the whole server. */
+  /**
+   * Returns the fault that triggers, if any. Faults in the client's space take precedence over server-wide
+   * faults.
+   */
   #strike(target: Target, isMeant: (fault: LiveFault) => boolean): LiveFault | null {
     return target.space?.faults.strike(target, isMeant) ?? this.#host.faults.strike(target, isMeant);
   }
 
-  // ---- what happens on the wires -----------------------------------------------------------------------
+  // ---- connection events -------------------------------------------------------------------------------
 
   asked(wire: FaultyWire, { op, paths, sessionId }: AskedRequest): Strike | null {
     const session = this.#sessionByWire.get(wire);
@@ -85,7 +92,7 @@ export class Wires implements WireHost {
     if (home !== undefined) this.#spaceByWire.set(wire, home);
     const space = this.#spaceOf(wire);
     const target = { server: wire.server.id, sessionId: session?.id ?? sessionId, op, paths, space };
-    // Drawn in any case: faults of the test must not change what chaos does later.
+    // Always draw, so that faults added by the test do not change the subsequent sequence of random faults.
     const draws = drawless.has(op) ? null : (session?.draws ?? null);
     const drawn = draws === null ? null : drawStrike(draws);
     const fault = this.#strike(
@@ -170,7 +177,7 @@ export class Wires implements WireHost {
     if (this.sessions.has(session.id)) this.#emit("disconnected", session, session.server);
   }
 
-  /** The session is over, and no later event of it counts. */
+  /** Removes a session that has ended and emits the event, unless it was already removed. */
   #ended(session: WireSession, what: "closed" | "expired"): void {
     if (this.sessions.delete(session.id)) this.#emit(what, session, session.server);
   }
@@ -192,7 +199,9 @@ export class Wires implements WireHost {
 
   // ---- faults ------------------------------------------------------------------------------------------
 
-  /** A fault for connections strikes all that fit at once, and counts that as one time. */
+  /**
+   * A connection-level fault immediately affects all matching connections, which counts as a single trigger.
+   */
   faultAdded(fault: LiveFault, space: EngineSpace | null): void {
     if (!fault.isForConnections) return;
     const struck: [FaultyWire, Target][] = [];
@@ -214,16 +223,16 @@ export class Wires implements WireHost {
   }
 }
 
-/** A session as its client's connections show it. */
+/** A session as observed through its client's connections. */
 export class WireSession {
   readonly id: bigint;
-  /** The random faults of this session. Null without chaos. */
+  /** The generator for this session's random faults. Null if chaos mode is off. */
   readonly draws: SeededDraws | null;
-  /** The server that the client was connected to last. */
+  /** ID of the server that the client last connected to. */
   server: number;
   timeoutMs: number;
   address: string;
-  /** Time of the last request, on the clock of the sessions. */
+  /** Time of the last request, on the session clock. */
   heardMs: number;
   /** Null while the client is not connected. */
   wire: FaultyWire | null = null;
@@ -238,7 +247,7 @@ export class WireSession {
     this.draws = draws;
   }
 
-  /** Whether a client keeps the session alive. */
+  /** Whether a connected client is keeping the session alive. */
   get isAttended(): boolean {
     return this.wire !== null && !this.wire.isSilent;
   }

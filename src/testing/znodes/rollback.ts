@@ -7,18 +7,18 @@ import { isCount, isOwn, isQuota } from "../../core/changes/ownPaths.ts";
 import type { TreeCounters } from "./treeCounters.ts";
 import { isSameAcl, parentPath, znodesFrom, type Znode } from "../../core/changes/znodeWalk.ts";
 
-/** Znodes by their paths, parents before their children. The data of each is a copy. */
+/** Znodes by path, with parents before their children. Each znode's data is a copy. */
 export type SavedZnodes = ReadonlyMap<string, Znode>;
 
-/** What leads from one state of the tree to another one, in this order. */
+/** The changes that turn one state of the tree into another, in the order in which to apply them. */
 export interface Rollback {
   readonly ops: Iterable<MultiRequestOp>;
-  /** Ephemeral znodes that are missing. Only their sessions can own them. */
+  /** Missing ephemeral znodes. They must be recreated under their original sessions. */
   readonly ephemerals: readonly (readonly [path: string, znode: Znode])[];
   readonly acls: readonly (readonly [path: string, acl: readonly ACL[]])[];
 }
 
-/** Copies all znodes that a rollback can bring back. */
+/** Copies all znodes that a rollback can restore. */
 export function saveZnodes(tree: Tree, root: string): SavedZnodes {
   const saved = new Map<string, Znode>();
   for (const [path, znode] of znodesFrom(tree, root, isOwn))
@@ -26,7 +26,7 @@ export function saveZnodes(tree: Tree, root: string): SavedZnodes {
   return saved;
 }
 
-/** Compares the tree with an earlier state of it. */
+/** Compares the tree with a saved state, and returns the changes needed to restore that state. */
 export function planRollback(tree: Tree, root: string, saved: SavedZnodes, counters: TreeCounters): Rollback {
   const kept = new Set<string>();
   const deleted: string[] = [];
@@ -34,7 +34,7 @@ export function planRollback(tree: Tree, root: string, saved: SavedZnodes, count
   const acls: [string, readonly ACL[]][] = [];
   for (const [path, znode] of znodesFrom(tree, root, isOwn)) {
     const earlier = saved.get(path);
-    // What is below a znode that has to go goes with it.
+    // If a znode must be deleted, its descendants must be deleted too.
     if (
       earlier === undefined ||
       !isSameKind(earlier, znode) ||
@@ -48,7 +48,7 @@ export function planRollback(tree: Tree, root: string, saved: SavedZnodes, count
     if (!isSameAcl(earlier.acl, znode.acl)) acls.push([path, earlier.acl]);
   }
   const missing = [...saved].filter(([path]) => !kept.has(path));
-  // A quota that is there first would refuse what it was set for later.
+  // Restore quotas last, because a quota could reject znodes that were created before it was set.
   const inOrder = [
     ...missing.filter(([path]) => !isQuota(path)),
     ...missing.filter(([path]) => isQuota(path)),
@@ -81,13 +81,19 @@ function* rollbackOps(
   }
 }
 
-/** A client that has seen a version must not find it again with other data. */
+/**
+ * Advances a recreated znode past its highest earlier version, so that a client never sees the same version
+ * with different data.
+ */
 export function* raiseVersion(path: string, znode: Znode, counters: TreeCounters): Iterable<MultiRequestOp> {
   const highest = Math.max(znode.version, counters.of(path).version);
   for (let version = 0; version <= highest; version++) yield setOp(path, znode.data);
 }
 
-/** Each child that comes and goes takes a number that a sequential znode has had. */
+/**
+ * Advances a znode's sequence counter by creating and deleting a child `count` times, so that sequence
+ * numbers are not reused.
+ */
 export function* raiseSequence(path: string, count: number): Iterable<MultiRequestOp> {
   const child = `${path === "/" ? "" : path}/taken-before`;
   for (let i = 0; i < count; i++) {

@@ -13,21 +13,24 @@ import { clearInterval, clearTimeout, delay, setInterval, setTimeout } from "../
 import type { EngineMember } from "../engine/engineMember.ts";
 import { untilLed } from "../engine/until.ts";
 
-/** Pause between two looks at the members. */
+/** Interval for polling the state of the members. */
 const lookMs = 10;
-/** The server grants at most 20 ticks of it. */
+/**
+ * Requested session timeout. The server caps it at maxSessionTimeout, which the test server raises from the
+ * usual 20 ticks.
+ */
 const sessionTimeoutMs = 60_000;
 
 type Member = Pick<EngineMember, "connectInside" | "core" | "input" | "isServing" | "isLeader">;
 
-/** A connection with a session of its own, and the member at its other end. */
+/** A connection with its own session, and the member that it is connected to. */
 interface Link {
   readonly member: Member;
   readonly connection: ServerConnection;
   readonly sessionId: bigint;
 }
 
-/** An answer with an error code. */
+/** Thrown when the server responds with an error code. */
 export class RefusedRequest extends Error {
   /** A value of `ErrorCode`. */
   readonly code: number;
@@ -40,9 +43,9 @@ export class RefusedRequest extends Error {
 }
 
 /**
- * A client that may write everything, and that no fault strikes. It asks the leader, and finds the next one
- * when that one stops. Reads need no requests: the tree is in this process. Its requests reject with a
- * `RefusedRequest`, or with a `ConnectionLossError` if it cannot know whether they were carried out.
+ * A superuser client that is not affected by injected faults. It sends requests to the leader, and fails over
+ * to the next leader if that server stops. Reads need no requests, because the tree is in this process.
+ * Requests reject with a `RefusedRequest`, or with a `ConnectionLossError` if their outcome is unknown.
  */
 export class SuperClient {
   readonly #members: readonly Member[];
@@ -54,17 +57,21 @@ export class SuperClient {
     this.#members = members;
   }
 
-  /** Ends the session. */
+  /** Closes the session. */
   close(): void {
     this.#isClosed = true;
     this.#leave();
   }
 
-  /** Carries out all operations, or none. Then it rejects with the `RefusedRequest` of the first refusal. */
+  /**
+   * Applies all operations atomically. On failure, rejects with a `RefusedRequest` for the first operation
+   * that failed.
+   */
   async write(ops: MultiRequestOp[]): Promise<void> {
     const [{ type, record }] = ops;
     const path = record.path ?? "";
-    // A request of its own may have as much data as a client's. A check has to stand in a multi.
+    // Send a single operation unwrapped so that it can use all of `jute.maxbuffer`. `check` is only valid
+    // inside a multi.
     if (ops.length === 1 && type !== OpCode.check) return void (await this.#ask(type, path, record));
     const results = await this.#ask(OpCode.multi, path, ops);
     for (const [at, result] of results.entries())
@@ -86,9 +93,12 @@ export class SuperClient {
     return answerOf(link, call);
   }
 
-  // ---- what no client can do ---------------------------------------------------------------------------
+  // ---- in-process access -------------------------------------------------------------------------------
 
-  /** Resolves with a tree that has every write that a client knows of. It stands still in this turn only. */
+  /**
+   * Resolves with a tree that contains every write that any client has seen. The tree may change after the
+   * current event-loop iteration.
+   */
   async tree(): Promise<Tree> {
     await this.#leader();
     const cores = this.#members.flatMap(({ core }) => core ?? []);
@@ -96,7 +106,7 @@ export class SuperClient {
       .tree;
   }
 
-  /** Tells whether a session exists and is not being closed. */
+  /** Whether a session exists and is not closing. */
   isAlive(session: bigint): boolean {
     return this.#members.some((member) => {
       const found = member.isLeader ? member.core?.sessions.get(session) : undefined;
@@ -104,7 +114,7 @@ export class SuperClient {
     });
   }
 
-  /** Creates an ephemeral znode that belongs to the session of somebody else. */
+  /** Creates an ephemeral znode that is owned by another client's session. */
   async createFor(session: bigint, path: string, data: Uint8Array | null, acl: ACL[]): Promise<void> {
     const link = await this.#connected();
     const { member, connection } = link;
@@ -122,7 +132,7 @@ export class SuperClient {
 
   // ---- connection --------------------------------------------------------------------------------------
 
-  /** Resolves with the member that decides on writes. */
+  /** Resolves with the current leader. */
   async #leader(): Promise<Member> {
     const leader = await untilLed(this.#members, () => this.#isClosed);
     if (this.#isClosed)
@@ -137,7 +147,7 @@ export class SuperClient {
     for (;;) {
       const member = await this.#leader();
       if (this.#link?.member === member) return this.#link;
-      // The member may serve no longer.
+      // The member may have stopped serving, so retry after a failure.
       this.#opening ??= this.#connect(member)
         .catch(() => delay(lookMs))
         .finally(() => (this.#opening = null));
@@ -169,7 +179,7 @@ export class SuperClient {
     if (this.#isClosed) this.#leave();
   }
 
-  /** Ends the session, so that the server forgets it at once and closes its connection. */
+  /** Closes the session, so that the server removes it immediately and closes its connection. */
   #leave(): void {
     const call = new Call(OpCode.closeSession, "", {});
     call.answer.catch(() => {});
@@ -178,7 +188,7 @@ export class SuperClient {
   }
 }
 
-/** The timer of the pings does not keep the process alive. */
+/** Schedules the ping timer without keeping the process alive. */
 function after(ms: number, run: () => void): () => void {
   const timer = setTimeout(run, ms).unref();
   return () => clearTimeout(timer);
@@ -196,7 +206,10 @@ async function answerOf<Type extends AskedType>(
   }
 }
 
-/** Waits for an answer as long as the member serves. One that stands still does not close its connections. */
+/**
+ * Waits for a response for as long as the member is serving. Polling is needed because a paused member does
+ * not close its connections.
+ */
 async function whileServing<T>(member: Member, connection: ServerConnection, answer: Promise<T>): Promise<T> {
   const watchdog = setInterval(() => {
     if (!member.isServing) connection.drop(new Error("the server did not answer"));

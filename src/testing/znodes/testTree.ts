@@ -22,19 +22,22 @@ import {
 } from "../../core/changes/znodeWalk.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 
-/** Most plans for one change. Clients may change the same znodes, and the change then needs another plan. */
+/**
+ * Maximum number of attempts per change. If clients modify the same znodes concurrently, the change must be
+ * replanned.
+ */
 const triesMax = 20;
 
-/** Most checkpoints that are kept. The one that was not used for the longest time goes first. */
+/** Maximum number of retained checkpoints. The least recently used checkpoint is evicted first. */
 const checkpointsMax = 100;
 
-/** Refusals that a client causes by a change between the plan and its transactions. */
+/** Errors that occur if a client modifies the tree after a change is planned but before it is applied. */
 const conflicts: ReadonlySet<number> = new Set([ErrorCode.NONODE, ErrorCode.NODEEXISTS, ErrorCode.NOTEMPTY]);
 
 const none = new Uint8Array(0);
 const fixedPaths: ReadonlySet<string> = new Set(["/", "/zookeeper", quotaRoot]);
 
-/** The znodes of a test server or of a space, read and changed as a whole by ordinary transactions. */
+/** Reads the znodes of a test server or a space in bulk, and modifies them using ordinary transactions. */
 export class TestTree {
   readonly #client: SuperClient;
   readonly #counters: TreeCounters;
@@ -47,8 +50,9 @@ export class TestTree {
   #lastId = 0;
 
   /**
-   * @param requestBytesMax The server's jute.maxbuffer.
-   * @param root Of a space: a child of `/`, at which the paths of all calls begin.
+   * @param requestBytesMax The server's jute.maxbuffer setting.
+   * @param root For a space, its root znode, which is a child of `/`. All paths passed to this class are
+   *   relative to it.
    * @param hasSession Returns whether a session belongs to the space.
    */
   constructor(
@@ -65,7 +69,7 @@ export class TestTree {
     this.#requestBytesMax = requestBytesMax;
   }
 
-  /** Reads all znodes below a path, but for /zookeeper. Empty if there is no such path. */
+  /** Reads all znodes under a path, excluding /zookeeper. The result is empty if the path does not exist. */
   async read(from: string): Promise<TreeForm> {
     checkPath(from);
     const top = pathBelow(this.#root, from);
@@ -75,7 +79,7 @@ export class TestTree {
     return found;
   }
 
-  /** Creates or sets the znodes of `form`, and creates the parents that are missing. */
+  /** Creates or updates the znodes in `form`, and creates any missing parents. */
   async load(form: unknown): Promise<void> {
     const wanted = describedIn(form, this.#root);
     await this.#repeat(async (tree) => {
@@ -98,14 +102,20 @@ export class TestTree {
     });
   }
 
-  /** Returns why a session cannot own a loaded znode, or null. `owner` is that of the existing znode. */
+  /**
+   * Returns the reason why a session cannot own a loaded znode, or null if it can. `owner` is the owner of
+   * the existing znode, if any.
+   */
   #findOwnerConflict(session: bigint, owner: bigint | undefined): string | null {
     if (owner !== undefined) return owner === session ? null : "does not own the znode that is there";
     if (!this.#client.isAlive(session)) return "has ended";
     return this.#hasSession(session) ? null : "does not belong to this space";
   }
 
-  /** Deletes all znodes but the root and /zookeeper, and all quotas. A client may have deleted the root. */
+  /**
+   * Deletes all quotas and all znodes except the root and /zookeeper. Recreates the root if a client deleted
+   * it.
+   */
   async reset(): Promise<void> {
     const root = this.#root;
     await this.#repeat(async (tree) => {
@@ -115,31 +125,33 @@ export class TestTree {
       else if (tree.data(ref)?.length !== 0) ops.push(setOp(root, none));
       const isOpen = ref === noNode || isSameAcl(tree.acl(ref), openAcl);
       await this.#write(ops);
-      // One write at least shows that the server takes writes again.
+      // Perform at least one write, to confirm that the server accepts writes again.
       if (!isOpen || ops.length === 0) await this.#client.setAcl(root, openAcl);
     });
   }
 
-  /** Creates the root of a space. Resolves with false if there is such a znode already. */
+  /** Creates the root znode of a space. Resolves with false if it already exists. */
   async createRoot(): Promise<boolean> {
     let isNew = false;
     await this.#repeat(async (tree) => {
       if (tree.find(this.#root) !== noNode) return;
-      // After a lost connection the next try may find the root that this one has created.
+      // Set this before writing: after a connection loss, the retry may find the root that this attempt
+      // created.
       isNew = true;
       await this.#write([createOp(this.#root, none)]);
     });
     return isNew;
   }
 
-  /** Deletes the root of a space with all below it, and its quotas. */
+  /** Deletes the root znode of a space, all of its descendants, and its quotas. */
   async deleteRoot(): Promise<void> {
-    // A load or rollback that continued would write into the next space that gets this root.
+    // Wait for any pending load or rollback, which would otherwise write into the next space that reuses this
+    // root.
     await Promise.allSettled(this.#pending);
     await this.#repeat((tree) => this.#write(this.#deleteOps(tree, () => false)));
   }
 
-  /** Returns operations that have children before their parents. */
+  /** Returns the delete operations, with children ordered before their parents. */
   #deleteOps(tree: Tree, isKept: (path: string) => boolean): MultiRequestOp[] {
     const ops: MultiRequestOp[] = [];
     for (const top of withQuotas(this.#root))
@@ -147,7 +159,7 @@ export class TestTree {
     return ops.reverse();
   }
 
-  /** Keeps the present state. Returns the id that `rollback` takes. */
+  /** Saves the current state. Returns a checkpoint ID to pass to `rollback`. */
   async checkpoint(): Promise<string> {
     const tree = await this.#client.tree();
     this.#counters.start();
@@ -159,8 +171,8 @@ export class TestTree {
   }
 
   /**
-   * Brings names, data and ACLs back. Znodes that are as they were stay untouched, and the ephemeral ones of
-   * ended sessions stay away.
+   * Restores the paths, data and ACLs of a checkpoint. Unchanged znodes are not touched, and ephemeral znodes
+   * of sessions that have ended are not restored.
    */
   async rollback(id: string): Promise<void> {
     const saved = this.#checkpoints.get(id);
@@ -196,7 +208,7 @@ export class TestTree {
     }
   }
 
-  /** Plans and carries out a change again as long as clients, or a member that stops, get in its way. */
+  /** Plans and applies a change, retrying if a concurrent client write or a stopping member interferes. */
   async #repeat(change: (tree: Tree) => Promise<void>): Promise<void> {
     const done = this.#retry(change);
     this.#pending.add(done);
@@ -222,7 +234,7 @@ export class TestTree {
   }
 }
 
-/** Returns operations that have parents before their children. */
+/** Returns the operations that load the znodes, with parents ordered before their children. */
 function* loadOps(
   wanted: ReadonlyMap<string, Described>,
   existing: ReadonlyMap<string, Znode>,
@@ -238,7 +250,7 @@ function* loadOps(
   yield* numberOps(paths, existing);
 }
 
-/** Raises the next sequence numbers above those of the children that are new. */
+/** Advances each parent's sequence counter past the sequence numbers of its new children. */
 function* numberOps(
   paths: readonly string[],
   existing: ReadonlyMap<string, Znode>,
@@ -254,7 +266,7 @@ function* numberOps(
   for (const [parent, { created, next }] of parents) yield* raiseSequence(parent, next - created);
 }
 
-/** Returns the paths and all that lead to them, in an order that has parents before their children. */
+/** Returns the paths and all of their ancestors, with parents ordered before their children. */
 function withParents(paths: Iterable<string>): string[] {
   const found = new Set<string>();
   for (let path of paths) for (; !found.has(path); path = parentPath(path)) found.add(path);

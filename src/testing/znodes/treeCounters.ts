@@ -3,30 +3,30 @@ import type { Tree } from "../../core/tree/tree.ts";
 import { StatOffset } from "../../core/znode/statLayout.ts";
 import { parentPath } from "../../core/changes/znodeWalk.ts";
 
-/** Most paths whose counters are remembered. The oldest ones are forgotten first. */
+/** Maximum number of paths whose counters are tracked. The oldest entries are evicted first. */
 const pathsMax = 1_000_000;
 
-/** The highest counters that the znodes at a path have had. */
+/** The highest counter values that any znode at a path has reached. */
 export interface Counters {
   readonly version: number;
-  /** Number of children that were created, which is the next sequence number. */
+  /** Number of children ever created, which is also the next sequence number. */
   readonly created: number;
 }
 
 /**
- * Remembers the counters of znodes beyond their deletion. A znode that a rollback brings back goes on where
- * it was, so that no client finds a version or a sequence number again that stood for something else.
+ * Tracks the counters of znodes even after they are deleted. A znode that a rollback restores continues from
+ * its earlier counters, so that clients never see a version or a sequence number reused for something else.
  */
 export class TreeCounters {
   readonly #counters = new Map<string, Counters>();
   #isOn = false;
 
-  /** Begins to remember. Without a checkpoint there is no need to. */
+  /** Starts tracking. Tracking is unnecessary until there is a checkpoint. */
   start(): void {
     this.#isOn = true;
   }
 
-  /** Takes the counters of a znode that has changed or is new, and those of its parent. */
+  /** Records the counters of a created or modified znode and of its parent. */
   changed(tree: Tree, path: string): void {
     if (!this.#isOn) return;
     this.#take(tree, path);

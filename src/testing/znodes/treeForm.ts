@@ -6,35 +6,37 @@ import { ZabraError } from "../../core/zabraError.ts";
 import { readSessionId } from "../engine/faultForm.ts";
 import { pathBelow } from "../engine/rootedPaths.ts";
 
-/** What a test reads and writes of a znode: its data as text, or more of it in an object. */
+/** A znode as tests read and write it: either its data as a string, or an object with more fields. */
 export type TreeEntry =
   | string
   | null
   | {
-      /** Data that is text. Null, also in place of the whole entry: no data, which is not the same as "". */
+      /**
+       * The data, if it is text. Null, here or as the whole entry, means no data, which is different from "".
+       */
       readonly data?: string | null;
-      /** Any other data. */
+      /** The base64-encoded data, if it is not text. */
       readonly base64?: string;
       /**
-       * The text of a queue item, next to its `base64`. In `load`, it creates an item by itself. If
-       * Curator's `putMulti` wrote several messages, line breaks separate them.
+       * The text of a queue item, returned alongside `base64`. In `load`, this field alone is enough to
+       * create an item. If Curator's `putMulti` wrote several messages, they are separated by newlines.
        */
       readonly queueItem?: string;
-      /** Id of the session that owns the znode. */
+      /** ID of the session that owns the znode. */
       readonly ephemeral?: string;
     };
 
-/** Znodes by their paths. */
+/** Znodes keyed by path. */
 export type TreeForm = Record<string, TreeEntry>;
 
-/** A znode as an entry describes it. */
+/** The parsed form of a `TreeEntry`. */
 export interface Described {
   readonly data: Uint8Array | null;
-  /** The session that owns it, or 0. */
+  /** The session that owns the znode, or 0 if it is not ephemeral. */
   readonly session: bigint;
 }
 
-/** Returns the entry of a znode. No data reads as "". */
+/** Converts a znode to a `TreeEntry`. Null data is returned as "". */
 export function entryOf({ data, session }: Described): TreeEntry {
   const text = data === null ? "" : textOfData(data);
   const binary = text === null && data !== null ? describeBinary(data) : null;
@@ -49,7 +51,7 @@ function describeBinary(data: Uint8Array): { base64: string; queueItem?: string 
   return queueItem === null ? { base64 } : { base64, queueItem };
 }
 
-/** Returns the text of a queue item, or null if the data is no item or its messages are not text. */
+/** Returns the text of a queue item, or null if the data is not a queue item or its messages are not text. */
 function decodeQueueItem(data: Uint8Array): string | null {
   const messages = unpackItem(data);
   if (messages.length === 0 || messages[0] === data) return null;
@@ -57,23 +59,23 @@ function decodeQueueItem(data: Uint8Array): string | null {
   return texts.includes(null) ? null : texts.join("\n");
 }
 
-/** Tells whether a path belongs to the server itself. */
+/** Whether a path is reserved for the server. */
 export function isOwnPath(path: string): boolean {
   return path === "/zookeeper" || path.startsWith("/zookeeper/");
 }
 
-/** Throws a `ZabraError` unless the text is the path of a znode. */
+/** Throws a `ZabraError` unless the value is a valid znode path. */
 export function checkPath(path: unknown): asserts path is string {
   if (typeof path === "string" && validatePath(path)) return;
   throw new ZabraError(`${JSON.stringify(path)} is no path of a znode`, `write one such as "/a/b"`);
 }
 
 /**
- * Reads a tree that somebody wrote, and puts it below `root`. Throws a `ZabraError` that names the first
- * wrong entry.
+ * Parses a user-supplied tree and prefixes its paths with `root`. Throws a `ZabraError` that names the first
+ * invalid entry.
  */
 export function describedIn(form: unknown, root: string): Map<string, Described> {
-  // A Map has its entries elsewhere.
+  // Reject iterables such as Map, whose entries are not stored as properties.
   if (typeof form !== "object" || form === null || Symbol.iterator in form)
     throw new ZabraError(`a tree is an object of paths, such as {"/a":"text","/a/b":{"base64":"AAE="}}`);
   const found = new Map<string, Described>();
@@ -117,12 +119,15 @@ function described(path: string, entry: unknown): Described {
   return { data: Buffer.from(data), session };
 }
 
-/** Tells whether a text is base64, also without the signs at its end. A single letter there has no byte. */
+/**
+ * Whether a string is valid base64, with or without padding. A final group of one character is invalid,
+ * because it does not encode a full byte.
+ */
 function isBase64(text: string): boolean {
   return /^[\w+/-]*={0,2}$/.test(text) && text.replace(/(?<!=)=+$/, "").length % 4 !== 1;
 }
 
-/** Reads the id of a session. Digits alone are hexadecimal, as in `sessions()`. */
+/** Parses a session ID. A string of only digits is treated as hexadecimal, as in `sessions()`. */
 function sessionIn(value: unknown): bigint | undefined {
   try {
     return readSessionId(value).at(-1);

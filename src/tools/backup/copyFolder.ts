@@ -14,18 +14,19 @@ import { sayProgress } from "../transfer/progressLine.ts";
 import { recordBytesMax } from "../transfer/storedState.ts";
 import { syncFile } from "../transfer/syncFile.ts";
 
-/** Copies that are tried. A server may purge its oldest files meanwhile. */
+/** Maximum number of copy attempts. A running server may purge its oldest files during the copy. */
 const triesMax = 3;
 
 export interface CopyOptions {
-  /** Whether plain snapshots are compressed. */
+  /** Whether to gzip uncompressed snapshots. */
   readonly gzip: boolean;
   readonly signal: AbortSignal;
 }
 
 /**
- * Copies the snapshots and logs of a server into one folder. The server may run: what it writes meanwhile is
- * left out, so the copy has its state at one moment. Rejects with a `ZabraError` if a log is damaged.
+ * Copies a server's snapshots and transaction logs into one directory. The server may be running: anything
+ * that it writes during the copy is excluded, so the copy represents a single point in time. Rejects with a
+ * `ZabraError` if a log is corrupt.
  */
 export async function copyFolder(
   folders: StorageFolders,
@@ -59,7 +60,8 @@ async function rejectLostLogs({ snapshots, logs }: StorageFolders): Promise<void
 
 async function copyOnce(folders: StorageFolders, target: string, options: CopyOptions): Promise<void> {
   const { gzip, signal } = options;
-  // Both lists come first: the logs then have all that the snapshots need.
+  // List the snapshots and logs before copying, so that the copied logs contain everything that the snapshots
+  // need.
   const snapshots = ((await nodeFileSystem.list(folders.snapshots)) ?? []).filter(
     ({ name }) => (snapshotZxid(name)?.zxid ?? -1n) >= 0n,
   );
@@ -73,7 +75,7 @@ async function copyOnce(folders: StorageFolders, target: string, options: CopyOp
     if (isPacked) await pipeline(createReadStream(from), createGzip(), createWriteStream(copy), { signal });
     else {
       await copyFile(from, copy, constants.COPYFILE_FICLONE);
-      // The copy has the rights of the server's file.
+      // Reset the permissions, which `copyFile` copies from the server's file.
       await chmod(copy, 0o666 & ~process.umask());
     }
     await syncFile(copy);
@@ -85,7 +87,9 @@ async function copyOnce(folders: StorageFolders, target: string, options: CopyOp
   }
 }
 
-/** Copies the whole transactions of a log, without what a server writes behind them. */
+/**
+ * Copies the complete transactions of a log, omitting anything that the server is still writing after them.
+ */
 async function copyLog(from: string, to: string): Promise<void> {
   const end = await goodEnd(from);
   if (end === 0) return;
@@ -93,12 +97,12 @@ async function copyLog(from: string, to: string): Promise<void> {
   await syncFile(to);
 }
 
-/** Returns where the whole transactions of a log end; 0 if it has none. */
+/** Returns the end offset of the last complete transaction in a log, or 0 if there is none. */
 async function goodEnd(path: string): Promise<number> {
   for (let before = -1; ;) {
     const scan = await scanLog(path, recordBytesMax, () => undefined);
     if (judgeTailStrictly(scan.end, scan.tail) !== "damaged") return scan.goodEnd;
-    // A server that writes meanwhile looks like damage, but not twice at the same place.
+    // A concurrent write by the server can look like corruption, but not twice at the same offset.
     if (scan.goodEnd === before)
       throw new ZabraError(
         `${path} is damaged at offset ${scan.goodEnd}: inspect it with zabra txnlog, and back up another member`,

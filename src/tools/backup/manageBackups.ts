@@ -25,7 +25,7 @@ async function loadCatalog(parent: string): Promise<Catalog> {
   return withProgress(`reading ${parent}`, () => readCatalog(all));
 }
 
-/** `zabra backup --list`. */
+/** Implements `zabra backup --list`. */
 export async function printBackups(parent: string): Promise<void> {
   const { backups, unreadable } = await loadCatalog(parent);
   const histories = groupHistories(backups);
@@ -38,14 +38,17 @@ export async function printBackups(parent: string): Promise<void> {
   process.stdout.write(`${lines.join("\n")}\n`);
 }
 
-/** The chart's backup job sets the variable to a `kubectl` command, in which `{}` stands for the backup. */
+/**
+ * Returns the command that deletes a backup. The chart's backup job sets the environment variable to a
+ * `kubectl` command, in which `{}` is the placeholder for the backup.
+ */
 export function formatDeleteCommand(parent: string, folder: string): string {
   const template = process.env["ZABRA_DELETE_BACKUP_COMMAND"];
   if (template !== undefined) return template.split("{}").join(shellWord(folder));
   return `zabra backup ${shellWord(parent)} --delete-backup ${shellWord(folder)}`;
 }
 
-/** Returns the directory of the backup that a name or path selects. */
+/** Returns the directory of the backup with the given name or path. */
 function findFolder({ backups, unreadable }: Catalog, parent: string, backup: string): string {
   const isInParent = backup === basename(backup) || dirname(resolve(backup)) === resolve(parent);
   const found = [...backups, ...unreadable].find(({ folder }) => basename(folder) === basename(backup));
@@ -61,7 +64,7 @@ async function removeAndReport(folder: string): Promise<void> {
   process.stderr.write(`removed ${folder}\n`);
 }
 
-/** `zabra backup --delete-backup`. */
+/** Implements `zabra backup --delete-backup`. */
 export async function deleteBackup(parent: string, backup: string, isForced = false): Promise<void> {
   const catalog = await loadCatalog(parent);
   const folder = findFolder(catalog, parent, backup);
@@ -79,9 +82,10 @@ export async function deleteBackup(parent: string, backup: string, isForced = fa
 }
 
 /**
- * `zabra backup --delete-history`.
+ * Implements `zabra backup --delete-history`.
  *
- * @param backup The name or path of any backup of the history. An unreadable backup is deleted alone.
+ * @param backup The name or path of any backup in the history. If that backup is unreadable, no other backup
+ *   is deleted.
  */
 export async function deleteHistory(parent: string, backup: string, isForced = false): Promise<void> {
   const catalog = await loadCatalog(parent);
@@ -99,7 +103,7 @@ export async function deleteHistory(parent: string, backup: string, isForced = f
     const znodes = await verifyNewest(catalog);
     if (history !== undefined) await withProgress("comparing backups", () => checkRestored(history, znodes));
   }
-  // The newest backup links the others, so it goes last.
+  // Delete the newest backup last, because it links the other backups into one history.
   for (const each of history?.toReversed() ?? [{ folder }]) await removeAndReport(each.folder);
 }
 
@@ -138,7 +142,7 @@ async function verifyNewest({ backups }: Catalog): Promise<Set<string>> {
   }
 }
 
-/** Rejects unless `current` has every persistent znode of the last intact backup of a history. */
+/** Rejects unless `current` contains every persistent znode from the newest intact backup of a history. */
 async function checkRestored(history: History, current: ReadonlySet<string>): Promise<void> {
   for (const { folder, record } of history) {
     if (record.isEmpty || !(await matchesChecksum(folder, record))) continue;

@@ -8,17 +8,20 @@ import { matchesChecksum } from "../transfer/backupIntegrity.ts";
 import { isToCome, type NamedBackup } from "../transfer/backupNames.ts";
 import { rename } from "../../shell/disk/windowsFileCalls.ts";
 
-/** Which backups stay. Each of the two rules keeps what it names; without any, all of them stay. */
+/**
+ * The retention policy. A backup is retained if either rule covers it. If neither rule is set, all backups
+ * are retained.
+ */
 export interface Retention {
-  /** Number of the newest ones. */
+  /** Number of most recent backups to retain. */
   readonly count: number | undefined;
   readonly days: number | undefined;
 }
 
-/** What has become of the backups that no rule keeps. */
+/** The result of deleting the backups that the retention policy does not cover. */
 export interface Removal {
   readonly removed: readonly string[];
-  /** Those that could not be deleted, each with the reason. */
+  /** The backups that could not be deleted, each with the reason. */
   readonly failed: readonly string[];
 }
 
@@ -26,10 +29,11 @@ const leavingPrefix = ".removed-";
 const dayMs = 24 * 60 * 60_000;
 
 /**
- * Returns the backups of a history that no rule keeps. The first one, which was just taken, always stays. The
- * order in which they were made counts, since a clock may have been wrong when one got its name.
+ * Returns the backups in a history that the retention policy does not cover. The first backup, which was just
+ * taken, is always retained. Backups are ranked by creation order rather than by name, because the clock may
+ * have been wrong when a backup was named.
  *
- * @param isGood Only good backups displace a good backup, so at most twice `count` backups stay.
+ * @param isGood Only good backups can displace a good backup, so at most twice `count` backups are retained.
  */
 export function oldBackups<Backup extends NamedBackup>(
   lastFirst: readonly Backup[],
@@ -69,7 +73,7 @@ export async function findExpendable(lastFirst: readonly RecordedBackup[]): Prom
 
 /**
  * Shortens the longest interval between two backups to the second longest if it is more than twice as long.
- * A clock that jumps forward, or a pause of the schedule, then does not age the earlier backups.
+ * This prevents a forward clock jump or a paused schedule from aging the earlier backups.
  */
 function skipTimeJump(times: readonly number[]): readonly number[] {
   const intervals = times.slice(1).map((timeMs, index) => times[index] - timeMs);
@@ -80,8 +84,9 @@ function skipTimeJump(times: readonly number[]): readonly number[] {
 }
 
 /**
- * Returns when backups were made at the latest, as far as their order tells: a time to come is taken for that
- * of the next backup, and none was made before an older one.
+ * Estimates the latest possible creation time of each backup, consistent with their creation order. A
+ * timestamp in the future is replaced with that of the next newer backup, and no backup is dated earlier than
+ * an older backup.
  */
 function likelyTimes(lastFirst: readonly NamedBackup[], nowMs: number): number[] {
   let nextMs = nowMs;
@@ -100,7 +105,7 @@ export async function finishRemovals(parent: string): Promise<void> {
       await rm(join(parent, name), { recursive: true, force: true }).catch(() => undefined);
 }
 
-/** Deletes the backups of one history that no rule keeps. */
+/** Deletes the backups in one history that the retention policy does not cover. */
 export async function removeOld(history: History, retention: Retention, nowMs: number): Promise<Removal> {
   const good = await findGoodBackups(history, retention.count ?? 1);
   const removed: string[] = [];
@@ -128,7 +133,7 @@ async function findGoodBackups(history: History, count: number): Promise<Set<Rec
 }
 
 export async function removeBackup(folder: string): Promise<void> {
-  // A name of its own first: half a backup must not look like a whole one.
+  // Rename the directory first, so that a partially deleted backup is never mistaken for a complete one.
   const leaving = join(dirname(folder), `${leavingPrefix}${randomUUID()}`);
   await rename(folder, leaving);
   await rm(leaving, { recursive: true, force: true });

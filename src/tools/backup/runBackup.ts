@@ -63,7 +63,7 @@ const options = {
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
-/** `zabra backup`. Resolves with the exit code. */
+/** Implements `zabra backup`. Resolves with the exit code. */
 export async function runBackup(words: readonly string[]): Promise<ExitCode> {
   const { form, values, positionals } = readToolWords(words, options, 1);
   if (values.help) {
@@ -105,7 +105,7 @@ export async function runBackup(words: readonly string[]): Promise<ExitCode> {
 interface Task {
   readonly backup: BackupForm;
   readonly retention: Retention;
-  /** Whether only what needs somebody is said. */
+  /** Whether to print only messages that need attention. */
   readonly isQuiet: boolean;
 }
 
@@ -142,7 +142,8 @@ async function backUp({ backup, retention, isQuiet }: Task, signal: AbortSignal)
 }
 
 /**
- * Warns about the directory of an observer that is not current. Stale copies must not displace good backups.
+ * Warns if the source is the data directory of an observer that is out of date. Rejects instead if retention
+ * is enabled, because stale copies must not displace good backups.
  */
 async function checkObserver(from: string, { count, days }: Retention, signal: AbortSignal): Promise<void> {
   const directory = isAdminAddress(from) ? null : findObserverDirectory(from);
@@ -157,7 +158,7 @@ async function checkObserver(from: string, { count, days }: Retention, signal: A
   );
 }
 
-/** Removes old backups, and says what has gone and what stays. */
+/** Deletes old backups, and reports which backups were deleted and which were retained. */
 async function cleanUp(taken: Backup, { backup, retention, isQuiet }: Task, note: typeof say): Promise<void> {
   const { folder, record, older } = taken;
   const { parent } = backup;
@@ -203,7 +204,7 @@ function countOf(option: string, text: string | undefined): number | undefined {
 }
 
 const unitMs: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-/** Node's timers take no longer time. */
+/** Maximum interval, because Node timers do not support longer delays. */
 const everyMsMax = 24 * 86_400_000;
 
 function durationOf(text: string): number {

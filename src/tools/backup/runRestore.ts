@@ -56,7 +56,7 @@ function rejectSource(reason: string): never {
   throw new ZabraError(reason, "Nothing was restored; --force restores it anyway", { code: "FAILED" });
 }
 
-/** `zabra restore`. Resolves with the exit code. */
+/** Implements `zabra restore`. Resolves with the exit code. */
 export async function runRestore(words: readonly string[]): Promise<ExitCode> {
   const { form, values, positionals } = readToolWords(words, options, 1);
   if (values.help) {
@@ -71,7 +71,7 @@ export async function runRestore(words: readonly string[]): Promise<ExitCode> {
   const raisesMax = raisesOf(values["sequence-max"]);
   const until = momentOf(values.zxid, values.time);
   const signal = stopSignal();
-  // With --yes, nobody reads a warning before the data is overwritten.
+  // With --yes, the user cannot react to a warning before the data is overwritten, so fail instead.
   const doubt = yes && !force ? rejectSource : undefined;
   const state = await withProgress(`reading ${place}`, () => findState({ place, logs, until, form }, doubt));
   const { tree, zxid, changedMs } = state;

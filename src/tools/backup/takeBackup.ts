@@ -29,13 +29,13 @@ import { beginFolder, lockParent, removeUnfinished } from "./unfinished.ts";
 import { rename } from "../../shell/disk/windowsFileCalls.ts";
 
 export interface BackupForm {
-  /** The folder that gets a folder for each backup. */
+  /** The parent directory, which gets one subdirectory per backup. */
   readonly parent: string;
-  /** AdminServers, or a server's dataDir. */
+  /** AdminServer addresses, or a server's dataDir. */
   readonly from: string;
-  /** Its dataLogDir, if it is apart. */
+  /** The server's dataLogDir, if it is separate from dataDir. */
   readonly logs: string | undefined;
-  /** Whether plain snapshots are compressed. */
+  /** Whether to gzip uncompressed snapshots. */
   readonly gzip: boolean;
   readonly form: ConnectionForm;
   /** Whether old backups are deleted afterward. */
@@ -47,28 +47,30 @@ export interface Backup {
   readonly record: BackupRecord;
   /** See `StoredState`. */
   readonly zxid: bigint;
-  /** The backups that were there before. */
+  /** The backups that existed before this one. */
   readonly older: Catalog;
 }
 
 /**
- * Snapshots that are taken until one has the state of one moment, and the time for them. Apache writes them
- * while clients write, and keeps each one. A large one finds no quiet moment anyway.
+ * Maximum number of attempts, and the time limit, for getting a consistent point-in-time snapshot. ZooKeeper
+ * writes snapshots while clients keep writing, and retains every snapshot. A large snapshot is unlikely to
+ * finish without concurrent writes anyway.
  */
 const snapshotsMax = 8;
 const retryMsMax = 20_000;
-/** Apache refuses another snapshot within 300 ms. */
+/** Delay between attempts. ZooKeeper rejects a snapshot request within 300 ms of the previous one. */
 const pauseMs = 400;
 
-/** A state, with the zxid up to which it has everything. */
+/** A stored state, and the zxid up to which it is known to be complete. */
 interface SureState {
   readonly state: StoredState;
   readonly sureZxid: bigint;
 }
 
 /**
- * Takes a backup, reads all of it again, and gives it its name only then. If anything fails, nothing of it is
- * left. A folder of a backup has `version-2` as a server's dataDir, so a server can start with a copy.
+ * Takes a backup, and verifies it by reading it back before renaming it into place. A failed backup leaves no
+ * files behind. Like a server's dataDir, a backup directory contains `version-2`, so a server can start from
+ * a copy of it.
  */
 export async function takeBackup(
   backup: BackupForm,
@@ -103,7 +105,8 @@ async function writeBackup(
   try {
     for (const fault of await removeUnfinished(parent, folder)) warn(fault);
     unlock = await lockParent(parent, signal);
-    // This comes first, so that only one tree is in memory at a time. A stored record is only a cache.
+    // Read the existing backups first, so that only one tree is in memory at a time. A stored record is only
+    // a cache, so write errors are ignored.
     const older = await readCatalog(await listBackups(parent), (old, record) =>
       writeRecord(old, record).catch(() => undefined),
     );
@@ -132,7 +135,7 @@ async function writeBackup(
   }
 }
 
-/** Names a backup that can go. */
+/** Returns advice that names a backup that is safe to delete, or "" if there is none. */
 async function oldestIn(parent: string): Promise<string> {
   const { backups } = await readCatalog(await listBackups(parent).catch(() => []));
   const oldest = (await findExpendable(backups)).at(0);
@@ -142,10 +145,12 @@ async function oldestIn(parent: string): Promise<string> {
 }
 
 /**
- * Makes the folder for the backups, if it is not there. A backup has all data without their ACLs, so nobody
- * else may read it, except the group if that folder grants it access.
+ * Creates the parent directory for backups if it does not exist. A backup exposes all data regardless of
+ * ACLs, so other users must not be able to read it. The group may read it only if the parent directory grants
+ * the group access.
  *
- * @param isPrivate Whether the source is closed to the group. The usual mode 755 then grants nothing either.
+ * @param isPrivate Whether the source denies access to the group. If so, the common mode 755 does not grant
+ *   the group access either.
  */
 async function openFolder(parent: string, isPrivate: boolean): Promise<void> {
   await mkdir(parent, { recursive: true, mode: 0o700 });
@@ -154,9 +159,11 @@ async function openFolder(parent: string, isPrivate: boolean): Promise<void> {
   process.umask(process.umask() | groupMask | 0o007);
 }
 
-/** Renames a folder to the name of a backup of this second, or of the next one that is free. */
+/**
+ * Renames a directory to the backup name for the current second, or for the next second whose name is unused.
+ */
 async function nameIt(folder: string, parent: string): Promise<string> {
-  // Until then, only this user could read it.
+  // Until this point, only the current user could read the directory.
   await chmod(folder, 0o777 & ~process.umask());
   for (let timeMs = wallMs(); ; timeMs += 1000) {
     const named = join(parent, backupName(timeMs));
@@ -164,7 +171,7 @@ async function nameIt(folder: string, parent: string): Promise<string> {
     try {
       await rename(folder, named);
     } catch (error) {
-      // Another backup was quicker.
+      // A concurrent backup took the name first.
       if (existsSync(named)) continue;
       throw error;
     }
@@ -220,7 +227,7 @@ async function fromAdmin(
   }
 }
 
-/** Writes a snapshot to a file, durably. Resolves with its compression. */
+/** Writes a snapshot to a file and syncs it. Resolves with its compression format. */
 async function save(
   { address, pieces, bytes }: AdminSnapshot,
   path: string,

@@ -8,17 +8,23 @@ import { delay, steadyMs } from "../../node/realTime.ts";
 import { lockDescriptor, openLocked } from "../../shell/disk/flock.ts";
 
 const prefix = ".unfinished-";
-/** Nobody writes any more to what has not changed for so long, also where locks do not reach. */
+/**
+ * A directory that has not been modified for this long is considered abandoned, even where locks are not
+ * effective.
+ */
 const idleMsMax = 24 * 60 * 60_000;
 
-/** The folder of a backup until it has its name. */
+/** The temporary directory of a backup, before it is renamed into place. */
 export interface UnfinishedFolder {
   readonly path: string;
-  /** Ends the lock that keeps others from removing it. */
+  /** Releases the lock that prevents other backups from deleting the directory. */
   release(): void;
 }
 
-/** Makes the folder of a new backup. In containers, many processes have the same number. */
+/**
+ * Creates and locks the temporary directory for a new backup. The name has a random suffix, because processes
+ * in different containers often have the same PID.
+ */
 export async function beginFolder(parent: string): Promise<UnfinishedFolder> {
   for (;;) {
     const path = await mkdtemp(join(parent, `${prefix}${hostname()}-${process.pid}-`));
@@ -26,19 +32,19 @@ export async function beginFolder(parent: string): Promise<UnfinishedFolder> {
     const release = (): void => {
       if (typeof lock === "number") closeSync(lock);
     };
-    // Another backup may look at it, or have removed it, before it was locked.
+    // Another backup may have locked or deleted the directory before this process locked it.
     if (lock !== "taken" && existsSync(path)) return { path, release };
     release();
     await rm(path, { recursive: true, force: true });
   }
 }
 
-/** A backup that hangs must not block the others for longer. */
+/** Maximum time to wait for the lock, so that a hung backup cannot block other backups indefinitely. */
 const lockWaitMsMax = 60_000;
 
 /**
- * Waits for other backups into `parent`, because overlapping backups cannot be compared with each other.
- * Resolves with a function that releases the lock.
+ * Waits for other backups that are writing to `parent`, because overlapping backups cannot be compared with
+ * each other. Resolves with a function that releases the lock.
  */
 export async function lockParent(parent: string, signal: AbortSignal): Promise<() => void> {
   const untilMs = steadyMs() + lockWaitMsMax;
@@ -52,7 +58,10 @@ export async function lockParent(parent: string, signal: AbortSignal): Promise<(
   };
 }
 
-/** Locks a folder until its process ends. Null where the system has no locks for that. */
+/**
+ * Locks a directory until the descriptor is closed or the process exits. Returns null if the system does not
+ * support such locks.
+ */
 async function lockFolder(path: string): Promise<number | "taken" | null> {
   if (process.platform === "win32") return null;
   if (process.platform === "darwin") return openLocked(path);
@@ -64,12 +73,13 @@ async function lockFolder(path: string): Promise<number | "taken" | null> {
 }
 
 /**
- * Removes what killed backups have left, whatever machine or container they ran on, and never one that is
- * being written. Resolves with a line for each one that cannot be removed.
+ * Deletes the directories left behind by killed backups, regardless of the machine or container that they ran
+ * on. Never deletes a backup that is in progress. Resolves with a message for each directory that could not
+ * be deleted.
  */
 export async function removeUnfinished(parent: string, own: string): Promise<string[]> {
   const faults: string[] = [];
-  // The volume may have another clock than this machine.
+  // Take the current time from the volume, whose clock may differ from this machine's.
   const { mtimeMs: nowMs } = await stat(own);
   for (const name of await readdir(parent)) {
     const path = join(parent, name);
@@ -96,8 +106,9 @@ export async function removeUnfinished(parent: string, own: string): Promise<str
 }
 
 /**
- * Whether a process of this machine has left a folder. Another container may have the same name, and there
- * the process number says nothing. `isFree`: nobody has locked the folder.
+ * Whether a directory was left behind by a process on this machine that has exited. Another container may
+ * have the same host name, in which case the PID is not conclusive. `isFree` is true if no other process
+ * holds the directory's lock.
  */
 function isOfDeadProcess(name: string, isFree: boolean): boolean {
   const own = `${prefix}${hostname()}-`;
@@ -114,7 +125,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** When a folder or something in it was last written. */
+/** Returns the latest modification time of a directory or anything in it. */
 async function changedMs(folder: string): Promise<number> {
   const names = await readdir(folder, { recursive: true });
   const times = await Promise.all(

@@ -7,12 +7,13 @@ import type { ConnectionForm } from "./connectionForm.ts";
 /** Client properties by full name, such as `zookeeper.ssl.keyStore.location`. */
 export type ClientProperties = ReadonlyMap<string, string>;
 
-/** Variables whose -D words reach the JVM of zkCli.sh, the one that wins last. */
+/** Environment variables whose -D arguments zkCli.sh passes to its JVM. Later variables take precedence. */
 const flagVariables = ["CLIENT_JVMFLAGS", "JVMFLAGS"];
 
 /**
- * Collects the properties that zkCli would have: those of its JVM, the words of the command line, and those
- * of `-client-configuration`, which win (`ZKConfig`). Throws a `ZabraError` if that file cannot be read.
+ * Collects the properties that zkCli would use, in increasing order of precedence: JVM flags, command-line
+ * arguments, and the `-client-configuration` file (`ZKConfig`). Throws a `ZabraError` if that file cannot be
+ * read.
  */
 export function readClientProperties(
   { properties, configuration }: Pick<ConnectionForm, "properties" | "configuration">,
@@ -40,7 +41,7 @@ function readFile(file: string): [string, string][] {
   }
 }
 
-/** True for `true` in any case, as Java's Boolean.parseBoolean. */
+/** Whether a value is `true` (case-insensitive), like Java's Boolean.parseBoolean. */
 export function isTrue(value: string | undefined): boolean {
   return value?.toLowerCase() === "true";
 }

@@ -8,8 +8,9 @@ import { isTrue, type ClientProperties } from "./clientProperties.ts";
 import type { ConnectionForm } from "./connectionForm.ts";
 
 /**
- * Returns the options of TLS, or undefined for a connection without it. PEM files of the command line count
- * more than the stores that properties name. Throws a `ZabraError` if one cannot be used.
+ * Returns the TLS options, or undefined for a plaintext connection. PEM files on the command line take
+ * precedence over stores that are configured through properties. Throws a `ZabraError` if a file or store is
+ * unusable.
  */
 export function readClientTls(
   properties: ClientProperties,

@@ -1,32 +1,32 @@
 import type { KerberosForm } from "../../client/clientWorld.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 
-/** How to reach the servers, as a command line says it. Nothing is read or checked yet. */
+/** Connection options as given on the command line. No files have been read or validated yet. */
 export interface ConnectionForm {
-  /** `host:port,host:port/chroot`. Undefined if no option names it. */
+  /** `host:port,host:port/chroot`. Undefined if not specified. */
   server: string | undefined;
   timeoutMs: number;
-  /** Whether a server will do that is cut off from the others. */
+  /** Whether to allow connecting to a read-only server that is partitioned from the quorum. */
   readOnly: boolean;
-  /** A file with client properties, as zkCli's `-client-configuration` takes it. */
+  /** A client properties file, as accepted by zkCli's `-client-configuration`. */
   configuration: string | undefined;
   /** Client properties from `-Dname=value` and `--tls`, by full name. */
   readonly properties: Map<string, string>;
-  /** Files in PEM: trusted authorities, the client's own certificate, its key. */
+  /** PEM files for the trusted CAs, the client certificate and its private key. */
   readonly pem: { ca?: string; cert?: string; key?: string };
-  /** Logins as `scheme:identity`. */
+  /** Credentials in the format `scheme:identity`. */
   readonly logins: string[];
-  /** A file with such a login in each line. */
+  /** A file that contains one such credential per line. */
   loginFile: string | undefined;
-  /** Undefined if no option asks for Kerberos. */
+  /** Undefined if no option enables Kerberos. */
   kerberos: KerberosForm | undefined;
   serverPrincipal: string | undefined;
 }
 
-/** Session timeout of zkCli, in ms. */
+/** The default session timeout of zkCli, in ms. */
 const timeoutMsDefault = 30_000;
 
-/** Returns the form of a command line without options. */
+/** Returns the default connection options. */
 export function emptyForm(): ConnectionForm {
   return {
     server: undefined,
@@ -42,7 +42,7 @@ export function emptyForm(): ConnectionForm {
   };
 }
 
-/** Options with a value, by name without dashes. Each works with one dash, as in zkCli, and with two. */
+/** Options that take a value, keyed by name without dashes. Each accepts one dash, as in zkCli, or two. */
 const valueOptions: Readonly<Record<string, (form: ConnectionForm, value: string) => void>> = {
   server: (form, value) => (form.server = value),
   timeout: (form, value) => (form.timeoutMs = timeoutOf(value)),
@@ -64,7 +64,7 @@ const flags: Readonly<Record<string, (form: ConnectionForm) => void>> = {
   tls: (form) => void form.properties.set("zookeeper.client.secure", "true"),
 };
 
-/** What `--help` of a tool says about these options. */
+/** The `--help` text for the connection options. */
 export const connectionHelp = `  --server <list>         host:port[,host:port...][/path]; $ZABRA_CONNECT_STRING or localhost:2181 by default
   --timeout <ms>          session timeout; 30000 by default
   --read-only             also take a server that is cut off from the others
@@ -80,8 +80,8 @@ export const connectionHelp = `  --server <list>         host:port[,host:port...
                           client properties as zkCli reads them, such as zookeeper.client.secure`;
 
 /**
- * Takes an option at the beginning of `words` into the form. Returns the number of words that it has, or 0 if
- * the first word is no option of the connection. Throws a `ZabraError` for a value that is missing or wrong.
+ * Parses the option at the start of `words` into `form`. Returns the number of arguments consumed, or 0 if
+ * the first argument is not a connection option. Throws a `ZabraError` if the value is missing or invalid.
  */
 export function takeOption(form: ConnectionForm, words: readonly string[]): number {
   const [word, next] = words;
@@ -106,8 +106,8 @@ export function takeOption(form: ConnectionForm, words: readonly string[]): numb
 }
 
 /**
- * Takes the options of the connection out of a tool's words, wherever they stand before `--`. Returns the
- * other words in their order.
+ * Extracts the connection options from a command's arguments, wherever they appear before `--`. Also returns
+ * the remaining arguments in their original order.
  */
 export function takeConnectionOptions(words: readonly string[]): { form: ConnectionForm; rest: string[] } {
   const form = emptyForm();

@@ -1,13 +1,13 @@
 import { ConnectionLossError } from "../../client/zooKeeperErrors.ts";
 
-/** No server has let a session in. */
+/** Thrown when no server accepts the session. */
 export class NoServerError extends ConnectionLossError {
-  /** True if nobody knows any of the names, so that no further try helps. */
+  /** True if none of the host names resolve, so retrying will not help. */
   readonly isMisspelt: boolean;
-  /** True if no further try helps, whatever the reasons are. */
+  /** True if all failures are permanent, so retrying will not help. */
   readonly lasts: boolean;
 
-  /** @param reasons What the client library says of each server. */
+  /** @param reasons The client library's error message for each server. */
   constructor(message: string, reasons: readonly string[]) {
     super("", message);
     this.isMisspelt = reasons.every((reason) => reason.includes("ENOTFOUND"));
@@ -17,7 +17,7 @@ export class NoServerError extends ConnectionLossError {
 
 const lasting = /ENOTFOUND|the server speaks|is no ZooKeeper|does not speak TLS|greeting of TLS|certificate/;
 
-/** What the client library says of a server, and what a person makes of it. */
+/** Maps the client library's error messages to user-friendly explanations. */
 const sentences: readonly (readonly [said: RegExp, sentence: string])[] = [
   [/getaddrinfo ENOTFOUND (\S+)/g, "there is no host named $1"],
   [/getaddrinfo EAI_AGAIN (\S+)/g, "no name server tells the address of $1"],
@@ -36,8 +36,8 @@ const sentences: readonly (readonly [said: RegExp, sentence: string])[] = [
 ];
 
 /**
- * Returns the error of a session that no server has let in with sentences for its user, and any other error
- * as it is.
+ * Rewrites the error for a session that no server accepted, using user-friendly explanations. Returns any
+ * other error unchanged.
  */
 export function explainConnection(error: unknown, isTls: boolean): unknown {
   const start = "lets the client in: ";

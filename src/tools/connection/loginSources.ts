@@ -10,8 +10,8 @@ import type { ConnectionForm } from "./connectionForm.ts";
 const jaasKey = "java.security.auth.login.config";
 
 /**
- * Returns who the client is: the logins of the command line and of its file, and the user or principal of
- * the JAAS file that zkCli would read. Throws a `ZabraError` for a login that cannot be used.
+ * Returns the client's credentials: those from the command line and the credentials file, and the user or
+ * principal from the JAAS file that zkCli would read. Throws a `ZabraError` if any credentials are unusable.
  */
 export function readClientLogins(
   properties: ClientProperties,
@@ -21,7 +21,7 @@ export function readClientLogins(
   const written = [...logins, ...lines.filter((line) => line !== "" && !line.startsWith("#"))];
   const auth = written.map((login) => {
     const colon = login.indexOf(":");
-    // The text may hold a password, so it is not shown.
+    // Do not include the value in the error, because it may contain a password.
     if (colon < 1) throw new ZabraError("a login has no scheme", "write it as digest:bob:secret");
     return { scheme: login.slice(0, colon), auth: login.slice(colon + 1) };
   });
@@ -29,13 +29,13 @@ export function readClientLogins(
   if (sasl.kerberos === undefined && serverPrincipal !== undefined)
     throw new ZabraError("--server-principal needs a login by Kerberos", "add --kerberos");
   if (sasl.kerberos === undefined) return { auth, ...sasl };
-  // The library of Kerberos knows the variable alone.
+  // The Kerberos library reads this path only from the environment variable.
   const krb5Config = properties.get("java.security.krb5.conf");
   if (krb5Config !== undefined) process.env["KRB5_CONFIG"] = krb5Config;
   return { auth, kerberos: { ...sasl.kerberos, ...serverName(properties, serverPrincipal) } };
 }
 
-/** As in Apache, a JAAS file without the client's section means a session without SASL. */
+/** As in ZooKeeper, SASL is not used if the JAAS file has no section for the client. */
 function jaasLogin(properties: ClientProperties): Pick<LoginForm, "sasl"> & { kerberos?: KerberosForm } {
   const file = properties.get(jaasKey)?.replace(/^=/, "") ?? "";
   if (file === "" || properties.get("zookeeper.sasl.client")?.toLowerCase() === "false") return {};
@@ -68,7 +68,9 @@ function kerberosOf(entry: JaasEntry, place: string): KerberosForm {
   };
 }
 
-/** The principal of the servers, by the properties of `SaslServerPrincipal` and `SecurityUtils`. */
+/**
+ * Returns the server principal, based on the properties that `SaslServerPrincipal` and `SecurityUtils` use.
+ */
 function serverName(properties: ClientProperties, given: string | undefined): KerberosForm {
   const service = properties.get("zookeeper.sasl.client.username");
   const realm = properties.get("zookeeper.server.realm");

@@ -9,10 +9,13 @@ import { readClientTls } from "./clientTls.ts";
 import type { ConnectionForm } from "./connectionForm.ts";
 import { explainConnection, NoServerError } from "./explainConnection.ts";
 
-/** The connect string if no option gives one. The Helm chart sets the variable in TLS-only pods. */
+/** The default connect string. The Helm chart sets the environment variable in TLS-only pods. */
 export const serverDefault = process.env["ZABRA_CONNECT_STRING"] || "localhost:2181";
 
-/** Reads the files that a form names. Throws a `ZabraError` for one that cannot be used. */
+/**
+ * Builds the client options, reading the files that `form` refers to. Throws a `ZabraError` if a file is
+ * unusable.
+ */
 export function connectOptions(form: ConnectionForm): ConnectOptions {
   const properties = readClientProperties(form);
   const tls = readClientTls(properties, form.pem);
@@ -25,9 +28,9 @@ export function connectOptions(form: ConnectionForm): ConnectOptions {
 }
 
 /**
- * Opens a session as the options of a tool say. A server may be about to start. So a failure that may pass is
- * told at once, and the servers are tried until the session timeout. Rejects with a `ZabraError` if a file or
- * the address cannot be used, or if no server lets the client in.
+ * Opens a session using a command's connection options. Because a server may still be starting, a transient
+ * failure is reported immediately and the connection is retried until the session timeout. Rejects with a
+ * `ZabraError` if a file or the address is unusable, or if no server accepts the client.
  */
 export async function openConnection(form: ConnectionForm): Promise<ZooKeeper> {
   const options = connectOptions(form);

@@ -3,12 +3,12 @@ import { foreignProtocol } from "../../client/lastingFault.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 
 const answerMsMax = 2000;
-/** The answer to `cons` has a line for each client. */
+/** Maximum response size. The response to `cons` has one line per client. */
 const answerBytesMax = 128 * 1024;
 
 /**
- * Sends a four-letter word, and resolves with the answer. A long one is cut, and says so. Rejects with the
- * reason if nothing comes.
+ * Sends a four-letter command and resolves with the response. A long response is truncated and marked as
+ * such. Rejects with the reason if there is no response.
  */
 export function askWord(open: ClientWorld["open"], server: ServerAddress, word: string): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -18,7 +18,7 @@ export function askWord(open: ClientWorld["open"], server: ServerAddress, word: 
       clearTimeout(timer);
       link.drop();
       const answer = Buffer.concat(chunks).subarray(0, answerBytesMax);
-      // An alert of TLS is no answer.
+      // A TLS alert is not a valid response.
       if (answer[0] === 0x15) reject(new Error(foreignProtocol(answer)));
       else if (bytes === 0) reject(reason);
       else resolve(`${answer.toString()}${isWhole ? "" : `\n(truncated: ${reason.message})`}`);

@@ -2,7 +2,7 @@ import { ZabraError } from "../../core/zabraError.ts";
 import { connectionHelp, emptyForm, takeOption, type ConnectionForm } from "../connection/connectionForm.ts";
 import { serverDefault } from "../connection/openConnection.ts";
 
-/** A page moves to another server after two thirds of it. */
+/** Default session timeout. A page fails over to another server after two thirds of this time. */
 const timeoutMsDefault = 10_000;
 
 export const consoleHelp = `Usage: zabra console [<ensemble>...] [options]
@@ -23,22 +23,24 @@ ${connectionHelp.replace(String(emptyForm().timeoutMs), String(timeoutMsDefault)
 `;
 
 export interface ConsoleOptions {
-  /** 0 for any free one. */
+  /** Port to listen on, or 0 for any free port. */
   readonly port: number;
   readonly onlyReads: boolean;
   readonly ensembles: readonly (ConnectionForm & { readonly server: string })[];
 }
 
-/** An option of the connection, and where it stands. */
+/** A connection option and its position on the command line. */
 interface Given {
   readonly words: readonly string[];
-  /** The ensemble of the last `--for` before it. */
+  /** The ensemble named by the most recent `--for`, or null if there was none. */
   readonly owner: string | null;
-  /** Number of ensembles before it. */
+  /** Number of ensembles that precede the option. */
   readonly after: number;
 }
 
-/** Reads the words after `zabra console`. Throws a `ZabraError` that says what to write instead. */
+/**
+ * Parses the arguments after `zabra console`. Throws a `ZabraError` with a usage hint if they are invalid.
+ */
 export function readConsoleOptions(words: readonly string[]): ConsoleOptions {
   const names: string[] = [];
   const given: Given[] = [];
@@ -58,7 +60,7 @@ export function readConsoleOptions(words: readonly string[]): ConsoleOptions {
     else {
       const form = emptyForm();
       const taken = takeOption(form, words.slice(index));
-      // What follows an equals sign may be a password.
+      // Omit the text after an equals sign from the error, because it may be a password.
       if (taken === 0)
         throw new ZabraError(`there is no option ${word.split("=")[0]}`, "see zabra console --help");
       if (form.server !== undefined) names.push(form.server);
@@ -77,7 +79,7 @@ function portOf(text: string): number {
   throw new ZabraError(`--port is ${JSON.stringify(text)}`, "write a number from 0 to 65535");
 }
 
-/** Refuses a line that leaves open to which ensemble a login goes. */
+/** Rejects a command line on which it is ambiguous which ensemble receives which credentials. */
 function checkOwners(names: readonly string[], given: readonly Given[]): void {
   for (const { words, owner, after } of given) {
     if (owner !== null && !names.includes(owner))

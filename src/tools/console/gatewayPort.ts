@@ -16,15 +16,18 @@ import type { ShownEnsemble } from "./shownEnsemble.ts";
 
 const connectionsMax = 500;
 
-/** What a request asks for. */
+/** The parsed target of an HTTP request. */
 interface Asked {
   readonly ensemble: ShownEnsemble;
-  /** The last part of the path. Empty for the page itself. */
+  /** The last path segment. Empty for the index page. */
   readonly file: string;
   readonly query: URLSearchParams;
 }
 
-/** The port of `zabra console`. It lends the user's logins, so it answers only those who have its secret. */
+/**
+ * The HTTP listener of `zabra console`. It acts with the user's credentials, so it serves only requests that
+ * include its secret.
+ */
 export class GatewayPort {
   readonly #ensembles: readonly ShownEnsemble[];
   readonly #onlyReads: boolean;
@@ -46,7 +49,10 @@ export class GatewayPort {
     );
   }
 
-  /** Listens on the loopback. Resolves with the address of the first page. Rejects with a `ZabraError`. */
+  /**
+   * Listens on the loopback interface. Resolves with the URL of the first ensemble's page. Rejects with a
+   * `ZabraError`.
+   */
   async open(port: number): Promise<string> {
     try {
       await checkPortOverlap("127.0.0.1", port);
@@ -59,14 +65,17 @@ export class GatewayPort {
     return `http://127.0.0.1:${typeof address === "object" ? address?.port : port}/${this.#secret}/1/`;
   }
 
-  /** Closes the port and all connections. The sessions of the pages expire by themselves. */
+  /** Closes the listener and all connections. The sessions of open pages are left to expire. */
   close(): void {
     for (const web of this.#sessions.clients) web.terminate();
     this.#http.close();
     this.#http.closeAllConnections();
   }
 
-  /** Throws a `ZabraError` for a request of another site, without the secret, or for no ensemble. */
+  /**
+   * Authorizes and parses a request. Throws a `ZabraError` if the request is cross-site, lacks the secret, or
+   * names an unknown ensemble.
+   */
   #admit({ url = "", headers: { host, origin } }: IncomingMessage): Asked {
     const forbidden = { code: "FORBIDDEN" } as const;
     if (!isLoopbackHost(host))

@@ -3,13 +3,13 @@ import type { ServerAddress } from "../../client/clientWorld.ts";
 import { parseQuorumServer, type QuorumServer } from "../../core/quorum/quorumServer.ts";
 import { isWildcard } from "../../shell/config/listenAddress.ts";
 
-/** A server to ask, and its line of /zookeeper/config if that is known. */
+/** A server to probe, and its entry in /zookeeper/config, if known. */
 export interface Target {
   readonly server: ServerAddress;
   readonly member: QuorumServer | undefined;
 }
 
-/** Reads the lines `server.N=…`. One that this program does not understand is left out. */
+/** Parses `server.N=…` lines, skipping any that are invalid. */
 export function membersOf(lines: readonly string[]): QuorumServer[] {
   return lines.flatMap((line) => {
     const [, sid = "", text = ""] = /^server\.(\d+)=(.*)$/.exec(line) ?? [];
@@ -22,9 +22,9 @@ export function membersOf(lines: readonly string[]): QuorumServer[] {
 }
 
 /**
- * Returns the named servers, then the other members that have a port for clients. Those are added only if
- * each named one is found at its own address. Behind a tunnel or a balancer, the addresses of the
- * configuration lead elsewhere, and one server would count twice.
+ * Returns the servers from the connect string, followed by the other members that have a client port. The
+ * other members are added only if every given server matches a configured address exactly. Behind a tunnel or
+ * a load balancer, the configured addresses differ from the given ones, and a server would be counted twice.
  */
 export async function matchMembers(
   named: readonly ServerAddress[],
@@ -33,7 +33,7 @@ export async function matchMembers(
   const [plain, secure] = await Promise.all(
     [false, true].map((isSecure) => matchAddresses(named, members, isSecure)),
   );
-  // The named ports tell whether the user connects with TLS.
+  // Infer from the given ports whether the user connects with TLS.
   return (secure.exactCount > plain.exactCount ? secure : plain).targets;
 }
 
@@ -53,7 +53,7 @@ async function matchAddresses(
     named.map(async (server) => {
       const ips = await ipsOf(server.host);
       const here = places.filter((place) => place.ips.some((ip) => ips.includes(ip)));
-      // A line need not name the client port.
+      // The client port is optional in a `server.N` line.
       const exact = here.find(({ port }) => port === server.port);
       const match = exact ?? (here.length === 1 ? here[0] : undefined);
       return { server, member: match?.member, isExact: exact !== undefined };
@@ -69,7 +69,7 @@ async function matchAddresses(
   return { targets: [...found, ...others], exactCount };
 }
 
-/** Returns a name in lower case, and the addresses that it has. */
+/** Returns the lowercase hostname, followed by the IP addresses that it resolves to. */
 async function ipsOf(host: string): Promise<string[]> {
   const found = await lookup(host, { all: true }).catch(() => []);
   return [host.toLowerCase(), ...found.map(({ address }) => address)];

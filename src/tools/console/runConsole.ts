@@ -6,9 +6,12 @@ import { consoleHelp, readConsoleOptions } from "./consoleOptions.ts";
 import { GatewayPort } from "./gatewayPort.ts";
 import { ShownEnsemble } from "./shownEnsemble.ts";
 
-/** `zabra console`: serves the page for any ensembles until a signal comes. Resolves with the exit code. */
+/**
+ * Runs `zabra console`, which serves the web console for the given ensembles until it receives a signal.
+ * Resolves with the exit code.
+ */
 export async function runConsole(words: readonly string[]): Promise<number> {
-  // Whoever has read the address may be gone, as with `| head`.
+  // The reader may close the pipe after reading the URL, as `| head` does.
   process.stdout.on("error", () => undefined);
   if (words.includes("--help") || words.includes("-h")) {
     process.stdout.write(consoleHelp);
@@ -38,8 +41,9 @@ export async function runConsole(words: readonly string[]): Promise<number> {
 }
 
 /**
- * An outage is when somebody looks, so it costs a warning. Rejects with a `ZabraError` if no server answers
- * at all, or if one refuses for good.
+ * Checks that the ensembles are reachable. An outage only causes a warning, because that is when users need
+ * the console. Rejects with a `ZabraError` if no server responds at all, or if an ensemble rejects the
+ * session permanently.
  */
 async function checkAll(ensembles: readonly ShownEnsemble[]): Promise<void> {
   const absences = (await Promise.all(ensembles.map((each) => each.check()))).filter((each) => each !== null);

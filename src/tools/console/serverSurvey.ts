@@ -6,13 +6,13 @@ import { hostAndPort } from "../../shell/running/serverAddress.ts";
 import { askWord } from "./askWord.ts";
 import { matchMembers, membersOf, type Target } from "./matchMembers.ts";
 
-/** Many pages share one round of questions. */
+/** How long a probe result is cached, so that multiple pages share one round of probes. */
 const freshMs = 1000;
-/** After a longer time without a look, nobody knows whether a fault has lasted. */
+/** Maximum gap between probes. After a longer gap, it is unknown whether a failure persisted throughout. */
 const lookedMsMax = 120_000;
 const servingRoles = ["leader", "follower", "observer", "standalone"] as const;
 
-/** Tells whether a server in this role takes writes. */
+/** Returns whether the server's role accepts writes. */
 export function isServing({ role }: SurveyedServer): boolean {
   return servingRoles.some((each) => each === role);
 }
@@ -21,9 +21,9 @@ export function addressOf({ host, port }: ServerAddress): string {
   return hostAndPort(host, port);
 }
 
-/** Asks the servers of one ensemble with `srvr`, which every ZooKeeper answers. */
+/** Probes the servers of one ensemble with `srvr`, which every ZooKeeper version supports. */
 export class ServerSurvey {
-  /** The last result. */
+  /** The most recent probe result. */
   last: Survey | null = null;
   readonly #named: readonly ServerAddress[];
   readonly #open: ClientWorld["open"];
@@ -37,7 +37,7 @@ export class ServerSurvey {
     this.#targets = named.map((server) => ({ server, member: undefined }));
   }
 
-  /** Takes the text of /zookeeper/config. */
+  /** Updates the membership from the contents of /zookeeper/config. */
   async learn(config: string): Promise<void> {
     const lines = config.split("\n");
     const members = lines.filter((line) => line.startsWith("server."));
@@ -53,14 +53,15 @@ export class ServerSurvey {
     };
   }
 
-  /** Resolves with how things are, or were a moment ago. */
+  /** Resolves with the status of the servers, which may come from a recent cached probe. */
   look(): Promise<Survey> {
     if (this.last !== null && Math.abs(wallMs() - this.last.at) < freshMs) return Promise.resolve(this.last);
     return (this.#asking ??= this.#askAll().finally(() => (this.#asking = null)));
   }
 
   /**
-   * Resolves with the answer of a server of the survey, or with why there is none. Null for another address.
+   * Sends a four-letter command to one of the probed servers. Resolves with the response or the reason for
+   * the failure, or with null if the address is unknown.
    */
   async word(address: string, word: string): Promise<string | null> {
     const target = this.#targets.find(({ server }) => addressOf(server) === address);
@@ -93,7 +94,7 @@ export class ServerSurvey {
   }
 }
 
-/** Throws if the answer is none of a ZooKeeper. */
+/** Parses a `srvr` response. Throws if it is not from a ZooKeeper server. */
 function readSrvr(text: string): Pick<SurveyedServer, "role" | "facts"> {
   if (text.includes("not currently serving")) return { role: "looking", facts: {} };
   if (text.includes("not in the whitelist")) return { role: "unknown", facts: {} };
@@ -108,6 +109,6 @@ function readSrvr(text: string): Pick<SurveyedServer, "role" | "facts"> {
 
 function silenceOf(error: unknown): string {
   const text = errorText(error);
-  // With several addresses of one name, Node's error has no text.
+  // Node's error has an empty message if the hostname resolves to multiple addresses.
   return text === "" || text.includes("ECONNREFUSED") ? "connection refused" : text;
 }

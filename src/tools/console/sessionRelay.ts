@@ -11,28 +11,28 @@ import { asError, errorText } from "../../core/thrown.ts";
 import { ReadingGate } from "../../shell/console/readingGate.ts";
 import { addressOf } from "./serverSurvey.ts";
 
-/** Longest frame in each direction, and most bytes that may wait for a page or for a server. */
+/** Maximum frame size in either direction, and maximum number of bytes buffered for a page or a server. */
 export const relayBytesMax = 256 * 1024 * 1024;
-/** How long one server may take for its first answer. The page waits for all of them. */
+/** Handshake timeout for each server. The page may have to wait while all servers are tried. */
 const welcomeMs = 3000;
-/** A close code of RFC 6455. */
+/** The "Try Again Later" WebSocket close code (RFC 6455). */
 const tryLater = 1013;
 
-/** The ensemble behind a relay. */
+/** The ensemble to which a relay forwards sessions. */
 export interface RelayTarget {
   readonly world: ClientWorld;
-  /** Returns the servers, in the order in which to try them. */
+  /** Returns the servers in the order in which to try them. */
   servers(): readonly ServerAddress[];
-  /** Logs in on a connection to one of them. */
+  /** Authenticates a connection to the given server. */
   logIn(ask: Ask, server: ServerAddress): Promise<void>;
-  /** Hears why no session could be had, or null if one could. */
+  /** Called with the reason why no session could be established, or with null on success. */
   tried(refusal: string | null): void;
 }
 
 /**
- * One WebSocket of a page, led to the first server that lets it in. The page gets that server's welcome when
- * the logins of the command line are done. From then on frames pass as they are, and either end closes the
- * other.
+ * Relays a page's WebSocket to the first server that accepts the session. The page receives that server's
+ * connect response once the relay has authenticated with the credentials from the command line. After that,
+ * frames are forwarded unchanged, and closing either side closes the other.
  */
 export class SessionRelay {
   readonly #web: WebSocket;
@@ -40,7 +40,7 @@ export class SessionRelay {
   readonly #gate: ReadingGate | null;
   #link: Link | null = null;
   #isOpen = false;
-  /** Bytes that the server has got since it has answered last. */
+  /** Number of bytes sent to the server since its last reply. */
   #unansweredBytes = 0;
 
   constructor(web: WebSocket, target: RelayTarget, onlyReads: boolean) {
@@ -55,7 +55,7 @@ export class SessionRelay {
     });
   }
 
-  /** Rejects if the frame asks for no session. */
+  /** Tries each server in turn. Rejects if the first frame is not a connect request. */
   async #begin(first: Buffer): Promise<void> {
     const reader = new JuteReader(first, 0, first.length, first.length);
     const request = ConnectRequest.read(reader);
@@ -69,7 +69,7 @@ export class SessionRelay {
       } catch (error) {
         this.#link?.drop();
         reasons.push(`${addressOf(server)}: ${errorText(error)}`);
-        // The others have the same users.
+        // The other servers would reject the same credentials.
         if (error instanceof AuthFailedError) break;
       }
     }
@@ -77,7 +77,7 @@ export class SessionRelay {
     this.#web.close(tryLater, "no server accepted the session");
   }
 
-  /** The client library opens the connection and logs in. Then the page takes its place. */
+  /** Connects and authenticates using the client library, and then hands the connection over to the page. */
   async #enter(server: ServerAddress, request: ConnectRequest, readOnly: boolean): Promise<void> {
     let welcome: Uint8Array | undefined;
     const open: ClientWorld["open"] = (_server, events) => {
@@ -94,7 +94,7 @@ export class SessionRelay {
     };
     try {
       const { timeOut } = await connection.open(request, readOnly);
-      // Without a timeout the session has expired, which the page has to hear.
+      // A zero timeout means that the session has expired. The page must still receive that response.
       if (timeOut > 0) await this.#target.logIn(ask, server);
     } finally {
       connection.drop(new Error("the page has taken over"));
@@ -103,7 +103,7 @@ export class SessionRelay {
     if (welcome !== undefined) this.#web.send(welcome);
   }
 
-  /** Opens a link whose frames go to `events` and `seen` until the page has taken over. */
+  /** Opens a connection whose frames are passed to `events` and `seen` until the page takes over. */
   #open(server: ServerAddress, events: LinkEvents, seen: (frame: Uint8Array) => void): Link {
     const onFrame = (frame: Uint8Array): void => {
       if (this.#isOpen) return this.#toPage(frame);

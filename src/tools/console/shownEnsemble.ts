@@ -26,19 +26,21 @@ import type { ConsoleOptions } from "./consoleOptions.ts";
 import { addressOf, isServing, ServerSurvey } from "./serverSurvey.ts";
 import type { RelayTarget } from "./sessionRelay.ts";
 
-/** How often /zookeeper/config is read while a page is open. Each time takes a session. */
+/** Interval between reads of /zookeeper/config while a page is open. Each read opens a new session. */
 const configMs = 60_000;
-/** Session timeout of this program's own looks. Each server gets a share of it for its first answer. */
+/**
+ * Session timeout for the console's own checks. The handshake with each server gets a fraction of this time.
+ */
 const lookMs = 4000;
 
-/** Why an ensemble gives no session now. It may give one later. */
+/** Describes why an ensemble is temporarily unable to establish a session. */
 export interface Absence {
   readonly why: string;
-  /** Whether a server answers all the same, as in an outage. */
+  /** Whether at least one server still responds, for example after a loss of quorum. */
   readonly answers: boolean;
 }
 
-/** One ensemble of the command line. */
+/** An ensemble specified on the command line. */
 export class ShownEnsemble implements RelayTarget {
   readonly name: string;
   readonly world: ClientWorld;
@@ -51,7 +53,8 @@ export class ShownEnsemble implements RelayTarget {
   #turn = 0;
 
   /**
-   * Reads the files that the form names. Throws a `ZabraError` if one, or the connect string, cannot be used.
+   * Reads the files referenced by the options. Throws a `ZabraError` if a file or the connect string is
+   * invalid.
    */
   constructor(form: ConsoleOptions["ensembles"][number]) {
     this.name = form.server;
@@ -70,10 +73,10 @@ export class ShownEnsemble implements RelayTarget {
     this.survey = new ServerSurvey(this.#parts.servers, this.world.open);
   }
 
-  /** What its page knows of it. */
+  /** The information about this ensemble that is sent to its page. */
   get place(): Omit<GatewayPlace, "ensembles"> {
     const { auth = [], sasl, kerberos } = this.#options;
-    // Only of the scheme digest is it known which part is no secret.
+    // Show the username only for the digest scheme. For other schemes, it is unknown which part is secret.
     const logins = auth.map(({ scheme, auth: text }) =>
       scheme === "digest" && String(text).includes(":") ? `digest:${String(text).split(":")[0]}` : scheme,
     );
@@ -83,8 +86,8 @@ export class ShownEnsemble implements RelayTarget {
   }
 
   /**
-   * Tries a session. Resolves with null if there is one. Rejects with a `ZabraError` if waiting will not
-   * help, as with a refused login or certificate.
+   * Tries to open a session, and resolves with null on success. Rejects with a `ZabraError` if the failure is
+   * permanent, such as rejected credentials or a rejected certificate.
    */
   async check(): Promise<Absence | null> {
     try {
@@ -105,7 +108,10 @@ export class ShownEnsemble implements RelayTarget {
     }
   }
 
-  /** Servers that let nobody in without a login answer a wrong one like none. */
+  /**
+   * Describes a connection error. Servers that require authentication return the same error for wrong
+   * credentials as for missing ones.
+   */
   #refusalOf(error: unknown): string {
     if (!(error instanceof SessionClosedRequireAuthError)) return errorText(error);
     const { logins } = this.place;
@@ -113,15 +119,15 @@ export class ShownEnsemble implements RelayTarget {
     return `the servers rejected the credentials of ${logins.join(", ")}`;
   }
 
-  /** Opens a session, reads /zookeeper/config, and closes it after `use`. */
+  /** Opens a session, reads /zookeeper/config, runs `use`, and closes the session. */
   async #visit(use?: (zk: ZooKeeper) => Promise<void>): Promise<void> {
     const zk = await connect(this.name, { ...this.#options, sessionTimeoutMs: lookMs, oneRound: true });
-    // A read would wait for as long as an outage lasts.
+    // Without a deadline, a read would block for the duration of an outage.
     const lost = new ConnectionLossError("", "the session was lost");
     const late = setTimeout(() => sessionOf(zk).abandon(lost), lookMs);
     try {
       this.#readMs = steadyMs();
-      // The library's getConfig leaves out the groups.
+      // Read the znode directly, because the client library's `getConfig` omits the groups.
       const { answer } = sessionOf(zk).ask(OpCode.getData, configPath, { path: configPath, watch: false });
       const read = await answer.catch(unless(NoNodeError, null)).catch(unless(NoAuthError, null));
       await this.survey.learn(Buffer.from(read?.body.data ?? []).toString());
@@ -132,18 +138,18 @@ export class ShownEnsemble implements RelayTarget {
     }
   }
 
-  /** Resolves with how its servers are. */
+  /** Resolves with the status of the ensemble's servers. */
   async look(): Promise<Survey> {
     const survey = await this.survey.look();
     if (survey.servers.some(isServing) && steadyMs() - this.#readMs > configMs) {
       this.#readMs = steadyMs();
-      // The page tells by itself why there is no session.
+      // Ignore errors, because the page already reports why it cannot open a session.
       this.#visit().catch(() => undefined);
     }
     return this.#refusal === null ? survey : { ...survey, refusal: this.#refusal };
   }
 
-  /** Each call begins with another one. Those that have not served at the last look come last. */
+  /** Returns the servers in round-robin order. Servers that were not serving at the last probe come last. */
   servers(): readonly ServerAddress[] {
     const { servers } = this.#parts;
     const first = this.#turn++ % servers.length;

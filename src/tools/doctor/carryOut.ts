@@ -12,9 +12,9 @@ import type { RepairStep } from "./rehearseStart.ts";
 import { rename } from "../../shell/disk/windowsFileCalls.ts";
 
 /**
- * Carries out the steps of a repair while no server can use the folders. Every file that changes is kept in a
- * new folder beside its `version-2`, and that copy is on disk before the file changes. Resolves with the new
- * folders. Rejects with a `ZabraError`, which names them, if a step fails.
+ * Applies the repair steps while holding the lock on the data directories. Before a file is changed, it is
+ * backed up to a new directory next to its `version-2`, and the backup is synced to disk. Resolves with the
+ * backup directories. If a step fails, rejects with a `ZabraError` that lists them.
  */
 export async function carryOut(
   { dataDir, dataLogDir }: DataPlace,
@@ -23,7 +23,7 @@ export async function carryOut(
 ): Promise<string[]> {
   const folderOf = (path: string, timeMs: number): string =>
     join(dirname(dirname(path)), keptFolderName(timeMs));
-  // An earlier repair may have the same time, also because a clock was set back.
+  // An earlier repair may have used the same timestamp, for example if the clock was set back.
   let timeMs = nowMs;
   while (steps.some(({ path }) => existsSync(folderOf(path, timeMs)))) timeMs += 1000;
   const kept = new Set<string>();
@@ -71,7 +71,7 @@ async function take(step: RepairStep, copy: string): Promise<void> {
   if (step.kind === "cut") return syncFile(path, (file) => file.truncate(step.length));
   const temporary = `${path}.tmp`;
   await writeFile(temporary, step.text);
-  // root often repairs, and the server then runs as the owner of the folder.
+  // Repairs often run as root, but the server runs as the owner of the directory.
   const { uid, gid } = await stat(dirname(path));
   if (process.getuid?.() === 0) await chown(temporary, uid, gid);
   await syncFile(temporary);

@@ -13,8 +13,8 @@ import { wallMs } from "../../node/realTime.ts";
 import type { Finding } from "./diagnosis.ts";
 
 /**
- * Judges the certificate of a member as the other members do, who are taken to have the same settings. A
- * start does not notice what they refuse. Names one reason at most.
+ * Validates this member's certificate as its peers would, assuming that they have the same settings. Startup
+ * does not detect a certificate that the peers will reject. Reports at most one problem.
  */
 export async function certificateFinding({ tls, addresses }: EnsembleConfig): Promise<Finding | null> {
   if (tls === null || !tls.dials) return null;
@@ -78,7 +78,7 @@ async function checkRole(
   };
 }
 
-/** Whether a certificate is for a host, by its name or by its addresses. */
+/** Returns whether the certificate is valid for any of the hosts, by hostname or by resolved IP address. */
 async function isForOne(
   own: X509Certificate,
   hosts: readonly string[],

@@ -4,7 +4,10 @@ import { clockSlackMs, type SurveyedLog } from "./surveyLogs.ts";
 
 const next = "compare the clocks of all servers with the right time: timedatectl, or chronyc tracking";
 
-/** Compares the times in the logs with each other, with the files and with the machine. */
+/**
+ * Compares transaction timestamps with each other, with the file modification times, and with the system
+ * clock.
+ */
 export function clockFindings(logs: readonly SurveyedLog[], nowMs: number): Finding[] {
   const findings: Finding[] = [];
   const newest = logs.findLast(({ lastZxid }) => lastZxid !== null);
@@ -41,7 +44,7 @@ function spanOf({ fromMs, toMs }: { readonly fromMs: number; readonly toMs: numb
   return fromMs - toMs;
 }
 
-/** A damaged time may be outside the calendar. */
+/** Formats a timestamp. A corrupt timestamp may be outside the range of `Date`. */
 function timeText(timeMs: number): string {
   const date = new Date(timeMs);
   return Number.isNaN(date.getTime()) ? `time ${timeMs}` : date.toISOString().slice(0, 19).replace("T", " ");

@@ -6,36 +6,42 @@ import type { ServerConfig } from "../../shell/config/serverConfig.ts";
 import { shellWord } from "../../shell/shellWord.ts";
 import { digestCommand, saveCommand, saveCommandUnknown } from "./saveCommand.ts";
 
-/** The data of one server, and the rules by which it reads them. */
+/** The data directories of a server, and the settings that control how it loads them. */
 export interface DataPlace {
   readonly dataDir: string;
   readonly dataLogDir: string;
-  /** The folders `version-2` in them. */
+  /** The `version-2` subdirectories. */
   readonly folders: StorageFolders;
-  /** Whether the server belongs to an ensemble, so that it needs its epochs, and a leader may fill it. */
+  /**
+   * Whether the server is an ensemble member. A member needs its epoch files and can sync its data from a
+   * leader.
+   */
   readonly isMember: boolean;
-  /** In bytes, with the extra size. */
+  /** Maximum record length in bytes, including the extra size allowed beyond jute.maxbuffer. */
   readonly juteLengthMax: number;
   /** jute.maxbuffer in bytes, and whether it comes from a configuration rather than being assumed. */
   readonly maxBuffer: { readonly bytes: number; readonly isKnown: boolean };
   readonly trustEmptySnapshot: boolean;
   readonly datadirAutocreate: boolean;
   readonly dbAutocreate: boolean;
-  /** Bytes that a new log takes at once. */
+  /** Number of bytes preallocated for a new log. */
   readonly preAllocBytes: number;
-  /** What a user writes after `zabra doctor` to mean this data, and after `zabra` to start its server. */
+  /**
+   * The arguments that select this data for `zabra doctor`, and the arguments that start its server with
+   * `zabra`.
+   */
   readonly words: string;
   readonly startWords: string;
-  /** The command that saves what its server has in memory. */
+  /** The command that saves the running server's in-memory data. */
   readonly saveCommand: string;
-  /** The command that tells the digest of its running server. */
+  /** The command that prints the running server's digest. */
   readonly digestCommand: string;
 }
 
 /**
- * Returns the data of a server with this configuration.
+ * Returns the data directories and settings for a server configuration.
  *
- * @param words What names the configuration on a command line: its zoo.cfg, and -D words.
+ * @param words The command-line arguments that select the configuration: the zoo.cfg path and any -D options.
  */
 export function placeOfConfig(config: ServerConfig, words: string): DataPlace {
   const { disk, ensemble, limits } = config;
@@ -56,8 +62,8 @@ export function placeOfConfig(config: ServerConfig, words: string): DataPlace {
 }
 
 /**
- * Returns the data in a folder whose configuration is not known, for a server with default values. A file
- * that only members have tells that it belongs to an ensemble.
+ * Describes a data directory whose configuration is unknown, assuming default settings. The server is
+ * considered an ensemble member if the directory contains an epoch file.
  */
 export function placeOfFolder(path: string, logs: string | undefined): DataPlace {
   const dataDir = resolve(dataFolderOf(path));
@@ -88,7 +94,7 @@ function foldersOf(
   return { dataDir, dataLogDir, folders };
 }
 
-/** Returns the data folder that a user means, who may have named the folder `version-2` in it. */
+/** Returns the data directory for a path, which may point to its `version-2` subdirectory. */
 function dataFolderOf(path: string): string {
   return basename(path) === "version-2" ? join(path, "..") : path;
 }

@@ -3,7 +3,7 @@ import { visibleText } from "../../core/visibleText.ts";
 import type { RepairPlan } from "./planRepair.ts";
 import type { RepairStep } from "./rehearseStart.ts";
 
-/** What a finding is about, for programs. */
+/** The machine-readable category of a finding. */
 export type FindingKind =
   | "certificate"
   | "clock"
@@ -25,33 +25,35 @@ export type FindingKind =
   | "volume";
 
 /**
- * `refused`: a server does not start, or does not answer. `todo`: it works, and somebody should act. `note`:
- * good to know, and nothing has to be done.
+ * The severity of a finding:
+ * - `refused`: the server cannot start or does not respond.
+ * - `todo`: the server works, but an operator should take action.
+ * - `note`: informational; no action is required.
  */
 export type Weight = "refused" | "todo" | "note";
 
-/** One thing that the doctor has found. The texts are for people, without line breaks. */
+/** A single finding of `zabra doctor`. The text fields are human-readable and contain no line breaks. */
 export interface Finding {
   readonly kind: FindingKind;
   readonly weight: Weight;
-  /** File, folder, setting or address, and what is wrong with it. */
+  /** The affected file, directory, setting or address, and what is wrong with it. */
   readonly cause: string;
-  /** What is lost, and what is not. */
+  /** Which data is lost and which is intact. */
   readonly loss: string;
-  /** The safest next step, usually a command. Null if nothing has to be done. */
+  /** The safest next step, usually a command. Null if no action is required. */
   readonly next: string | null;
 }
 
-/** What the doctor says of one server or ensemble. */
+/** The result of examining one server or ensemble. */
 export interface Diagnosis {
-  /** What was examined: a folder, a file or addresses. */
+  /** The directory, file or addresses that were examined. */
   readonly name: string;
   readonly findings: readonly Finding[];
-  /** What a start leads to, such as "12 znodes up to 0x45". Null if nothing is known. */
+  /** The state after startup, such as "12 znodes up to 0x45". Null if unknown. */
   readonly state: string | null;
-  /** The process that uses the folder. Null if there is none, or for a diagnosis over the network. */
+  /** The process that is using the data directory. Null if there is none, or for a remote diagnosis. */
   readonly usedBy: string | null;
-  /** Null if there is nothing to repair, or no safe way. */
+  /** Null if there is nothing to repair or no safe repair exists. */
   readonly repair: RepairPlan | null;
 }
 
@@ -74,7 +76,7 @@ export function verdictOf({ name, findings, state, usedBy }: Diagnosis): string 
   return `${name} is healthy${found}.${runs}`;
 }
 
-/** Whether somebody has to do something. */
+/** Returns whether any finding requires action. */
 export function needsCare({ findings }: Diagnosis): boolean {
   return findings.some(({ weight }) => weight !== "note");
 }
@@ -85,7 +87,7 @@ function sorted(findings: readonly Finding[]): Finding[] {
   return findings.toSorted((one, other) => order.indexOf(one.weight) - order.indexOf(other.weight));
 }
 
-/** Returns the verdict, and each finding with its cause, what is lost, and what to do. */
+/** Formats the verdict, followed by each finding with its cause, data loss and next step. */
 export function diagnosisText(diagnosis: Diagnosis): string {
   const lines = [verdictOf(diagnosis)];
   for (const { weight, cause, loss, next } of sorted(diagnosis.findings)) {
@@ -95,7 +97,7 @@ export function diagnosisText(diagnosis: Diagnosis): string {
   return lines.map((line) => `${visibleText(line)}\n`).join("");
 }
 
-/** Returns the same as JSON, in one line. */
+/** Formats the diagnosis as a single line of JSON. */
 export function diagnosisJson(diagnosis: Diagnosis): string {
   const { name, findings, state, usedBy, repair } = diagnosis;
   return `${JSON.stringify({
@@ -109,7 +111,7 @@ export function diagnosisJson(diagnosis: Diagnosis): string {
   })}\n`;
 }
 
-/** Says what a step of a repair does to a file. */
+/** Describes what a repair step does to a file. */
 export function stepText(step: RepairStep): string {
   switch (step.kind) {
     case "away":

@@ -17,12 +17,18 @@ import { quorumFindings } from "./quorumFindings.ts";
 import { digestCommand, saveCommand } from "./saveCommand.ts";
 import { withScalingFinding } from "./scalingFindings.ts";
 
-/** A diagnosis of what a zoo.cfg describes. `place` is its data; null if the file does not tell it. */
+/**
+ * The diagnosis for a zoo.cfg. `place` describes the data directories, and is null if the file specifies
+ * none.
+ */
 export interface ConfigDiagnosis extends Diagnosis {
   readonly place: DataPlace | null;
 }
 
-/** Examines a server by its zoo.cfg: the configuration as a start checks it, its ports and its data. */
+/**
+ * Examines a server based on its zoo.cfg. Runs the startup configuration checks, and then checks the ports
+ * and the data.
+ */
 export async function examineConfig(file: string, defines: readonly string[]): Promise<ConfigDiagnosis> {
   const words = [...defines, file].map(shellWord).join(" ");
   const { loaded, findings } = await load(file, defines, words);
@@ -30,11 +36,12 @@ export async function examineConfig(file: string, defines: readonly string[]): P
   if (place === null || loaded?.config.disk.memoryOnly === true)
     return { name: file, findings, state: null, usedBy: null, repair: null, place: null };
   const data = await examineData(file, place);
-  // Nobody knows what should be there, and an empty folder is that of a new server.
+  // There is no way to know whether data is expected, so treat an empty directory as a new server.
   const ofData = data.findings.map((finding) => (data.start === null ? asNew(finding) : finding));
   const known = findings.findIndex(isOfFolder);
   const unread = ofData.findIndex(({ weight }) => weight === "refused");
-  // The configuration names the same folder with its line. Who may read it is said of the data.
+  // Both checks report the same directory. Keep the configuration finding, which cites the line, and use the
+  // permissions advice from the data finding.
   if (known !== -1 && unread !== -1 && data.start === null) {
     const [{ next }] = ofData.splice(unread, 1);
     if (next !== null && /^(look as|chmod)/.test(next)) findings[known] = { ...findings[known], next };
@@ -54,12 +61,15 @@ function asNew(finding: Finding): Finding {
     : { ...finding, weight: "note", next: "if there was data before: mount its disk, or correct dataDir" };
 }
 
-/** Whether a start refuses one of the folders. */
+/** Returns whether the finding is about a data directory that prevents startup. */
 function isOfFolder({ kind, weight }: Finding): boolean {
   return kind === "owner" && weight === "refused";
 }
 
-/** Loads and checks a configuration. `loaded` is null if a server refuses it before it knows its folders. */
+/**
+ * Loads and validates a configuration. `loaded` is null if the configuration is rejected before the data
+ * directories are known.
+ */
 async function load(
   file: string,
   defines: readonly string[],
@@ -108,7 +118,10 @@ function refusalOf(error: Error, words: string): Finding {
   };
 }
 
-/** A start only warns of these. A certificate that ends has to be renewed in time. */
+/**
+ * Converts a startup warning to a finding. An expiring certificate requires action, because it must be
+ * renewed in time.
+ */
 function warningFinding({ reason, advice, code }: Notice, words: string): Finding {
   const isDated = code !== null;
   return {
@@ -120,7 +133,7 @@ function warningFinding({ reason, advice, code }: Notice, words: string): Findin
   };
 }
 
-/** Returns the data that a file names, although a server refuses the file. */
+/** Extracts the data directories from a configuration file that failed to load. */
 function writtenPlace(file: string, words: string): DataPlace | null {
   try {
     const { entries } = readPropertiesFile(file, process.env, file);
@@ -134,7 +147,10 @@ function writtenPlace(file: string, words: string): DataPlace | null {
   }
 }
 
-/** Returns the commands for a running server whose file is refused meanwhile. Only its ports count. */
+/**
+ * Returns the save and digest commands for a running server whose configuration file has since become
+ * invalid. Uses only the listener settings.
+ */
 function writtenCommands(
   entries: readonly { readonly key: string; readonly value: string }[],
 ): Partial<DataPlace> {

@@ -19,15 +19,18 @@ import { keptText, olderDamage, refusalFinding, warningFindings } from "./startF
 import { surveyLogs, type SurveyedLog } from "./surveyLogs.ts";
 import { volumeFindings } from "./volumeFindings.ts";
 
-/** Times that a folder is read which a server changes meanwhile. */
+/** Maximum number of attempts to read a directory that a running server is modifying. */
 const triesMax = 3;
 
-/** A diagnosis of data, with the rehearsed start that led to it. Null if there is no data. */
+/**
+ * The diagnosis for a data directory, with the startup dry run that produced it. `start` is null if there is
+ * no data.
+ */
 export interface DataDiagnosis extends Diagnosis {
   readonly start: Rehearsal | null;
 }
 
-/** Examines the data of a server. It only reads, and the server may run. */
+/** Examines a server's data without modifying it. Safe to call while the server is running. */
 export async function examineData(name: string, place: DataPlace): Promise<DataDiagnosis> {
   const unread = reachFinding(place);
   if (unread !== null)
@@ -73,7 +76,7 @@ function findLostLogs(place: DataPlace): Finding | null {
   }
 }
 
-/** Examines what is around the data: owners and free room. */
+/** Checks file ownership and free disk space. */
 async function surroundings(place: DataPlace): Promise<Finding[]> {
   const [snapshots, logs] = await Promise.all(
     [place.folders.snapshots, place.folders.logs].map((folder) =>
@@ -141,7 +144,10 @@ function digestFinding(
   };
 }
 
-/** Without a configuration, the server may well have a higher limit than the default that is assumed. */
+/**
+ * Reports oversized znodes. Without a configuration, this is only a note, because the server's limit may be
+ * higher than the assumed default.
+ */
 function sizeFindings({ tree }: Rehearsal, { maxBuffer }: DataPlace): Finding[] {
   const notice = checkOversizedZnodes(tree, maxBuffer.bytes);
   if (notice === null) return [];
@@ -149,7 +155,7 @@ function sizeFindings({ tree }: Rehearsal, { maxBuffer }: DataPlace): Finding[] 
   return [{ kind: "configuration", weight, cause: notice.reason, loss: "nothing", next: notice.advice }];
 }
 
-/** A start writes a missing epoch itself, from the newest transaction. */
+/** Reports a missing epoch file. The server recreates it at startup from the latest transaction. */
 function epochFindings({ folders }: DataPlace): Finding[] {
   const names = namesIn(folders.snapshots) ?? [];
   const missing = ["acceptedEpoch", "currentEpoch"].filter((name) => !names.includes(name));

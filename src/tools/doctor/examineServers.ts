@@ -10,20 +10,20 @@ import { sayProgress } from "../transfer/progressLine.ts";
 import type { Diagnosis, Finding } from "./diagnosis.ts";
 import { configPath, parseMembers } from "./memberFindings.ts";
 
-/** What one server answers. */
+/** The result of querying one server. */
 interface Answer {
   readonly server: string;
   readonly fault: string | null;
-  /** Null for a server alone. */
+  /** Null for a standalone server. */
   readonly members: QuorumConfig | null;
 }
 
-/** Time for the answer of one server, in ms. */
+/** Timeout for querying one server, in ms. */
 const answerMsMax = 10_000;
 
 /**
- * Asks running servers one by one: whether each lets clients in, and whether all have the same list of
- * members. Servers that this list names with an address for clients are asked, too.
+ * Queries running servers one at a time to check that each accepts clients and that all agree on the
+ * membership. Also queries any other members that have a client address in the configuration.
  */
 export async function examineServers(form: ConnectionForm): Promise<Diagnosis> {
   const name = form.server ?? "";
@@ -71,7 +71,7 @@ function addressText(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** A member on all addresses of its machine is reached where the others reach it. */
+/** Returns the members' client addresses. A wildcard address is replaced with the member's quorum host. */
 function clientAddresses(members: QuorumConfig, usesTls: boolean): string[] {
   return [...members.servers.values()].flatMap((server) => {
     const { addresses, secureClientAddress } = server;
@@ -83,7 +83,10 @@ function clientAddresses(members: QuorumConfig, usesTls: boolean): string[] {
   });
 }
 
-/** @param isNamed Whether the user has named this server. Others get none of the user's logins. */
+/**
+ * @param isNamed Whether the user specified this server. The user's credentials are never sent to other
+ *   servers.
+ */
 async function ask(form: ConnectionForm, server: string, isNamed: boolean): Promise<Answer> {
   const options = connectOptions(form);
   const { tls } = options;
@@ -103,7 +106,10 @@ async function ask(form: ConnectionForm, server: string, isNamed: boolean): Prom
   }
 }
 
-/** Members agree on a configuration by its version, and its text is the same everywhere. */
+/**
+ * Reports servers that disagree on the membership. Members on the same configuration version have identical
+ * configuration text.
+ */
 function disagreement(answers: readonly Answer[]): Finding[] {
   const byText = new Map<string, Answer[]>();
   for (const answer of answers) {

@@ -10,8 +10,8 @@ const isData = (name: string): boolean => logZxid(name) !== null || snapshotZxid
 const namesShownMax = 3;
 
 /**
- * Says whether the folders hold the data of a server at all. Without any data, `isEmpty` is true, and a
- * server would begin with an empty tree.
+ * Checks whether the directories contain any server data. If they do not, `isEmpty` is true, and a server
+ * would start with an empty tree.
  */
 export function layoutFindings({ dataDir, dataLogDir, folders }: DataPlace): {
   isEmpty: boolean;
@@ -46,7 +46,10 @@ export function layoutFindings({ dataDir, dataLogDir, folders }: DataPlace): {
   };
 }
 
-/** Names data that lie beside `version-2`, as after a copy of its content. Null if there are none. */
+/**
+ * Reports data files that are next to `version-2` instead of inside it, as happens when only its contents are
+ * copied. Returns null if there are none.
+ */
 function strayFinding(folder: string): Finding | null {
   const data = (namesIn(folder) ?? []).filter(isData);
   if (data.length === 0 || (namesIn(join(folder, "version-2")) ?? []).some(isData)) return null;
@@ -81,8 +84,8 @@ function emptyFinding(dataDir: string): Finding {
 }
 
 /**
- * Lists a folder, without folders in it that have the name of a data file. Returns no names for a missing
- * one, and null for one that cannot be read.
+ * Lists a directory, omitting subdirectories that are named like data files. Returns an empty list if the
+ * directory is missing, and null if it is unreadable.
  */
 export function namesIn(folder: string): string[] | null {
   if (!existsSync(folder)) return [];

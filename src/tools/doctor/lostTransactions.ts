@@ -9,24 +9,24 @@ import { readTxn, txnPaths } from "../../core/writes/txnOp.ts";
 import type { SurveyedLog } from "./surveyLogs.ts";
 
 const pathsShownMax = 5;
-/** Transactions and paths that are counted. */
+/** Maximum number of transactions and of paths to count. */
 const countedMax = 100_000;
-/** Bytes behind a damage that are in memory at a time; more than the longest record. */
+/** Size of the buffer for scanning past a corrupt region. Must exceed the largest record. */
 const windowBytes = 80 * 1024 * 1024;
-/** Most zeros with which the head of a record begins, as far as its checksum is no smaller than a byte. */
+/** Maximum number of leading zero bytes in a record header, assuming a nonzero checksum. */
 const zerosInHead = 7;
 
 type TakeRecord = (bytes: Uint8Array, start: number, end: number) => void;
 
-/** Transactions in the logs that a state does not have. */
+/** Logged transactions that are missing from the recovered state. */
 export interface LostTransactions {
-  /** Those that can be read. There may be more, which cannot. */
+  /** Number of readable transactions. There may be additional unreadable ones. */
   readonly readableCount: number;
   readonly lastZxid: bigint;
   readonly paths: readonly string[];
 }
 
-/** Finds the transactions after `zxid`, also behind damaged places. */
+/** Finds the transactions after `zxid`, including those that follow a corrupt region. */
 export async function findLost(
   logs: readonly SurveyedLog[],
   zxid: bigint,
@@ -46,7 +46,7 @@ export async function findLost(
     try {
       for (const path of txnPaths(readTxn(reader).op)) if (paths.size < countedMax) paths.add(path);
     } catch {
-      // Its zxid is all that can be said.
+      // The record cannot be decoded, so only its zxid is known.
     }
   };
   for (const { path, lastZxid: last, scan, verdict } of logs) {
@@ -63,7 +63,7 @@ export async function findLost(
   return { readableCount: zxids.size, lastZxid, paths: [...paths] };
 }
 
-/** Passes on the whole records behind a damage at `from`, wherever they begin. */
+/** Calls `take` for each intact record after the corruption at `from`, trying every byte offset. */
 async function takeBehind(
   file: ReadableFile,
   from: number,
@@ -79,10 +79,12 @@ async function takeBehind(
   }
 }
 
-/** Searches one window. Returns the number of bytes that are done: the rest may begin a record. */
+/**
+ * Scans one buffer. Returns the number of bytes consumed; the remaining bytes may be the start of a record.
+ */
 function takeWhole(bytes: Uint8Array, fileLeft: number, bodyBytesMax: number, take: TakeRecord): number {
   for (let at = 0; at < bytes.length;) {
-    // The upper half of each checksum is zero, and so most places are passed over quickly.
+    // The upper half of every checksum is zero, so most offsets can be skipped quickly.
     at = bytes.indexOf(0, at);
     if (at === -1) break;
     const view = viewRecord(bytes, at, bytes.length, fileLeft - at, bodyBytesMax);
@@ -103,7 +105,8 @@ function endOfZeros(bytes: Uint8Array, from: number): number {
 }
 
 /**
- * Says what is lost after `keptZxid`. `namedZxid` is the newest one that the name of a bad snapshot tells.
+ * Describes the transactions lost after `keptZxid`. `namedZxid` is the highest zxid in the file name of a
+ * corrupt snapshot.
  */
 export function lossText(lost: LostTransactions, keptZxid: bigint, namedZxid: bigint): string {
   const last = lost.lastZxid > namedZxid ? lost.lastZxid : namedZxid;

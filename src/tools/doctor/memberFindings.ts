@@ -10,13 +10,13 @@ import type { ServerConfig } from "../../shell/config/serverConfig.ts";
 import { shellWord } from "../../shell/shellWord.ts";
 import type { Finding } from "./diagnosis.ts";
 
-/** Where the members of an ensemble keep their configuration among the znodes. */
+/** The znode that stores the ensemble's configuration. */
 export const configPath = "/zookeeper/config";
 
 const copyWarning =
   ". If this data is a copy, change nothing: the next step would join the original ensemble";
 
-/** Reads a configuration of an ensemble. Null if there is none in the data. */
+/** Parses an ensemble configuration. Returns null if the data does not contain one. */
 export function parseMembers(data: Uint8Array | null): QuorumConfig | null {
   try {
     const config = QuorumConfig.fromText(new TextDecoder().decode(data ?? new Uint8Array(0)));
@@ -27,8 +27,8 @@ export function parseMembers(data: Uint8Array | null): QuorumConfig | null {
 }
 
 /**
- * Compares the members that zoo.cfg names with those that the ensemble has agreed on, as the data and the
- * files beside zoo.cfg tell.
+ * Compares the members in zoo.cfg with the committed membership, as recorded in the data tree and in the
+ * dynamic configuration files next to zoo.cfg.
  */
 export function memberFindings({ ensemble, source }: ServerConfig, tree: Tree): Finding[] {
   const ref = tree.find(configPath);

@@ -5,17 +5,17 @@ import { shellWord } from "../../shell/shellWord.ts";
 import type { DataPlace } from "./dataPlace.ts";
 import type { Finding } from "./diagnosis.ts";
 
-/** Owner and rights of a file, as `stat` gives them. */
+/** The owner and permissions of a file, as returned by `stat`. */
 export interface FileRights {
   readonly uid: number;
   readonly gid: number;
   readonly mode: number;
 }
 
-/** What the checks ask of the system. Tests have no second user. */
+/** The file system calls that the checks use. Injectable because tests cannot run as a second user. */
 export interface RightsLook {
   stat(path: string): Promise<FileRights>;
-  /** Whether this user may do with the file what `mode` of `access` says. */
+  /** Returns whether the current user has the given permissions on the file. `mode` is as for `access`. */
   may(path: string, mode: number): Promise<boolean>;
 }
 
@@ -29,8 +29,9 @@ const nodeLook: RightsLook = {
 };
 
 /**
- * Finds files that the server's user cannot read or write. That user owns the data folder. root, who may do
- * everything, often looks, and has often left such files by a start as root.
+ * Finds files that the server's user cannot read or write. The server's user is assumed to be the owner of
+ * the data directory. The doctor often runs as root, which bypasses permission checks, and such files are
+ * often left by starting the server as root.
  */
 export async function ownerFindings(
   { folders, dataDir, words }: DataPlace,
@@ -49,7 +50,7 @@ export async function ownerFindings(
       .at(-1);
     for (const name of ["", ...names.filter(isDataFile)]) {
       const path = name === "" ? folder : `${folder}/${name}`;
-      // A start appends to no file, but cuts the newest log, and creates files in the folder.
+      // Startup never appends to a file, but it truncates the latest log and creates files in the directory.
       const isWritten = name === "" || name === newestLog;
       const rights = await look.stat(path).catch(() => null);
       if (rights === null) continue;
@@ -79,7 +80,9 @@ export async function ownerFindings(
   return findings;
 }
 
-/** Whether the owner of the data folder may read a file, and write it if `isWritten`. */
+/**
+ * Returns whether the owner of the data directory can read the file, and also write it if `isWritten` is set.
+ */
 function ownerMay(owner: FileRights, { uid, gid, mode }: FileRights, isWritten: boolean): boolean {
   if (owner.uid === 0) return true;
   const wanted = isWritten ? 0o6 : 0o4;
@@ -91,7 +94,10 @@ function named(paths: readonly string[]): string {
   return paths.length === 1 ? `${paths[0]} is` : `${paths[0]} and ${paths.length - 1} more are`;
 }
 
-/** Returns what makes the owner of the data run a command. A server of root closes files to that user. */
+/**
+ * Returns the prefix that runs a command as the owner of the data directory. A server run as root would
+ * create files that the owner cannot access.
+ */
 export function asOwner({ dataDir }: Pick<DataPlace, "dataDir">): string {
   const uid = statSync(dataDir, { throwIfNoEntry: false })?.uid;
   return uid === undefined || uid === process.getuid?.() || process.platform === "win32"
@@ -99,7 +105,7 @@ export function asOwner({ dataDir }: Pick<DataPlace, "dataDir">): string {
     : `sudo -u '#${uid}' `;
 }
 
-/** Returns the command that makes a folder for the owner of the data. */
+/** Returns a command that creates a directory belonging to the owner of the data directory. */
 export function makeFolder(folder: string, dataDir: string): string {
   const { uid, gid } = statSync(dataDir);
   const word = shellWord(folder);

@@ -7,10 +7,10 @@ import { ZabraError } from "../../core/zabraError.ts";
 import type { DataPlace } from "./dataPlace.ts";
 import { rehearseStart, type Rehearsal, type RepairStep } from "./rehearseStart.ts";
 
-/** Starts that are rehearsed for one plan. Each removes the cause of a refusal. */
+/** Maximum number of startup dry runs for one plan. Each round removes the cause of one startup failure. */
 const roundsMax = 20;
 
-/** Steps after which a server starts, and what it then has. */
+/** The steps that allow a server to start, and the resulting state. */
 export interface RepairPlan {
   readonly steps: readonly RepairStep[];
   /** Whether the first start needs snapshot.trust.empty=true, because no snapshot is left. */
@@ -19,8 +19,8 @@ export interface RepairPlan {
 }
 
 /**
- * Looks for the least that has to go so that a server starts on the data. Each step removes what the server
- * refuses, and the next rehearsal judges the rest. Resolves to null if no step here would help.
+ * Finds the minimal repair that allows a server to start. Each round removes the cause of the current startup
+ * failure, and then another dry run checks the remaining data. Resolves with null if no available step helps.
  */
 export async function planRepair(place: DataPlace, first: Rehearsal): Promise<RepairPlan | null> {
   const steps: RepairStep[] = [];
@@ -46,7 +46,7 @@ export async function planRepair(place: DataPlace, first: Rehearsal): Promise<Re
   return { steps, trustsEmpty, end };
 }
 
-/** Returns the steps that remove the cause of a refusal. */
+/** Returns the steps that remove the cause of a startup failure. */
 async function stepsFor(
   { folders }: DataPlace,
   { code, file, offset }: ZabraError,
@@ -65,7 +65,10 @@ async function stepsFor(
   return [];
 }
 
-/** Ends the history at an offset of a log: the later logs would leave a gap. */
+/**
+ * Returns the steps that truncate the history at an offset in a log. Later logs are moved aside, because they
+ * would leave a gap.
+ */
 async function cutLog(folder: string, path: string, length: number): Promise<RepairStep[]> {
   const zxid = logZxid(path.slice(folder.length + 1)) ?? 0n;
   const later = ((await nodeFileSystem.list(folder)) ?? []).filter(
@@ -78,9 +81,9 @@ async function cutLog(folder: string, path: string, length: number): Promise<Rep
 }
 
 /**
- * Sets currentEpoch to the epoch of the newest transaction: with a higher one, this member could be elected
- * although others have more. acceptedEpoch, a promise to refuse older leaders, becomes the highest that is
- * known.
+ * Sets currentEpoch to the epoch of the latest transaction. With a higher value, this member could be elected
+ * over peers that have more data. Sets acceptedEpoch, which is a promise to reject older leaders, to the
+ * highest known epoch.
  */
 async function correctEpochs(folder: string, lastZxid: bigint): Promise<RepairStep[]> {
   const accepted = `${folder}/acceptedEpoch`;
@@ -93,7 +96,7 @@ async function correctEpochs(folder: string, lastZxid: bigint): Promise<RepairSt
   ];
 }
 
-/** Resolves to 0 for a file that is missing or has no epoch. */
+/** Reads an epoch file. Resolves with 0 if the file is missing or invalid. */
 async function epochIn(path: string): Promise<number> {
   const text = (await readFile(path, "utf8").catch(() => "")).trim();
   return /^\d{1,10}$/.test(text) ? Number(text) : 0;

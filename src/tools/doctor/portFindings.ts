@@ -8,7 +8,9 @@ import { addressesToListenOn } from "../../shell/net/hostAddresses.ts";
 import { checkPortOverlap } from "../../shell/net/portGuard.ts";
 import type { Finding } from "./diagnosis.ts";
 
-/** Finds ports of a server that other programs use. The server must not run. */
+/**
+ * Reports the server's ports that another process is using. Call this only when the server is not running.
+ */
 export async function portFindings(config: ServerConfig): Promise<Finding[]> {
   const { ensemble, disk } = config;
   const findings: Finding[] = [];
@@ -32,7 +34,7 @@ export async function portFindings(config: ServerConfig): Promise<Finding[]> {
   return findings;
 }
 
-/** Listens for a moment, as the server would. */
+/** Checks whether a port is in use by briefly listening on it, as the server would. */
 async function isInUse(address: string | null, port: number): Promise<boolean> {
   const server = createServer((socket) => socket.destroy());
   try {

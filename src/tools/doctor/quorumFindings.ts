@@ -8,28 +8,28 @@ import { certificateFinding } from "./certificateFindings.ts";
 import { checkVolumes } from "../../shell/scaling/copiedVolumes.ts";
 import type { Finding } from "./diagnosis.ts";
 
-/** Time for a connection to another member, in ms. */
+/** Timeout for connecting to a peer, in ms. */
 const dialMsMax = 3000;
-/** A member that refuses a certificate closes the connection sooner. */
+/** A peer that rejects a certificate closes the connection within this time. */
 const refusalMsMax = 1000;
 
-/** What became of a connection to the election port of another member. */
+/** The result of connecting to a peer's election port. */
 interface Reached {
   readonly sid: bigint;
   readonly place: string;
-  /** Null if the other member keeps the connection. */
+  /** The error, or null if the peer kept the connection open. */
   readonly fault: string | null;
-  /** Whether somebody answers there, and refuses or is refused. */
+  /** Whether the peer was reachable, but either side rejected the other. */
   readonly isRefusal: boolean;
 }
 
 /**
- * Finds what keeps a member from finding a leader: certificates that members refuse, and members that do not
- * answer a server that runs and looks for a leader.
+ * Finds problems that prevent leader election: certificates that members reject and, if the server is running
+ * without a leader, peers that do not respond.
  */
 export async function quorumFindings(config: ServerConfig, isRunning: boolean): Promise<Finding[]> {
   const { ensemble } = config;
-  // Until a start adopts copied volumes, their members are those of the original ensemble.
+  // Until the server adopts copied volumes at startup, they still list the members of the original ensemble.
   if (ensemble === null || checkVolumes(config, process.env) !== null) return [];
   const own = await certificateFinding(ensemble);
   const reached = await reachOthers(config, ensemble);
@@ -77,12 +77,13 @@ function withoutLeader(reason: string, reached: readonly Reached[], isAnyDamaged
   };
 }
 
-/** Connects to the election port of each other member, as a server does, and says nothing there. */
+/** Connects to each peer's election port as a server would, but sends no messages. */
 async function reachOthers({ disk }: ServerConfig, ensemble: EnsembleConfig): Promise<Reached[]> {
   const { config, sid: own } = ensemble;
   const log = { info: () => undefined, warn: () => undefined, error: () => undefined };
   const hosts = [...config.servers.values()].flatMap(({ addresses }) => addresses.map(({ host }) => host));
-  // A login needs the name of a member, and with that the connection of the real one would end.
+  // Skip SASL. It requires identifying as a member, which would make the peer drop the real member's
+  // connection.
   const transport = await openTransport({ ...ensemble, sasl: null }, log, () => hosts, disk);
   try {
     const others = [...config.servers.values()].filter(({ sid }) => sid !== own);
@@ -90,7 +91,7 @@ async function reachOthers({ disk }: ServerConfig, ensemble: EnsembleConfig): Pr
       others.map(async ({ sid, addresses: [{ host, electionPort }] }) => {
         const place = `${host}:${electionPort}`;
         const { fault, isRefusal } = await reach(transport, host, electionPort, ensemble.openingMsMax);
-        // Without TLS, a proxy in between may close what it cannot pass on.
+        // Without TLS, a close may just come from a proxy that cannot forward the connection.
         return { sid, place, fault, isRefusal: isRefusal && ensemble.tls?.dials === true };
       }),
     );

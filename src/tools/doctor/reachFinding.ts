@@ -7,8 +7,9 @@ import type { DataPlace } from "./dataPlace.ts";
 import type { Finding } from "./diagnosis.ts";
 
 /**
- * Says which folder of a server cannot be read, and why. Nothing else is known of the data then. Null if all
- * can be read. A missing folder is no fault: a server makes it.
+ * Reports a data directory that cannot be read, and why. In that case, nothing else is known about the data.
+ * Returns null if all directories are readable. A missing directory is not an error, because the server
+ * creates it.
  */
 export function reachFinding({ dataDir, dataLogDir, folders, words }: DataPlace): Finding | null {
   for (const path of new Set([dataDir, dataLogDir, folders.snapshots, folders.logs]))
@@ -55,14 +56,16 @@ function isFile(path: string): boolean {
   }
 }
 
-/** Returns the link on the way to a path that leads nowhere. Null if the path is only missing. */
+/** Returns the dangling symlink in a path, or null if the path simply does not exist. */
 function deadLink(path: string): string | null {
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found !== undefined) return found.isSymbolicLink() ? path : null;
   return dirname(path) === path ? null : deadLink(dirname(path));
 }
 
-/** Returns the command for somebody who may read a folder: its owner, as far as that is known. */
+/**
+ * Returns advice for gaining read access to a directory, such as running the doctor as its owner, if known.
+ */
 function readAs(path: string, words: string): string {
   let at = path;
   for (;;)

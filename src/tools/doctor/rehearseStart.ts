@@ -14,8 +14,8 @@ import { newTree } from "../transfer/storedState.ts";
 import type { DataPlace } from "./dataPlace.ts";
 
 /**
- * A change of a server's files. Each file is copied or moved into a folder of its own before. Paths are those
- * of the `version-2` folders.
+ * A change to one of the server's files. The file is first copied or moved to a backup directory. All paths
+ * are inside the `version-2` directories.
  */
 export type RepairStep =
   | { readonly kind: "away"; readonly path: string }
@@ -23,8 +23,8 @@ export type RepairStep =
   | { readonly kind: "write"; readonly path: string; readonly text: string };
 
 /**
- * Returns a disk for a rehearsal: it shows the real files as they would be after some steps of a repair, and
- * changes nothing.
+ * Returns a read-only file system for a dry run. It presents the real files as they would be after the given
+ * repair steps.
  */
 function rehearsalDisk(steps: readonly RepairStep[]): FileSystem {
   const stepByPath = new Map(steps.map((step) => [step.path, step]));
@@ -77,31 +77,31 @@ function writtenFile(bytes: Uint8Array): FileHandle {
   };
 }
 
-/** Most warnings that are kept of one start. */
+/** Maximum number of warnings retained from one dry run. */
 const warningsMax = 20;
 
-/** What a server would warn of, and what it is about, as far as that is known. */
+/** A startup warning, with its details if available. */
 type Warning = Partial<StartWarning> & { readonly message: string };
 
-/** How a start on some data ends. */
+/** The result of a startup dry run. */
 export interface Rehearsal {
-  /** The error with which the server refuses to start. Null if it starts. */
+  /** The error that prevents startup, or null if the server would start. */
   readonly refusal: Error | null;
   readonly warnings: readonly Warning[];
   readonly tree: Tree;
-  /** The last transaction; -1 for a member without data, which a leader has to fill. */
+  /** The last zxid, or -1 for a member that has no data and must sync from a leader. */
   readonly lastZxid: bigint;
-  /** The snapshot that was loaded. */
+  /** The zxid of the snapshot that was loaded. */
   readonly snapshotZxid: bigint | null;
-  /** The transaction at which the tree does not fit its digest at last. Null if it fits. */
+  /** The zxid of the last digest mismatch, or null if the final tree matches its digest. */
   readonly unfitZxid: string | null;
   /** Whether transactions may be missing after a torn log, and no later digest rules that out. */
   readonly hasPossibleGap: boolean;
 }
 
 /**
- * Does what a server does with its data at a start, by the same code, and changes nothing. The data is taken
- * as it would be after `steps`.
+ * Runs the server's own recovery code as a dry run, without modifying any files. The data is read as if
+ * `steps` had been applied.
  */
 export async function rehearseStart(place: DataPlace, steps: readonly RepairStep[]): Promise<Rehearsal> {
   const tree = newTree();

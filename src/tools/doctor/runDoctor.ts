@@ -45,10 +45,10 @@ const options = {
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
-/** A diagnosis, and the data that a repair would change. Null for servers on the network. */
+/** A diagnosis and the data directories that a repair would modify. `place` is null for remote servers. */
 type Examined = Diagnosis & { readonly place: DataPlace | null };
 
-/** `zabra doctor`. Resolves with the exit code. */
+/** Runs `zabra doctor`. Resolves with the exit code. */
 export async function runDoctor(words: readonly string[]): Promise<ExitCode> {
   const { form, values, positionals } = readToolWords(words, options, 1);
   if (values.help) {
@@ -92,7 +92,7 @@ async function examine(name: string, logs: string | undefined, form: ConnectionF
   return { ...(await examineData(name, place)), place };
 }
 
-/** Undefined if there is no file of this name. */
+/** Returns the file's stats, or undefined if it does not exist. */
 function kindOf(name: string): Stats | undefined {
   try {
     return statSync(name, { throwIfNoEntry: false });
@@ -101,7 +101,10 @@ function kindOf(name: string): Stats | undefined {
   }
 }
 
-/** Shows what a repair would do, asks, and does it. Resolves to false if nothing has changed. */
+/**
+ * Prints the repair plan, prompts for confirmation, and applies it. Resolves with false if nothing was
+ * changed.
+ */
 async function repaired(found: Examined, yes: boolean): Promise<boolean> {
   const { place, repair, usedBy } = found;
   process.stderr.write(diagnosisText(found));

@@ -3,20 +3,24 @@ import { shellWord } from "../../shell/shellWord.ts";
 import type { ServerConfig } from "../../shell/config/serverConfig.ts";
 import { selectStores, type StoreSettings, type TlsSettings } from "../../shell/tls/tlsDefaults.ts";
 
-/** For data whose zoo.cfg nobody has named. Port 8080 may be that of another server on the machine. */
+/**
+ * The save command to suggest when no zoo.cfg was given. It does not assume port 8080, which may belong to
+ * another server on the same host.
+ */
 export const saveCommandUnknown =
   "zabra backup backups --from http://127.0.0.1:<admin.serverPort> --auth ip:, or zabra doctor <zoo.cfg>, which writes out the command";
 
 /**
- * Returns the command that saves what a server with this configuration has in memory. It is for the same
- * machine, and for the folder in which it is called.
+ * Returns the command that saves the in-memory data of a server with this configuration. The command must run
+ * on the same host, and it writes to the current directory.
  */
 export function saveCommand(config: ServerConfig): string {
   const { admin, auth } = config;
   if (admin !== null && admin.snapshotEnabled && admin.commandUrl !== "" && admin.address.port !== 0) {
     const tls = admin.tls?.takesPlain === false ? admin.tls.settings : null;
     const path = admin.commandUrl === "/commands" ? "" : admin.commandUrl;
-    // Without a super user, the ACL of the root is open to this machine, or to nobody.
+    // Without a superuser, authenticate by IP address: the root ACL either grants access to this host or to
+    // no client.
     const login = auth.superDigest === undefined ? "ip:" : "digest:super:<password>";
     const address = `${tls === null ? "http" : "https"}://${placeOf(admin.address)}${path}`;
     const words = ["zabra backup backups --from", shellWord(address), "--auth", login];
@@ -30,7 +34,10 @@ export function saveCommand(config: ServerConfig): string {
   return [...words, ...(isPlain ? [] : tlsWords(config.tls.settings))].join(" ");
 }
 
-/** Returns the options by which a tool trusts a server, and shows the server's own certificate. */
+/**
+ * Returns the CLI options for trusting the server and presenting the server's own certificate as the client
+ * certificate.
+ */
 function tlsWords(settings: TlsSettings): string[] {
   const { trustStore, keyStore } = selectStores(settings, "client");
   return [
@@ -51,7 +58,7 @@ function storeWords(name: string, store: StoreSettings | undefined): string[] {
   return isSecret ? [...words, `-Dzookeeper.ssl.${name}.password=<its password>`] : words;
 }
 
-/** Returns the command that tells the digest of a running member, to compare it with those of the others. */
+/** Returns the command that prints a running member's digest, for comparison with its peers. */
 export function digestCommand({ admin }: ServerConfig): string {
   if (admin === null || admin.address.port === 0)
     return "curl http://127.0.0.1:8080/commands/hash (with admin.enableServer=true)";

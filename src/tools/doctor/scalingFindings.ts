@@ -2,8 +2,8 @@ import { readTrouble } from "../../shell/scaling/troubleNote.ts";
 import type { Finding } from "./diagnosis.ts";
 
 /**
- * Adds the problem that a server has recorded about its members. If the server has no leader, that problem is
- * the cause and replaces the doctor's guess, including the guess at what is lost.
+ * Adds the membership problem that the server has recorded, if any. If the server has no leader, that problem
+ * is the cause, and it replaces the doctor's own guess at both the cause and the data loss.
  */
 export function withScalingFinding(findings: readonly Finding[], dataDir: string): Finding[] {
   const trouble = readTrouble(dataDir);

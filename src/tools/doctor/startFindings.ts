@@ -26,7 +26,7 @@ const kindByCode: Readonly<Partial<Record<ProblemCode, FindingKind>>> = {
   IN_USE: "running",
 };
 
-/** A refused start, with what is known about a way out. */
+/** A startup failure and the information needed to suggest a fix. */
 export interface Refusal {
   readonly place: DataPlace;
   readonly error: Error;
@@ -36,7 +36,7 @@ export interface Refusal {
   readonly logs: readonly SurveyedLog[];
 }
 
-/** Says why a server refuses to start, what would be lost, and what to do. */
+/** Describes why the server cannot start, which data would be lost, and what to do next. */
 export async function refusalFinding(refusal: Refusal): Promise<Finding> {
   const { error } = refusal;
   const kind = (error instanceof ZabraError && kindByCode[error.code]) || "disk";
@@ -69,7 +69,7 @@ async function lossOf({ place, error, plan, logs }: Refusal): Promise<string> {
   return `${lossText(lost, end.lastZxid, namedZxid)}${again}; ${kept}`;
 }
 
-/** Describes the state that a start leads to. */
+/** Describes the state after startup. */
 export function keptText({ tree, lastZxid }: Pick<Rehearsal, "tree" | "lastZxid">): string {
   return `${tree.nodeCount} znodes up to ${formatHex(lastZxid)}`;
 }
@@ -77,7 +77,7 @@ export function keptText({ tree, lastZxid }: Pick<Rehearsal, "tree" | "lastZxid"
 function nextOf({ place, error, plan, isRunning }: Refusal): string {
   const repair = `zabra doctor ${place.words} --repair, unless a backup or another disk has the file: it shows its changes and asks first`;
   const save = `still has its data in memory, so save that first: ${place.saveCommand}`;
-  // After --repair a member votes, although it may lack what it has acknowledged.
+  // Prefer self-repair. After --repair, a member votes even though it may lack writes that it acknowledged.
   const repairsItself = place.isMember && isDamage(error);
   const byItself = "repairs itself once a majority without it has a leader";
   if (isRunning && repairsItself)
@@ -99,14 +99,14 @@ function nextOf({ place, error, plan, isRunning }: Refusal): string {
     : `${made(snapshots, place)}mv -n ${shellWord(logs)}/snapshot.* ${shellWord(snapshots)}/`;
 }
 
-/** Returns the beginning of a command that needs a folder. */
+/** Returns a command prefix that creates the directory if it is missing. */
 function made(folder: string, { dataDir }: DataPlace): string {
   return existsSync(folder) ? "" : `${makeFolder(folder, dataDir)} && `;
 }
 
 type FindingForm = Pick<Finding, "kind" | "weight" | "loss" | "next">;
 
-/** What a server warns of at a start. All else is passed on as it is. */
+/** Finding templates for known startup warnings. Other warnings are reported unchanged. */
 const warningForms: Readonly<Record<StartWarning["code"], FindingForm>> = {
   TORN_LOG: { kind: "torn-log", weight: "note", loss: "nothing that was acknowledged", next: null },
   LATE_TRANSACTION: {
@@ -129,7 +129,9 @@ const warningForms: Readonly<Record<StartWarning["code"], FindingForm>> = {
   },
 };
 
-/** The same of a snapshot without which the server does not start: the older files do not replace it. */
+/**
+ * Finding template for a corrupt snapshot that prevents startup because the older files cannot replace it.
+ */
 const missedSnapshot: FindingForm = {
   kind: "damaged-snapshot",
   weight: "refused",
@@ -141,11 +143,14 @@ const possibleGapLoss =
   "not known: a new epoch follows a torn log, and no digest confirms that the log is complete. A member " +
   "therefore takes a snapshot from the leader";
 
-/** Returns what the server would warn of. A server that runs writes the end of its log just now. */
+/**
+ * Converts startup warnings to findings. Ignores a torn log if the server is running, because it may be in
+ * the middle of a write.
+ */
 export function warningFindings(start: Rehearsal, isRunning: boolean): Finding[] {
   const { warnings, refusal, hasPossibleGap } = start;
   return warnings.flatMap(({ message, reason = message, code, file }) => {
-    // The rehearsal creates nothing.
+    // Reword the warning, because a dry run does not create anything.
     const cause = reason.replace("was missing and is made", "is missing, and a start would create it");
     let form = code && warningForms[code];
     if (isRunning && code === "TORN_LOG") return [];
@@ -158,7 +163,7 @@ export function warningFindings(start: Rehearsal, isRunning: boolean): Finding[]
   });
 }
 
-/** Returns damage in logs that a start does not need, because a newer snapshot has their content. */
+/** Reports corruption in logs that are not needed at startup because a newer snapshot covers them. */
 export function olderDamage(logs: readonly SurveyedLog[], { snapshotZxid: loaded }: Rehearsal): Finding[] {
   return logs.slice(0, -1).flatMap(({ path, verdict, scan, lastZxid }) => {
     if (verdict !== "damaged" || loaded === null || (lastZxid ?? 0n) > loaded) return [];

@@ -8,34 +8,34 @@ import { logsIn, scanLog } from "../transfer/scanLog.ts";
 import { timeAt } from "../transfer/storedState.ts";
 import type { DataPlace } from "./dataPlace.ts";
 
-/** Clocks of servers may differ by less than this, in ms. */
+/** Tolerated clock skew between servers, in ms. */
 export const clockSlackMs = 60_000;
 
-/** The time of a transaction is earlier than that of one before it. */
+/** A transaction whose timestamp is earlier than that of the preceding transaction. */
 export interface ClockJump {
   readonly zxid: bigint;
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** What a log contains. */
+/** A summary of one transaction log. */
 export interface SurveyedLog {
   readonly path: string;
-  /** The zxid in its name. */
+  /** The zxid in the file name. */
   readonly nameZxid: bigint;
-  /** Zxids of the first and the last good transaction. Null if there is none. */
+  /** The zxids of the first and last valid transactions. Null if the log has none. */
   readonly firstZxid: bigint | null;
   readonly lastZxid: bigint | null;
-  /** Time of the last good transaction, and of the last change of the file, in ms since 1970. */
+  /** The timestamp of the last valid transaction and the file's modification time, in ms since 1970. */
   readonly lastTimeMs: number;
   readonly changedMs: number;
   readonly scan: LogScan;
   readonly verdict: TailVerdict;
-  /** The largest jump back by more than the slack. Null if there is none. */
+  /** The largest backward clock jump that exceeds `clockSlackMs`, or null if there is none. */
   readonly jump: ClockJump | null;
 }
 
-/** Reads all logs, oldest first, whether or not a start needs them. */
+/** Reads all logs, oldest first, including those that are not needed at startup. */
 export async function surveyLogs({ folders, juteLengthMax }: DataPlace): Promise<SurveyedLog[]> {
   const surveyed: SurveyedLog[] = [];
   for (const { path, zxid } of await logsIn(folders.logs)) {

@@ -7,22 +7,25 @@ import { findLargest } from "../../shell/disk/fullVolume.ts";
 import type { DataPlace } from "./dataPlace.ts";
 import type { Finding } from "./diagnosis.ts";
 
-/** Free room of a volume. */
+/** The free space on a volume. */
 export interface VolumeRoom {
   readonly bytes: number;
-  /** Files that can be created; Infinity if the file system has no such limit. */
+  /** Number of files that can still be created, or Infinity if the file system has no such limit. */
   readonly files: number;
 }
 
-/** A server creates a few files at a time: a log, a snapshot, and temporary ones. */
+/**
+ * Minimum number of free inodes. A server creates a few files at a time: a log, a snapshot and temporary
+ * files.
+ */
 const filesMin = 10;
 const snapshotsKept = 3;
-/** Less room than this does not take the first transactions. */
+/** Minimum free space needed to log the first transactions. */
 const firstBytes = 64 * 1024;
-/** The part of the missing room that a purge must free, so that it is worth while. */
+/** A purge is recommended only if it frees at least this fraction of the missing space. */
 const shareMin = 0.1;
 
-/** Resolves to the free room of a folder's volume. Null if the system does not tell. */
+/** Resolves with the free space on a directory's volume, or with null if it cannot be determined. */
 export async function roomOf(folder: string): Promise<VolumeRoom | null> {
   try {
     const { bavail, bsize, files, ffree } = await statfs(folder);
@@ -33,11 +36,11 @@ export async function roomOf(folder: string): Promise<VolumeRoom | null> {
 }
 
 /**
- * Checks whether the next log and the next snapshot find room.
+ * Checks whether there is enough disk space for the next log and the next snapshot.
  *
- * @param entries The files in the folder of the snapshots.
+ * @param entries The files in the snapshot directory.
  *
- * @param logEntries Those in the folder of the logs.
+ * @param logEntries The files in the log directory.
  */
 export async function volumeFindings(
   place: DataPlace,
@@ -82,7 +85,7 @@ export async function volumeFindings(
   return findings;
 }
 
-/** Returns what a purge would delete: in the folder of the snapshots, and in that of the logs. */
+/** Returns the files that a purge would delete from the snapshot directory and from the log directory. */
 function purgeable(
   snapshots: readonly DirectoryEntry[],
   logs: readonly DirectoryEntry[],

@@ -5,7 +5,7 @@ import { isLoopback } from "../../shell/config/listenAddress.ts";
 import { hostAndPort } from "../../shell/running/serverAddress.ts";
 import type { ObserveOptions } from "./observeOptions.ts";
 
-/** What a server does with an anonymous plaintext client on this machine. */
+/** How a server responds to an anonymous plaintext client on this host. */
 type ProbeResult = "open" | "root-hidden" | "rejected" | "unreachable";
 
 const restrictionReasons = {
@@ -15,7 +15,10 @@ const restrictionReasons = {
   unknown: "no server has accepted an anonymous client",
 } as const;
 
-/** AdminServer commands that reveal neither paths nor session IDs. A session ID gives away its password. */
+/**
+ * AdminServer commands that reveal neither paths nor session IDs. A session's password can be derived from
+ * its ID.
+ */
 const publicCommands: ReadonlySet<string> = new Set([
   "ruok",
   "server_stats",
@@ -23,16 +26,16 @@ const publicCommands: ReadonlySet<string> = new Set([
   "leader",
   "zabstate",
 ]);
-/** These reveal only names that an anonymous client can list. */
+/** Commands that reveal only znode names that an anonymous client can list. */
 const listingCommands: ReadonlySet<string> = new Set(["monitor", "hot_paths"]);
 
 /**
  * Decides what the observer serves without credentials. Anonymous clients can read only if they are on this
- * machine and the ensemble itself accepts them from here, so the copy is never easier to reach than the
- * original.
+ * host and the ensemble itself accepts anonymous clients from this host, so the replica is never easier to
+ * access than the ensemble.
  */
 export class AccessPolicy {
-  /** Whether the ACL of `/` in the observer's tree lets everybody read. */
+  /** Returns whether the ACL of `/` in the observer's tree grants read access to everyone. */
   isRootAclOpen = (): boolean => true;
   readonly #options: ObserveOptions;
   readonly #client: ConnectOptions;
@@ -50,7 +53,7 @@ export class AccessPolicy {
     return (this.#client.tls ?? false) !== false;
   }
 
-  /** Whether every client has to authenticate. */
+  /** Whether all clients must authenticate. */
   get isRestricted(): boolean {
     return this.#restriction !== null;
   }
@@ -65,15 +68,14 @@ export class AccessPolicy {
     return !this.isRestricted && this.#isRootListable && this.isRootAclOpen();
   }
 
-  /** Makes a change of the root's ACL take effect at once, and not only after the next probe. */
+  /** Tracks the root ACL so that a change takes effect immediately instead of after the next probe. */
   followRootAcl(readAcl: () => readonly AclEntry[]): void {
     this.isRootAclOpen = () =>
       readAcl().some(({ scheme, perms }) => scheme === "world" && perms.includes("r"));
   }
 
   /**
-   * The observer's own digest credentials, if they are all that a client on this machine needs for the
-   * ensemble.
+   * The observer's own digest credentials, if they are sufficient for a local client to access the ensemble.
    */
   get ensembleCredentials(): readonly (string | Uint8Array)[] {
     const entries = this.isMoreExposed ? [] : (this.#client.auth ?? []);
@@ -85,8 +87,8 @@ export class AccessPolicy {
   }
 
   /**
-   * Tries an anonymous session at each server. Call it again after an election, since settings change by
-   * restarts.
+   * Tries to open an anonymous session on each server. Call this again after an election, because a restart
+   * may have changed a server's settings.
    */
   async probe(): Promise<void> {
     if (this.isMoreExposed) return;
@@ -98,7 +100,7 @@ export class AccessPolicy {
     this.#isRootListable = !results.includes("root-hidden");
   }
 
-  /** Explains why clients have to authenticate, and how. Null if they do not. */
+  /** Explains why and how clients must authenticate. Returns null if authentication is not required. */
   describeRestriction(loginFile: string | null): string | null {
     if (this.#restriction === null) return null;
     const credentials = loginFile === null ? "super:<password>" : `$(cat ${loginFile})`;

@@ -21,14 +21,16 @@ import { ReadProof, type ZnodeDifference } from "./readProof.ts";
 import type { ReportLine } from "./reportLines.ts";
 import { askDigests, compareVoters } from "./voterDigests.ts";
 
-/** Transactions in a row without a digest, after which the leader is taken to send none. */
+/**
+ * Number of consecutive transactions without a digest after which the leader is assumed not to send digests.
+ */
 const undigestedMax = 10;
-/** After this time without a digest that fits, the operator is told that nothing is being proven. */
+/** After this long without a matching digest, the operator is warned that the tree is not being verified. */
 const unprovenMs = 60_000;
 const fullWalkAdvice =
   "The observer's state is unproven until it has read every znode from every server; if ACLs prevent that, pass a super user with --auth-file";
 const rootSync = SyncRequest.encode({ path: "/" });
-/** The address of a client that the leader does not tell. */
+/** Placeholder for the client address, which the leader does not send. */
 const elsewhere = { remoteAddress: "elsewhere" };
 
 export interface ComparisonHost {
@@ -37,10 +39,15 @@ export interface ComparisonHost {
   failed(error: unknown): void;
 }
 
-/** Compares the tree of a guest with the ensemble's, and counts the ensemble's writes for its operators. */
+/**
+ * Compares the tree of an unlisted observer with the ensemble's, and collects statistics on the ensemble's
+ * writes.
+ */
 export class Comparison {
   readonly digests = new DigestProof();
-  /** Where the trees differ. It is set while the znode is still being searched for. */
+  /**
+   * The zxid at which the trees diverged. Already set while the search for the differing znode is running.
+   */
   differentAt: bigint | null = null;
   readonly #server: GuestServer;
   readonly #client: ConnectOptions;
@@ -49,28 +56,33 @@ export class Comparison {
   /** Null until the tree is complete. */
   #reads: ReadProof | null = null;
   #hasDigests: boolean;
-  /** Set from the first mismatch that the leader's charset can explain. Digests then prove nothing. */
+  /**
+   * Set at the first mismatch that the leader's charset can explain. From then on, digests are inconclusive.
+   */
   #charsetSearch: "running" | "done" | null = null;
-  /** The znodes of the last transaction, or of the first one whose digest did not match. */
+  /** The paths written by the last transaction, or by the first transaction whose digest did not match. */
   #suspectPaths: readonly string[] = [];
-  /** When the walk last compared a znode, and its count at that time. */
+  /** When the tree walk last compared a znode, and how many it had compared by then. */
   #lastRead = { ms: steadyMs(), count: 0 };
-  /** What the walk has found among the voters. */
+  /** The disagreement among voters that the tree walk found. */
   #walkGroups: GuestProof["voterGroups"] = [];
   #walkOutliers: readonly number[] = [];
   #undigestedCount = 0;
-  /** The last mismatch that began a suspicion while the digest depended on the charset. */
+  /** The zxid of the last mismatch that became suspect while the digest depended on the charset. */
   #nonAsciiSuspectZxid = -1n;
-  /** When the last digest fitted, or nothing was in doubt, and whether a long doubt was told. */
+  /**
+   * The last time that a digest matched or no mismatch was pending, and whether a prolonged mismatch has been
+   * reported.
+   */
   #provenMs = steadyMs();
   #isDoubtTold = false;
-  /** What waits for the answers to syncs, and the role that has sent them. */
+  /** Callbacks for pending syncs, and the `ZooKeeperServer` instance that sent them. */
   readonly #syncs = new Set<(isAnswered: boolean) => void>();
   #core: ZooKeeperServer | null = null;
   #voterGroups: GuestProof["voterGroups"] = [];
-  /** The groups of the last look. They count when the next look finds them again. */
+  /** The voter groups from the last poll. They are accepted only if the next poll finds the same groups. */
   #seenGroups = "[]";
-  /** The groups for which a znode was last searched because charsets can explain them. */
+  /** The voter groups that last triggered a znode search because different charsets could explain them. */
   #searchedGroups = "[]";
   /** Up to this transaction, a voter's digest may depend on the charset of its JVM. */
   #nonAsciiZxid = -1n;
@@ -91,7 +103,10 @@ export class Comparison {
     };
   }
 
-  /** Whether digests differ without a known excuse, but an unknown charset on the leader can explain it. */
+  /**
+   * Whether there is an otherwise unexplained digest mismatch that an unknown charset on the leader could
+   * cause.
+   */
   get isCharsetSuspected(): boolean {
     return (
       this.#charsetSearch === "running" || (this.digests.suspectZxid !== null && this.#canCharsetExplain())
@@ -104,7 +119,7 @@ export class Comparison {
     return suspectPath !== null || awaitsFullWalk || this.isCharsetSuspected;
   }
 
-  /** Whether the voters differ, or a difference is undecided. */
+  /** Whether the voters disagree, or a difference is still unresolved. */
   get hasOpenDifference(): boolean {
     return this.proof.voterGroups.length > 0 || this.#isUndecided;
   }
@@ -143,12 +158,12 @@ export class Comparison {
     this.#askForRest();
   }
 
-  /** The tree is about to be replaced by a snapshot. */
+  /** Called just before a snapshot replaces the tree. */
   replacing(): void {
     if (this.#charsetSearch !== "done") this.digests.begin(false);
   }
 
-  /** Counts a write of the ensemble as one of this server's clients would be. */
+  /** Records an ensemble write in the metrics as if it came from one of this server's clients. */
   #count(
     { traffic, metrics, clock }: ZooKeeperServer,
     { header, op, digest }: DecodedTxn,
@@ -167,12 +182,12 @@ export class Comparison {
       );
     if (!this.digests.hasMismatch) this.#suspectPaths = paths;
     for (const path of paths) this.#reads?.written(path);
-    // Refusals have no digest.
+    // Error transactions have no digest.
     if (digest !== null) this.#undigestedCount = 0;
     else if (paths.length > 0) this.#undigestedCount++;
   }
 
-  /** Does what is due. Called several times a second. */
+  /** Runs the periodic checks. Called several times per second. */
   tick(): void {
     const core = this.#noteRole();
     const zxid = this.digests.differsAt(steadyMs());
@@ -191,7 +206,9 @@ export class Comparison {
     this.#host.tell({ event: "proof", proof: "reads" });
   }
 
-  /** Starts to compare znodes with the servers at these client ports. Resolves after the first round. */
+  /**
+   * Starts comparing znodes with the servers at the given client addresses. Resolves after the first round.
+   */
   startWalk(addresses: readonly string[]): Promise<void> {
     const { context } = this.#server;
     this.#lastRead = { ms: steadyMs(), count: 0 };
@@ -238,10 +255,12 @@ export class Comparison {
   }
 
   /**
-   * Ends the observation with a difference, after a search for the znode. Like a member, the observer keeps
-   * following if the leader's charset can explain the digests and no znode differs.
+   * Searches for the differing znode, and then reports the difference, which stops the observer. Like a
+   * member, the observer keeps following if the leader's charset can explain the digests and no znode
+   * differs.
    *
-   * @param known What is reported if the search finds nothing. By default, the leader's digest differs.
+   * @param known The details to report if the search finds nothing. Defaults to a mismatch with the leader's
+   *   digest.
    */
   reportDifference(zxid: bigint, known?: DifferenceDetails): void {
     if (this.differentAt !== null || this.#charsetSearch === "running") return;
@@ -281,7 +300,10 @@ export class Comparison {
     this.#isDoubtTold = isLong;
   }
 
-  /** Returns the present role. The syncs of an earlier one get no answer. */
+  /**
+   * Returns the current `ZooKeeperServer`. If it has changed, fails the pending syncs, which will never be
+   * answered.
+   */
   #noteRole(): ZooKeeperServer | null {
     const { core } = this.#server.context.machines;
     if (core !== this.#core) this.#dropSyncs();
@@ -299,7 +321,7 @@ export class Comparison {
       this.#sync((isAnswered) => this.digests.onSyncEnd(isAnswered));
   }
 
-  /** Sends a sync to the leader, which costs it no transaction. */
+  /** Sends a sync to the leader. A sync does not create a transaction. */
   #sync(answer: (isAnswered: boolean) => void): void {
     const core = this.#noteRole();
     if (core?.role.kind !== "learner" || core.stopped) return answer(false);
@@ -310,7 +332,10 @@ export class Comparison {
     core.role.leader.request(0n, 0, OpCode.sync, rootSync, null);
   }
 
-  /** Compares the digests that the AdminServers of the voters have, with each other and with this tree. */
+  /**
+   * Fetches the digests from the voters' AdminServers and compares them with each other and with the local
+   * tree.
+   */
   async lookAtVoters(urls: readonly string[], voters: readonly QuorumServer[]): Promise<void> {
     const histories = await Promise.all(urls.map((url) => askDigests(url, voters)));
     const found = compareVoters(histories.filter((history) => history !== null));
@@ -333,7 +358,7 @@ export class Comparison {
         this.#reportVoters(zxid, groups, findOutliers(groups), path);
       }
     }
-    // These digests are no predictions, so they decide even if the leader never rests.
+    // These digests are not predictions, so they are conclusive even if the leader is never idle.
     const own = this.#core?.digestLog.entries.find((entry) => entry.zxid === zxid);
     const isOther = own !== undefined && !idsByDigest.has(BigInt.asUintN(64, own.digest));
     if (isOther && groups.length === 0 && this.digests.hasMismatch)
@@ -350,7 +375,10 @@ export class Comparison {
     return this.digests.suspectZxid === this.#nonAsciiSuspectZxid || this.#dependsOnCharset();
   }
 
-  /** Equal trees have different digests in different charsets, so only a znode proves that voters differ. */
+  /**
+   * Searches for a znode on which the voters disagree. Identical trees have different digests in different
+   * charsets, so only a differing znode is conclusive.
+   */
   async #searchAmongVoters(groups: string): Promise<void> {
     if (groups === this.#searchedGroups) return;
     this.#searchedGroups = groups;

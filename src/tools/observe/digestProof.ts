@@ -1,26 +1,35 @@
 import type { TxnOp } from "../../core/writes/txnOp.ts";
 import { DigestDoubt } from "../../core/zab/learner/digestDoubt.ts";
 
-/** Time from a suspect mismatch to its report. */
+/** Delay before a suspect mismatch is reported. */
 const suspectMs = 2000;
-/** After a pause of this length, a leader has applied what it has committed. */
+/** After being idle for this long, a leader has applied all the transactions that it committed. */
 const pauseMs = 200;
-/** The number of syncs without that pause that count as one after it, and the minimum time between syncs. */
+/**
+ * How many syncs without an idle period count as one sync after an idle period, and the minimum interval
+ * between syncs.
+ */
 const briefRests = 8;
 const askMs = 25;
 
 /**
- * Applies a member's rules (`DigestDoubt`) on the observer, which sees no proposals and so uses syncs to find
- * out that the leader is idle. Every mismatch that a member rejects is a difference. So is a mismatch that a
- * member tolerates, if no known fault yields that digest, another follows, and none matches for two seconds.
+ * Applies a member's digest rules (`DigestDoubt`) on the observer. The observer receives no proposals, so it
+ * uses syncs to detect that the leader is idle.
+ *
+ * Any mismatch that a member would reject is reported as a difference. A mismatch that a member would
+ * tolerate is also reported if no known ZooKeeper bug produces that digest, another mismatch follows, and no
+ * digest matches for two seconds.
  */
 export class DigestProof {
-  /** Transactions after which the tree had the leader's digest. */
+  /** Number of transactions after which the tree's digest matched the leader's. */
   compared = 0;
   /** Whether the last digest did not match, or a member would have rejected an earlier one. */
   hasMismatch = false;
   readonly #doubt = new DigestDoubt();
-  /** Like `#doubt`, but syncs without a pause do not make the leader count as idle, as for a member. */
+  /**
+   * Like `#doubt`, but with a member's rule: the leader counts as idle only after a sync that follows a
+   * pause.
+   */
   readonly #memberDoubt = new DigestDoubt();
   #suspect: { readonly zxid: bigint; readonly sinceMs: number; isConfirmed: boolean } | null = null;
   #isRejected = false;
@@ -28,10 +37,12 @@ export class DigestProof {
   #rests = 0;
   #appliedMs = -Infinity;
   #askedMs = -Infinity;
-  /** How many rests the pending sync counts for: 0 if a transaction overtook it, null if none is pending. */
+  /**
+   * How much the pending sync adds to `#rests`: 0 if a transaction overtook it, null if no sync is pending.
+   */
   #syncWeight: number | null = null;
 
-  /** Whether a mismatch would be tolerated only because the leader was not seen idle. */
+  /** Whether a mismatch would be tolerated only because the leader has not been observed to be idle. */
   get awaitsRest(): boolean {
     return this.#memberDoubt.isOpen || this.#memberDoubt.isRootSet;
   }
@@ -41,7 +52,10 @@ export class DigestProof {
     return this.#suspect?.zxid ?? null;
   }
 
-  /** Starts over with a tree from a snapshot or from disk, possibly within a run of mispredictions. */
+  /**
+   * Resets the state for a tree loaded from a snapshot or from disk, which may be in the middle of a run of
+   * mispredicted digests.
+   */
   begin(hasMismatch: boolean): void {
     this.hasMismatch = hasMismatch;
     this.#doubt.isOpen = this.#memberDoubt.isOpen = true;
@@ -53,7 +67,7 @@ export class DigestProof {
 
   /**
    * @param gap The leader's digest minus the tree's. Null if there was nothing to compare.
-   * @param isExplained Whether a known fault yields this gap for a create or a multi.
+   * @param isExplained Returns whether a known ZooKeeper bug produces this gap for a create or a multi.
    */
   applied(zxid: bigint, op: TxnOp, gap: bigint | null, isExplained: () => boolean, nowMs: number): void {
     const fits = gap === null ? null : gap === 0n;
@@ -76,7 +90,7 @@ export class DigestProof {
     this.#lastGap = gap;
   }
 
-  /** Returns whether to send a sync now. `onSyncEnd` must follow. */
+  /** Returns whether to send a sync now. If so, the caller must call `onSyncEnd` when the sync completes. */
   asks(nowMs: number): boolean {
     if (!this.awaitsRest || this.#syncWeight !== null || nowMs - this.#askedMs < askMs) return false;
     const hasPaused = nowMs - this.#appliedMs >= pauseMs;

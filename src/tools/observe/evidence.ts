@@ -1,6 +1,6 @@
 import type { ZnodeDifference } from "./readProof.ts";
 
-/** What the observer can vouch for right now. Only `ok` is evidence that the trees are equal. */
+/** The observer's verification states. Only `ok` indicates that the trees are equal. */
 export const observerStates = [
   "ok",
   "unproven",
@@ -11,12 +11,15 @@ export const observerStates = [
 ] as const;
 export type ObserverState = (typeof observerStates)[number];
 
-/** The content of a status line and of the observer's metrics. */
+/** The data reported in the observer's status line and metrics. */
 export interface Evidence {
   readonly state: ObserverState;
   /** See `GuestProof.compared`. */
   readonly compared: number;
-  /** Znodes that the walk found equal, including their ACLs, and znodes that it could not fully read. */
+  /**
+   * Number of znodes that the tree walk found equal, including their ACLs, and number that it could not fully
+   * read.
+   */
   readonly aclsCompared: number;
   readonly aclsSkipped: number;
   /** Voters that disagree with the others. */
@@ -34,19 +37,21 @@ export const noEvidence: Evidence = {
 /** Where the observer's tree differs from the ensemble's. A field is missing if it is unknown. */
 export interface DifferenceDetails {
   readonly path?: string;
-  /** Servers whose tree is not the observer's. */
+  /** Servers whose tree differs from the observer's. */
   readonly servers?: readonly number[];
   /** Servers that disagree with the majority. This may be the observer itself. */
   readonly outliers?: readonly number[];
 }
 
-/** Returns the servers outside the largest group. Empty if no group is the largest. */
+/** Returns the servers outside the largest group, or an empty list if there is a tie for the largest. */
 export function findOutliers(groups: readonly (readonly number[])[]): number[] {
   const [largest, ...others] = groups.toSorted((a, b) => b.length - a.length);
   return others.length > 0 && largest.length > others[0].length ? others.flat() : [];
 }
 
-/** Tells who is wrong about a znode. The observer breaks a tie between voters. */
+/**
+ * Determines which servers are the outliers for a differing znode. The observer breaks a tie between voters.
+ */
 export function describeDifference(
   { path, differing, agreeing }: ZnodeDifference,
   ownId: number,

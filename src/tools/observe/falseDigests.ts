@@ -7,18 +7,22 @@ import { containerOwner } from "../../core/znode/ephemeralOwner.ts";
 import { nodeDigest } from "../../core/znode/nodeDigest.ts";
 import { statBytes, StatOffset } from "../../core/znode/statLayout.ts";
 
-/** Most creates of a multi whose owners are tried in all combinations. More explain any digest. */
+/**
+ * Maximum number of creates in a multi for which all owner combinations are tried. A multi with more creates
+ * is assumed to explain any digest.
+ */
 const createsMax = 6;
 const intMin = -(2 ** 31);
 
 /**
- * Returns whether a known fault of ZooKeeper's leader yields this gap for a create or a multi that the tree
- * has just applied (spec/client.md#known-defects). The leader predicts the digest:
- * - For a refused multi, it may count operations that never happen.
- * - For a create, it takes the owner from the flags, while the tree takes it from the type of the request.
- * - It counts on where the cversion of a parent stands still at its highest value.
+ * Returns whether a known bug in the ZooKeeper leader produces this gap for a create or a multi that the tree
+ * has just applied (spec/client.md#known-defects). The leader predicts the digest, and can get it wrong in
+ * these cases:
+ * - For a failed multi, it may include operations that are never applied.
+ * - For a create, it derives the owner from the flags, while the tree derives it from the request type.
+ * - It keeps incrementing a parent's cversion, while the tree leaves the cversion at its maximum value.
  *
- * @param gap The leader's digest less that of the tree, as unsigned 64 bits.
+ * @param gap The leader's digest minus the tree's, as an unsigned 64-bit integer.
  */
 export function explainsGap(tree: Tree, { header, op }: DecodedTxn, gap: bigint): boolean {
   const ops: readonly TxnOp[] = op.type === OpCode.multi ? op.record : [op];
@@ -43,7 +47,10 @@ export function explainsGap(tree: Tree, { header, op }: DecodedTxn, gap: bigint)
   return gaps.some((sum) => BigInt.asUintN(64, sum) === gap);
 }
 
-/** Returns by how much the digest of a znode would differ with each owner, and 0 for its own. */
+/**
+ * Returns how much a znode's digest would change with each of the given owners, including 0 for its actual
+ * owner.
+ */
 function gapsByOwner(tree: Tree, path: string, owners: readonly bigint[]): bigint[] {
   const ref = tree.find(path);
   if (ref === noNode) return [0n];

@@ -14,26 +14,26 @@ import type { DialTarget } from "../../shell/quorum/peerTransport.ts";
 import { hostAndPort } from "../../shell/running/serverAddress.ts";
 import { reachedAt } from "./memberList.ts";
 
-/** A running ensemble, as its client ports tell it. */
+/** A running ensemble, as discovered through its client ports. */
 export interface FoundEnsemble {
-  /** Such as 3.9.5. It is the leader's version if the leader has answered. */
+  /** The ZooKeeper version, such as 3.9.5. This is the leader's version if the leader responded. */
   readonly version: string;
   readonly members: readonly QuorumServer[];
-  /** Client ports that have answered, as `host:port`. The leader's comes last. */
+  /** The client addresses that responded, as `host:port`. The leader's address is last. */
   readonly readers: readonly string[];
-  /** Null if no session could be had. */
+  /** Null if no session could be established. */
   readonly landmarks: Landmarks | null;
 }
 
-/** What tells the history of one ensemble from that of another. */
+/** Values that distinguish one ensemble's history from another's. */
 export interface Landmarks {
-  /** At least the last transaction that was committed when the search began. */
+  /** A zxid at least as high as the last one committed when discovery began. */
   readonly zxid: bigint;
-  /** Some children of the root. */
+  /** A sample of the root's children. */
   readonly znodes: readonly { readonly path: string; readonly czxid: bigint; readonly ctime: bigint }[];
 }
 
-/** What a server answers to `srvr`. */
+/** A server's parsed `srvr` response. */
 interface Status {
   readonly address: DialTarget;
   readonly version: string;
@@ -45,16 +45,16 @@ const answerBytesMax = 1024 * 1024;
 const landmarksMax = 20;
 const certificateHint = "the server probably rejects the client certificate, so check --cert and --key";
 
-/** Returns the error for something that is not possible. Its exit code is 1. */
+/** Creates an error for an operation that cannot proceed. The exit code is 1. */
 export function impossible(reason: string, advice: string): ZabraError {
   return new ZabraError(reason, advice, { code: "FAILED" });
 }
 
 /**
- * Asks the client ports for version and members. That costs the ensemble one short session. Rejects with a
- * `ZabraError` if it cannot be observed.
+ * Discovers the ensemble's version and members through its client ports, using one short-lived session.
+ * Rejects with a `ZabraError` if the ensemble cannot be observed.
  *
- * @param named Members that the user has named. They replace the list of the servers.
+ * @param named Members specified by the user. They override the list that the servers report.
  */
 export async function findEnsemble(
   addresses: readonly DialTarget[],
@@ -100,7 +100,7 @@ export async function findEnsemble(
   return { version, members, readers: serving.map(({ address }) => textOf(address)), landmarks };
 }
 
-/** Resolves with the servers that serve, the leader last. Rejects if there is none. */
+/** Resolves with the servers that are serving requests, with the leader last. Rejects if there are none. */
 async function askAll(addresses: readonly DialTarget[], client: ConnectOptions): Promise<Status[]> {
   const faults: string[] = [];
   let isAnyLooking = false;
@@ -155,13 +155,13 @@ function checkStatus({ address, version, mode }: Status): void {
     );
 }
 
-/** Whether a version such as 3.4.14 is older than the other one. */
+/** Returns whether a version such as 3.4.14 is older than `other`. */
 export function isBefore(version: string, other: readonly number[]): boolean {
   const steps = version.split(".").map((part, i) => Number(part) - other[i]);
   return (steps.find((step) => step !== 0) ?? 0) < 0;
 }
 
-/** Reads /zookeeper/config. A server that came from 3.4 may lack it. */
+/** Reads the members from /zookeeper/config. The znode may be missing on a server upgraded from 3.4. */
 async function listOf(zk: ZooKeeper, { host }: DialTarget): Promise<QuorumServer[]> {
   if ((await zk.exists("/zookeeper/config")) === null) return [];
   const { data } = await zk.get("/zookeeper/config");
@@ -169,7 +169,9 @@ async function listOf(zk: ZooKeeper, { host }: DialTarget): Promise<QuorumServer
   return Array.from(servers.values(), (server) => reachedAt(server, host));
 }
 
-/** Asks each server for its own id and ports, by the word `conf`. Servers that do not tell are left out. */
+/**
+ * Queries each server for its ID and ports with the `conf` command. Omits servers that do not report them.
+ */
 export async function askEach(
   addresses: readonly DialTarget[],
   client: ConnectOptions,
@@ -189,7 +191,7 @@ async function landmarksOf(zk: ZooKeeper, address: DialTarget, client: ConnectOp
   await zk.sync();
   const zxid = /^Zxid: (0x[0-9a-f]+)$/m.exec(await askWord(address, "srvr", client))?.[1];
   if (zxid === undefined) throw impossible("it has lost its leader", "");
-  // ACLs may hide any of them.
+  // ACLs may deny access to any of these znodes.
   const names = await zk.children("/").catch(() => []);
   const paths = names.filter((name) => name !== "zookeeper").map((name) => `/${name}`);
   const znodes = paths.slice(0, landmarksMax).map(async (path) => {
@@ -199,7 +201,7 @@ async function landmarksOf(zk: ZooKeeper, address: DialTarget, client: ConnectOp
   return { zxid: BigInt(zxid), znodes: (await Promise.all(znodes)).flat() };
 }
 
-/** Sends a four-letter word. Resolves with the whole answer. */
+/** Sends a four-letter command and resolves with the complete response. */
 async function askWord({ host, port }: DialTarget, word: string, client: ConnectOptions): Promise<string> {
   const { tls = false } = client;
   const servername = isIP(host) === 0 ? host : "";
@@ -217,7 +219,7 @@ async function askWord({ host, port }: DialTarget, word: string, client: Connect
   try {
     await once(socket, "close", { signal });
   } catch (error) {
-    // Some versions reset the connection after their answer.
+    // Some ZooKeeper versions reset the connection after responding.
     if (text === "") throw signal.aborted ? new Error(`silent for ${answerMsMax / 1000} s`) : error;
   } finally {
     socket.destroy();

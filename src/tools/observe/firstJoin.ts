@@ -7,17 +7,21 @@ import { electionFault, learnerPortFault } from "./joinFaults.ts";
 import type { Observation } from "./observation.ts";
 
 const lookMs = 20;
-/** When a start without an answer of the leader is examined, and when it is given up. */
+/** How long to wait for the leader's first response before diagnosing the problem, and before giving up. */
 const examineMs = 3000;
 const patienceMs = 30_000;
-/** Connections that a leader may close while it is being elected. */
+/** Maximum number of connections that a leader may close without responding while it is being elected. */
 const unansweredMax = 4;
-/** How long the first line waits for a sync, after which the first false digest has no excuse. */
+/**
+ * How long to delay the first output line for a sync. After the sync, even the first digest mismatch is no
+ * longer tolerated.
+ */
 const restMsMax = 500;
 
 /**
- * Resolves when the guest has the whole tree, or when `signal` is aborted. Rejects with a `ZabraError` that
- * says why no leader answers. Once one has answered, the guest waits for the next one as long as it takes.
+ * Resolves when the observer has the complete tree, or when `signal` is aborted. Rejects with a `ZabraError`
+ * that explains why no leader responds. Once any leader has responded, the observer waits indefinitely for
+ * the next one.
  */
 export async function firstJoin(guest: Observation, log: GuestLog, signal: AbortSignal): Promise<void> {
   const { machines } = guest.server.context;
@@ -66,7 +70,7 @@ async function findFault(guest: Observation, log: GuestLog): Promise<ZabraError 
     );
     const heardCount = guest.heardOf.size;
     const fault = ports.length === 0 ? null : await electionFault(ports, ensemble, log.connectionErrors);
-    // A machine that is slow has not failed.
+    // Discard the diagnosis if a voter responded in the meantime, because it was only slow.
     return guest.heardOf.size === heardCount && guest.leaderLink.called === null ? fault : null;
   }
   if (guest.leaderLink.connectionCount > unansweredMax)

@@ -12,36 +12,42 @@ import { impossible } from "./findEnsemble.ts";
 import type { ObservedFolder } from "./observedFolder.ts";
 import { SpooledSocket } from "./spooledSocket.ts";
 
-/** Least time between two snapshots after the first one. */
+/** Minimum interval between snapshot transfers, not counting the first one. */
 const snapshotPauseMs = 3_600_000;
 
 export interface LinkHost {
-  /** The leader offers a snapshot. Returns whether it may replace the tree. */
+  /** Called when the leader offers a snapshot. Returns whether the snapshot may replace the tree. */
   mayReplace(): boolean;
-  /** The leader offers another snapshot too soon. Nobody is called until that time, in ms since 1970. */
+  /**
+   * Called when the leader offers another snapshot too soon. The observer does not reconnect until `untilMs`,
+   * in ms since 1970.
+   */
   waits(untilMs: number): void;
-  /** The observation cannot go on. The connection is closed. */
+  /** Called on a fatal error. The connection is already closed. */
   failed(error: ZabraError): void;
 }
 
-/** A guest's link to its leader. It takes bytes at once, and limits size and number of snapshots. */
+/**
+ * The observer's connection to the leader. It drains the socket immediately and limits the size and frequency
+ * of snapshots.
+ */
 export class GentleLink implements MasterLink {
-  /** The last port that was called. Null before the first call. */
+  /** The most recently dialed port, or null before the first attempt. */
   called: { readonly sid: bigint; readonly port: LearnerPort } | null = null;
-  /** Whether a leader has sent anything, on any connection. */
+  /** Whether any leader has sent data on any connection. */
   wasAnswered = false;
-  /** Connections that a leader has accepted. */
+  /** Number of connections that a leader has accepted. */
   connectionCount = 0;
   readonly #link: MasterLink;
   readonly #folder: ObservedFolder;
   readonly #bytesMax: number;
   readonly #host: LinkHost;
   #spool: SpooledSocket | null = null;
-  /** The snapshot that is being loaded, and whether its reader waits for bytes. */
+  /** The snapshot being loaded, and whether its reader is waiting for data. */
   #snapshot: { isStarved: boolean } | null = null;
   #barredUntilMs = 0;
 
-  /** @param bytesMax Limit for a snapshot, and for the transactions that wait on disk. */
+  /** @param bytesMax Maximum size of a snapshot, and of the transactions spooled to disk. */
   constructor(link: MasterLink, folder: ObservedFolder, bytesMax: number, host: LinkHost) {
     this.#link = link;
     this.#folder = folder;
@@ -50,7 +56,8 @@ export class GentleLink implements MasterLink {
   }
 
   dial(sid: bigint, learner: Learner, port: LearnerPort): void {
-    // Each call would make the leader begin a snapshot. The learner gives up by itself.
+    // Do not connect, because every connection would make the leader start a snapshot. The learner will time
+    // out.
     if (wallMs() < this.#barredUntilMs) return;
     this.called = { sid, port };
     this.#link.dial(sid, learner, port);
@@ -65,7 +72,7 @@ export class GentleLink implements MasterLink {
     this.#link.hangUp();
   }
 
-  /** Returns the stream that the packets of a new connection are read from. */
+  /** Wraps a new connection in the stream from which its packets are read. */
   stream(socket: Socket): SpooledSocket {
     const { path } = this.#folder;
     this.connectionCount++;
@@ -111,7 +118,7 @@ export class GentleLink implements MasterLink {
     const stream = this.#link.beginSnapshot();
     if (stream === null) return null;
     if (!this.#host.mayReplace() || !this.#takeTurn()) {
-      // The learner hears of it as of any lost connection, in a later input.
+      // The learner handles this like any other lost connection, in a later input event.
       this.#spool?.destroy();
       return null;
     }
@@ -132,11 +139,14 @@ export class GentleLink implements MasterLink {
     };
   }
 
-  /** Notes a snapshot in the folder, so that restarts count too. Returns false if it comes too soon. */
+  /**
+   * Records a snapshot transfer in the data directory so that the rate limit survives restarts. Returns false
+   * if it is too soon for another snapshot.
+   */
   #takeTurn(): boolean {
     const { hadSnapshot = false, snapshotMs = -Infinity } = this.#folder.notes;
     const now = wallMs();
-    // After a clock was set back, the hour counts from now.
+    // If the clock was set back, the one-hour interval starts now.
     const dueMs = Math.min(snapshotMs, now) + snapshotPauseMs;
     try {
       if (now >= dueMs) this.#folder.note(hadSnapshot ? { snapshotMs: now } : { hadSnapshot: true });

@@ -17,24 +17,32 @@ import type { ObserveOptions } from "./observeOptions.ts";
 export interface GuestConfig {
   readonly config: ServerConfig;
   readonly notices: readonly Notice[];
-  /** The file with the super user's credentials. Null if the configuration has its own superDigest. */
+  /** The file that contains the superuser's credentials. Null if the configuration sets superDigest. */
   readonly loginFile: string | null;
 }
 
-/** Keys that a member's zoo.cfg has for its own place and role. A guest has others. */
+/**
+ * Settings in a member's zoo.cfg that are specific to its directories, ports and role. The observer uses its
+ * own values.
+ */
 const ownKeys =
   /^(data(Log)?Dir|(secureC|c)lientPort|server[.\d]|group|weight|dynamicConfigFile|peerType|oraclePath|reconfigEnabled|standaloneEnabled|localSessions|readonlymode|digest\.enabled|metricsProvider\.|log\.|audit\.|admin\.(server|enableServer)|zabra\.console)/;
 
-/** Four-letter commands have no authentication. These reveal neither paths nor session IDs. */
+/**
+ * Four-letter commands are unauthenticated, so allow only those that reveal neither paths nor session IDs.
+ */
 const publicWords = "srvr,ruok,isro";
 const portsTried = 100;
 
-/** Reads `--config`. Throws a `ZabraError`. */
+/** Reads the settings from the `--config` file. Throws a `ZabraError` on failure. */
 export function readConfigKeys({ configFile }: ObserveOptions): readonly ConfigEntry[] {
   return configFile === null ? [] : readPropertiesFile(configFile, process.env).entries;
 }
 
-/** Returns the configuration of a guest, whose folder has its myid. Rejects with a `ZabraError`. */
+/**
+ * Builds the observer's server configuration. The data directory must already contain myid. Rejects with a
+ * `ZabraError` on failure.
+ */
 export async function guestConfig(
   options: ObserveOptions,
   written: readonly ConfigEntry[],
@@ -49,10 +57,10 @@ export async function guestConfig(
   const port = await portOf("--port", options.port, 2181, clientHost, null);
   const adminPort = await portOf("--admin-port", options.adminPort, 8080, host, port);
   const defaults = {
-    // A leader is silent while it looks for what an observer lacks.
+    // The leader sends nothing while it determines which data the observer is missing.
     initLimit: 30,
     syncLimit: 5,
-    // The sessions of a server 255 look like TTL nodes, so its ensemble has none.
+    // Session IDs from server 255 look like TTL node owners, so an ensemble with that ID has no TTL nodes.
     extendedTypesEnabled: !servers.some(({ sid }) => BigInt.asUintN(8, sid) === 255n),
     "multiAddress.enabled": servers.some(({ addresses }) => addresses.length > 1),
     "4lw.commands.whitelist": publicWords,
@@ -81,7 +89,8 @@ export async function guestConfig(
   const idle = written.filter(isOwn).map(({ key }) => key);
   const ignored = `${options.configFile}: ${idle.join(", ")}: no effect, because an observer has its own`;
   return {
-    // The metrics are on the port of the console. A dataLogDir of -D would lie outside the guarded folder.
+    // Metrics are served on the console's port. Ignore a dataLogDir set with -D, because it would be outside
+    // the protected directory.
     config: {
       ...config,
       disk: { ...config.disk, dataLogDir: config.disk.dataDir },
@@ -96,7 +105,8 @@ export async function guestConfig(
       metrics: { ports: [], exportJvmInfo: false },
     },
     notices: [
-      // What concerns the list of members is not this user's doing, and no port is open to other servers.
+      // Drop notices about the generated member list: the user did not write it, and the observer opens no
+      // ports to other servers.
       ...notices.filter(({ text }) => !text.startsWith(origin)),
       ...(idle.length === 0 ? [] : [new Notice("warn", ignored)]),
     ],
@@ -110,7 +120,7 @@ function entriesOf(values: Readonly<Record<string, string | number | boolean>>):
   return Object.entries(values).map(([key, value]) => ({ key, value: String(value), origin }));
 }
 
-/** Returns the port that the user has named, or the first free one from `usual` on. */
+/** Returns the port that the user specified, or else the first free port starting at `usual`. */
 async function portOf(
   option: string,
   named: number | null,

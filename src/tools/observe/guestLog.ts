@@ -3,14 +3,16 @@ import { LogFile } from "../../shell/log/logFile.ts";
 
 const fileBytesMax = 10 * 1024 * 1024;
 
-/** The log of a guest's server. It goes to a file, because standard output has the lines of the proof. */
+/**
+ * The observer's server log. It is written to a file, because stdout is reserved for the verification report.
+ */
 export class GuestLog {
   readonly log: Log;
   /** The last warning or error; empty if there was none. */
   warning = "";
   /** The last message about a failed or lost election connection, by server ID. */
   readonly connectionErrors = new Map<bigint, string>();
-  /** Why the server has ended by itself. */
+  /** The reason why the server stopped unexpectedly. */
   fatal = "the server has ended";
   readonly #file: LogFile;
 

@@ -19,10 +19,10 @@ import { impossible } from "./findEnsemble.ts";
 const answerMsMax = 3000;
 
 /**
- * Finds out why voters do not answer at their election ports. It speaks to them in ways that they log as
- * errors, so it is for a start that is failing. Null if it finds no reason.
+ * Diagnoses why voters do not respond on their election ports. The voters log these probes as errors, so call
+ * this only when startup is already failing. Resolves with null if no cause is found.
  *
- * @param errors What the server has last logged about its connection to each voter.
+ * @param errors The last connection error that the server logged for each voter.
  */
 export async function electionFault(
   ports: readonly (DialTarget & { readonly sid: bigint })[],
@@ -43,7 +43,7 @@ export async function electionFault(
       `the servers want a login from each other (SASL, ${place})`,
       "name a file with the keys quorum.auth.* and java.security.auth.login.config by --config",
     );
-  // A member that is down must not be blamed for what a running one does.
+  // Use the error of a reachable voter, so that a member that is down is not blamed for the failure.
   const error = errors.get(open.sid);
   if (error === undefined || (tls === null && sasl === null))
     return closed.size > 0 ? closedFault("election", closed) : null;
@@ -57,7 +57,7 @@ export async function electionFault(
   return impossible(error, "compare the keys for TLS and logins in --config with those of a member");
 }
 
-/** Returns the error for a port for learners that cannot be reached. Null if it is open. */
+/** Returns an error if none of the learner ports is reachable, or null otherwise. */
 export async function learnerPortFault(
   kind: string,
   ports: readonly DialTarget[],
@@ -90,7 +90,7 @@ async function closedOf(ports: readonly DialTarget[]): Promise<Map<DialTarget, s
 }
 
 async function speaksTls(port: DialTarget): Promise<boolean> {
-  // Nothing is sent, so it does not matter who answers.
+  // No application data is sent, so the peer's certificate does not need to be verified.
   const outcome = await tried(connectTls({ ...port, rejectUnauthorized: false }), "secureConnect");
   return Array.isArray(outcome) || errorCode(outcome).includes("ALERT");
 }

@@ -3,12 +3,12 @@ import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { isLoopback, isWildcard } from "../../shell/config/listenAddress.ts";
 
-/** The highest id that fits into the id of a session beside those of TTL nodes. */
+/** The highest server ID whose session IDs cannot be confused with TTL node owners. */
 const idMax = 254n;
 
 /**
- * Returns the id of a guest: the highest free one up to 254. It has to be above those of all voters, so that
- * none of them dials back. If that leaves none, it is the next one above all members.
+ * Chooses the observer's ID: the highest unused ID up to 254. The ID must be higher than every voter's so
+ * that no voter dials back. If no such ID is free, returns the highest member ID plus one.
  */
 export function guestId(members: readonly QuorumServer[]): bigint {
   const highest = (servers: readonly QuorumServer[]): bigint =>
@@ -19,12 +19,18 @@ export function guestId(members: readonly QuorumServer[]): bigint {
   return highest(members) + 1n;
 }
 
-/** Whether a host means "this machine" to whoever has written it. */
+/**
+ * Returns whether a host is a wildcard or loopback address, which is only meaningful on the machine that uses
+ * it.
+ */
 function isOwnMachine(host: string): boolean {
   return isWildcard(host) || isLoopback(host);
 }
 
-/** Returns a member of the list that the machine `host` has sent, as it is reached from here. */
+/**
+ * Rewrites the wildcard and loopback addresses of a member reported by `host` so that they are reachable from
+ * this machine.
+ */
 export function reachedAt(server: QuorumServer, host: string): QuorumServer {
   const addresses = server.addresses.map((address) => {
     const isMeant = isWildcard(address.host) || (isLoopback(address.host) && !isLoopback(host));
@@ -33,14 +39,14 @@ export function reachedAt(server: QuorumServer, host: string): QuorumServer {
   return { ...server, addresses };
 }
 
-/** The list that a guest goes by: the members, and its own line. */
+/** The observer's view of the membership: the ensemble's members plus an entry for the observer itself. */
 export class MemberList {
   readonly sid: bigint;
-  /** Members that the user has named. Their addresses count more than those of any list. */
+  /** Members specified by the user. Their addresses take precedence over those that the ensemble reports. */
   readonly #named: readonly QuorumServer[];
   #config: QuorumConfig;
 
-  /** Throws a `ZabraError` if the user has chosen an id that would disturb a member. */
+  /** Throws a `ZabraError` if the user chose an ID that would interfere with a member. */
   constructor(members: readonly QuorumServer[], named: readonly QuorumServer[], id: bigint | null = null) {
     const sid = id ?? guestId(members);
     const rival = members.find((member) => member.sid === sid || (member.isParticipant && member.sid > sid));
@@ -54,7 +60,7 @@ export class MemberList {
     this.#config = new QuorumConfig([...members, this.#own], 0n);
   }
 
-  /** Its version is 0, so that no voter takes it for a newer one. */
+  /** The version is always 0 so that no voter mistakes this for a newer configuration. */
   get config(): QuorumConfig {
     return this.#config;
   }
@@ -63,16 +69,16 @@ export class MemberList {
     return [...this.#config.servers.values()].filter(({ isParticipant }) => isParticipant);
   }
 
-  /** A line needs two ports. Nothing listens on these, and nobody calls them. */
+  /** The observer's own entry. The two required ports are placeholders that are never bound or dialed. */
   get #own(): QuorumServer {
     const addresses = [{ host: "127.0.0.1", quorumPort: 1, electionPort: 2 }];
     return { sid: this.sid, addresses, isParticipant: false, clientAddress: null };
   }
 
   /**
-   * Takes over a list of the ensemble.
+   * Adopts a configuration received from the ensemble.
    *
-   * @param host The machine that has sent it; null if that is unknown.
+   * @param host The host that sent the configuration, or null if unknown.
    */
   take({ servers, hierarchy }: QuorumConfig, host: string | null): QuorumConfig {
     const members = [...servers.values()]

@@ -12,7 +12,7 @@ export function checkMemory(): void {
   const { used, limit, shortBelow = 0 } = heapUse();
   if (limit - used < shortBelow / 2) {
     collectGarbage();
-    // The larger margin keeps it from collecting garbage at every check.
+    // The larger margin avoids forcing a garbage collection on every check.
     if (limit - heapUse().used < shortBelow)
       throw impossible(
         `out of memory: the ensemble's data does not fit into a heap of ${megabytes(limit)}`,

@@ -26,7 +26,7 @@ import { formatMetrics, omitZnodeNames } from "./observerMetrics.ts";
 import { copyZnode } from "./znodeComparison.ts";
 import type { ReportLine } from "./reportLines.ts";
 
-/** Why an observation ends. */
+/** The reason why the observer stops. */
 export type Ending =
   | { readonly kind: "stopped"; readonly isTimeUp?: true }
   | { readonly kind: "different"; readonly zxid: bigint; readonly details?: DifferenceDetails | undefined }
@@ -40,22 +40,25 @@ export interface ObservationParts {
   readonly folder: ObservedFolder;
   readonly policy: AccessPolicy;
   tell(line: ReportLine): void;
-  /** The first call counts. */
+  /** Stops the observer. Only the first call has an effect. */
   end(ending: Ending): void;
 }
 
-/** Returns what tells the members of one ensemble from those of another. */
+/** Returns the voters' election addresses, which identify the ensemble. */
 export function memberPlaces({ voters }: MemberList): string[] {
   return voters.map(({ addresses: [{ host, electionPort }] }) => hostAndPort(host, electionPort));
 }
 
-/** What stands between the server of a guest and its ensemble: the list of members, the link, the proof. */
+/**
+ * Connects the observer's server to the ensemble. Manages the member list, the leader connection and
+ * verification.
+ */
 export class Observation implements Guest {
-  /** Voters that have answered at their election ports. */
+  /** Voters that have responded on their election ports. */
   readonly heardOf = new Set<bigint>();
-  /** A leader that the voters name and the list lacks. Null if there is none. */
+  /** A leader that the voters report but that is not in the member list. Null if there is none. */
   unknownLeader: bigint | null = null;
-  /** Where the tree was when it was found to have changed on disk. Null if it has not. */
+  /** The last zxid of a tree that was found to have changed on disk. Null if the tree is unchanged. */
   changedAt: bigint | null = null;
   readonly loginError =
     "zabra observe serves this only to its super user: add the header 'Authorization: digest super:<password>', " +
@@ -70,7 +73,7 @@ export class Observation implements Guest {
     this.#parts = parts;
   }
 
-  /** Known once the server has started, as are `comparison` and `leaderLink`. */
+  /** Available only after the server has started, like `comparison` and `leaderLink`. */
   get server(): GuestServer {
     assert(this.#opened !== null, "a guest was used before its data was loaded");
     return this.#opened.server;
@@ -142,7 +145,7 @@ export class Observation implements Guest {
       mayReplace: () => {
         const { differentAt, digests, isCharsetSuspected } = this.comparison;
         const zxid = this.changedAt ?? differentAt ?? (isCharsetSuspected ? null : digests.suspectZxid);
-        // A snapshot would hide the fault.
+        // Loading a snapshot would hide the difference.
         if (zxid !== null) end({ kind: "different", zxid });
         else this.comparison.replacing();
         return zxid === null;
@@ -171,7 +174,7 @@ export class Observation implements Guest {
     if (state !== PeerState.LEADING && state !== PeerState.FOLLOWING) return;
     const isKnown = members.config.votingMembers.has(leader);
     this.unknownLeader = isKnown ? null : leader;
-    // The list of a follower may be an old one. It serves to find the leader.
+    // A follower's configuration may be stale, so use it only to find the leader.
     if (text === "" || member.peer.state !== PeerState.LOOKING || (isKnown && leader !== sid)) return;
     try {
       const config = QuorumConfig.fromText(text);
@@ -181,7 +184,10 @@ export class Observation implements Guest {
     }
   }
 
-  /** Asks servers that send no lists for themselves again. One of them may have been down at the start. */
+  /**
+   * Queries each server for its own ID and ports again, for versions that send no member list. A server may
+   * have been down at startup.
+   */
   async askForMembers(): Promise<void> {
     const { options, client, members } = this.#parts;
     const told = await askEach(options.addresses, client);
@@ -211,7 +217,10 @@ export class Observation implements Guest {
     return taken;
   }
 
-  /** Notes the tree of a server that has stopped in good order, so that the next start can compare it. */
+  /**
+   * Records the zxid and digest after a graceful shutdown, so that the tree can be verified at the next
+   * startup.
+   */
   noteStop(): void {
     const { tree, lastZxid } = this.server.data;
     this.#parts.folder.note({ zxid: formatHex(lastZxid), digest: formatHex(tree.digest()) });

@@ -30,29 +30,29 @@ Run it on a server, not on a laptop: a machine that sleeps in the middle of a sn
 Exit codes: 0 stopped with no difference, 1 failed or proved nothing, 2 bad arguments, 22 the trees differ.
 `;
 
-/** What a command line asks of `zabra observe`. */
+/** The parsed command line of `zabra observe`. */
 export interface ObserveOptions {
-  /** Client ports of the ensemble. */
+  /** The ensemble's client addresses. */
   readonly addresses: readonly DialTarget[];
-  /** How to speak to them. */
+  /** Options for connecting to the client addresses. */
   readonly form: ConnectionForm;
-  /** Options -Dname=value. */
+  /** The -Dname=value options. */
   readonly defines: readonly string[];
   /** An absolute path. */
   readonly dataDir: string;
-  /** Null: the default, or the next free one. So is `adminPort`. */
+  /** Null selects the default port, or the next free one. The same applies to `adminPort`. */
   readonly port: number | null;
   readonly adminPort: number | null;
   readonly host: string;
-  /** Infinity without a limit. */
+  /** How long to run, or Infinity for no limit. */
   readonly forMs: number;
   readonly snapshotBytesMax: number;
-  /** Members that the user has named. */
+  /** Members specified with `--server`. */
   readonly servers: readonly QuorumServer[];
-  /** Null if the user has not chosen one. */
+  /** Null if `--id` was not given. */
   readonly id: bigint | null;
   readonly configFile: string | null;
-  /** URLs. Null if the user has not said where they are. */
+  /** AdminServer URLs. Null if `--admin-servers` was not given. */
   readonly adminServers: readonly string[] | null;
 }
 
@@ -72,7 +72,7 @@ const kinds = {
 const msByUnit: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const bytesByUnit: Readonly<Record<string, number>> = { "": 1, k: 1e3, m: 1e6, g: 1e9 };
 
-/** Reads the words after `observe`. Throws a `ZabraError`. */
+/** Parses the arguments after `observe`. Throws a `ZabraError` if they are invalid. */
 export function readObserveOptions(words: readonly string[]): ObserveOptions {
   const { servers, rest } = takeServers(words);
   const { form, values, positionals } = readToolWords(rest, kinds, 1);
@@ -94,7 +94,7 @@ export function readObserveOptions(words: readonly string[]): ObserveOptions {
   };
 }
 
-/** Takes out each `--server`, which means something else to the other tools. */
+/** Extracts the `--server` options, which have a different meaning in the other commands. */
 function takeServers(words: readonly string[]): { servers: QuorumServer[]; rest: string[] } {
   const servers: QuorumServer[] = [];
   const rest: string[] = [];

@@ -23,34 +23,37 @@ import { heartbeatName, notesName, readMyid } from "../transfer/observerDirector
 import type { DifferenceDetails } from "./evidence.ts";
 import { impossible, type FoundEnsemble } from "./findEnsemble.ts";
 
-/** What observe.json keeps from one start to the next. Zxids and digests are written `0x…`. */
+/** The state that observe.json persists across restarts. Zxids and digests are formatted as `0x…`. */
 export interface FolderNotes {
-  /** What the observer last wrote to myid. Missing in directories of earlier releases. */
+  /** The ID that the observer last wrote to myid. Missing in directories created by earlier releases. */
   readonly id?: string;
-  /** The process that last started as the observer. Missing in directories of earlier releases. */
+  /** The PID of the most recent observer process. Missing in directories created by earlier releases. */
   readonly pid?: number;
   /** Election addresses of the members, as `host:port`. */
   readonly members?: readonly string[];
-  /** Whether the first snapshot was asked for, and when the last one after it was, in ms since 1970. */
+  /**
+   * Whether the first snapshot has been requested, and when the latest subsequent snapshot was requested, in
+   * ms since 1970.
+   */
   readonly hadSnapshot?: boolean;
   readonly snapshotMs?: number;
-  /** The last transaction and the digest of the tree when it stopped in good order. */
+  /** The last zxid and the tree's digest at the last graceful shutdown. */
   readonly zxid?: string;
   readonly digest?: string;
-  /** Where the trees were found to differ. */
+  /** The zxid at which the trees were found to differ. */
   readonly different?: string;
   readonly details?: DifferenceDetails;
 }
 
 const another = "name another folder with --data-dir";
 
-/** The data folder of a guest. It is an ordinary dataDir, with observe.json beside `version-2`. */
+/** The observer's data directory. It is an ordinary dataDir with observe.json next to `version-2`. */
 export class ObservedFolder {
   readonly path: string;
   #notes: FolderNotes = {};
-  /** Whether it had data that no guest has written, such as a copy of a backup. */
+  /** Whether the directory contained data that no observer wrote, such as a copy of a backup. */
   #isForeign = false;
-  /** Null unless this start has made the files, and they have no whole tree yet. */
+  /** Set only if this run created the files and they do not contain a complete tree yet. */
   #made: { readonly topFolder: string | null } | null = null;
 
   constructor(path: string) {
@@ -61,7 +64,7 @@ export class ObservedFolder {
     return this.#notes;
   }
 
-  /** Looks whether the folder can be used, and changes nothing. Rejects with a `ZabraError`. */
+  /** Checks that the directory is usable, without modifying it. Rejects with a `ZabraError` if it is not. */
   async examine(): Promise<void> {
     const { path } = this;
     if (!existsSync(path)) return;
@@ -74,7 +77,8 @@ export class ObservedFolder {
       return this.#checkMyid(this.#notes.id ?? null);
     }
     if (names.includes("myid")) throw impossible(`the folder ${path} belongs to a server`, another);
-    // A running server may use any other version-2, as its dataLogDir or without a myid.
+    // Any other version-2 directory may belong to a running server, either as its dataLogDir or because it
+    // has no myid.
     this.#isForeign = existsSync(recordPath(path)) || existsSync(join(path, "version-2", "currentEpoch"));
     if (!this.#isForeign && names.length > 0) throw impossible(`the folder ${path} has other files`, another);
   }
@@ -105,8 +109,8 @@ export class ObservedFolder {
   }
 
   /**
-   * Makes the directory that of an observer with this ID. Throws a `ZabraError` if it has the data of another
-   * ensemble, or belongs to one of `servers`.
+   * Claims the directory for an observer with this ID. Throws a `ZabraError` if it contains another
+   * ensemble's data or belongs to one of `servers`.
    */
   claim(sid: bigint, members: readonly string[], servers: readonly QuorumServer[]): void {
     const { path } = this;
@@ -117,15 +121,19 @@ export class ObservedFolder {
     const isKnown = existsSync(join(path, notesName));
     const first = mkdirSync(path, { recursive: true });
     if (!isKnown) this.#made = { topFolder: first ?? null };
-    // It has every znode, whatever its ACL.
+    // Restrict access, because the directory contains every znode regardless of its ACL.
     chmodSync(path, 0o700);
     this.note({ id: String(sid), pid: process.pid });
     replaceFile(join(path, "myid"), Buffer.from(`${sid}\n`));
   }
 
-  /** Shows `zabra backup` that the observer is running. Call it regularly while the observer has a leader. */
+  /**
+   * Signals to `zabra backup` that the observer is running. Call this periodically while the observer has a
+   * leader.
+   */
   heartbeat(): void {
-    // The file is empty, so a full disk cannot fail this once the file exists. Truncation sets its mtime.
+    // The file is empty, so once it exists, this write succeeds even on a full disk. Truncation updates its
+    // mtime.
     writeFileSync(join(this.path, heartbeatName), "");
   }
 
@@ -133,7 +141,7 @@ export class ObservedFolder {
     rmSync(join(this.path, heartbeatName), { force: true });
   }
 
-  /** Writes notes down, durably. */
+  /** Durably writes the changes to observe.json. */
   note(changes: FolderNotes): void {
     this.#notes = { ...this.#notes, ...changes };
     replaceFile(join(this.path, notesName), Buffer.from(`${JSON.stringify(this.#notes)}\n`));
@@ -146,8 +154,8 @@ export class ObservedFolder {
   }
 
   /**
-   * Throws a `ZabraError` if the loaded data is of another history than the ensemble's. A leader would
-   * continue it all the same, or replace it.
+   * Throws a `ZabraError` if the loaded data belongs to a different history than the ensemble's. A leader
+   * would not notice, and would either append to the data or replace it.
    */
   checkHistory({ tree, lastZxid }: PeerData, { landmarks }: FoundEnsemble): void {
     if (lastZxid <= 0n || (landmarks === null && !this.#isForeign)) return;
@@ -159,9 +167,11 @@ export class ObservedFolder {
       tree.copyStat(ref, stat);
       return readInt64(stat, StatOffset.czxid) === czxid && readInt64(stat, StatOffset.ctime) === ctime;
     });
-    // One znode in common shows the history. Another one that differs is for the proof to tell.
+    // One matching znode is enough to confirm the history. Any znode that differs is left for verification to
+    // report.
     const isOther = same.length === 0 && (older.length > 0 || this.#isForeign);
-    // A follower tells the last transaction, and a snapshot may be named after the new epoch.
+    // A follower reports the zxid of its last transaction, but a snapshot may be named after the new epoch,
+    // with counter 0.
     const isAhead = landmarks !== null && landmarks.zxid < lastZxid && counterOf(lastZxid) > 0;
     if (isOther || isAhead)
       throw impossible(
@@ -170,18 +180,18 @@ export class ObservedFolder {
       );
   }
 
-  /** The folder has a whole tree: it stays. */
+  /** Marks the directory as containing a complete tree, so that it is not cleaned up. */
   keep(): void {
     this.#made = null;
   }
 
   /**
-   * Removes what a start that has failed has made, once its server is gone. The note of a snapshot stays, or
-   * a loop of restarts would ask for one after the other.
+   * Removes the files created by a failed startup, after the server has stopped. The record of a snapshot
+   * transfer is preserved, because a restart loop would otherwise request one snapshot after another.
    */
   async removeNew(): Promise<void> {
     const { path } = this;
-    // Another process may have been quicker to lock it.
+    // Another process may have locked the directory first.
     if (this.#made === null || ((await userOfFolder(path))?.pid ?? process.pid) !== process.pid) return;
     const names = ["myid", "observe.log", "login"];
     if (!this.#isForeign) names.push("version-2");

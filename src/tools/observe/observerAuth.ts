@@ -28,7 +28,7 @@ export class ObserverAccessControl extends AccessControl {
     });
   }
 
-  /** Whether the policy lets a client with these identities read at all. */
+  /** Returns whether the policy grants any read access to a client with these identities. */
   isAdmitted(ids: readonly AuthId[]): boolean {
     if (!this.#policy.isRestricted || isSuperUser(ids)) return true;
     return this.#ensembleIds.some((known) =>
@@ -36,13 +36,16 @@ export class ObserverAccessControl extends AccessControl {
     );
   }
 
-  /** `ip:` entries grant nothing, because a member would see the client under another address. */
+  /** `ip:` entries grant nothing, because a member would see the client at a different address. */
   override allows(acl: readonly ACL[], perms: number, ids: readonly AuthId[]): boolean {
     const withoutAddress = ids.filter(({ scheme }) => scheme !== "ip");
     return this.isAdmitted(ids) && super.allows(acl, perms, withoutAddress);
   }
 
-  /** The ACL of `/` makes nobody an administrator here: the members may have no AdminServer at all. */
+  /**
+   * The ACL of `/` does not grant admin access on the observer, because the members may not run an
+   * AdminServer at all.
+   */
   override allowsByName(_acl: readonly ACL[], _perms: number, ids: readonly AuthId[]): boolean {
     return isSuperUser(ids);
   }

@@ -14,59 +14,72 @@ import {
 
 const roundMs = 1000;
 const readTimeoutMs = 10_000;
-/** How long a write may take to reach the observer, and how long a leader may take to apply it. */
+/** Time allowed for a write to reach the observer, and for the leader to apply it. */
 const writeMs = 300;
 const applyMs = 700;
-/** Znodes of a round. Half of them at most are those that were written last; the others walk the tree. */
+/**
+ * Number of znodes read per round. Up to half are recently written znodes, and the rest come from the tree
+ * walk.
+ */
 const readsMax = 20;
-/** Where digests cover the data, the walk does not download larger znodes. */
+/** When digests already cover the data, the walk does not download znodes larger than this. */
 const smallDataBytes = 16 * 1024;
 /** Limits for the load that the search for a differing znode puts on each server. */
 const searchBatchSize = 50;
 const searchPauseMs = 20;
 const searchTimeoutMs = 20_000;
 
-/** A znode that is not the same everywhere, with the IDs of the servers that have answered. */
+/** A znode that differs between servers, with the IDs of the servers that responded. */
 export interface ZnodeDifference {
   readonly path: string;
-  /** Servers whose znode is not the observer's. Never empty. */
+  /** Servers whose znode differs from the observer's. Never empty. */
   readonly differing: readonly number[];
-  /** Servers that show the observer's znode, or hide it as its ACL demands. */
+  /** Servers that return the same znode as the observer, or deny access as its ACL requires. */
   readonly agreeing: readonly number[];
 }
 
 export interface ReadProofHost {
-  /** The tree while this server follows a leader, else null. */
+  /** Returns the tree while this server is following a leader, or null otherwise. */
   tree(): Tree | null;
-  /** Whether digests compare the data of znodes. */
+  /** Returns whether digests are being used to verify znode data. */
   hasDigests(): boolean;
-  /** Resolves with true when the tree has all that is committed now, with false if the leader is gone. */
+  /**
+   * Resolves with true once the tree contains everything committed so far, or with false if the leader is
+   * lost.
+   */
   sync(): Promise<boolean>;
   onDifference(difference: ZnodeDifference): void;
-  /** The znode that was reported last no longer differs. */
+  /** Called when the most recently reported znode no longer differs. */
   onResolved(): void;
   warn(message: string): void;
 }
 
 interface Reading extends ZnodeDifference {
   readonly own: Znode;
-  /** The results of the servers that have answered. */
+  /** The results from the servers that responded. */
   readonly results: readonly ZnodeResult[];
 }
 
 /**
- * Walks the tree slowly and compares znodes, including their ACLs, with each server. A znode differs only if
- * it was the same here before and after the servers were read, so a concurrent write is never a difference.
+ * Walks the tree slowly and compares znodes, including their ACLs, with each server. A difference is reported
+ * only if the local znode did not change while the servers were read, so a concurrent write never causes a
+ * false positive.
  */
 export class ReadProof {
-  /** Znodes that were equal as far as the session can see. */
+  /** Number of znodes that matched in all parts that the session can read. */
   compared = 0;
-  /** Znodes that were equal in every part, and znodes of which a server withheld a part. */
+  /** Number of znodes that matched completely, and number that a server did not return in full. */
   aclsCompared = 0;
   aclsSkipped = 0;
-  /** A znode that differs, until enough servers have answered to tell who is wrong. Each round reads it. */
+  /**
+   * A differing znode that is reread every round until enough servers have responded to determine which copy
+   * is wrong.
+   */
   suspectPath: string | null = null;
-  /** Set by `requireFullWalk` until one walk has compared all of every znode with every server. */
+  /**
+   * Set by `requireFullWalk`, and cleared once a single walk has fully compared every znode with every
+   * server.
+   */
   awaitsFullWalk = false;
   /** Resolves after the first round. */
   readonly started: Promise<void>;
@@ -78,12 +91,12 @@ export class ReadProof {
   readonly #written = new Set<string>();
   readonly #done: Promise<void>;
   #walk = new TreeWalk();
-  /** Whether the current walk has missed a part of a znode, or a server. */
+  /** Whether the current walk has skipped a server or part of a znode. */
   #hasWalkSkipped = false;
-  /** The znode that was reported last. Each round reads it again. */
+  /** The most recently reported znode. It is reread every round. */
   #reported: ZnodeDifference | null = null;
 
-  /** @param addresses Client ports. */
+  /** @param addresses The servers' client addresses. */
   constructor(addresses: readonly string[], client: ConnectOptions, host: ReadProofHost) {
     this.#host = host;
     this.#addressCount = new Set(addresses).size;
@@ -94,15 +107,17 @@ export class ReadProof {
     this.#done = this.#run();
   }
 
-  /** A transaction has changed a znode. */
+  /** Called when a transaction has changed a znode. */
   written(path: string): void {
     if (this.#written.size < readsMax / 2 && !/^\/zookeeper(\/|$)/.test(path)) this.#written.add(path);
   }
 
-  /** Digests differ, and only a walk that skips nothing can show that the trees are equal all the same. */
+  /**
+   * Called when digests differ. After that, only a walk that skips nothing can show that the trees are equal.
+   */
   requireFullWalk(): void {
     this.awaitsFullWalk = true;
-    // The current walk may have passed the znode that differs.
+    // The current walk may already have passed the differing znode.
     this.#hasWalkSkipped = true;
   }
 
@@ -169,7 +184,7 @@ export class ReadProof {
     const found = await this.#confirm(tree, readings);
     const suspect = readings.find(({ path }) => path === suspectPath);
     if (this.suspectPath === suspectPath && suspect?.agreeing.length !== 0) this.suspectPath = null;
-    // A znode that no server confirms is the worse finding.
+    // Prefer a znode that matches no server, because that is the more serious finding.
     const next =
       found.find((each) => this.#isConclusive(each)) ??
       (this.#reported === null ? found.find(({ agreeing }) => agreeing.length > 0) : undefined);
@@ -195,8 +210,9 @@ export class ReadProof {
   }
 
   /**
-   * Whether the observer's znode is the wrong one: it differs on every server that answered, these are a
-   * majority of the named servers, and not all of them are known to differ from the other voters.
+   * Returns whether the observer's copy is the wrong one: it differs from every server that responded, those
+   * servers are a majority of the given addresses, and at least one of them is not already known to differ
+   * from the other voters.
    */
   #isConclusive({ agreeing, differing }: ZnodeDifference): boolean {
     const known = this.#reported?.differing ?? [];
@@ -234,7 +250,7 @@ export class ReadProof {
     }));
   }
 
-  /** Returns the differences that no write in flight can explain. */
+  /** Returns the differences that cannot be explained by an in-flight write. */
   async #confirm(tree: Tree, readings: readonly Reading[]): Promise<ZnodeDifference[]> {
     const keep = (list: readonly Reading[]): Reading[] =>
       list.filter(
@@ -247,7 +263,7 @@ export class ReadProof {
       suspects = keep(suspects);
     }
     if (suspects.length > 0) suspects = keep(await this.#read(suspects.map(({ own }) => own)));
-    // A leader of 3.4 logs each sync, so that comes last.
+    // Sync last, because a ZooKeeper 3.4 leader logs every sync.
     if (suspects.length === 0 || !(await this.#host.sync())) return [];
     return keep(suspects).map(({ path, differing, agreeing }) => ({ path, differing, agreeing }));
   }

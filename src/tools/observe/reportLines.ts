@@ -2,10 +2,10 @@ import { visibleText } from "../../core/visibleText.ts";
 import { countText } from "../transfer/progressLine.ts";
 import type { DifferenceDetails, Evidence } from "./evidence.ts";
 
-/** `differ` is missing when the observer cannot vouch for the trees. */
+/** `differ` is omitted when the observer cannot confirm that the trees are equal. */
 type Status = Omit<Evidence, "outliers"> & { readonly differ?: 0 };
 
-/** A line of standard output. Zxids are written `0x…`. */
+/** A line of standard output. Zxids are formatted as `0x…`. */
 export type ReportLine =
   | {
       readonly connectString: string;
@@ -14,7 +14,7 @@ export type ReportLine =
       readonly leader: number;
       readonly version: string;
       readonly proof: "digests" | "reads";
-      /** The file with the super user's credentials. */
+      /** The file that contains the superuser's credentials. */
       readonly login?: string;
     }
   | ({ readonly zxid: string } & Status)
@@ -26,7 +26,7 @@ export type ReportLine =
   | {
       readonly event: "voters-differ";
       readonly zxid: string;
-      /** One voter for each tree, and all voters by their tree. */
+      /** One representative voter per distinct tree, and all voters grouped by tree. */
       readonly servers: readonly number[];
       readonly groups: readonly (readonly number[])[];
       /** Voters outside the majority. Empty if there is no majority. */
@@ -36,11 +36,12 @@ export type ReportLine =
   | ({ readonly event: "different"; readonly zxid: string } & DifferenceDetails)
   | ({ readonly end: "stopped" } & Status);
 
-/** Returns a line with its timestamp as JSON, or for a terminal as text. */
+/** Formats a line with its timestamp, as text for a terminal and as JSON otherwise. */
 export function reportText(line: ReportLine, isTerminal: boolean, timeMs: number): string {
   const time = new Date(timeMs).toISOString();
   if (isTerminal) return `${time} ${sentenceOf(line)}\n`;
-  // Existing scripts match this line as a whole. The `disconnected` status line right after it has the time.
+  // Omit the timestamp, because existing scripts match this line exactly. The `disconnected` status line that
+  // follows includes it.
   const isLeaderLost = "event" in line && line.event === "leader" && line.leader === null;
   return `${JSON.stringify(isLeaderLost ? line : { ...line, time })}\n`;
 }
@@ -51,7 +52,7 @@ function formatStatus({ state, compared, aclsCompared, aclsSkipped, differ }: St
   return `${counts}${differ === undefined ? "" : ", 0 differ"}${state === "ok" ? "" : `; ${state}`}`;
 }
 
-/** Returns the known details of a difference, each after a semicolon. */
+/** Formats the known details of a difference, each preceded by a semicolon. */
 export function formatDetails({ path, servers = [], outliers = [] }: DifferenceDetails): string {
   return [
     path === undefined ? "" : `; znode ${visibleText(path)}`,

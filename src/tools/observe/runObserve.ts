@@ -32,12 +32,12 @@ import { Watchdog, watchdogWord, watchParent } from "./watchdog.ts";
 
 const tickMs = 100;
 const reportMs = 5000;
-/** How long the first line waits for the first comparison of znodes. */
+/** Maximum time to delay the first output line for the first round of znode comparisons. */
 const firstRoundMsMax = 3000;
-/** Pause between two questions to the voters: for their digests, and for their ports if the leader is new. */
+/** Interval for polling the voters for their digests, and for their ports if the leader is unknown. */
 const votersMs = 5000;
 
-/** `zabra observe`. Resolves with the exit code. */
+/** Runs `zabra observe`. Resolves with the exit code. */
 export async function runObserve(words: readonly string[]): Promise<number> {
   if (words[0] === watchdogWord) return watchParent().then(() => ExitCode.EXECUTION_FINISHED);
   if (words.includes("--help") || words.includes("-h")) {
@@ -58,13 +58,13 @@ function say(text: string): void {
   process.stderr.write(`zabra observe: ${visibleText(text)}\n`);
 }
 
-/** One observation, from the first question to the last line. */
+/** One run of `zabra observe`, from discovering the ensemble to printing the final status. */
 class ObserveRun {
   readonly #options: ObserveOptions;
   readonly #folder: ObservedFolder;
   readonly #over = new AbortController();
   #ending: Ending | null = null;
-  /** Lines that wait for the first one. Null once it is written. */
+  /** Lines buffered until the first line has been written. Null after that. */
   #early: (readonly [line: ReportLine, timeMs: number])[] | null = [];
   #watchdog: Watchdog | null = null;
   #log: GuestLog | null = null;
@@ -79,7 +79,7 @@ class ObserveRun {
     const stop = (): void => this.#end({ kind: "stopped" });
     stopSignal().addEventListener("abort", stop);
     handleHangup({ stop, goOn: () => undefined });
-    // The reader of the lines is gone, as with `| head`.
+    // Stop when the reader closes the pipe, as `| head` does.
     process.stdout.on("error", stop);
     const over = once(this.#over.signal, "abort");
     this.#observe().catch((error: unknown) => this.#end({ kind: "failed", error }));
@@ -88,7 +88,7 @@ class ObserveRun {
       return await this.#finish(this.#ending ?? { kind: "stopped" });
     } finally {
       await this.#watchdog?.stop();
-      // Pipes are not written at once on all systems.
+      // Flush stdout, because writes to pipes are asynchronous on some platforms.
       await new Promise((written) => process.stdout.write("", written));
     }
   }
@@ -126,7 +126,7 @@ class ObserveRun {
     const policy = new AccessPolicy(options, client);
     await policy.probe();
     signal.throwIfAborted();
-    // The files contain every znode, whatever its ACL.
+    // Restrict access, because the files contain every znode regardless of its ACL.
     process.umask(0o077);
     folder.claim(members.sid, memberPlaces(members), found.members);
     const configured = await guestConfig(options, written, members, policy);
@@ -151,7 +151,7 @@ class ObserveRun {
     await this.#begin(server, guest, parts, configured);
   }
 
-  /** The tree is whole: writes the first line, and goes on reporting. */
+  /** Called once the tree is complete. Writes the first line and starts periodic reporting. */
   async #begin(server: Server, guest: Observation, parts: ObservationParts, own: GuestConfig): Promise<void> {
     const { options, found, members, folder, policy } = parts;
     const { context, member } = guest.server;
@@ -159,7 +159,7 @@ class ObserveRun {
     if (this.#ending !== null) return;
     if (adminPort === -1) throw impossible("the port of the console cannot be opened", "change --admin-port");
     folder.keep();
-    // Backups take a heartbeat as proof that the data is current.
+    // Backups treat a heartbeat as evidence that the data is current.
     const heartbeat = (): void => {
       if (context.machines.core !== null && (guest.changedAt ?? guest.comparison.differentAt) === null)
         folder.heartbeat();
@@ -197,7 +197,7 @@ class ObserveRun {
     });
   }
 
-  /** Reports each new leader, and the status regularly and whenever it changes. */
+  /** Reports leader changes, and reports the status periodically and whenever it changes. */
   #reportStatus(guest: Observation, firstLeader: number): void {
     const { context, member, data } = guest.server;
     let last = { leader: firstLeader as number | null, state: "ok", ms: steadyMs() };
@@ -207,7 +207,7 @@ class ObserveRun {
       if (leader === last.leader && state === last.state && steadyMs() - last.ms < reportMs) return;
       if (leader !== last.leader) this.#tell({ event: "leader", leader });
       last = { leader, state, ms: steadyMs() };
-      // The tree of a snapshot on its way has no zxid of its own yet, so this is the last whole one.
+      // While a snapshot is being transferred, this is still the zxid of the last complete tree.
       const zxid = formatHex(data.lastZxid);
       this.#tell({
         zxid,
@@ -220,7 +220,10 @@ class ObserveRun {
     });
   }
 
-  /** Reports whether clients need credentials. Probes again after an election, and when `/` is opened. */
+  /**
+   * Reports whether clients need credentials. Probes again after an election and when `/` becomes
+   * world-readable.
+   */
   #enforce(policy: AccessPolicy, loginFile: string | null, { server }: Observation): void {
     let { core } = server.context.machines;
     let wasRootOpen = policy.isRootAclOpen();
@@ -244,7 +247,7 @@ class ObserveRun {
     });
   }
 
-  /** Runs a function after each pause, until the end. */
+  /** Runs a function repeatedly, with a pause before each call, until the observer stops. */
   #repeat(pauseMs: number, run: () => void | Promise<void>): void {
     const loop = async (): Promise<void> => {
       for (;;) {
@@ -258,10 +261,10 @@ class ObserveRun {
   async #finish(ending: Ending): Promise<number> {
     const { server, guest } = this.#running ?? {};
     const { state, compared, aclsCompared, aclsSkipped } = guest?.evidence ?? noEvidence;
-    // The state does not show a difference while the observer is disconnected.
+    // Check separately, because the `disconnected` state hides an unresolved difference.
     const isInDoubt = guest !== undefined && guest.comparison.hasOpenDifference;
     const isInStep = (guest?.server.context.machines.core ?? null) !== null;
-    // What has no excuse when the observation ends must not pass for "no difference".
+    // A mismatch that is still unexplained at shutdown must not be reported as "no difference".
     const late =
       guest?.changedAt ??
       guest?.comparison.differentAt ??

@@ -8,32 +8,36 @@ import { checkMemory } from "./memoryCheck.ts";
 
 /** A snapshot can fill the heap between two timed checks, so memory is also checked after this many bytes. */
 const memoryCheckBytes = 1 << 20;
-/** What is passed on in one turn of the event loop. Node reads eight times as much from the socket in one. */
+/**
+ * Maximum number of bytes passed to the reader per event-loop iteration. Node reads up to eight times as much
+ * from the socket per iteration.
+ */
 const turnBytesMax = 256 * 1024;
 const endLookMs = 20;
 
 export interface SpoolHost {
-  /** Bytes have come. The host may destroy the stream. */
+  /** Called when data arrives. The callback may destroy the stream. */
   received(): void;
-  /** Whether the reader has taken bytes that it would lose if the stream ended now. */
+  /** Returns whether the reader is still processing data that would be lost if the stream ended now. */
   isBusy(): boolean;
-  /** The file cannot be written or read. The stream is destroyed. */
+  /** Called when the spool file cannot be written or read. The stream is already destroyed. */
   failed(error: unknown): void;
 }
 
 /**
- * Reads a leader's socket as fast as bytes come. What the reader cannot take yet waits in a file. So Apache's
- * leader, whose queue for a learner has no bound, never waits for this process to load a snapshot or to apply
- * transactions. The reader gets all bytes before it hears of the end of the connection.
+ * Reads from the leader's socket as fast as data arrives, and spools to a file any data that the reader
+ * cannot consume yet. A ZooKeeper leader has an unbounded queue per learner, so it must never wait for this
+ * process to load a snapshot or apply transactions. The reader receives all data before the end of the
+ * stream.
  */
 export class SpooledSocket extends Duplex implements PacketStream {
-  /** All bytes that have come from the socket. */
+  /** Total number of bytes received from the socket. */
   receivedBytes = 0;
   readonly #socket: Socket;
   readonly #path: string;
   readonly #host: SpoolHost;
   #file: number | null = null;
-  /** The bytes of the file from `#readAt` to `#writeAt` wait. */
+  /** The unread part of the spool file extends from `#readAt` to `#writeAt`. */
   #readAt = 0;
   #writeAt = 0;
   #turnBytes = 0;
@@ -43,7 +47,7 @@ export class SpooledSocket extends Duplex implements PacketStream {
   #isSocketOver = false;
   #endTimer: NodeJS.Timeout | undefined;
 
-  /** @param path Where the file is made. It has this name for a moment only. */
+  /** @param path The path of the spool file, which is unlinked immediately after it is created. */
   constructor(socket: Socket, path: string, host: SpoolHost) {
     super();
     this.#socket = socket;
@@ -57,12 +61,12 @@ export class SpooledSocket extends Duplex implements PacketStream {
     });
   }
 
-  /** Bytes in the file that the reader has not got yet. */
+  /** Number of spooled bytes that have not been passed to the reader yet. */
   get waitingBytes(): number {
     return this.#writeAt - this.#readAt;
   }
 
-  /** Size of the file, which is emptied when the reader has caught up. */
+  /** Size of the spool file, which is truncated when the reader catches up. */
   get fileBytes(): number {
     return this.#writeAt;
   }
@@ -89,7 +93,7 @@ export class SpooledSocket extends Duplex implements PacketStream {
   #opened(): number {
     if (this.#file !== null) return this.#file;
     this.#file = openSync(this.#path, "w+", 0o600);
-    // Nothing is left then, however the process ends.
+    // Unlink the file so that it is never left behind, however the process exits.
     rmSync(this.#path);
     return this.#file;
   }
@@ -102,7 +106,7 @@ export class SpooledSocket extends Duplex implements PacketStream {
     }
     this.#turnBytes += chunk.length;
     this.#isWanted = false;
-    // `_read` may be called in between.
+    // `push` may call `_read` synchronously.
     if (this.push(chunk)) this.#isWanted = true;
   }
 
@@ -151,7 +155,7 @@ export class SpooledSocket extends Duplex implements PacketStream {
   }
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
-    // The writer uses its bytes again.
+    // Copy the chunk, because the caller reuses its buffer.
     if (this.#socket.writable) this.#socket.write(Buffer.from(chunk));
     done();
   }

@@ -11,7 +11,7 @@ export class TreeWalk {
     return this.#stack.length === 0;
   }
 
-  /** Returns up to `count` further paths. */
+  /** Returns the next paths, up to `count`. */
   next(tree: Tree, count: number): string[] {
     const paths: string[] = [];
     for (let top = this.#stack.at(-1); top !== undefined && paths.length < count; top = this.#stack.at(-1)) {
@@ -22,7 +22,7 @@ export class TreeWalk {
       }
       const path = `${top.prefix}/${name}`;
       const ref = tree.find(path);
-      // Each server writes /zookeeper by itself.
+      // Skip /zookeeper, which each server writes independently.
       if (ref === noNode || path === "/zookeeper") continue;
       paths.push(path);
       this.#stack.push({ prefix: path === "/" ? "" : path, names: childrenOf(tree, ref) });

@@ -1,14 +1,14 @@
 import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import { hostAndPort } from "../../shell/running/serverAddress.ts";
 
-/** The newest transaction for which the voters that answer have a digest. */
+/** The voters' digests at the latest transaction for which the responding voters have one. */
 export interface VoterDigests {
   readonly zxid: bigint;
-  /** The voters by their digest, as unsigned 64 bits. Ids are in their order. */
+  /** Sorted voter IDs, keyed by digest as an unsigned 64-bit integer. */
   readonly idsByDigest: ReadonlyMap<bigint, readonly number[]>;
 }
 
-/** The digests of one voter by zxid. */
+/** One voter's digests, keyed by zxid. */
 export interface DigestHistory {
   readonly id: number;
   readonly digests: ReadonlyMap<bigint, bigint>;
@@ -17,10 +17,10 @@ export interface DigestHistory {
 const answerMsMax = 4000;
 
 /**
- * Returns the URLs of the commands of voters that have the usual ports. Nobody tells the port of an
- * AdminServer, and another program may have 8080 on other machines.
+ * Returns the default AdminServer URLs of the voters that use the default client port. Servers do not
+ * advertise their AdminServer port, and on other hosts, port 8080 may belong to a different program.
  *
- * @param readers Client ports that the user has named.
+ * @param readers The client addresses that the user specified.
  */
 export function usualAdminServers(voters: readonly QuorumServer[], readers: readonly string[]): string[] {
   return voters.flatMap(({ addresses: [{ host }], clientAddress }) =>
@@ -31,8 +31,8 @@ export function usualAdminServers(voters: readonly QuorumServer[], readers: read
 }
 
 /**
- * Asks an AdminServer for its digests, which it has for every 128th transaction from 3.6 on. Null if it does
- * not answer, or belongs to none of the voters.
+ * Fetches the digests from an AdminServer. ZooKeeper 3.6 and later record one for every 128th transaction.
+ * Resolves with null if the server does not respond or is not one of the voters.
  */
 export async function askDigests(
   url: string,
@@ -46,7 +46,7 @@ export async function askDigests(
     const id = Number(/"server_id"\s*:\s*(\d+)/.exec(await ask("configuration"))?.[1]);
     if (!voters.some(({ sid }) => Number(sid) === id)) return null;
     const digests = new Map<bigint, bigint>();
-    // JSON.parse would round the numbers.
+    // JSON.parse would lose precision on 64-bit numbers.
     for (const [entry] of (await ask("hash")).matchAll(/\{[^{}]*\}/g)) {
       const [zxid, digest] = ["zxid", "digest"].map(
         (name) => new RegExp(`"${name}"\\s*:\\s*(-?\\d+)`).exec(entry)?.[1],
@@ -61,8 +61,9 @@ export async function askDigests(
 }
 
 /**
- * Compares the voters at the newest transaction that most of them have a digest for. Older ones may be wrong
- * on a voter that was loading a snapshot. Null if no two voters have one in common.
+ * Compares the voters at the latest transaction for which the largest number of them have a digest. Older
+ * digests may be wrong on a voter that was loading a snapshot. Returns null if no two voters have a zxid in
+ * common.
  */
 export function compareVoters(histories: readonly DigestHistory[]): VoterDigests | null {
   const byId = new Map(histories.toSorted((a, b) => a.id - b.id).map(({ id, digests }) => [id, digests]));

@@ -7,21 +7,21 @@ import { delay, steadyMs } from "../../node/realTime.ts";
 const pollMs = 1000;
 /** A session that has not reconnected within this time is replaced. */
 const reconnectTimeoutMs = 30_000;
-/** A server that is down costs nothing to retry. One that rejects the client logs each attempt. */
+/** Retrying an unreachable server is cheap, but a server that rejects the client logs every attempt. */
 const unreachableBackoffMsMax = 5000;
 const rejectedBackoffMsMax = 600_000;
-/** A server that hangs must not delay the stop. Its session expires instead. */
+/** A hung server must not delay shutdown. After this timeout, its session is left to expire. */
 const closeTimeoutMs = 1000;
 
 export interface VoterSession {
   /** The ID of the server. */
   readonly id: number;
   readonly zk: ZooKeeper;
-  /** Why the last use of the session failed; it is then replaced. Null until then. */
+  /** The error from the last use of the session, or null. A failed session is replaced. */
   failure: unknown;
 }
 
-/** Keeps one client session with each server, through which its znodes are read. */
+/** Maintains one client session per server for reading its znodes. */
 export class VoterSessions {
   /** Resolves when each server has been tried once. */
   readonly started: Promise<unknown>;
@@ -31,7 +31,7 @@ export class VoterSessions {
   readonly #signal: AbortSignal;
   readonly #warn: (message: string) => void;
 
-  /** @param signal Closes the sessions. */
+  /** @param signal Closes the sessions when aborted. */
   constructor(
     addresses: readonly string[],
     client: ConnectOptions,

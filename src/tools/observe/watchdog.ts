@@ -5,16 +5,19 @@ import { clearInterval, setInterval } from "../../node/realTime.ts";
 import { stopSignals } from "../../shell/cli/signals.ts";
 import { programWords } from "../../shell/cli/startEnsemble.ts";
 
-/** The word after `observe` that starts the second process. */
+/** The argument after `observe` that starts the watchdog process. */
 export const watchdogWord = "--watch-parent";
 
 const beatMs = 250;
-/** Beats in a row that a process may miss: ten seconds. Beats count, so a machine's sleep does not. */
+/**
+ * Maximum number of consecutive missed heartbeats (ten seconds). Counting heartbeats instead of elapsed time
+ * ignores any time that the machine is suspended.
+ */
 const missedMax = 40;
 
 /**
- * Keeps a second process that kills this one if it stands still. Apache's leader keeps all writes for a
- * learner that stands still in a snapshot, and only a closed connection ends that.
+ * Runs a watchdog process that kills this process if it hangs. A ZooKeeper leader queues all writes for a
+ * learner that hangs during a snapshot transfer, until the connection is closed.
  */
 export class Watchdog {
   readonly #timer: NodeJS.Timeout;
@@ -28,7 +31,8 @@ export class Watchdog {
 
   #start(): ChildProcess {
     const words = [...process.execArgv, ...programWords(), "observe", watchdogWord];
-    // In a group of its own, so that it goes on when the whole group is stopped, as by Ctrl-Z.
+    // Use a separate process group so that the watchdog keeps running when this group is suspended, for
+    // example by Ctrl-Z.
     const child = spawn(process.execPath, words, {
       detached: true,
       windowsHide: true,
@@ -43,25 +47,25 @@ export class Watchdog {
   #beat(): void {
     const child = this.#child;
     const isGone = child.exitCode !== null || child.signalCode !== null;
-    // One that cannot run at all is tried once a second.
+    // If the watchdog keeps exiting, restart it at most once per second.
     if (++this.#missed < (isGone ? 1000 / beatMs : missedMax)) return void child.stdin?.write(".");
     child.kill("SIGKILL");
     this.#missed = 0;
     this.#child = this.#start();
   }
 
-  /** Resolves when the second process is gone. */
+  /** Kills the watchdog process and resolves when it has exited. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
     if (this.#child.kill("SIGKILL")) await once(this.#child, "exit");
   }
 }
 
-/** The second process. Resolves when its parent is gone. */
+/** Entry point of the watchdog process. Resolves when the parent process exits. */
 export async function watchParent(): Promise<void> {
   const parent = process.ppid;
   let missed = 0;
-  // A service manager sends its signal to all processes. This one ends with its parent.
+  // Ignore stop signals, which a service manager sends to all processes. The watchdog exits with its parent.
   for (const signal of stopSignals) process.on(signal, () => undefined);
   process.stdout.on("error", () => undefined);
   process.stdin.on("data", () => {

@@ -17,7 +17,7 @@ export interface Znode {
   readonly acl: readonly AclEntry[];
 }
 
-/** Returns null if the znode does not exist. Leaves out data that is longer than `dataBytesMax`. */
+/** Copies a znode, omitting data longer than `dataBytesMax`. Returns null if the znode does not exist. */
 export function copyZnode(tree: Tree, path: string, dataBytesMax: number): Znode | null {
   const ref = tree.find(path);
   if (ref === noNode) return null;
@@ -28,15 +28,16 @@ export function copyZnode(tree: Tree, path: string, dataBytesMax: number): Znode
   return { path, data, stat, acl: aclEntries(tree.acl(ref)) };
 }
 
-/** Whether no transaction has changed a znode since it was copied. */
+/** Returns whether a znode is unchanged since it was copied. */
 export function isUnchanged(tree: Tree, { path, stat }: Znode): boolean {
   const now = copyZnode(tree, path, -1)?.stat;
   return now !== undefined && isSameStat(stat, now) && stat.pzxid === now.pzxid;
 }
 
 /**
- * `partial`: equal as far as the session can see, but the server withholds the data or a password hash.
- * `hidden`: the server denies access, which the observer's ACL may explain.
+ * The result of comparing a znode with a server's copy:
+ * - `partial`: the visible parts are equal, but the server withholds the data or a password hash.
+ * - `hidden`: the server denies access, which may be consistent with the observer's ACL.
  */
 export type ZnodeResult = "same" | "partial" | "hidden" | "different";
 
@@ -45,7 +46,7 @@ export function knownIdentities({ auth = [] }: ConnectOptions): ReadonlySet<stri
   const digestIds = auth
     .filter(({ scheme }) => scheme === "digest")
     .map((entry) => Buffer.from(entry.auth))
-    // The hash of other credentials depends on the server's charset.
+    // The hash of non-ASCII credentials depends on the server's charset.
     .filter((bytes) => bytes.every((byte) => byte < 0x80))
     .map(
       (bytes) =>
@@ -55,9 +56,10 @@ export function knownIdentities({ auth = [] }: ConnectOptions): ReadonlySet<stri
 }
 
 /**
- * Compares a znode with a server's.
+ * Compares a znode with a server's copy.
  *
- * @param identities See `knownIdentities`. Others, such as a super user, may be valid on some servers only.
+ * @param identities See `knownIdentities`. Other identities, such as a superuser, may be valid on only some
+ *   servers.
  */
 export async function compareZnode(
   own: Znode,
@@ -105,7 +107,7 @@ function isSameAcl(own: readonly AclEntry[], other: readonly AclEntry[]): boolea
   );
 }
 
-/** Apache's own servers disagree about pzxid after a snapshot (ZOOKEEPER-3125), so it is left out. */
+/** Excludes pzxid, on which even Apache ZooKeeper servers can disagree after a snapshot (ZOOKEEPER-3125). */
 const comparedFields = [
   "czxid",
   "mzxid",
@@ -120,7 +122,7 @@ const comparedFields = [
 
 function isSameStat(own: Stat, other: Record<keyof Stat, bigint | number>): boolean {
   const { ephemeralOwner } = other;
-  // Some versions show the marks of containers and TTL nodes, which are negative, as owners.
+  // Some ZooKeeper versions expose the negative markers for containers and TTL nodes as the ephemeral owner.
   const isSameOwner =
     own.ephemeralOwner === ephemeralOwner || (own.ephemeralOwner === 0n && ephemeralOwner < 0n);
   return isSameOwner && comparedFields.every((field) => BigInt(own[field]) === BigInt(other[field]));

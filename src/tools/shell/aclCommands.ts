@@ -26,7 +26,7 @@ const getAcl: CliCommand = {
 
 async function write(client: WireClient, path: string, acl: ACL[], version: number): Promise<SetACLResponse> {
   const full = client.full(path);
-  // As Java's client, which does not ask the server then.
+  // Like the Java client, reject an empty ACL without contacting the server.
   if (acl.length === 0) throw new InvalidAclError();
   return client.ask(OpCode.setACL, path, { path: full, acl, version });
 }
@@ -52,7 +52,7 @@ const setAcl: CliCommand = {
         await write(client, each, acl, version);
       } catch (error) {
         if (!(error instanceof ZooKeeperError)) throw error;
-        // zkCli ends no line here.
+        // zkCli prints no trailing newline here.
         if (output.isPerson || output.isJson) output.warn(error.message);
         else output.raw(keeperText(error));
       }

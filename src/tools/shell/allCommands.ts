@@ -8,7 +8,7 @@ import { searchCommands } from "./searchCommands.ts";
 import { sessionCommands } from "./sessionCommands.ts";
 import { znodeCommands } from "./znodeCommands.ts";
 
-/** The commands of zkCli 3.9 that need a session, by name. */
+/** The zkCli 3.9 commands that need a session, keyed by name. */
 export const zkCliCommands: ReadonlyMap<string, CliCommand> = new Map(
   Object.entries({
     ...znodeCommands,
@@ -19,7 +19,7 @@ export const zkCliCommands: ReadonlyMap<string, CliCommand> = new Map(
   }),
 );
 
-/** The commands about the shell itself, with what follows their names in the help. */
+/** The commands that control the shell itself, with their usage strings. */
 export const loopUsages: Readonly<Record<string, string>> = {
   connect: "host:port",
   history: "",
@@ -28,7 +28,7 @@ export const loopUsages: Readonly<Record<string, string>> = {
   quit: "",
 };
 
-/** The help of zkCli, to the letter. It goes to standard error. */
+/** Returns zkCli's help text verbatim. It is printed to stderr. */
 export function zkCliHelp(): string {
   const usages = [...zkCliCommands].map(([name, { usage }]) => [name, usage]);
   const lines = [...usages, ...Object.entries(loopUsages)].map(([name, usage]) => `\t${name} ${usage}`);
@@ -37,17 +37,17 @@ export function zkCliHelp(): string {
   );
 }
 
-/** The commands that zkCli lacks, by name. */
+/** The commands that zkCli does not have, keyed by name. */
 export const ownCommands: ReadonlyMap<string, CliCommand> = new Map(
   Object.entries({ ...searchCommands, ...copyMoveCommands, ...liveCommands }),
 );
 
-/** Names of all commands, for people. */
+/** Returns the names of all commands, for interactive use. */
 export function commandNames(): string[] {
   return [...zkCliCommands.keys(), ...Object.keys(loopUsages), ...ownCommands.keys(), "exit", "help"].sort();
 }
 
-/** The help for people: all commands, those of zkCli first. */
+/** Returns the interactive help, which lists the zkCli commands first and then the additional ones. */
 export function shellHelp(): string {
   const linesOf = (commands: Iterable<readonly [string, string]>): string =>
     [...commands]

@@ -3,37 +3,41 @@ import type { CliSession } from "./cliSession.ts";
 import { CliError, UncaughtError } from "./cliError.ts";
 import { parseWords, type OptionsForm, type ParsedWords } from "./commonsCli.ts";
 
-/** What a command works with. */
+/** The context in which a command runs. */
 export interface CommandContext {
   readonly session: CliSession;
   readonly output: CliOutput;
-  /** Aborted when the user stops the command. */
+  /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
-  /** Runs something that needs the terminal for itself, such as an editor. */
+  /** Runs a function that needs exclusive use of the terminal, such as an editor. */
   readonly lendTerminal: (run: () => Promise<void>) => Promise<void>;
 }
 
 /** A command that needs a session. */
 export interface CliCommand {
-  /** What follows the name in the help. */
+  /** The usage string that follows the command name in the help. */
   readonly usage: string;
-  /** The lines on options that zkCli adds to the usage after a mistake. */
+  /** The option descriptions that zkCli prints after the usage on a usage error. */
   readonly optionsHelp?: string;
   readonly form?: OptionsForm;
-  /** Arguments that it takes at least. */
+  /** Minimum number of arguments. */
   readonly argsMin?: number;
   readonly argsMax?: number;
-  /** Arguments that count. zkCli drops further ones in silence, and people are told. */
+  /**
+   * Number of arguments that the command uses. zkCli silently ignores extra arguments; in interactive mode
+   * they are an error.
+   */
   readonly argsUsed?: number;
-  /** True if words that look like options are none. */
+  /** True if arguments that look like options are treated as positional arguments. */
   readonly hasNoOptions?: boolean;
-  /** How it explains that a third word, as in `get /a watch`, is an option today. */
+  /** The usage to suggest instead of the deprecated watch argument, as in `get /a watch`. */
   readonly oldWatch?: string;
   run(context: CommandContext, words: ParsedWords): Promise<void> | void;
 }
 
 /**
- * Parses the words after a command's name and runs it. Rejects with a `CliError`, or with a request's error.
+ * Parses a command's arguments and runs the command. Rejects with a `CliError` or with the error of a failed
+ * request.
  */
 export async function runCommand(
   name: string,
@@ -55,13 +59,13 @@ export async function runCommand(
   }
   if (oldWatch !== undefined && parsed.args.length > 1) {
     context.output.warn(`'${name} path [watch]' has been deprecated. Please use '${oldWatch}' instead.`);
-    // zkCli replaces the third word of the line, whatever it is.
+    // zkCli replaces the third token of the line with -w, regardless of its value.
     parsed = parseWords(words.with(1, "-w"), form);
   }
   await command.run(context, parsed);
 }
 
-/** The error of a command line that the command cannot use. */
+/** Returns the error for invalid command arguments. */
 export function usageError(name: string, { usage, optionsHelp }: CliCommand): CliError {
   const line = `${name} ${usage}`;
   return new CliError(optionsHelp === undefined ? line : `${line}\n${optionsHelp}\n`, {
@@ -69,7 +73,7 @@ export function usageError(name: string, { usage, optionsHelp }: CliCommand): Cl
   });
 }
 
-/** Reads a number as `Integer.parseInt` does. zkCli does not catch what that throws. */
+/** Parses a number like `Integer.parseInt`. zkCli does not catch the exception for invalid input. */
 export function parseInt32(text: string): number {
   const value = /^[+-]?\d+$/.test(text) ? Number(text) : NaN;
   if (Number.isNaN(value) || value < -(2 ** 31) || value >= 2 ** 31)
@@ -77,7 +81,7 @@ export function parseInt32(text: string): number {
   return value;
 }
 
-/** Reads a number as `Long.parseLong` does, or returns null. */
+/** Parses a number like `Long.parseLong`, but returns null for invalid input. */
 export function parseInt64(text: string): bigint | null {
   if (!/^[+-]?\d+$/.test(text)) return null;
   const value = BigInt(text.replace("+", ""));
@@ -85,8 +89,8 @@ export function parseInt64(text: string): bigint | null {
 }
 
 /**
- * Returns a word as a line of the shell takes it, for commands that messages advise. Without quotes,
- * `deleteall` would take the beginning of a path with blanks for the path.
+ * Quotes an argument for a `zabra shell` command that a message suggests. Without quotes, `deleteall` would
+ * truncate a path at its first space.
  */
 export function lineWord(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word;

@@ -1,10 +1,10 @@
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { ZooKeeperError } from "../../client/zooKeeperErrors.ts";
 
-/** Ends a command with a message of zkCli and its exit code. */
+/** Fails a command with zkCli's error message and exit code. */
 export class CliError extends Error {
   readonly exitCode: number;
-  /** What people read in its stead. */
+  /** The message shown instead in interactive mode. */
   readonly sentence: string;
 
   constructor(message: string, { exitCode = 1, sentence = message } = {}) {
@@ -15,14 +15,16 @@ export class CliError extends Error {
   }
 }
 
-/** An exception that nothing in zkCli catches. It ends the program, also between commands from a script. */
+/**
+ * Emulates an exception that zkCli does not catch. It terminates the process, even in the middle of a script.
+ */
 export class UncaughtError extends CliError {
   constructor(exception: string, message: string, sentence: string) {
     super(`Exception in thread "main" java.lang.${exception}: ${message}`, { sentence });
   }
 }
 
-/** What `KeeperException.getMessage` has for each code. */
+/** The text that `KeeperException.getMessage` uses for each error code. */
 const codeTexts: Readonly<Record<number, string>> = {
   [ErrorCode.SYSTEMERROR]: "SystemError",
   [ErrorCode.RUNTIMEINCONSISTENCY]: "RuntimeInconsistency",
@@ -55,12 +57,12 @@ const codeTexts: Readonly<Record<number, string>> = {
   [ErrorCode.THROTTLEDOP]: "Op throttled due to high load",
 };
 
-/** The message of the exception that Java's client throws for a code. */
+/** Returns the message of the exception that the Java client throws for an error code. */
 export function keeperText({ code, path }: Pick<ZooKeeperError, "code" | "path">): string {
   return `KeeperErrorCode = ${codeTexts[code] ?? `Unknown error ${code}`}${path === "" ? "" : ` for ${path}`}`;
 }
 
-/** Beginnings of the messages that `CliWrapperException` has for some codes. The path follows. */
+/** The message prefixes that `CliWrapperException` uses for some error codes. The path is appended. */
 const wrappedTexts: Readonly<Record<number, string>> = {
   [ErrorCode.NONODE]: "Node does not exist: ",
   [ErrorCode.NOCHILDRENFOREPHEMERALS]: "Ephemerals cannot have children: ",
@@ -82,7 +84,7 @@ const longTexts: Readonly<Record<number, string>> = {
     "try invoking reconfiguration after new servers are connected and synced",
 };
 
-/** Makes of a request's error what zkCli prints for it. Other errors stay as they are. */
+/** Converts a request error to the error that zkCli would print. Returns other errors unchanged. */
 export function cliErrorOf(error: unknown): unknown {
   if (!(error instanceof ZooKeeperError)) return error;
   const { code, path, message } = error;

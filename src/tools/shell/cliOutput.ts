@@ -3,31 +3,34 @@ import { visibleText } from "../../core/visibleText.ts";
 const codes = { red: 31, green: 32, yellow: 33, blue: 34, dim: 2 } as const;
 export type Colour = keyof typeof codes;
 
-/** Tells whether a terminal shows colours. Source: https://no-color.org. */
+/** Returns whether the terminal should use colors. Source: https://no-color.org. */
 export function hasColours(environment: Readonly<Record<string, string | undefined>>): boolean {
   return (environment["NO_COLOR"] ?? "") === "" && environment["TERM"] !== "dumb";
 }
 
-/** Returns a text in a colour. Control characters in it become visible. */
+/** Colorizes text and escapes any control characters in it. */
 export function paint(colour: Colour, text: string): string {
   return `\x1b[${codes[colour]}m${visibleText(text)}\x1b[0m`;
 }
 
-/** Where a shell writes, and for whom. */
+/** The shell's output streams and output mode. */
 export interface OutputForm {
   readonly out: (text: string) => void;
   readonly err: (text: string) => void;
-  /** True at a terminal: control characters become visible, and errors are sentences. */
+  /** True in interactive mode, where control characters are escaped and errors use friendlier messages. */
   readonly isPerson: boolean;
-  /** True at a terminal that shows colours. */
+  /** True if the terminal supports colors. */
   readonly isColoured: boolean;
-  /** True with --json: each result is one line of JSON. */
+  /** True with --json, which prints each result as one line of JSON. */
   readonly isJson: boolean;
-  /** Tells whether anybody reads the output still. Nobody does after `| head` has what it wants. */
+  /**
+   * Returns whether the output still has a reader. False once a consumer such as `| head` has closed the
+   * pipe.
+   */
   readonly isRead: () => boolean;
 }
 
-/** Ends a command without a further word, with an exit code. */
+/** Exits a command silently with the given exit code. */
 export class CommandEnd extends Error {
   readonly exitCode: number;
 
@@ -37,7 +40,7 @@ export class CommandEnd extends Error {
   }
 }
 
-/** What the commands write with. */
+/** Writes the output of shell commands. */
 export class CliOutput {
   readonly #form: OutputForm;
 
@@ -53,31 +56,33 @@ export class CliOutput {
     return this.#form.isJson;
   }
 
-  /** Writes a result: as JSON, or as text with a line end. Throws a `CommandEnd` if nobody reads it. */
+  /** Writes a result as JSON or as a line of text. Throws a `CommandEnd` if the output has been closed. */
   show(value: unknown, text: () => string): void {
     if (!this.#form.isRead()) throw new CommandEnd(0);
     if (this.#form.isJson) this.#form.out(`${jsonOf(value)}\n`);
     else this.line(text());
   }
 
-  /** Writes a line for readers of text alone. */
+  /** Writes a line of text. Does nothing in JSON mode. */
   line(text: string): void {
     if (!this.#form.isJson) this.raw(`${text}\n`);
   }
 
-  /** Writes a part of a line, or several lines. */
+  /** Writes text without appending a newline. */
   raw(text: string): void {
     this.#form.out(this.#form.isPerson ? visibleText(text, "\n\t") : text);
   }
 
-  /** Writes a result, or a line whose parts come from `paint`. */
+  /** Writes a result as JSON or as a line assembled from `paint` calls. */
   showPainted(value: unknown, line: () => string): void {
     if (!this.#form.isRead()) throw new CommandEnd(0);
     if (this.#form.isJson) this.show(value, () => "");
     else this.#form.out(`${line()}\n`);
   }
 
-  /** Returns a text as it can stand in a painted line, in a colour if there are any. */
+  /**
+   * Prepares text for `showPainted`: escapes it in interactive mode, and colorizes it if colors are enabled.
+   */
   paint(colour: Colour | null, text: string): string {
     if (colour !== null && this.#form.isColoured) return paint(colour, text);
     return this.#form.isPerson ? visibleText(text) : text;
@@ -90,7 +95,7 @@ export class CliOutput {
   }
 }
 
-/** 64-bit numbers are hexadecimal texts, as zkCli shows them. */
+/** Serializes a value as JSON. 64-bit integers become hexadecimal strings, as in zkCli's output. */
 function jsonOf(value: unknown): string {
   return visibleText(
     JSON.stringify(value, (_, part: unknown) =>

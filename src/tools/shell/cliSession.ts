@@ -10,12 +10,12 @@ import type { CliOutput } from "./cliOutput.ts";
 import { CliWatches } from "./cliWatches.ts";
 import { WireClient } from "./wireClient.ts";
 
-/** How often the state of the session is looked at, in ms. */
+/** Interval for polling the session state, in ms. */
 const lookMs = 200;
-/** Requests fail when there was no connection for so long, in ms. */
+/** Pending requests fail after the client has been disconnected for this long, in ms. */
 const lostMsMax = 5000;
 
-/** The state of a session as Java's client names it, and the event that tells of it. */
+/** The Java client's names for each session state and for the event that reports it. */
 const javaNames: Readonly<Record<SessionState, { readonly state: string; readonly event: string }>> = {
   connecting: { state: "CONNECTING", event: "Disconnected" },
   connected: { state: "CONNECTED", event: "SyncConnected" },
@@ -25,7 +25,7 @@ const javaNames: Readonly<Record<SessionState, { readonly state: string; readonl
   "auth-failed": { state: "AUTH_FAILED", event: "AuthFailed" },
 };
 
-/** The session that the commands use. `connect` replaces it by another one. */
+/** The session that shell commands use. `connect` replaces it with a new one. */
 export class CliSession {
   readonly watches: CliWatches;
   readonly #output: CliOutput;
@@ -43,12 +43,12 @@ export class CliSession {
     this.watches = new CliWatches(output, () => this.client());
   }
 
-  /** The connect string, as the user wrote it. */
+  /** The connect string, as the user entered it. */
   get server(): string {
     return this.#server;
   }
 
-  /** False after `close`, and when the servers have ended the session. */
+  /** False after `close`, or after the servers have terminated the session. */
   get isAlive(): boolean {
     return !this.#isClosed && !["closed", "expired", "auth-failed"].includes(this.#state);
   }
@@ -57,7 +57,7 @@ export class CliSession {
     return this.#isClosed ? "CLOSED" : javaNames[this.#client === null ? "connecting" : this.#state].state;
   }
 
-  /** Opens another session in place of the present one. It does not wait for the servers. */
+  /** Replaces the current session with a new one, without waiting for it to connect. */
   async connect(server: string): Promise<void> {
     if (this.#client !== null && this.isAlive) await this.close();
     this.#server = server;
@@ -68,14 +68,14 @@ export class CliSession {
   }
 
   /**
-   * Resolves when a server has let the session in. Rejects with a `ConnectionLossError` if none of them does;
-   * the next call tries again.
+   * Resolves once a server has accepted the session. Rejects with a `ConnectionLossError` if no server does,
+   * in which case the next call retries.
    */
   client(): Promise<WireClient> {
     return this.#opening ?? this.#open();
   }
 
-  /** Ends the session, with its ephemeral znodes. */
+  /** Closes the session, which deletes its ephemeral znodes. */
   async close(): Promise<void> {
     const client = await this.#opening?.catch(() => null);
     this.#isClosed = true;
@@ -85,12 +85,12 @@ export class CliSession {
   }
 
   /**
-   * Goes without a word to the servers. They keep the session and its ephemeral znodes until its timeout, as
-   * after a command of zkCli.
+   * Disconnects without closing the session. The servers retain the session and its ephemeral znodes until it
+   * times out, as they do after a single zkCli command.
    */
   leave(): void {
     this.#stopLooking();
-    // A command may end before the session has begun.
+    // A command may finish before the session is established.
     if (this.#client === null) void this.#opening?.then(() => this.leave()).catch(() => {});
     else if (this.isAlive)
       sessionOf(this.#client.zk).abandon(new ConnectionLossError("", "the shell has ended"));
@@ -108,7 +108,7 @@ export class CliSession {
       },
     );
     this.#opening = opening;
-    // Whoever needs the session hears of the error.
+    // Avoid an unhandled rejection. Callers that need the session still receive the error.
     opening.catch(() => {});
     return opening;
   }
@@ -137,8 +137,8 @@ export class CliSession {
   }
 
   /**
-   * A login by Kerberos has many ways to fail, which Java's client logs. A person reads the error of a first
-   * login as the result of the command.
+   * Prints the cause of a Kerberos authentication failure. There are many possible causes, and the Java
+   * client logs them too. In interactive mode, an initial failure is already shown as the command's error.
    */
   #tellCause(error: unknown, isLater = false): void {
     if (!(error instanceof AuthFailedError) || this.#options.kerberos === undefined) return;

@@ -7,31 +7,34 @@ import { CommandEnd, type CliOutput } from "./cliOutput.ts";
 import type { CliSession } from "./cliSession.ts";
 import { ownCommands, shellHelp, loopUsages, zkCliCommands, zkCliHelp } from "./allCommands.ts";
 
-/** Lines that `history` and `redo` know. */
+/** Number of lines retained for `history` and `redo`. */
 const historyMax = 1000;
 
-/** Exit code of a command that Ctrl-C has stopped: 128 + SIGINT. */
+/** Exit code of a command interrupted by Ctrl-C: 128 + SIGINT. */
 const stoppedCode = 130;
 
-/** How a shell ends. */
+/** Thrown to exit the shell. */
 export class QuitError extends Error {}
 
 /**
- * Runs the commands of one shell, by hand, from a script or a single one. Source: `ZooKeeperMain` of Apache
- * ZooKeeper 3.9.
+ * Runs shell commands, whether they are entered interactively, read from a script, or given on the command
+ * line. Source: `ZooKeeperMain` in Apache ZooKeeper 3.9.
  */
 export class CliShell {
   readonly session: CliSession;
   readonly output: CliOutput;
   readonly #lines = new Map<number, string>();
-  /** Why no server has let the session in. It stands once above the errors of all commands. */
+  /**
+   * The last reported reason why no server accepted the session. It is printed once instead of for every
+   * command.
+   */
   #toldReason = "";
-  /** Number of the next line. */
+  /** The number of the next command line. */
   commandCount = 0;
-  /** What the last command has left for the process. */
+  /** The exit code of the last command, which becomes the process exit code. */
   exitCode = 0;
 
-  /** What `CommandContext` has. The terminal replaces it. */
+  /** Passed to commands in `CommandContext`. The interactive terminal overrides it. */
   lendTerminal: (run: () => Promise<void>) => Promise<void> = (run) => run();
 
   constructor(session: CliSession, output: CliOutput) {
@@ -52,7 +55,7 @@ export class CliShell {
     this.commandCount++;
   }
 
-  /** Runs a command. Sets `exitCode`, and prints errors. */
+  /** Runs a command, sets `exitCode`, and prints any error. */
   async run(words: readonly string[], signal: AbortSignal): Promise<void> {
     try {
       await untilAborted(this.#process(words, signal), signal);
@@ -74,7 +77,10 @@ export class CliShell {
     }
   }
 
-  /** Java's client names the path of the command when it finds no server. The reason stands above that. */
+  /**
+   * Adds the command's path to a connection error, as the Java client does when no server is reachable.
+   * Prints the underlying reason first.
+   */
   #withPath(thrown: unknown, words: readonly string[]): unknown {
     if (!(thrown instanceof ConnectionLossError) || thrown.path !== "") return thrown;
     if (thrown instanceof NoServerError) {
@@ -104,7 +110,7 @@ export class CliShell {
     }
   }
 
-  /** Runs a command about the shell itself. */
+  /** Runs a command that controls the shell itself. */
   async #control(name: string, [arg]: readonly string[], signal: AbortSignal): Promise<void> {
     switch (name) {
       case "quit":
@@ -126,7 +132,7 @@ export class CliShell {
         return;
       default:
         await this.session.connect(arg ?? this.session.server);
-        // zkCli does not wait. So the next prompt may say CONNECTING there.
+        // zkCli does not wait for the connection, so its next prompt may show CONNECTING.
         await this.session.client().catch((error: unknown) => {
           if (!(error instanceof ZooKeeperError)) throw error;
           if (this.output.isPerson) this.output.warn(error.message);
@@ -144,9 +150,9 @@ export class CliShell {
   }
 }
 
-/** Settles as the promise does, or rejects as soon as the signal is aborted. */
+/** Waits for the promise, but rejects as soon as the signal is aborted. */
 async function untilAborted(running: Promise<void>, signal: AbortSignal): Promise<void> {
-  // A command that was stopped may still fail.
+  // An interrupted command may still reject later.
   running.catch(() => {});
   let stop = (): void => {};
   const stopped = new Promise<never>((_, reject) => (stop = () => reject(asError(signal.reason))));
@@ -158,7 +164,10 @@ async function untilAborted(running: Promise<void>, signal: AbortSignal): Promis
   }
 }
 
-/** Splits a line into words, as `ZooKeeperMain` does: quotes keep blanks, and nothing escapes them. */
+/**
+ * Splits a line into arguments as `ZooKeeperMain` does: quotes preserve whitespace, and there are no escape
+ * sequences.
+ */
 export function splitLine(line: string): string[] {
   const blank = "[ \\t\\n\\v\\f\\r]";
   const word = new RegExp(`${blank}*([^"'][^ \\t\\n\\v\\f\\r]*|"[^"]*"|'[^']*')${blank}*`, "g");

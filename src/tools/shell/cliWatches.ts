@@ -2,7 +2,7 @@ import type { Watch, WatchEvent } from "../../client/watchReader.ts";
 import type { CliOutput } from "./cliOutput.ts";
 import type { WireClient } from "./wireClient.ts";
 
-/** What a watch of zkCli is about. The first three end with their first event. */
+/** The kinds of watches that zkCli can set. The first three are one-time watches. */
 export type WatchKind = "data" | "exists" | "children" | "persistent" | "recursive";
 
 type EventName = WatchEvent["type"];
@@ -20,7 +20,7 @@ const kinds: Readonly<
   recursive: { events: ["created", "changed", "deleted"], removed: "PersistentWatchRemoved" },
 };
 
-/** Events as Java's client names them, and as people read them. */
+/** The Java client's name and the interactive description for each event type. */
 const eventTexts: Readonly<Record<EventName, { readonly java: string; readonly verb: string }>> = {
   created: { java: "NodeCreated", verb: "was created" },
   deleted: { java: "NodeDeleted", verb: "was deleted" },
@@ -29,12 +29,12 @@ const eventTexts: Readonly<Record<EventName, { readonly java: string; readonly v
   missed: { java: "None", verb: "may have changed while the connection was lost" },
 };
 
-/** Says in words what an event is about. */
+/** Returns a human-readable description of an event. */
 export function eventSentence({ type, path }: WatchEvent): string {
   return `${path} ${eventTexts[type].verb}`;
 }
 
-/** The watches that the user has set, and the events that are printed for them. */
+/** Tracks the user's watches and prints their events. */
 export class CliWatches {
   readonly #output: CliOutput;
   readonly #client: () => Promise<WireClient>;
@@ -42,7 +42,7 @@ export class CliWatches {
     string,
     { readonly path: string; readonly kind: WatchKind; readonly watch: Watch }
   >();
-  /** Whether events are printed, as `printwatches` says. */
+  /** Whether events are printed. Set by `printwatches`. */
   isPrinting = true;
 
   constructor(output: CliOutput, client: () => Promise<WireClient>) {
@@ -51,8 +51,8 @@ export class CliWatches {
   }
 
   /**
-   * Sets a watch and reads what it is about. The read misses no change, and a read that fails leaves no
-   * watch.
+   * Sets a watch and then runs the read, so that no change is missed. A newly set watch is removed if the
+   * read fails.
    */
   async during<Found>(path: string, kind: WatchKind, read: () => Promise<Found>): Promise<Found> {
     const isNew = !this.#open.has(`${kind} ${path}`);
@@ -73,7 +73,10 @@ export class CliWatches {
     void this.#follow(key, kind, watch);
   }
 
-  /** Removes watches of some kinds. Returns the names of the events that Java's client makes of that. */
+  /**
+   * Removes the watches of the given kinds. Returns the names of the removal events that the Java client
+   * would emit.
+   */
   remove(path: string, which: readonly WatchKind[]): string[] {
     return which.flatMap((kind) => {
       const found = this.#open.get(`${kind} ${path}`);
@@ -84,7 +87,7 @@ export class CliWatches {
     });
   }
 
-  /** Prints an event in the words of zkCli's watcher. */
+  /** Prints an event in the format of zkCli's watcher. */
   printJava(state: string, type = "None", path = "null", zxid = -1n): void {
     if (this.isPrinting)
       this.#output.line(`\nWATCHER::\n\nWatchedEvent state:${state} type:${type} path:${path} zxid: ${zxid}`);
@@ -102,7 +105,7 @@ export class CliWatches {
         return;
       }
     } catch {
-      // The session has ended, which is told elsewhere.
+      // The session has ended, which is reported elsewhere.
       this.#open.delete(key);
     }
   }

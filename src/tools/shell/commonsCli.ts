@@ -1,27 +1,27 @@
 import { CliError } from "./cliError.ts";
 
-/** The options of a command. */
+/** The options that a command accepts. */
 export interface OptionsForm {
-  /** Options without a value, by name without the dash. */
+  /** Names of the options that take no value, without the leading dash. */
   readonly flags?: readonly string[];
-  /** Options with a value. */
+  /** Names of the options that take a value. */
   readonly values?: readonly string[];
-  /** Options that exclude each other, with what the message about a missing one says of them. */
+  /** Mutually exclusive options. If one is required, `required` is the text for the missing-option error. */
   readonly group?: { readonly names: readonly string[]; readonly required?: string };
 }
 
-/** A command line in parts. */
+/** A parsed command line. */
 export interface ParsedWords {
-  /** The words that are no options, without the name of the command. */
+  /** The positional arguments, excluding the command name. */
   readonly args: readonly string[];
   /** The first value of each option; "" for a flag. */
   readonly options: ReadonlyMap<string, string>;
 }
 
 /**
- * Splits words into options and arguments as the DefaultParser of Apache Commons CLI 1.5 does, which zkCli
- * uses: options may follow arguments, `-sw` is `-s -w`, `-v5` and `-v=5` are `-v 5`, and `--` ends them.
- * Throws a `CliError` with the name of the Java exception, which scripts see.
+ * Parses options and arguments like the DefaultParser in Apache Commons CLI 1.5, which zkCli uses. Options
+ * may follow arguments, `-sw` means `-s -w`, `-v5` and `-v=5` mean `-v 5`, and `--` ends option parsing.
+ * Throws a `CliError` that includes the name of the Java exception, because scripts see it.
  */
 export function parseWords(words: readonly string[], form: OptionsForm): ParsedWords {
   return new WordParser(form).parse(words);
@@ -89,7 +89,7 @@ class WordParser {
     this.#setValue(name, text.slice(equal + 1));
   }
 
-  /** Takes `-sw`, or `-v5`. */
+  /** Parses combined options such as `-sw` or `-v5`. */
   #takeJoined(word: string): void {
     for (let i = 1; i < word.length; i++) {
       const name = word[i];

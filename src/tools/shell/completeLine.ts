@@ -3,10 +3,10 @@ import type { CliSession } from "./cliSession.ts";
 import { commandNames, ownCommands, zkCliCommands } from "./allCommands.ts";
 import { childPath } from "./treeWalk.ts";
 
-/** More candidates than that help nobody, and fill the terminal. */
+/** Maximum number of completions. More would only flood the terminal. */
 const candidatesMax = 500;
 
-/** Returns what may stand in place of the last word of a line, and that word. */
+/** Returns the completions for the last token of a line, and the token itself. */
 export async function completeLine(line: string, session: CliSession): Promise<[string[], string]> {
   const word = /(?<!\S)\S*$/.exec(line)?.[0] ?? "";
   const first = /^\s*(\S+)\s/.exec(line)?.[1];
@@ -22,12 +22,13 @@ export async function completeLine(line: string, session: CliSession): Promise<[
   return word.startsWith("/") ? choose(await childrenOf(word, session)) : [[], word];
 }
 
-/** Resolves with the paths in the folder of a path that is being written. */
+/** Resolves with the child paths of the parent znode of a partially typed path. */
 async function childrenOf(word: string, session: CliSession): Promise<string[]> {
   const parent = word.slice(0, word.lastIndexOf("/")) || "/";
   try {
     const { names } = await (await session.client()).children(parent);
-    // A name with a blank needs quotes around its path, and one that shows itself otherwise would mislead.
+    // Omit names with whitespace, which would need quoting, and names that are displayed with escapes, which
+    // would be misleading.
     return names
       .filter((name) => !/\s/.test(name) && visibleText(name) === name)
       .map((name) => childPath(parent, name));

@@ -18,7 +18,7 @@ const config: CliCommand = {
   argsUsed: 0,
   async run({ session, output }, { options }) {
     const client = await session.client();
-    // The znode has this path for every client, whatever its chroot is.
+    // The config znode's path is not affected by the client's chroot.
     const record = { path: configPath, watch: false };
     const read = (): Promise<GetDataResponse> => client.ask(OpCode.getData, configPath, record);
     const { data, stat } = await (options.has("w")
@@ -30,7 +30,7 @@ const config: CliCommand = {
   },
 };
 
-/** Returns the version and the connect string, as `ConfigUtils.getClientConfigStr`. */
+/** Returns the version and the connect string, like `ConfigUtils.getClientConfigStr`. */
 function clientsOf(text: string): string {
   const values = new Map(parseJavaProperties(text).map(({ key, value }) => [key, value.trim()]));
   const clients = inPropertiesOrder(values.keys())
@@ -60,7 +60,7 @@ const reconfig: CliCommand = {
   },
 };
 
-/** Makes a request of the options. Throws a `CliError` for those that exclude each other. */
+/** Builds a reconfig request from the options. Throws a `CliError` if they conflict. */
 function readChange(options: ParsedWords["options"]): ReconfigRequest {
   const isWhole = options.has("file") || options.has("members");
   const isPart = options.has("add") || options.has("remove");
@@ -84,7 +84,7 @@ function readChange(options: ParsedWords["options"]): ReconfigRequest {
   };
 }
 
-/** Reads the lines of a dynamic configuration file. The leader checks the servers in them. */
+/** Reads the entries of a dynamic configuration file. The leader validates the server entries. */
 function readMembers(file: string): string {
   const refuse = (reason: string): CliError => new CliError(`Error processing ${file}${reason}`);
   let bytes: Uint8Array;

@@ -26,7 +26,7 @@ import { CliError } from "./cliError.ts";
 import type { CliOutput } from "./cliOutput.ts";
 import type { WireClient } from "./wireClient.ts";
 
-/** How a server refuses to delete what is no longer as it was read. */
+/** The error codes for deleting a znode that has changed since it was read. */
 const changed: ReadonlySet<number> = new Set([ErrorCode.NONODE, ErrorCode.BADVERSION, ErrorCode.NOTEMPTY]);
 
 function refuseInside(source: string, target: string): void {
@@ -34,7 +34,7 @@ function refuseInside(source: string, target: string): void {
     throw new CliError(`${target} is ${source} or below it; name another target`);
 }
 
-/** Reads a znode and all below it, and what there is at the target. */
+/** Reads the source subtree and the current state of the target. */
 async function read(
   client: WireClient,
   [source, target]: readonly string[],
@@ -42,9 +42,9 @@ async function read(
 ): Promise<CopySource> {
   refuseInside(source, target);
   const paths = { from: client.full(source), to: client.full(target) };
-  // Errors about the znode itself have the words of the other commands.
+  // Read the source first so that errors about it match those of the other commands.
   await client.getData(source);
-  // What follows must not take the znode of somebody else for a part of the copy.
+  // Reject an existing target, so that another client's znode is not mistaken for part of the copy.
   if ((await client.exists(target)) !== null) throw errorOfCode(ErrorCode.NODEEXISTS, target);
   const copy = await withProgress(`reading ${source}`, () => readCopySource(client.zk, paths, signal)).catch(
     (error: unknown) => {
@@ -56,12 +56,12 @@ async function read(
   return copy;
 }
 
-/** Gives an error the path that the user knows, which may begin below that of the server. */
+/** Removes the chroot prefix from an error's path. */
 function shownError(client: WireClient, error: unknown): unknown {
   return error instanceof ZooKeeperError ? errorOfCode(error.code, client.shown(error.path)) : error;
 }
 
-/** Names what a copy does not have. */
+/** Warns about anything that the copy does not preserve. */
 function tellWhatIsLeft(client: WireClient, output: CliOutput, copy: CopySource, tally: ChangeTally): void {
   for (const line of tally.lines(["ephemeral"])) output.warn(line);
   if (copy.limitedBy !== undefined && hasQuota(copy.tree, copy.from))
@@ -104,7 +104,7 @@ const cp: CliCommand = {
       throw shownError(client, error);
     } finally {
       for (const name of stopSignals) process.off(name, onSignal);
-      // The program ends by the signal, as it does without a copy.
+      // Re-raise the signal so that the process exits as it would if no copy were running.
       if (stop.signal.aborted) {
         await flushOutput(stopFlushTimeoutMs);
         // Windows can deliver SIGBREAK, but cannot send it.
@@ -158,7 +158,7 @@ const mv: CliCommand = {
   },
 };
 
-/** Carries out all operations or none. Rejects with the error of the one that was refused. */
+/** Runs the operations atomically. Rejects with the error of the operation that failed. */
 async function commit(client: WireClient, ops: MultiRequestOp[]): Promise<void> {
   throwRefusal(await client.ask(OpCode.multi, "", ops), (i) => client.shown(ops[i].record.path ?? ""));
 }

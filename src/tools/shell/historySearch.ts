@@ -2,25 +2,25 @@ import type { Interface } from "node:readline";
 import { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 
-/** Where keys come from: a `ReadStream` of `node:tty`. */
+/** The source of keystrokes: a `ReadStream` from `node:tty`. */
 export type Terminal = Readable & { setRawMode(isRaw: boolean): unknown };
 
 const keys = { giveUp: "\x07", backspace: "\b", older: "\x12", newer: "\x13", delete: "\x7f" };
 
 /**
- * Stands between a terminal and its line editor, which has no search. After Ctrl-R, what is typed looks for
- * an earlier line, as in bash. Ctrl-R and Ctrl-S go on to older and newer ones, and Ctrl-G gives up. Any
- * other key takes the line, and does what it does there.
+ * Sits between a terminal and its line editor to add history search, which the editor lacks. As in bash,
+ * Ctrl-R starts an incremental search. Ctrl-R and Ctrl-S move to older and newer matches, and Ctrl-G cancels
+ * the search. Any other control key accepts the match and is then passed to the editor.
  */
 export class HistorySearch extends Readable {
-  /** The earlier lines, the newest one first. */
+  /** The history entries, newest first. */
   history: readonly string[];
-  /** False while a command runs: then there is no line to write in. */
+  /** False while a command is running, because there is no line to edit. */
   isOn = true;
   readonly #terminal: Terminal;
   readonly #decoder = new StringDecoder("utf8");
   #editor: Interface | null = null;
-  /** What the editor had before the search. Null if there is none. */
+  /** The editor's line and prompt from before the search. Null if no search is active. */
   #before: { readonly line: string; readonly prompt: string } | null = null;
   #text = "";
   #at = -1;
@@ -33,13 +33,13 @@ export class HistorySearch extends Readable {
     terminal.on("end", () => this.emit("end"));
   }
 
-  /** Names the editor that reads here. */
+  /** Attaches the line editor that reads from this stream. */
   serve(editor: Interface): void {
     this.#editor = editor;
     editor.on("history", (history) => (this.history = history));
   }
 
-  /** The editor switches the terminal with these. */
+  /** The editor controls the terminal through this method, `pause` and `resume`. */
   setRawMode(isRaw: boolean): this {
     this.#terminal.setRawMode(isRaw);
     return this;
@@ -55,7 +55,7 @@ export class HistorySearch extends Readable {
     return super.resume();
   }
 
-  /** The editor gets its bytes by events, at once. */
+  /** Does nothing, because input is emitted to the editor immediately as `data` events. */
   override _read(): void {}
 
   #take(typed: string): void {
@@ -89,7 +89,7 @@ export class HistorySearch extends Readable {
     this.#show(editor.line, true);
   }
 
-  /** Takes a key. Returns false if it is none of the search. */
+  /** Handles a keystroke during a search. Returns false if the key has no meaning for the search. */
   #search(key: string): boolean {
     const letters = Array.from(this.#text);
     if (key === keys.giveUp) this.#end(this.#before?.line ?? "");
@@ -105,7 +105,7 @@ export class HistorySearch extends Readable {
     return true;
   }
 
-  /** Looks for the text from one place of the history on, and stays where it was if there is none. */
+  /** Searches the history starting at index `from`. Keeps the current match if nothing is found. */
   #find(from: number, step: 1 | -1): void {
     const shown = this.history[this.#at];
     let at = from;
@@ -124,7 +124,7 @@ export class HistorySearch extends Readable {
     this.#write(line);
   }
 
-  /** Ends the search with a line, or with the one that is shown. */
+  /** Ends the search and sets the editor's line to `line`, or keeps the displayed match if `line` is null. */
   #end(line: string | null): void {
     if (this.#before !== null) this.#editor?.setPrompt(this.#before.prompt);
     this.#before = null;

@@ -4,13 +4,13 @@ import { homeFolder } from "../../shell/ownUser.ts";
 
 const linesMax = 1000;
 
-/** Lines that may hold a password, or that begin with a blank, are not kept. */
+/** Lines that may contain a password or that start with whitespace are not saved. */
 const secret = /^\s|^addauth\b|^redo\b|\b(?:digest|sasl|super):/i;
 
-/** The lines of earlier shells, in a file that only its owner reads. */
+/** The command history from earlier sessions, stored in a file that only its owner can read. */
 export class KeptHistory {
   readonly #file: string;
-  /** The newest line first, as `node:readline` takes them. */
+  /** Newest first, as `node:readline` expects. */
   readonly lines: string[];
 
   constructor(file = process.env["ZABRA_HISTORY"] ?? join(homeFolder(process.env), ".zabra_history")) {
@@ -21,12 +21,12 @@ export class KeptHistory {
       this.#write(() => writeFileSync(file, `${kept.slice(-linesMax).join("\n")}\n`));
   }
 
-  /** Keeps a line, unless it may hold a password. */
+  /** Saves a line, unless it may contain a password. */
   add(line: string): void {
     if (line === "" || secret.test(line)) return;
     this.#write(() => {
       appendFileSync(this.#file, `${line}\n`, { mode: 0o600 });
-      // The file may be older than its rights.
+      // The mode above applies only to a new file, and an existing file may have looser permissions.
       chmodSync(this.#file, 0o600);
     });
   }
@@ -39,7 +39,7 @@ export class KeptHistory {
     }
   }
 
-  /** A home that cannot be written costs the history alone. */
+  /** Ignores write errors, because an unwritable home directory should only disable the history. */
   #write(write: () => void): void {
     try {
       write();

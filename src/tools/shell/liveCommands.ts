@@ -35,10 +35,10 @@ const watch: CliCommand = {
   },
 };
 
-/** Resolves when the user has left the editor. */
+/** Opens a file in the editor. Resolves when the editor exits. */
 function runEditor(editor: string, file: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    // The variable may have options, as in `code --wait`.
+    // Use a shell, because the editor command may include options, as in `code --wait`.
     const child =
       process.platform === "win32"
         ? spawn(`${editor} "${file}"`, { shell: true, stdio: "inherit" })
@@ -61,7 +61,8 @@ const edit: CliCommand = {
     if (Buffer.compare(Buffer.from(text.toString()), text) !== 0)
       throw new CliError(`${path} holds bytes that are no text; use get -b and set -b`);
     const folder = mkdtempSync(join(tmpdir(), "zabra-edit-"));
-    // The end of a name may tell the editor the kind of text. Znodes may have longer names than files.
+    // Keep the end of the name, because the editor may detect the file type from it. Znode names can exceed
+    // the file name length limit.
     const name = path.slice(path.lastIndexOf("/") + 1).replaceAll(/[^\w.-]/g, "_");
     const file = join(folder, name.slice(-fileNameMax) || "root");
     let isKept = false;
@@ -69,9 +70,9 @@ const edit: CliCommand = {
       writeFileSync(file, text, { mode: 0o600 });
       const editor = process.env["VISUAL"] ?? process.env["EDITOR"] ?? defaultEditor;
       await lendTerminal(() => runEditor(editor, file));
-      // Bytes, because an editor may save another encoding than UTF-8.
+      // Read raw bytes, because the editor may save the file in an encoding other than UTF-8.
       const edited = readFileSync(file);
-      // Editors end the last line.
+      // Strip the trailing newline that editors add.
       const isEnded = text.at(-1) !== lineEnd && edited.at(-1) === lineEnd;
       const next = isEnded ? edited.subarray(0, -1) : edited;
       if (next.equals(text)) return output.line("nothing has changed");

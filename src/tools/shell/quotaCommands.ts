@@ -10,7 +10,7 @@ import { CliError, UncaughtError } from "./cliError.ts";
 import type { CliOutput } from "./cliOutput.ts";
 import type { WireClient } from "./wireClient.ts";
 
-/** The limits by their options. */
+/** Maps each option to the name of its quota limit. */
 const limitNames: Readonly<Record<string, string>> = {
   n: "count",
   b: "bytes",
@@ -50,7 +50,7 @@ const listquota: CliCommand = {
   },
 };
 
-/** Reads the one limit of a command line, or says why it cannot be. */
+/** Parses the limit given on the command line. Returns an error message if it is invalid. */
 function limitOf(option: string, text: string): bigint | string {
   const isCount = option.toLowerCase() === "n";
   const value = isCount ? int32Of(text) : parseInt64(text);
@@ -91,7 +91,7 @@ const setquota: CliCommand = {
   },
 };
 
-/** Throws if there is a quota below a path, whose own znode in the tree of quotas is `top`. */
+/** Throws if a descendant of `path` has a quota. `top` is the corresponding path in the quota tree. */
 async function refuseBelow(client: WireClient, path: string, top: string): Promise<void> {
   client.full(top);
   const queue = [top];
@@ -161,7 +161,7 @@ const delquota: CliCommand = {
   },
 };
 
-/** Deletes the znodes of a quota, and those above them that have no other children. */
+/** Deletes a quota's znodes and any ancestors that are left without children. */
 async function deleteQuota(client: WireClient, top: string): Promise<void> {
   const remove = (path: string): Promise<unknown> =>
     client.ask(OpCode.delete, path, { path: client.full(path), version: -1 });

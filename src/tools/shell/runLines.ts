@@ -7,7 +7,7 @@ import { completeLine } from "./completeLine.ts";
 import { HistorySearch } from "./historySearch.ts";
 import { KeptHistory } from "./keptHistory.ts";
 
-/** Runs the commands of a person at a terminal, or of a script. */
+/** Runs commands interactively or from a script. */
 export function runLines(
   shell: CliShell,
   stdin: NodeJS.ReadableStream,
@@ -17,14 +17,14 @@ export function runLines(
   return isTerminal ? askLines(shell, stdin, stdout) : runScript(shell, stdin);
 }
 
-/** Runs the lines of a script, and writes what zkCli writes around their results. */
+/** Runs the lines of a script, printing the same banners and prompts as zkCli. */
 async function runScript(shell: CliShell, stdin: NodeJS.ReadableStream): Promise<void> {
   const { session, output } = shell;
   const prompt = (): void => {
     if (!output.isPerson && !output.isJson) output.raw(shell.prompt);
   };
   if (!output.isPerson) output.line("Welcome to ZooKeeper!\nJLine support is enabled");
-  // Each command that needs the session says so if there is none.
+  // Ignore connection errors here, because every command that needs the session reports them.
   await session.client().catch((error: unknown) => {
     if (!(error instanceof ZooKeeperError)) throw error;
   });
@@ -34,14 +34,15 @@ async function runScript(shell: CliShell, stdin: NodeJS.ReadableStream): Promise
     await shell.runLine(line, signal);
     prompt();
   }
-  // So zkCli ends the line of its last prompt. Whatever a caller writes next begins a line of its own.
+  // zkCli prints this after its last prompt. It also ensures that the caller's next output starts on a new
+  // line.
   if (!output.isPerson) output.line("JLine support is disabled");
 }
 
-/** Asks for commands at a terminal until the user ends the shell. */
+/** Prompts for commands on the terminal until the user exits the shell. */
 async function askLines(shell: CliShell, stdin: ReadStream, stdout: NodeJS.WritableStream): Promise<void> {
   const { session, output } = shell;
-  // The next command tries again.
+  // If the connection fails, the next command retries.
   await session.client().catch((error: unknown) => output.warn(errorText(error)));
   const history = new KeptHistory();
   const input = new HistorySearch(stdin, history.lines);
@@ -59,7 +60,7 @@ async function askLines(shell: CliShell, stdin: ReadStream, stdout: NodeJS.Writa
   let running: AbortController | null = null;
   lines.on("SIGINT", () => {
     if (running !== null) return running.abort(new Error("stopped"));
-    // As a shell does: the line is given up, and the next one begins.
+    // Like a Unix shell, discard the current line and show a new prompt.
     stdout.write("^C\n");
     lines.write(null, { ctrl: true, name: "e" });
     lines.write(null, { ctrl: true, name: "u" });
@@ -89,7 +90,7 @@ async function askLines(shell: CliShell, stdin: ReadStream, stdout: NodeJS.Writa
   }
 }
 
-/** Leaves the terminal to another program for as long as it runs. */
+/** Hands the terminal over to another program until that program finishes. */
 async function lend(lines: Interface, stdin: ReadStream, run: () => Promise<void>): Promise<void> {
   lines.pause();
   stdin.setRawMode(false);

@@ -11,15 +11,15 @@ interface ShellForm {
   readonly isJson: boolean;
   readonly waitsForConnection: boolean;
   readonly isHelp: boolean;
-  /** Options that do not exist. */
+  /** Unrecognized options. */
   readonly unknown: readonly string[];
-  /** A single command, or empty for many. */
+  /** The single command to run, or empty to read commands from stdin. */
   readonly command: readonly string[];
 }
 
 const ownFlags = ["json", "help", "waitforconnection"];
 
-/** Reads the words after `zabra shell`. As in zkCli, unknown options with one dash count for nothing. */
+/** Parses the arguments after `zabra shell`. As in zkCli, unknown single-dash options are ignored. */
 function readWords(words: readonly string[]): ShellForm {
   const connection = emptyForm();
   const flags = new Set<string>();
@@ -55,14 +55,14 @@ ${connectionHelp}
   --help                  this text; the command help lists the commands
 `;
 
-/** Where a shell reads and writes. Those of a terminal have `isTTY`. */
+/** The shell's standard streams. Terminal streams have `isTTY` set. */
 export interface ShellStreams {
   readonly stdin: NodeJS.ReadableStream;
   readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean };
   readonly stderr: NodeJS.WritableStream;
 }
 
-/** Runs `zabra shell` with the words after its name. Resolves with the exit code. */
+/** Runs `zabra shell` with the given arguments. Resolves with the exit code. */
 export async function runShell(words: readonly string[], streams: ShellStreams = process): Promise<number> {
   const { stdout, stderr } = streams;
   const form = readWords(words);
@@ -93,7 +93,8 @@ export async function runShell(words: readonly string[], streams: ShellStreams =
     });
   const shell = new CliShell(session, output);
   try {
-    // One command has to answer at once. So what many of them need is loaded, and opened, for them alone.
+    // A single command must start quickly, so load the line reader and open its resources only when they are
+    // needed.
     if (form.command.length > 0) await shell.run(form.command, new AbortController().signal);
     else await (await import("./runLines.ts")).runLines(shell, streams.stdin, stdout);
   } catch (error) {

@@ -9,7 +9,10 @@ import type { WireClient } from "./wireClient.ts";
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Resolves with the data of a znode, or with undefined if it is gone, or may not be read, which is told. */
+/**
+ * Resolves with a znode's data, or with undefined if the znode was deleted or is unreadable. Warns if it is
+ * unreadable.
+ */
 async function dataOf(
   client: WireClient,
   output: CommandContext["output"],
@@ -72,7 +75,7 @@ async function branches(context: CommandContext, client: WireClient, branch: Bra
   }
 }
 
-/** Makes a regular expression of a name with `*` and `?`. */
+/** Converts a glob with `*` and `?` to a regular expression. */
 function patternOf(glob: string): RegExp {
   const text = glob.replace(/[.+^${}()|[\]\\]/g, "\\$&");
   return new RegExp(`^${text.replaceAll("*", ".*").replaceAll("?", ".")}$`, "su");
@@ -85,7 +88,7 @@ const find: CliCommand = {
   async run({ session, output, signal }, { args: [path, name] }) {
     const pattern = patternOf(name);
     const client = await session.client();
-    // A path with a typing error is no path without children.
+    // Fail on a mistyped path instead of treating it as having no children.
     await client.getData(path);
     for await (const found of walkBelow(client, path, signal))
       if (pattern.test(found.slice(found.lastIndexOf("/") + 1))) output.show({ path: found }, () => found);
@@ -144,7 +147,7 @@ function marked(line: string, pattern: RegExp, paint: CommandContext["output"]["
   return marks + paint(null, line.slice(end));
 }
 
-/** Resolves with the paths below a znode, relative to it, with "" for itself. */
+/** Resolves with the relative paths of a subtree, using "" for its root. */
 async function relativePaths(client: WireClient, top: string, signal: AbortSignal): Promise<Set<string>> {
   const start = top === "/" ? 0 : top.length;
   const paths = new Set([""]);

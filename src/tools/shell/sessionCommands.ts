@@ -36,7 +36,7 @@ const addauth: CliCommand = {
       await client.zk.addAuth(scheme, text ?? "");
     } catch (error) {
       if (!(error instanceof ZooKeeperError)) throw error;
-      // zkCli tells of it by an event alone, and goes on without a session.
+      // zkCli reports this failure only as an event, and continues without a session.
       if (output.isPerson) throw new CliError(`the servers refuse the login by the scheme ${scheme}`);
       session.watches.printJava("AuthFailed");
     }
@@ -65,7 +65,7 @@ const addWatch: CliCommand = {
   },
 };
 
-/** The kinds of watches that an option removes. */
+/** The kinds of watches that each option removes. */
 const kindsByOption: Readonly<Record<string, readonly WatchKind[]>> = {
   c: ["children"],
   d: ["data", "exists"],

@@ -2,16 +2,14 @@ import { unless } from "../../client/unless.ts";
 import { NoNodeError } from "../../client/zooKeeperErrors.ts";
 import type { WireClient } from "./wireClient.ts";
 
-/** Children of so many znodes are asked for at once, for each level of the tree. */
+/** Maximum number of concurrent reads for each level of the tree. */
 const aheadMax = 32;
 
 export function childPath(parent: string, name: string): string {
   return parent === "/" ? `/${name}` : `${parent}/${name}`;
 }
 
-/**
- * Runs `load` for each item, some at a time, and yields the results in the order of the items.
- */
+/** Runs `load` for each item with limited concurrency, and yields the results in input order. */
 export async function* loadInOrder<Item, Loaded>(
   items: readonly Item[],
   load: (item: Item) => Promise<Loaded>,
@@ -21,7 +19,8 @@ export async function* loadInOrder<Item, Loaded>(
   for (const item of items) {
     while (started < items.length && loading.length < aheadMax) {
       const next = load(items[started++]);
-      // It may fail before its turn, or after the reader has gone.
+      // Avoid an unhandled rejection if the load fails before it is awaited or after the consumer has
+      // stopped.
       next.catch(() => {});
       loading.push(next);
     }
@@ -31,8 +30,8 @@ export async function* loadInOrder<Item, Loaded>(
 }
 
 /**
- * Yields what is below a path in the order of `ls -R`: all children, then what is below the first one. A
- * znode that is deleted meanwhile is left out. Stops when the signal is aborted.
+ * Yields the descendants of a path in `ls -R` order: all children first, and then each child's descendants.
+ * Skips znodes that are deleted concurrently. Stops when the signal is aborted.
  */
 export async function* walkBelow(
   client: WireClient,

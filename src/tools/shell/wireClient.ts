@@ -8,8 +8,8 @@ import { NoNodeError } from "../../client/zooKeeperErrors.ts";
 import { CliError } from "./cliError.ts";
 
 /**
- * Requests as the wire has them. zkCli shows what the client library hides: data that is null, and errors of
- * the servers where the library checks first.
+ * Sends raw protocol requests. zkCli exposes details that the client library hides, such as null data and
+ * server errors for requests that the library would reject locally.
  */
 export class WireClient {
   readonly zk: ZooKeeper;
@@ -21,7 +21,10 @@ export class WireClient {
     this.#chroot = parseConnectStringOrSrv(connectString).chroot;
   }
 
-  /** Sends a request. `path` is for errors, as the user wrote it. Rejects with a `ZooKeeperError`. */
+  /**
+   * Sends a request. `path` is the path as the user entered it, for use in errors. Rejects with a
+   * `ZooKeeperError`.
+   */
   async ask<Type extends AskedType>(
     type: Type,
     path: string,
@@ -36,19 +39,22 @@ export class WireClient {
     }
   }
 
-  /** Fails all requests that wait for an answer. */
+  /** Fails all pending requests. */
   failOpen(errorOf: (path: string) => Error): void {
     for (const call of this.#open) call.fail(errorOf(call.path));
   }
 
-  /** Checks a path and adds the chroot. Throws a `CliError` with the words of Java's client. */
+  /**
+   * Validates a path and prepends the chroot. Throws a `CliError` with the Java client's message if the path
+   * is invalid.
+   */
   full(path: string, isSequential = false): string {
     const problem = pathProblem(isSequential ? `${path}1` : path);
     if (problem !== null) throw new CliError(problem);
     return path === "/" && this.#chroot !== "" ? this.#chroot : this.#chroot + path;
   }
 
-  /** Removes the chroot from a path that a server has answered. */
+  /** Removes the chroot from a path returned by the server. */
   shown(full: string): string {
     return full === this.#chroot ? "/" : full.slice(this.#chroot.length);
   }
@@ -63,20 +69,23 @@ export class WireClient {
     return (await asked.catch(unless(NoNodeError, { stat: null }))).stat;
   }
 
-  /** Resolves with the names of the children, sorted, and the stat. */
+  /** Resolves with the sorted child names and the stat. */
   async children(path: string): Promise<{ names: string[]; stat: Stat }> {
     const answer = await this.ask(OpCode.getChildren2, path, { path: this.full(path), watch: false });
     return { names: (answer.children ?? []).map((name) => name ?? "").sort(), stat: answer.stat };
   }
 }
 
-/** Returns what `PathUtils.validatePath` finds wrong with a path, or null. */
+/**
+ * Returns the error message that `PathUtils.validatePath` would produce for a path, or null if the path is
+ * valid.
+ */
 export function pathProblem(path: string): string | null {
   if (path === "") return "Path length must be > 0";
   if (!path.startsWith("/")) return "Path must start with / character";
   if (path.length === 1) return null;
   if (path.endsWith("/")) return "Path must not end with / character";
-  // The first place counts. A relative name is noticed at its last dot.
+  // Report the first violation. A relative path segment is reported at its last dot.
   const found =
     /(\0)|(?<=\/)(\/)|(?<=\/\.?)(\.)(?=\/|$)|([\x01-\x1f\x7f-\x9f\ud800-\uf8ff\ufff0-\uffff])/.exec(path); // oxlint-disable-line no-control-regex
   if (found === null) return null;

@@ -13,7 +13,7 @@ const ttlMax = 0xffffffffffn;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Returns the flags of a create. Throws a `CliError` for options that exclude each other. */
+/** Returns the create mode for the options. Throws a `CliError` if they conflict. */
 function createMode(options: ParsedWords["options"], ttl: bigint | null): CreateMode {
   const [isEphemeral, isSequential, isContainer] = ["e", "s", "c"].map((name) => options.has(name));
   if (isContainer && (isEphemeral || isSequential))
@@ -44,7 +44,7 @@ const create: CliCommand = {
     const full = client.full(path, options.has("s"));
     const record = { path: full, data: data === undefined ? null : encoder.encode(data), acl, flags };
     try {
-      // As Java's client, which does not ask the server then.
+      // Like the Java client, reject an empty ACL without contacting the server.
       if (acl.length === 0) throw new InvalidAclError();
       const made = await (ttl === null
         ? client.ask(flags === CreateMode.CONTAINER ? OpCode.createContainer : OpCode.create2, path, record)
@@ -66,7 +66,7 @@ const remove: CliCommand = {
   argsMin: 1,
   argsUsed: 2,
   async run({ session, output }, { args, options }) {
-    // zkCli drops the version of `delete /a 5`, and deletes.
+    // zkCli ignores the version in `delete /a 5` and deletes the znode anyway.
     if (args.length > 1 && output.isPerson)
       throw new CliError(
         `nothing was deleted; for a check of the version, write delete -v ${args[1]} ${args[0]}`,
@@ -101,7 +101,7 @@ const set: CliCommand = {
   },
 };
 
-/** Reads Base64 as `java.util.Base64` does, whose exceptions zkCli does not catch. */
+/** Decodes Base64 like `java.util.Base64`, whose exceptions zkCli does not catch. */
 function fromBase64(text: string): Uint8Array {
   const problem = base64Problem(text);
   if (problem === null) return Buffer.from(text, "base64");
@@ -150,7 +150,7 @@ const get: CliCommand = {
   },
 };
 
-/** Returns data for JSON: as `data` if it is text, else as `base64`. */
+/** Converts data for JSON output: `data` if it is valid UTF-8, and `base64` otherwise. */
 export function jsonData(data: Uint8Array | null): { data: string | null } | { base64: string } {
   if (data === null) return { data: null };
   try {
@@ -212,7 +212,7 @@ const stat: CliCommand = {
   },
 };
 
-/** Lists a subtree, level by level, from the top. */
+/** Lists a subtree in breadth-first order. */
 async function listTree(client: WireClient, path: string, signal: AbortSignal): Promise<string[]> {
   const tree = [path];
   for (let level = [path]; level.length > 0;) {
@@ -228,7 +228,7 @@ async function listTree(client: WireClient, path: string, signal: AbortSignal): 
 }
 
 /**
- * Deletes from the end of the list, so many znodes in one transaction. Resolves with false if one is refused.
+ * Deletes the znodes in reverse order, `size` per transaction. Resolves with false if a transaction fails.
  */
 async function deleteInBatches(
   client: WireClient,
@@ -310,7 +310,7 @@ const getEphemerals: CliCommand = {
     const client = await session.client();
     const path = args.at(0) ?? "/";
     client.full(path);
-    // Java's client leaves the chroot out here, and shows the paths as the server has them.
+    // The Java client ignores the chroot here and prints the server's full paths.
     const answer = await client.ask(OpCode.getEphemerals, "", { prefixPath: path });
     const ephemerals = answer.ephemerals ?? [];
     output.show(ephemerals, () => `[${ephemerals.join(", ")}]`);

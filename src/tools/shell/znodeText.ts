@@ -4,7 +4,7 @@ import type { CliOutput } from "./cliOutput.ts";
 
 const hexOf = (value: bigint): string => `0x${BigInt.asUintN(64, value).toString(16)}`;
 
-/** Returns a stat as zkCli prints it, without the last line end. */
+/** Formats a stat as zkCli does, without a trailing newline. */
 export function statText(stat: Stat): string {
   return [
     `cZxid = ${hexOf(stat.czxid)}`,
@@ -21,10 +21,10 @@ export function statText(stat: Stat): string {
   ].join("\n");
 }
 
-/** Each names the zones of its region by letters, such as CET. */
+/** Each locale provides abbreviations, such as CET, only for the time zones of its region. */
 const locales = ["en-US", "en-GB", "en-AU", "en-IN", "ja-JP", "en-ZA"];
 
-/** Returns a time in ms as `java.util.Date.toString` does: `Wed Dec 23 22:27:07 UTC 2026`. */
+/** Formats a timestamp in ms like `java.util.Date.toString`: `Wed Dec 23 22:27:07 UTC 2026`. */
 function javaDate(ms: bigint): string {
   const date = new Date(Number(ms));
   const [weekday, month, day, year, time] = date.toString().split(" ");
@@ -32,7 +32,7 @@ function javaDate(ms: bigint): string {
 }
 
 function zoneOf(date: Date): string {
-  // Intl takes longer to load than the rest of a command, and most servers run in UTC.
+  // Skip Intl for UTC, which most servers use, because loading Intl takes longer than the rest of a command.
   if (process.env["TZ"] === "UTC" || date.toString().includes("(Coordinated Universal Time)")) return "UTC";
   const names = locales.map(
     (locale) =>
@@ -44,9 +44,9 @@ function zoneOf(date: Date): string {
   return named ?? date.toString().replace(/^.*(GMT[+-]\d\d)(\d\d).*$/, "$1:$2");
 }
 
-/** Reads `scheme:id:perms,…`. Complains of what it cannot read and leaves it out, as `AclParser` does. */
+/** Parses `scheme:id:perms,…`. Like `AclParser`, warns about invalid entries and skips them. */
 export function parseAcl(text: string, output: CliOutput): ACL[] {
-  // As with Java's `split`, commas at the end count for nothing.
+  // Ignore trailing commas, as Java's `split` does.
   const entries = text.replace(/(?<=^,|[^,]),+$/, "").split(",");
   return (/^,+$/.test(text) ? [] : entries).flatMap((entry) => {
     const first = entry.indexOf(":");
@@ -72,7 +72,7 @@ function parsePerms(text: string, output: CliOutput): number {
 const rowBytes = 16;
 const rule = "+--------+-------------------------------------------------+----------------+";
 
-/** Returns bytes as Netty's `ByteBufUtil.prettyHexDump`, which `get -x` of zkCli prints. */
+/** Formats bytes like Netty's `ByteBufUtil.prettyHexDump`, which zkCli uses for `get -x`. */
 export function hexDump(data: Uint8Array): string {
   if (data.length === 0) return "";
   const rows = [

@@ -8,37 +8,42 @@ import type { ConnectionForm } from "../connection/connectionForm.ts";
 import { connectOptions } from "../connection/openConnection.ts";
 import { withClientSecurityLevel } from "../../node/securityLevel.ts";
 
-/** How long a server may be silent. It writes the whole snapshot before it sends the first byte. */
+/**
+ * Socket idle timeout. It is long because the server writes the whole snapshot before sending the first byte.
+ */
 const silenceMsMax = 10 * 60_000;
-/** No answer that refuses a snapshot is longer. */
+/** Maximum number of characters to read from an error response. */
 const refusalCharactersMax = 4096;
 
-/** Status of a server that has just sent a snapshot to somebody else. It refuses others for 300 ms. */
+/**
+ * The HTTP status for a rate-limited request. After sending a snapshot, a server rejects further requests for
+ * 300 ms.
+ */
 const tooSoon = 429;
 const pauseMs = 1000;
-/** Several machines may take their backups at the same time. */
+/** Maximum number of attempts when rate limited. Several hosts may be taking backups at the same time. */
 const triesMax = 4;
 
-/** A snapshot on its way from an AdminServer. */
+/** A snapshot being streamed from an AdminServer. */
 export interface AdminSnapshot {
-  /** The address that has answered. */
+  /** The address of the server that responded. */
   readonly address: string;
-  /** The zxid that names the file. With Apache, clients may have written since then. */
+  /** The zxid for the file name. A snapshot from Apache ZooKeeper may also include later writes. */
   readonly zxid: bigint;
-  /** Length of the stream, or 0 if the server does not tell. */
+  /** Length of the stream in bytes, or 0 if the server does not report it. */
   readonly bytes: number;
-  /** Breaks off with an error if the connection does. */
+  /** The snapshot's chunks. Iteration throws if the connection is lost. */
   readonly pieces: AsyncIterable<Uint8Array>;
 }
 
-/** Whether a source is an AdminServer, or several ones with commas between them. */
+/** Returns whether a source is an AdminServer URL or a comma-separated list of them. */
 export function isAdminAddress(source: string): boolean {
   return /^https?:\/\//.test(source);
 }
 
 /**
- * Asks AdminServers for a snapshot, one after the other until one sends it. The logins of the connection are
- * used. Rejects with a `ZabraError` that has the answer of each one.
+ * Requests a snapshot from each AdminServer in turn until one sends it, using the credentials from the
+ * connection options. Rejects with a `ZabraError` that includes each server's error.
  */
 export async function askForSnapshot(
   addresses: string,
@@ -48,7 +53,7 @@ export async function askForSnapshot(
   const { auth = [], tls } = connectOptions(form);
   const login = auth.find(({ scheme }) => ["digest", "ip", "x509"].includes(scheme));
   const { ca, cert, key, anyName } = typeof tls === "object" ? tls : {};
-  // Node takes any bytes, but its types know Buffer alone.
+  // Node accepts any byte array here, but its type definitions allow only Buffer.
   const pems: object = { ...(ca === undefined ? {} : { ca }), ...(cert === undefined ? {} : { cert, key }) };
   const options: RequestOptions = {
     headers: login === undefined ? {} : { authorization: authorizationOf(login) },
@@ -69,7 +74,10 @@ export async function askForSnapshot(
   throw new ZabraError(refusals.join("; "), "", { code: "FAILED" });
 }
 
-/** Returns the header of a login. The server itself knows the address and the certificate of a client. */
+/**
+ * Returns the Authorization header value. The ip and x509 schemes need no credentials, because the server
+ * already knows the client's address and certificate.
+ */
 function authorizationOf({ scheme, auth }: { scheme: string; auth: string | Uint8Array }): string {
   if (scheme !== "digest") return scheme;
   return `digest ${typeof auth === "string" ? auth : Buffer.from(auth).toString("utf8")}`;
@@ -108,7 +116,7 @@ function answerOf(address: string, options: RequestOptions): Promise<IncomingMes
   });
 }
 
-/** What a person makes of a failed connection, and what to do. */
+/** Describes a connection error, with a hint on how to fix it. */
 function reasonOf(error: unknown): string {
   const text = errorText(error).trim();
   if (errorCode(error) === "ECONNREFUSED")

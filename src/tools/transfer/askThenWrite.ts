@@ -16,10 +16,13 @@ import { describeRestricted, planInterimAcls } from "./interimAcls.ts";
 import { countText, withProgress } from "./progressLine.ts";
 import { writeChanges } from "./writeChanges.ts";
 
-/** Plans for one change. Clients may write meanwhile, and what is left then needs another plan. */
+/**
+ * Maximum number of planning attempts. After a conflict with a concurrent write, the remaining changes are
+ * planned again.
+ */
 const plansMax = 10;
 
-/** What a client causes by a write between the plan and its transactions. */
+/** Errors that a concurrent write between planning and execution can cause. */
 const conflicts: ReadonlySet<number> = new Set([
   ErrorCode.NONODE,
   ErrorCode.NODEEXISTS,
@@ -30,22 +33,23 @@ const conflicts: ReadonlySet<number> = new Set([
 ]);
 
 export interface AskThenWriteOptions {
-  /** Says yes to the question. */
+  /** Skips the confirmation prompt. */
   readonly yes: boolean;
-  /** Most sequence numbers that are taken, each by a child that comes and goes. */
+  /** Maximum total amount by which sequence counters are advanced. Each step creates and deletes a child. */
   readonly raisesMax: number;
   readonly signal: AbortSignal;
-  /** Shows a line; on standard error if absent. */
+  /** Prints a line. Defaults to stderr. */
   readonly say?: (line: string) => void;
-  /** Reads what the server has now. */
+  /** Reads the server's current tree. */
   readonly read: () => Promise<Tree>;
-  /** Asks whether to go on, and says `otherwise` if not; on the terminal if absent. */
+  /** Asks whether to continue, and prints `otherwise` if the user declines. Defaults to a terminal prompt. */
   readonly ask?: (otherwise: string) => Promise<boolean>;
 }
 
 /**
- * Shows what a server's znodes need to become the wanted ones, asks, and writes it. Clients stay connected.
- * Resolves with the exit code. Rejects with a `ZabraError` that says how far it came.
+ * Prints the changes needed to bring a server's znodes to the desired state, asks for confirmation, and
+ * applies them. Clients stay connected. Resolves with the exit code. Rejects with a `ZabraError` that
+ * describes how far the operation got.
  */
 export async function askThenWrite(
   zk: ZooKeeper,
@@ -107,7 +111,7 @@ export async function askThenWrite(
   return ExitCode.EXECUTION_FINISHED;
 }
 
-/** Says how a znode gets another kind. Only a restore brings all back that is below it. */
+/** Explains how to change a znode's type. Only a restore also recreates its descendants. */
 function adviceOnKinds({ deletes }: Wanted): string {
   const deletion = deletes
     ? "is a plain one there, stop its clients, delete it with all below it"
@@ -118,7 +122,10 @@ function adviceOnKinds({ deletes }: Wanted): string {
 const goOn = "the same command goes on where it was";
 const stoppedInside = `stopped in the middle; ${goOn}`;
 
-/** Says why another plan is needed. Throws what ends the work, as the conflict of the last try does. */
+/**
+ * Returns the reason for planning again. Throws if the error is not retryable or if this was the last
+ * attempt.
+ */
 function whyAgain(error: unknown, isLast: boolean): string {
   if (!(error instanceof ZooKeeperError) || !conflicts.has(error.code))
     throw explainRefusal(error, `; ${goOn}`);
@@ -134,7 +141,7 @@ function busy(path: string): ZabraError {
   return new ZabraError(message, "", { code: "FAILED" });
 }
 
-/** Refuses what would keep the servers busy for long, before anything has changed. */
+/** Rejects a plan that would keep the servers busy for too long. Runs before anything is changed. */
 function checkRaises({ raises, highestRaise }: ChangeTally, raisesMax: number): void {
   if (raises <= raisesMax) return;
   throw new ZabraError(
@@ -148,9 +155,9 @@ function checkRaises({ raises, highestRaise }: ChangeTally, raisesMax: number): 
 }
 
 /**
- * Asks on the terminal whether to change anything. Without a terminal, the answer is no.
+ * Prompts for confirmation on the terminal. Resolves with false if there is no terminal.
  *
- * @param otherwise What is said after a no.
+ * @param otherwise The message to print if the user declines.
  */
 export async function asked(signal: AbortSignal, otherwise = "nothing has changed"): Promise<boolean> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
@@ -159,7 +166,7 @@ export async function asked(signal: AbortSignal, otherwise = "nothing has change
   }
   await dropTyped();
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  // Ctrl-C and Ctrl-D close the input, and no answer follows.
+  // Ctrl-C and Ctrl-D close the input without an answer.
   const closed = once(terminal, "close").then(() => "");
   const answer = terminal.question("Go on? [y/N] ", { signal }).catch(() => "");
   const isYes = /^y(es)?$/i.test((await Promise.race([answer, closed])).trim());
@@ -169,7 +176,7 @@ export async function asked(signal: AbortSignal, otherwise = "nothing has change
   return false;
 }
 
-/** Drops what was typed before the question: that is no answer to it. */
+/** Discards input typed before the prompt, so that it is not taken as the answer. */
 async function dropTyped(): Promise<void> {
   process.stdin.resume();
   for (let turns = 0; turns < 3; turns++) await new Promise((goOn) => setImmediate(goOn));

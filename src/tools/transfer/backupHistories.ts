@@ -16,10 +16,10 @@ export interface RecordedBackup extends NamedBackup {
   readonly record: BackupRecord;
 }
 
-/** Backups of which each continues the one before it, newest first. It has at least one. */
+/** A nonempty chain of backups, newest first, in which each backup continues the next older one. */
 export type History = readonly RecordedBackup[];
 
-/** The backups of a directory, newest first. */
+/** The backups in a directory, newest first. */
 export interface Catalog {
   readonly backups: readonly RecordedBackup[];
   readonly unreadable: readonly { readonly folder: string; readonly reason: string }[];
@@ -42,8 +42,9 @@ export function groupHistories(lastFirst: readonly RecordedBackup[]): History[] 
 }
 
 /**
- * Numbers restart in a new directory, so backups that are copied back into it can have higher numbers than
- * newer ones. The first backup links the others, and empty backups may be of any ensemble, so neither moves.
+ * Sorts a history by zxid. Backup numbers restart in a new directory, so old backups that are copied into it
+ * can have higher numbers than newer ones. The first entry stays in place because it links the others, and so
+ * do empty backups, which may belong to any ensemble.
  */
 function orderByZxid([last, ...earlier]: History): History {
   const withData = earlier
@@ -64,25 +65,25 @@ function createId(seed: readonly (string | number | bigint | undefined)[]): stri
 /** A loaded backup that needs a record. */
 export interface LoadedBackup {
   readonly state: StoredState;
-  /** The state has every transaction up to this one. */
+  /** The state is guaranteed to include every transaction up to this zxid. */
   readonly sureZxid: bigint;
-  /** The directory with its snapshots and logs. */
+  /** The directory that contains the backup's snapshots and logs. */
   readonly data: string;
   readonly number: number;
   /** Makes the ID of a new history unique. */
   readonly name: string;
-  /** Whether to reject a state that has already begun a history. */
+  /** Whether to reject a state that has already started a history. */
   readonly rejectsStale?: boolean;
 }
 
-/** Creates the record of a backup, and finds out which of the histories of the older backups it continues. */
+/** Creates the record for a backup, and determines which histories of the older backups it continues. */
 export async function createRecord(
   { state, sureZxid, data, number, name, rejectsStale = false }: LoadedBackup,
   older: readonly RecordedBackup[],
 ): Promise<BackupRecord> {
   const fingerprint = takeFingerprint(state, sureZxid);
   const isEmpty = isEmptyTree(state.tree);
-  // A snapshot without a digest only knows the zxid of its newest znode.
+  // For a snapshot without a digest, only the zxid of the newest znode is known.
   const current = { ...state, zxid: sureZxid > state.zxid ? sureZxid : state.zxid };
   let history: string | undefined;
   const continues: string[] = [];
@@ -96,14 +97,15 @@ export async function createRecord(
       if (hasData(group)) history ??= newest.record.history;
       continues.push(...ids);
     }
-    // A history without data has nothing to lose. Usually it is the beginning of this one.
+    // Merging a history without data loses nothing, and it is usually the beginning of this history anyway.
     if (!hasData(group)) continues.push(...ids);
   }
-  // Empty backups in a row share an ID, which keeps `continues` short.
+  // Consecutive empty backups share an ID, which keeps `continues` short.
   if (isEmpty) history ??= continues.at(0);
   const existing = new Set(older.map(({ record }) => record.history));
   if (history === undefined && rejectsStale && !isEmpty && hasData(older)) {
-    // A stale source would begin another history after each backup of a current source, and fill the volume.
+    // Otherwise, a stale source would start a new history after each backup of a current source, and fill the
+    // volume.
     history = createId([sureZxid, ...fingerprint.marks.flatMap(({ mzxid, mtimeMs }) => [mzxid, mtimeMs])]);
     if (existing.has(history))
       throw new ZabraError(
@@ -112,7 +114,8 @@ export async function createRecord(
         { code: "FAILED" },
       );
   }
-  // The ID must be reproducible, because the record of an earlier release's backup may not be writable.
+  // The ID must be deterministic, because it may not be possible to write the record for a backup from an
+  // earlier release.
   history ??= createId([name, number, sureZxid, fingerprint.marks.at(0)?.ctimeMs]);
   return {
     number,
@@ -128,9 +131,10 @@ export async function createRecord(
 }
 
 /**
- * Gives every backup a record. Backups of earlier releases lack one, and are loaded one at a time.
+ * Returns a record for every backup. Backups from earlier releases have none, so they are loaded one at a
+ * time to create it.
  *
- * @param onCreated Can store a new record, so that the backup does not have to be loaded again.
+ * @param onCreated Called with each new record. Storing the record avoids loading the backup again.
  */
 export async function readCatalog(
   lastFirst: readonly NamedBackup[],
@@ -150,7 +154,7 @@ export async function readCatalog(
         if (existsSync(folder)) unreadable.unshift({ folder, reason: errorText(error) });
         continue;
       }
-      // Only the immediate successor counts, because a backup in between may be of an abandoned branch.
+      // Check only the immediate successor, because an intervening backup may belong to an abandoned branch.
       if (index > 0) record = await rejoinHistory(record, lastFirst[index - 1], lastFirst);
       await onCreated?.(folder, record);
     }
@@ -167,7 +171,10 @@ async function rebuildRecord(
   return createRecord({ state, sureZxid: state.zxid, data, number, name: basename(folder) }, older);
 }
 
-/** The oldest backup of a history loses the history's ID with its record. Its successor still has that ID. */
+/**
+ * Recovers the history ID from a backup's successor. The ID is lost if the oldest backup in a history loses
+ * its record.
+ */
 async function rejoinHistory(
   record: BackupRecord,
   successor: NamedBackup,
@@ -177,7 +184,7 @@ async function rejoinHistory(
   const { history, continues, zxid } = successor.record;
   const knownIds = [...continues, ...all.map((backup) => backup.record?.history)];
   if (knownIds.includes(record.history)) return record;
-  // An unreadable successor is no evidence.
+  // An unreadable successor provides no evidence.
   const evidence = await loadBackup(successor.folder)
     .then(({ state, data }) => findEvidence(record, { ...state, zxid }, data))
     .catch(() => "none");
@@ -186,7 +193,7 @@ async function rejoinHistory(
     : { ...record, history, continues: [...record.continues, record.history] };
 }
 
-/** Returns one line about a backup. It begins with the argument that selects the backup. */
+/** Returns a one-line description of a backup, starting with the argument that selects it. */
 export async function describeBackup(
   { folder, timeMs, record }: RecordedBackup,
   options = "",

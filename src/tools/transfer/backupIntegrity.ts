@@ -4,7 +4,7 @@ import { hashFiles, measureFiles, readRecord, type BackupRecord } from "./backup
 import { dataFolderIn, loadFolder } from "./loadFolder.ts";
 import type { StoredState } from "./storedState.ts";
 
-/** Whether a backup's files are missing or have shrunk. Does not read them. */
+/** Returns whether any of a backup's files are missing or truncated, without reading them. */
 export async function hasLostFiles(folder: string, { bytes }: BackupRecord): Promise<boolean> {
   try {
     return (await measureFiles((await dataFolderIn(folder)) ?? folder)) < bytes;
@@ -13,7 +13,7 @@ export async function hasLostFiles(folder: string, { bytes }: BackupRecord): Pro
   }
 }
 
-/** Whether a backup's files are readable and unchanged. */
+/** Returns whether a backup's files are readable and unchanged. */
 export async function matchesChecksum(folder: string, { checksum }: BackupRecord): Promise<boolean> {
   try {
     return (await hashFiles((await dataFolderIn(folder)) ?? folder)) === checksum;
@@ -22,7 +22,9 @@ export async function matchesChecksum(folder: string, { checksum }: BackupRecord
   }
 }
 
-/** Returns a message if `state`, loaded from all files of a backup, ends before the recorded zxid. */
+/**
+ * Returns an error message if `state`, loaded from all of a backup's files, ends before the recorded zxid.
+ */
 export function findShortfall(folder: string, state: StoredState): string | null {
   const { zxid } = readRecord(folder);
   if (state.zxid >= zxid) return null;

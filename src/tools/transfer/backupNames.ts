@@ -2,16 +2,16 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { readRecord, type BackupRecord } from "./backupRecord.ts";
 
-/** The folder of a backup is named after its time: 2030-05-01T14-30-00Z. */
+/** A backup's directory is named after its timestamp, such as 2030-05-01T14-30-00Z. */
 const pattern = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\dZ)$/;
 
 export interface NamedBackup {
   readonly folder: string;
-  /** The time in its name, by the clock of the machine that has taken it. */
+  /** The timestamp in the directory name, according to the clock of the host that took the backup. */
   readonly timeMs: number;
-  /** See `BackupRecord`. 0 if it is unknown. */
+  /** See `BackupRecord`. 0 if unknown. */
   readonly number: number;
-  /** Null for a backup of an earlier release. */
+  /** Null for a backup from an earlier release. */
   readonly record: BackupRecord | null;
 }
 
@@ -19,7 +19,7 @@ export function backupName(timeMs: number): string {
   return `${new Date(timeMs).toISOString().slice(0, 19).replaceAll(":", "-")}Z`;
 }
 
-/** Returns the time in the name of a backup, in ms since 1970. Null for another name. */
+/** Parses the timestamp in a backup name, in ms since 1970. Returns null if it is not a backup name. */
 export function backupTime(name: string): number | null {
   const found = pattern.exec(name);
   const timeMs = found === null ? NaN : Date.parse(`${found[1]}:${found[2]}:${found[3]}`);
@@ -27,8 +27,8 @@ export function backupTime(name: string): number | null {
 }
 
 /**
- * Lists the complete backups in a folder. The one that was made last comes first, whatever the clocks were.
- * Backups of releases that wrote no record are older than the others, and only their names tell their order.
+ * Lists the complete backups in a directory, most recently taken first, even if a clock was wrong. Backups
+ * from releases that wrote no record are treated as the oldest and are ordered by name.
  */
 export async function listBackups(parent: string): Promise<NamedBackup[]> {
   const entries = await readdir(parent, { withFileTypes: true });
@@ -44,20 +44,29 @@ export async function listBackups(parent: string): Promise<NamedBackup[]> {
     .toSorted((one, other) => other.number - one.number || other.timeMs - one.timeMs);
 }
 
-/** Each backup completes the records of older ones, so a later backup without a record has lost it. */
+/**
+ * Infers the number of a backup without a record. Every backup run fills in the records of older backups, so
+ * a later backup without a record must have lost it.
+ */
 function inferNumber(backup: NamedBackup, all: readonly NamedBackup[]): NamedBackup {
   const earlier = all.filter(({ record, timeMs }) => record !== null && timeMs < backup.timeMs);
   return { ...backup, number: earlier.reduce((highest, { number }) => Math.max(highest, number), 0) };
 }
 
-/** Backups of one second get the names of the next ones. */
+/**
+ * Tolerance for timestamps in the future. Backups taken within the same second are named after the following
+ * seconds.
+ */
 const clockSlackMs = 60_000;
 
 export function isToCome({ timeMs }: NamedBackup, nowMs: number): boolean {
   return timeMs > nowMs + clockSlackMs;
 }
 
-/** Says which name shows that a clock was wrong when a backup was made. Null if all of them fit. */
+/**
+ * Returns a message if a backup's name shows that a clock was wrong when it was taken, or null if all names
+ * are consistent.
+ */
 export function clockFault(lastFirst: readonly NamedBackup[], nowMs: number): string | null {
   const toCome = lastFirst.find((backup) => isToCome(backup, nowMs));
   if (toCome !== undefined) return `${toCome.folder} is named after a time to come, so a clock was wrong`;

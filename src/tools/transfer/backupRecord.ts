@@ -9,22 +9,25 @@ import type { Fingerprint, Mark } from "./fingerprint.ts";
 import { syncFile } from "./syncFile.ts";
 import { rename } from "../../shell/disk/windowsFileCalls.ts";
 
-/** The content of `backup.json`, beside a backup's `version-2`. Nothing in it depends on a correct clock. */
+/**
+ * The contents of `backup.json`, which is stored next to a backup's `version-2`. None of the fields depend on
+ * a correct clock.
+ */
 export interface BackupRecord extends Fingerprint {
-  /** Rises with each backup that is taken into a directory. */
+  /** A sequence number that increases with each backup taken into the directory. */
   readonly number: number;
   /** The ID of the history that the backup belongs to. */
   readonly history: string;
   /** The IDs of other histories that the backup continues. */
   readonly continues: readonly string[];
   readonly nodeCount: number;
-  /** Whether it has no persistent znode that a client created. */
+  /** Whether the backup contains no persistent znodes created by clients. */
   readonly isEmpty: boolean;
   /** See `StoredState`. */
   readonly isExact: boolean;
-  /** The size of its snapshots and logs. */
+  /** The total size of the backup's snapshots and logs. */
   readonly bytes: number;
-  /** The SHA-256 hash of its snapshots and logs. */
+  /** The SHA-256 hash of the backup's snapshots and logs. */
   readonly checksum: string;
 }
 
@@ -51,7 +54,7 @@ export async function hashFiles(directory: string): Promise<string> {
   return hash.digest("hex");
 }
 
-/** Writes a record atomically. Earlier releases can read its number, its zxid and its marks. */
+/** Writes a record atomically. The number, zxid and marks remain readable by earlier releases. */
 export async function writeRecord(folder: string, record: BackupRecord): Promise<void> {
   const fields = { ...record, root: formatMark(record.root), marks: record.marks.map(formatMark) };
   const text = JSON.stringify(fields, (_, value: unknown) =>
@@ -72,8 +75,8 @@ function formatMark({ path, ctimeMs, czxid, mzxid, pzxid, mtimeMs, version, crea
 }
 
 /**
- * Reads `backup.json`. Earlier releases wrote only a part of the record, or no file: `record` is then null,
- * and `number` and `zxid` are 0 if they are unknown.
+ * Reads `backup.json`. Earlier releases wrote a partial record or no file at all. In that case, `record` is
+ * null, and `number` and `zxid` are 0 if unknown.
  */
 export function readRecord(folder: string): { number: number; zxid: bigint; record: BackupRecord | null } {
   let number = 0;

@@ -4,34 +4,34 @@ import { visibleText } from "../../core/visibleText.ts";
 import { setImmediate, steadyMs } from "../../node/realTime.ts";
 import { countText } from "./progressLine.ts";
 
-/** Paths of each kind that are shown. */
+/** Maximum number of paths displayed for each kind of change. */
 const shownMax = 5;
 
 export type AclChange = Extract<Change, { kind: "acl" }>;
 
 type Kind = keyof typeof lineByKind;
 
-/** Changes that are kept. More are compared again when they are written. */
+/** Maximum number of changes to cache. A larger plan is recomputed when it is applied. */
 const keptMax = 100_000;
-/** Time after which the session and others have their turn. */
+/** How long to run before yielding to the event loop, so that the session stays alive. */
 const sliceMs = 50;
 
-/** Measured log size of creating or deleting a temporary child, without its parent's path. */
+/** Measured log size for creating or deleting a temporary child, excluding the parent's path. */
 const raiseOverheadBytes = 32;
 
-/** Counts changes, and keeps the first paths of each kind. */
+/** Counts changes and records the first few paths of each kind. */
 export class ChangeTally {
   readonly #counts = new Map<Kind, number>();
   readonly #paths = new Map<Kind, string[]>();
   #kept: Change[] | null = [];
   readonly #aclChanges: AclChange[] = [];
-  /** Estimated size of the transaction log for `raises`, on each server. */
+  /** Estimated number of transaction log bytes that `raises` adds on each server. */
   raiseBytes = 0;
-  /** Sequence numbers that are taken, and the znode that needs most of them. */
+  /** The total amount by which sequence counters must be advanced, and the znode that needs the most. */
   raises = 0;
   highestRaise: { readonly path: string; readonly count: number } = { path: "", count: 0 };
 
-  /** Counts all changes. The session lives on meanwhile. */
+  /** Counts all changes, yielding periodically to keep the session alive. */
   static async of(changes: Iterable<Change>): Promise<ChangeTally> {
     const tally = new ChangeTally();
     let sinceMs = steadyMs();
@@ -59,12 +59,14 @@ export class ChangeTally {
     if (change.count > this.highestRaise.count) this.highestRaise = change;
   }
 
-  /** All changes, or null if they are too many. */
+  /** All changes, or null if there are too many to cache. */
   get kept(): readonly Change[] | null {
     return this.#kept;
   }
 
-  /** The ACL changes, unless the plan writes no data or znode that the previous ACLs could expose. */
+  /**
+   * The ACL changes, or an empty list if the plan writes no data or znodes that the old ACLs could expose.
+   */
   get aclsToRestrict(): readonly AclChange[] {
     return this.#counts.has("create") || this.#counts.has("set") ? this.#aclChanges : [];
   }
@@ -74,12 +76,12 @@ export class ChangeTally {
     return (["delete", "create", "set", "acl", "raise"] as const).every((kind) => !this.#counts.has(kind));
   }
 
-  /** Whether znodes are there that are to be containers or to have a TTL. */
+  /** Whether any existing znodes are supposed to be containers or TTL nodes. */
   get hasUnseen(): boolean {
     return this.#counts.has("unseen");
   }
 
-  /** Returns a line for each kind: the number of znodes and the first paths. */
+  /** Returns one line for each kind of change, with the number of znodes and the first few paths. */
   lines(kinds = Object.keys(lineByKind) as Kind[]): string[] {
     return kinds.flatMap((kind) => {
       const what = lineByKind[kind];
@@ -93,18 +95,18 @@ export class ChangeTally {
 }
 
 /**
- * The changes that a user has seen and agreed to. Clients may write meanwhile, and a later plan could then
- * delete or overwrite what nobody has shown.
+ * The changes that the user has reviewed and confirmed. After concurrent writes, a later plan could otherwise
+ * delete or overwrite data that the user was never shown.
  */
 export class AgreedChanges {
   readonly #seen = new Set<string>();
 
-  /** Adds the changes of a plan. If they are too many to be kept, they count as not seen. */
+  /** Adds the changes of a plan. If there were too many to cache, they are treated as unconfirmed. */
   add({ kept }: ChangeTally): void {
     for (const { kind, path } of kept ?? []) this.#seen.add(`${kind} ${path}`);
   }
 
-  /** Yields the deletions and overwritten values of a plan that nobody has agreed to, and its pauses. */
+  /** Yields a plan's unconfirmed deletions and overwrites, along with its pause markers. */
   *beyond(changes: Iterable<Change>): Generator<Change, undefined> {
     for (const change of changes) if (change.kind === "pause" || !this.#has(change)) yield change;
   }
@@ -113,7 +115,7 @@ export class AgreedChanges {
     if (kind === "set" || kind === "acl")
       return [kind, "create", "delete"].some((seen) => this.#seen.has(`${seen} ${path}`));
     if (kind !== "delete") return true;
-    // A znode that has to go takes along what clients create below it.
+    // A confirmed deletion also covers any descendants that clients create later.
     for (let above = path; above !== "/"; above = parentPath(above))
       if (this.#seen.has(`delete ${above}`)) return true;
     return false;

@@ -36,7 +36,7 @@ export async function chooseBackup(
   const fault = clockFault(all, wallMs());
   if (fault !== null) events.warn(`${fault}; backups count in the order in which they were taken`);
   if (until === undefined || choice.until !== undefined) events.warn(`taking ${folder}`);
-  // The name of a backup leaves out the milliseconds.
+  // Backup names have a resolution of one second.
   else if (choice.backup !== all[0] || ("timeMs" in until && until.timeMs <= choice.backup.timeMs + 1000))
     events.warn(`no logs lead to ${momentText(until)}; taking the last backup before, ${folder}`);
   else
@@ -59,7 +59,7 @@ async function findOnlyHistory(
   for (const { folder, reason } of unreadable) events.warn(`${folder} is unreadable: ${reason}`);
   if (histories.length === 0) return all;
   const lines = await Promise.all(histories.map((history) => describeCandidate(history, until)));
-  // Error messages are printed on one line.
+  // Print the list separately, because error messages are limited to one line.
   events.warn(["The candidates, one for each history, newest first:", ...lines].join("\n"));
   const advice = `pass one of the candidates above instead of ${shellWord(parent)}`;
   if (histories.length > 1)
@@ -82,8 +82,8 @@ async function describeCandidate(history: History, until: Moment | undefined): P
 }
 
 /**
- * The logs of a later backup lead to a time. Without such logs, the last backup before that time is the
- * nearest to it. Returns null if there is neither.
+ * Chooses the backup for a point in time. Prefers a later backup whose logs can be replayed up to that time,
+ * and falls back to the last backup before it. Returns null if there is neither.
  */
 async function chooseInHistory<Backup extends NamedBackup>(
   lastFirst: readonly Backup[],
@@ -91,9 +91,10 @@ async function chooseInHistory<Backup extends NamedBackup>(
 ): Promise<Choice<Backup> | null> {
   if (until === undefined || "zxid" in until) return { backup: lastFirst[0], until };
   const { timeMs } = until;
-  // If a clock was wrong, the first backup with a transaction after that time is the right one.
+  // If a clock was wrong, ignore the names and use the first backup that has a transaction after the target
+  // time.
   const areNamesRight = clockFault(lastFirst, wallMs()) === null;
-  // The name of a backup leaves out the milliseconds, so that of the same second may be later, too.
+  // Backup names omit milliseconds, so a backup from the same second may also be later than the target time.
   const later = lastFirst.filter((each) => each.timeMs >= timeMs).toReversed();
   const sameSecond = lastFirst.filter((each) => each.timeMs < timeMs && timeMs - each.timeMs < 1000);
   for (const backup of areNamesRight ? [...later, ...sameSecond] : lastFirst.toReversed()) {

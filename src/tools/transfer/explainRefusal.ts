@@ -2,7 +2,7 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { ZooKeeperError } from "../../client/zooKeeperErrors.ts";
 
-/** How somebody logs in who may read and write everything. */
+/** Advice on authenticating as a user who can read and write all znodes. */
 export const superLogin = "log in as a super user: --auth digest:super:<password>";
 
 const adviceByCode: ReadonlyMap<number, string> = new Map([
@@ -15,9 +15,9 @@ const adviceByCode: ReadonlyMap<number, string> = new Map([
 ]);
 
 /**
- * Turns the refusal of a server into a line for the user, with what to do. Returns any other error as it is.
+ * Converts a server error to a user-facing error with advice. Returns other errors unchanged.
  *
- * @param end Ends the line.
+ * @param end Appended to the message.
  */
 export function explainRefusal(error: unknown, end = ""): unknown {
   if (!(error instanceof ZooKeeperError)) return error;

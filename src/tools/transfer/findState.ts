@@ -23,18 +23,18 @@ import { loadSnapshot, type StoredState } from "./storedState.ts";
 import { momentText, type Moment } from "./toolWords.ts";
 import { sayProgress } from "./progressLine.ts";
 
-/** Where a state comes from. */
+/** The source from which to load a state. */
 export interface StateSource {
-  /** A backup, a folder of backups, a server's dataDir, a snapshot file, or the address of an AdminServer. */
+  /** A backup, a directory of backups, a server's dataDir, a snapshot file, or an AdminServer URL. */
   readonly place: string;
-  /** dataLogDir, if it is apart. */
+  /** The dataLogDir, if it is separate from the dataDir. */
   readonly logs: string | undefined;
   readonly until: Moment | undefined;
   readonly form: ConnectionForm;
 }
 
 /**
- * Loads a state. Nothing at its source changes. Rejects with a `ZabraError` if there is none.
+ * Loads a state without modifying the source. Rejects with a `ZabraError` if the source contains no state.
  *
  * @param doubt See `LoadEvents`. By default, it prints a warning.
  */
@@ -88,7 +88,7 @@ async function load(source: StateSource, events: LoadEvents): Promise<StoredStat
   }
 }
 
-/** Refuses logs for a state that is a snapshot alone. */
+/** Rejects `--logs` for a source that is a single snapshot. */
 export function refuseLogs(place: string, logs: string | undefined): void {
   if (logs === undefined) return;
   throw new ZabraError(
@@ -110,7 +110,7 @@ function refuseMoment(place: string, until: Moment | undefined): void {
   );
 }
 
-/** Loads a snapshot file of any name. `shown` names it in messages. */
+/** Loads a snapshot file, regardless of its name. `shown` is the name to use in messages. */
 export async function loadFile(path: string, shown = path): Promise<StoredState> {
   const name = basename(path);
   if (logZxid(name) !== null)
@@ -126,7 +126,10 @@ export async function loadFile(path: string, shown = path): Promise<StoredState>
   }
 }
 
-/** Returns the backup that a path leads to, also through symbolic links, or else the dataDir. */
+/**
+ * Returns the backup directory that a path refers to, following symlinks. Returns the dataDir if it is not a
+ * backup.
+ */
 async function findDirectory(place: string, snapshots: string): Promise<string> {
   const stripVersion = (path: string): string =>
     basename(resolve(path)) === "version-2" ? dirname(resolve(path)) : path;
@@ -144,7 +147,7 @@ async function loadDirectory(
   const folders = { snapshots, logs: logs === undefined ? snapshots : ((await dataFolderIn(logs)) ?? logs) };
   const directory = await findDirectory(place, snapshots);
   const takenMs = backupTime(basename(resolve(directory)));
-  // A backup of an AdminServer is a snapshot alone.
+  // A backup taken from an AdminServer contains only a snapshot.
   const mayLackLogs =
     logs === undefined
       ? takenMs !== null || readRecord(directory).number > 0 || findObserverDirectory(place) !== null
@@ -155,7 +158,7 @@ async function loadDirectory(
         `name that with --logs; otherwise pass --logs ${shellWord(place)}`,
     );
   const state = await loadComplete(directory, folders, until, events);
-  // The name of a backup leaves out the milliseconds.
+  // Backup names have a resolution of one second.
   const endMs = takenMs === null ? wallMs() : takenMs + 1000;
   if (until !== undefined && "timeMs" in until && until.timeMs > endMs)
     if (!(await findTime(folders, until.timeMs)).isPassed)
@@ -171,21 +174,22 @@ async function loadComplete(
   events: LoadEvents,
 ): Promise<StoredState> {
   const { record, zxid } = readRecord(directory);
-  // A dataDir that began as a copy of a backup still has the record, but may have purged files since.
+  // A dataDir that was copied from a backup still has the record, but the server may have purged files since
+  // then.
   const isBackup = backupTime(basename(resolve(directory))) !== null;
   let problem: string | null = null;
   if (isBackup && record !== null && (await hasLostFiles(directory, record)))
     problem = `${directory} is incomplete: it has lost a file, or the end of one, since it was taken`;
   else if (isBackup && record !== null && !(await matchesChecksum(directory, record)))
     problem = `${directory} is corrupt: its files have changed since it was taken`;
-  // If no logged transaction is later than the time, the transactions before it may be in a lost log.
+  // If no logged transaction is later than the target time, earlier transactions may be in a missing log.
   else if (zxid > 0n && until !== undefined && "timeMs" in until)
     if (!(await findTime(folders, until.timeMs)).isPassed)
       problem = findShortfall(directory, await loadFolder(folders, undefined, events));
   const state = await loadFolder(folders, until, events);
   if (until === undefined) problem = findShortfall(directory, state) ?? problem;
   if (problem !== null) events.doubt(problem);
-  // A snapshot alone may be fuzzy. With its logs, it must match the digest.
+  // A snapshot without logs may be fuzzy. After replaying the logs, the digest must match.
   return checkDigest(
     directory,
     state,

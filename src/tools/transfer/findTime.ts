@@ -7,21 +7,22 @@ import { wallMs } from "../../node/realTime.ts";
 import { sayProgress } from "./progressLine.ts";
 import { recordBytesMax, timeAt } from "./storedState.ts";
 
-/** Where a time lies in the logs of a server. */
+/** The position of a point in time within a server's logs. */
 export interface FoundTime {
-  /** The last transaction of the state at that time. Null if the logs begin later. */
+  /** The last zxid at that time. Null if the logs start later. */
   readonly zxid: bigint | null;
-  /** Whether a transaction comes after that time. */
+  /** Whether any transaction is later than that time. */
   readonly isPassed: boolean;
-  /** The earliest time in the logs; Infinity without logs. */
+  /** The earliest timestamp in the logs, or Infinity if there are no logs. */
   readonly firstMs: number;
-  /** Says that times run backwards there, and which other states may be meant. Null if they do not. */
+  /** A warning that lists alternative zxids if timestamps run backward around that time. Null otherwise. */
   readonly doubt: string | null;
 }
 
 /**
- * Finds a time in the logs. Each leader takes the times from its own clock, so they may run backwards. Then
- * the place counts that fits most transactions: most are earlier before it, and later after it.
+ * Finds a point in time in the logs. Each leader assigns timestamps from its own clock, so they may run
+ * backward. In that case, chooses the position that is consistent with the most transactions, with earlier
+ * timestamps before it and later ones after it.
  */
 export async function findTime(folders: StorageFolders, timeMs: number): Promise<FoundTime> {
   const place = new TimePlace(timeMs, wallMs());
@@ -35,16 +36,18 @@ export async function findTime(folders: StorageFolders, timeMs: number): Promise
   return place.found();
 }
 
-/** Looks for the place of a time among transactions. */
+/** Finds the position of a point in time in a sequence of transactions. */
 export class TimePlace {
   readonly #timeMs: number;
   readonly #nowMs: number;
   #firstMs = Infinity;
-  /** Earlier transactions up to here, less the later ones; and its highest value. */
+  /**
+   * The number of earlier transactions so far minus the number of later ones, and the maximum of that value.
+   */
   #balance = 0;
   #bestBalance = 0;
   #best: bigint | null = null;
-  /** The last transaction before the first later one. */
+  /** The last zxid before the first transaction that is later than the target time. */
   #beforeLater: bigint | null = null;
   #lastEarlier: bigint | null = null;
   #isPassed = false;
@@ -54,10 +57,10 @@ export class TimePlace {
     this.#nowMs = Math.max(timeMs, nowMs);
   }
 
-  /** Takes the next transaction. */
+  /** Processes the next transaction. */
   take(zxid: bigint, atMs: number): void {
     this.#firstMs = Math.min(this.#firstMs, atMs);
-    // A time to come says nothing.
+    // Ignore timestamps in the future, which cannot be correct.
     if (atMs > this.#nowMs) return;
     if (atMs > this.#timeMs) {
       this.#isPassed = true;

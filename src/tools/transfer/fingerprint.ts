@@ -17,13 +17,16 @@ export interface Mark {
   readonly mtimeMs: number;
   readonly pzxid: bigint;
   readonly version: number;
-  /** The number of children that were ever created. */
+  /** The total number of children ever created. */
   readonly created: number;
 }
 
-/** Enough of a state to decide, without loading it again, whether a later state continues it. */
+/**
+ * A summary of a state that is sufficient to decide whether a later state continues it, without reloading the
+ * state.
+ */
 export interface Fingerprint {
-  /** The state has every transaction up to this one. A fuzzy snapshot also has some later ones. */
+  /** The state includes every transaction up to this zxid. A fuzzy snapshot also includes some later ones. */
   readonly zxid: bigint;
   readonly root: Mark;
   /** Persistent top-level znodes, which usually survive, and the most recently changed znodes. */
@@ -33,11 +36,12 @@ export interface Fingerprint {
 }
 
 /**
- * The evidence that a state continues an earlier one, strongest first. Every level but `none` also requires
- * that nothing contradicts it.
+ * The evidence that a state continues an earlier one, strongest first. Every level except `none` also
+ * requires that there is no contradicting evidence.
  *
- * - `lastWrite`: as `shared`, and the state or its log contains the last change of the earlier state.
- * - `shared`: both have a persistent znode with the same czxid and ctime.
+ * - `lastWrite`: like `shared`, and in addition the state or its log contains the last change of the earlier
+ *   state.
+ * - `shared`: both states have a persistent znode with the same czxid and ctime.
  */
 export type Evidence = "lastWrite" | "shared" | "none";
 
@@ -60,7 +64,7 @@ function childPaths(tree: Tree, path: string): string[] {
   return childrenOf(tree, tree.find(path)).map((name) => `${path === "/" ? "" : path}/${name}`);
 }
 
-/** Whether a tree has no persistent znode that a client created. */
+/** Returns whether a tree contains no persistent znodes created by clients. */
 export function isEmptyTree(tree: Tree): boolean {
   for (const [, ref] of clientZnodes(tree)) if (tree.ownerKind(ref) !== "normal") return false;
   return true;
@@ -116,10 +120,11 @@ export function takeFingerprint({ tree }: StoredState, zxid: bigint): Fingerprin
 }
 
 /**
- * Looks for evidence that `state` continues the state of `earlier`. A higher zxid proves nothing, as every
- * ensemble counts from the start. Timestamps are only compared for equality, so a wrong clock does no harm.
+ * Searches for evidence that `state` continues the state of `earlier`. A higher zxid proves nothing, because
+ * all ensembles use the same zxid sequence. Timestamps are compared only for equality, so a wrong clock does
+ * not affect the result.
  *
- * @param logDirectory Holds the transaction logs of `state`, if it has any.
+ * @param logDirectory The directory that contains the transaction logs of `state`, if any.
  */
 export async function findEvidence(
   earlier: Fingerprint,
@@ -128,7 +133,7 @@ export async function findEvidence(
 ): Promise<Evidence> {
   const { tree } = state;
   const { root, marks, zxid } = earlier;
-  // The first zxid of an epoch is no transaction, so a copy of the logs does not reach it.
+  // The first zxid of an epoch is not a transaction, so replaying the logs never reaches it.
   if (state.zxid < zxid && counterOf(zxid) !== 0) return "none";
   if (![root, ...marks].every((mark) => canFollow(mark, zxid, tree))) return "none";
   if (hasUnknownChange(earlier, tree)) return "none";
@@ -143,7 +148,7 @@ export async function findEvidence(
     if (loggedMs !== null && loggedMs !== lastWrite.mtimeMs) return "none";
     hasLastWrite ||= loggedMs !== null;
   }
-  // A quota outlives its znodes, so it only counts if no znode is gone.
+  // A quota outlives its znodes, so it counts only if all sampled znodes still exist.
   const isPersistent = ({ path }: Mark): boolean =>
     tree.ownerKind(tree.find(path)) !== "normal" &&
     (!path.startsWith(`${quotaRoot}/`) || survivors.length === marks.length);
@@ -153,7 +158,10 @@ export async function findEvidence(
   return hasLastWrite && endsWithWrite ? "lastWrite" : "shared";
 }
 
-/** Whether transactions after `zxid` can have turned a sampled znode into what the tree has at its path. */
+/**
+ * Returns whether transactions after `zxid` could have changed a sampled znode into its current state in the
+ * tree.
+ */
 function canFollow(mark: Mark, zxid: bigint, tree: Tree): boolean {
   if (tree.find(mark.path) === noNode) {
     const ancestor = pathsAbove(mark.path).findLast((path) => tree.find(path) !== noNode) ?? "/";
@@ -180,7 +188,9 @@ function countMissingChildren({ path, pzxid, created }: Mark, tree: Tree): numbe
   return ((readMark(tree, path).created - created) | 0) - added.length;
 }
 
-/** Whether the tree has a change that the earlier state would have sampled if it had had it. */
+/**
+ * Returns whether the tree contains a change that the earlier fingerprint should have sampled but did not.
+ */
 function hasUnknownChange({ marks, completeAfter, zxid }: Fingerprint, tree: Tree): boolean {
   const sampled = new Set(marks.map(({ path }) => path));
   const isInRange = (changed: bigint): boolean => changed > completeAfter && changed <= zxid;

@@ -17,14 +17,14 @@ import { nodeCodec } from "./nodeCodec.ts";
 import { countText, sayProgress } from "./progressLine.ts";
 import { newTree } from "./storedState.ts";
 
-/** Longest line. A znode has a megabyte of data, which takes six times as much if each byte is an escape. */
+/** Maximum line length. A znode can hold a megabyte of data, which grows sixfold if every byte is escaped. */
 const lineBytesMax = 64 * 1024 * 1024;
-/** Wrong lines that are shown. */
+/** Maximum number of invalid lines to report. */
 const wrongMax = 10;
 
 /**
- * Reads the lines of an export into a tree that an import can bring about. Rejects with a `ZabraError` that
- * names the first wrong lines, if there is any.
+ * Parses an export into the target tree for an import. If any lines are invalid, rejects with a `ZabraError`
+ * that reports the first few.
  *
  * @param file A path, or `-` for standard input.
  */
@@ -53,7 +53,7 @@ export async function readLines(file: string): Promise<Wanted<Tree>> {
     if (error instanceof ZabraError) throw error;
     throw fileError(`${name} cannot be read`, error);
   }
-  // An export has at least one line, so this is usually the output of a failed command.
+  // An export always has at least one line, so empty input usually comes from a failed command.
   if (isBlank)
     throw new ZabraError(`${name} is empty, so nothing was imported`, "check the command that wrote it", {
       code: "FAILED",
@@ -119,14 +119,14 @@ function ownerOf({ kind, ttlMs }: Znode): bigint {
   return kind === "ttl" ? ttlOwner(BigInt(ttlMs)) : 0n;
 }
 
-/** How a gzipped stream begins. */
+/** The magic number at the start of a gzip stream. */
 const gzipMagic = Buffer.from([0x1f, 0x8b]);
 
 /**
- * Yields the bytes of a file as they are, or unpacked if it is gzipped, whatever its name is. Rejects with a
- * `ZabraError` if it is damaged.
+ * Yields the contents of a file, decompressing them if they are gzipped, regardless of the file name. Rejects
+ * with a `ZabraError` if the compressed data is corrupt.
  *
- * @param name Names the file in messages.
+ * @param name The file name to use in messages.
  */
 export async function* unpackedPieces(
   name: string,
@@ -134,7 +134,7 @@ export async function* unpackedPieces(
 ): AsyncGenerator<Buffer, undefined> {
   const pieces = source[Symbol.asyncIterator]();
   let start = Buffer.alloc(0);
-  // A pipe may begin with a single byte.
+  // The first chunk from a pipe may be a single byte.
   while (start.length < gzipMagic.length) {
     const next = await pieces.next();
     if (next.done === true) break;
@@ -147,7 +147,7 @@ export async function* unpackedPieces(
   if (!start.subarray(0, gzipMagic.length).equals(gzipMagic)) return yield* all();
   const unpacked = createGunzip();
   const packed = pipeline(Readable.from(all()), unpacked);
-  // The reader of the unpacked bytes gets the same error.
+  // The loop below receives the same error.
   packed.catch(() => {});
   try {
     for await (const piece of unpacked) yield piece as Buffer;

@@ -13,8 +13,9 @@ const ownEntry: ACL = { perms: Perms.ALL, id: { scheme: "auth", id: "" } };
 const noAccess: ACL = { perms: 0, id: { scheme: "world", id: "anyone" } };
 
 /**
- * Returns the ACLs that existing znodes have until their final ACLs are set. They grant other clients only
- * what both the present and the final ACL grant, so an interruption exposes neither old nor new contents.
+ * Returns the interim ACLs that apply to existing znodes until their final ACLs are set. They grant other
+ * clients only what both the current and the final ACL grant, so an interruption exposes neither old nor new
+ * data.
  */
 export async function planInterimAcls(
   zk: ZooKeeper,
@@ -33,7 +34,7 @@ export async function planInterimAcls(
   });
 }
 
-/** Returns the warning for a command that ends before it has replaced these interim ACLs. */
+/** Returns the warning to print if the command exits before replacing these interim ACLs. */
 export function describeRestricted(interim: readonly AclChange[]): string {
   const others = interim.length === 1 ? "" : ` and ${countText(interim.length - 1)} more`;
   return (
@@ -42,7 +43,7 @@ export function describeRestricted(interim: readonly AclChange[]): string {
   );
 }
 
-/** Different IDs are assumed not to overlap, which can only make the result stricter. */
+/** Intersects two ACLs. Different IDs are assumed not to overlap, which can only make the result stricter. */
 function intersectAcls(first: readonly ACL[], second: readonly ACL[]): ACL[] {
   return first.flatMap((one) =>
     second.flatMap((other) => {

@@ -17,13 +17,13 @@ import { readOnlyDisk } from "./readOnlyDisk.ts";
 import { recordBytesMax, StateLoader, type StoredState } from "./storedState.ts";
 
 export interface LoadEvents {
-  /** Reports something that does not change the result. */
+  /** Reports a problem that does not affect the result. */
   warn(message: string): void;
   /** Reports that the result is probably not what the user wants. The message includes the fix. */
   doubt(message: string): void;
 }
 
-/** For callers without a user to ask. */
+/** Fails instead of warning, for noninteractive callers. */
 const failOnDoubt: LoadEvents = {
   warn: () => undefined,
   doubt(message) {
@@ -31,12 +31,15 @@ const failOnDoubt: LoadEvents = {
   },
 };
 
-/** Whether a folder has transaction logs. */
+/** Returns whether a directory contains transaction logs. */
 export async function hasLogs(folder: string): Promise<boolean> {
   return (await readdir(folder)).some((name) => logZxid(name) !== null);
 }
 
-/** Returns the folder with snapshots and logs: `version-2` below a dataDir, or the folder itself. */
+/**
+ * Returns the directory that contains the snapshots and logs: either the `version-2` subdirectory of a
+ * dataDir, or the given directory itself.
+ */
 export async function dataFolderIn(place: string): Promise<string | null> {
   const names = await readdir(place).catch((error: unknown) => {
     throw fileError(`${place} cannot be read`, error);
@@ -45,15 +48,15 @@ export async function dataFolderIn(place: string): Promise<string | null> {
   return names.some((name) => snapshotZxid(name) !== null || logZxid(name) !== null) ? place : null;
 }
 
-/** Ends a replay at the moment that is wanted. */
+/** Thrown to stop the replay at the target point in time. */
 class MomentReached extends Error {}
 
-/** The snapshot that was loaded has later transactions than the wanted ones. */
+/** Thrown if the loaded snapshot contains transactions after the target. */
 class TooNew extends Error {}
 
 /**
- * Loads the state of a server's folders, as a start would, up to a moment. Nothing in the folders changes.
- * Rejects with a `ZabraError` if they are damaged, or if they do not reach back so far.
+ * Loads the state from a server's directories as startup would, optionally up to a point in time, without
+ * modifying any files. Rejects with a `ZabraError` if the data is corrupt or does not go back that far.
  */
 export async function loadFolder(
   folders: StorageFolders,
@@ -64,7 +67,8 @@ export async function loadFolder(
     if (until === undefined) return await loadUntil(folders, null, [], events);
     const zxid = "zxid" in until ? until.zxid : await zxidAt(folders, until.timeMs, events);
     await checkReach(folders, until, zxid);
-    // Snapshots of Apache may be newer than their names. An older one then leads to the moment.
+    // A ZooKeeper snapshot may contain transactions newer than the zxid in its name. If so, retry with an
+    // older snapshot.
     for (const tooNew: string[] = []; ;)
       try {
         const state = await loadUntil(folders, zxid, tooNew, events);
@@ -79,7 +83,7 @@ export async function loadFolder(
         if (!(error instanceof TooNew)) throw error;
       }
   } catch (error) {
-    // What is refused above has its whole text.
+    // The errors thrown above already have complete messages.
     if (!(error instanceof ZabraError) || error.code === "FAILED") throw error;
     if (error.code === "NO_DATABASE") throw nothingFound(folders, until);
     const where = until === undefined ? "" : `the state at ${momentText(until)} is out of reach: `;
@@ -88,8 +92,8 @@ export async function loadFolder(
 }
 
 /**
- * @param tooNew Names of snapshots to leave out. If the loaded one is too new, it is added, and the promise
- * rejects with `TooNew`.
+ * @param tooNew Names of snapshots to skip. If the loaded snapshot is too new, its name is added and the
+ *   promise rejects with `TooNew`.
  */
 async function loadUntil(
   folders: StorageFolders,
@@ -138,7 +142,7 @@ function nothingFound({ snapshots, logs }: StorageFolders, until: Moment | undef
   return new ZabraError(`${where}: there is ${what}`, "", { code: "FAILED" });
 }
 
-/** Takes transactions up to a zxid, and throws `MomentReached` at the first later one. */
+/** Applies transactions up to a zxid, and throws `MomentReached` at the first later one. */
 class LoaderUntil extends StateLoader {
   readonly #until: bigint;
 
@@ -154,7 +158,7 @@ class LoaderUntil extends StateLoader {
   }
 }
 
-/** Returns the last zxid that belongs to the state at a time. */
+/** Returns the last zxid at the given time. */
 async function zxidAt(folders: StorageFolders, timeMs: number, events: LoadEvents): Promise<bigint> {
   const { zxid, firstMs, doubt } = await findTime(folders, timeMs);
   if (doubt !== null) events.doubt(doubt);
@@ -167,7 +171,7 @@ async function zxidAt(folders: StorageFolders, timeMs: number, events: LoadEvent
   );
 }
 
-/** Refuses a moment before the oldest snapshot. */
+/** Rejects a point in time that precedes the oldest snapshot. */
 async function checkReach(folders: StorageFolders, until: Moment, zxid: bigint): Promise<void> {
   const entries = (await nodeFileSystem.list(folders.snapshots)) ?? [];
   const zxids = entries.flatMap(({ name }) => snapshotZxid(name)?.zxid ?? []).filter((each) => each >= 0n);

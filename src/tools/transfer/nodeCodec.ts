@@ -1,6 +1,6 @@
 import type { ByteCodec } from "../../core/changes/lineForm.ts";
 
-/** Bytes and text for the lines of an export, by the means of Node. */
+/** The Node.js implementation of the byte and text conversions for export lines. */
 export const nodeCodec: ByteCodec = {
   utf8: (text) => Buffer.from(text),
   toBase64: (bytes) => Buffer.from(bytes).toString("base64"),

@@ -4,7 +4,7 @@ import { hasCode } from "../../core/storage/fileSystem.ts";
 import { delay, steadyMs } from "../../node/realTime.ts";
 import { userOfFolder } from "../../shell/disk/folderLock.ts";
 
-/** Files that `zabra observe` keeps beside `version-2`. */
+/** Files that `zabra observe` stores next to `version-2`. */
 export const notesName = "observe.json";
 export const heartbeatName = "observe.heartbeat";
 /** How often an observer that is synchronized with a leader touches its heartbeat file. */
@@ -21,14 +21,14 @@ function readIfPresent(file: string): string | null {
   }
 }
 
-/** Returns the content of the myid file, or null if there is none. */
+/** Returns the contents of the myid file, or null if it does not exist. */
 export function readMyid(directory: string): string | null {
   return readIfPresent(join(directory, "myid"))?.trim() ?? null;
 }
 
 /**
- * Returns the observer's data directory if `path` is one, or its `version-2`. Returns null for any other
- * path, including a directory that a member has taken over.
+ * Returns the observer's data directory if `path` is that directory or its `version-2` subdirectory. Returns
+ * null for any other path, including a directory that a member has taken over.
  */
 export function findObserverDirectory(path: string): string | null {
   const absolute = resolve(path);
@@ -40,8 +40,8 @@ export function findObserverDirectory(path: string): string | null {
 }
 
 /**
- * Returns why the data in an observer's directory is stale, or null if it is current. Waiting for a heartbeat
- * needs no synchronized clocks, and works from another container.
+ * Returns the reason why the data in an observer's directory is stale, or null if it is current. Waits for a
+ * heartbeat, which does not require synchronized clocks and also works from another container.
  */
 export async function findStaleReason(directory: string, signal: AbortSignal): Promise<string | null> {
   const readHeartbeat = (): number | undefined =>
@@ -49,7 +49,8 @@ export async function findStaleReason(directory: string, signal: AbortSignal): P
   const first = readHeartbeat();
   const user = await userOfFolder(directory);
   if (first === undefined && user === null) return "is not running";
-  // There is no heartbeat from a member that took over with the same ID, or from an earlier release.
+  // No heartbeat is written by a member that took over the directory with the same ID, or by an earlier
+  // release.
   const observerPid = /"pid":(\d+)/.exec(readIfPresent(join(directory, notesName)) ?? "")?.[1];
   if (user !== null && String(user.pid) !== observerPid) return null;
   for (const untilMs = steadyMs() + heartbeatTimeoutMs; steadyMs() < untilMs;) {

@@ -1,20 +1,23 @@
 import { clearInterval, setInterval } from "../../node/realTime.ts";
 
 const lookMs = 1000;
-/** Pause between two lines where they cannot replace each other, as in the log of a cron job. */
+/** Print only every nth update when lines cannot be overwritten, as in a cron job's log. */
 const quietLooks = 10;
 
-/** How far the present piece of work is. A process has one standard error, and so one such line. */
+/** The current progress message. It is global because a process has only one stderr. */
 let said = "";
 
-/** Says how far the work is that `withProgress` runs, without a line break. It is cheap to call often. */
+/**
+ * Sets the progress message for the task that `withProgress` is running. The text must be a single line.
+ * Cheap enough to call frequently.
+ */
 export function sayProgress(text: string): void {
   said = text;
 }
 
 /**
- * Runs a piece of work, and tells on standard error how far it is once it takes longer than a second. On a
- * terminal, one line is written again and again. Nothing is told if `isQuiet`.
+ * Runs a task and reports its progress on stderr once it has taken more than a second. On a terminal, each
+ * update overwrites the previous line. Prints nothing if `isQuiet` is set.
  */
 export async function withProgress<T>(text: string, run: () => Promise<T>, isQuiet = false): Promise<T> {
   const { stderr } = process;

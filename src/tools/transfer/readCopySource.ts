@@ -7,7 +7,9 @@ import { quotaRoot } from "../../core/changes/ownPaths.ts";
 import { createdOf, nextAfterChild, parentPath, znodesOf } from "../../core/changes/znodeWalk.ts";
 import { ask, readServer } from "./readServer.ts";
 
-/** Reads what a copy needs. Rejects with a `ZabraError` if the server does not show everything. */
+/**
+ * Reads the znodes needed for a copy. Rejects with a `ZabraError` if the server denies access to any of them.
+ */
 export async function readCopySource(
   zk: ZooKeeper,
   { from, to }: Pick<CopySource, "from" | "to">,

@@ -3,7 +3,7 @@ import type { DirectoryEntry, FileHandle, FileSystem } from "../../core/storage/
 
 const ignore = async (): Promise<void> => undefined;
 
-/** The parts of an open file that change it, without an effect. */
+/** No-op implementations of the file handle methods that modify a file. */
 export const unchanging: Omit<FileHandle, "read" | "size" | "close"> = {
   write: (_bytes, _position, done) => done(null),
   datasync: (done) => done(null),
@@ -12,8 +12,8 @@ export const unchanging: Omit<FileHandle, "read" | "size" | "close"> = {
 };
 
 /**
- * Returns the disk of this machine, which shows only some files, takes every change without an error, and
- * changes nothing: a recovery from it leaves the data as it is, and a server may use the folders meanwhile.
+ * Returns a filtered, read-only view of the local file system that silently discards all writes. Running
+ * recovery on it leaves the data unchanged, so a server can use the directories concurrently.
  */
 export function readOnlyDisk(shows: (entry: DirectoryEntry) => boolean): FileSystem {
   const created = new Set<string>();

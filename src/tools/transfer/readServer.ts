@@ -12,10 +12,10 @@ import { explainRefusal, superLogin } from "./explainRefusal.ts";
 import { countText, sayProgress } from "./progressLine.ts";
 import { newTree } from "./storedState.ts";
 
-/** Znodes that are asked for at the same time. */
+/** Maximum number of znodes read concurrently. */
 const lanesMax = 1000;
 
-/** Sends a request as it is: the methods of the client make no difference between no data and empty data. */
+/** Sends a raw request, because the client's methods do not distinguish between null and empty data. */
 export async function ask<Type extends AskedType>(
   zk: ZooKeeper,
   type: Type,
@@ -25,7 +25,7 @@ export async function ask<Type extends AskedType>(
   return (await sessionOf(zk).ask(type, path, record).answer).body;
 }
 
-/** Tells whether ACLs do not count for a session. False if the server is too old to tell. */
+/** Returns whether a session bypasses ACL checks. Returns false if the server is too old to report this. */
 export async function isSuperUser(zk: ZooKeeper): Promise<boolean> {
   return (await readSchemes(zk)).includes("super");
 }
@@ -40,10 +40,10 @@ export async function readSchemes(zk: ZooKeeper): Promise<string[]> {
   }
 }
 
-/** Returns the names of the children that are wanted of a znode. Null: all of them. */
+/** Returns the names of the children to read for a znode, or null to read all of them. */
 export type WantedChildren = (path: string) => readonly string[] | null;
 
-/** Wants some znodes with all that is below them, and those above them. */
+/** Returns a filter that selects the given subtrees and their ancestors. */
 export function wantBelow(roots: readonly string[]): WantedChildren {
   return (path) => {
     if (roots.some((root) => root === "/" || path === root || path.startsWith(`${root}/`))) return null;
@@ -54,10 +54,11 @@ export function wantBelow(roots: readonly string[]): WantedChildren {
 }
 
 /**
- * Reads znodes over the client port, one after the other: clients may change them meanwhile. Containers and
- * TTLs look like plain znodes there. Rejects with a `ZabraError` if the server does not show everything.
+ * Reads znodes individually through the client port, so the result may include concurrent changes. Containers
+ * and TTL nodes are indistinguishable from regular znodes. Rejects with a `ZabraError` if the server
+ * withholds any data or ACL.
  *
- * @param roots Where the reading begins. Znodes above them are in the tree, but empty.
+ * @param roots The paths at which to start reading. Their ancestors are added to the tree as empty znodes.
  */
 export async function readServer(
   zk: ZooKeeper,
@@ -68,11 +69,11 @@ export async function readServer(
   const tree = newTree(false);
   const waiting = [...roots];
   let [count, busy] = [0, 0];
-  /** A znode whose ACL has an x in place of a password's hash. */
+  /** A znode whose ACL has its password hash redacted to `x`. */
   let hidden: string | null = null;
   const goOn = (resolve: () => void, reject: (reason: unknown) => void): void => {
     if (signal?.aborted === true) return reject(signal.reason);
-    // Requests that leave together cost less than those that leave one by one.
+    // Send requests in batches, which is cheaper than sending them one at a time.
     if (busy > lanesMax / 2) return;
     while (busy < lanesMax) {
       const path = waiting.pop();
@@ -81,7 +82,7 @@ export async function readServer(
       readZnode(zk, tree, path, wanted(path)).then(({ children, isHidden }) => {
         busy--;
         if (isHidden) hidden ??= path;
-        // The tree counts what is below a quota. With quotas as the last ones, it does so once.
+        // Read quotas last, so that the tree computes the usage under each quota only once.
         for (const child of children)
           if (isQuota(child)) waiting.unshift(child);
           else if (!isOwn(child)) waiting.push(child);
@@ -93,8 +94,8 @@ export async function readServer(
   };
   try {
     await new Promise<void>(goOn);
-    // Everybody who may not change an ACL sees it so. Written back, it would lock its owners out. To a super
-    // user it is what somebody has written.
+    // The server redacts hashes for any client that cannot change the ACL, and writing a redacted ACL back
+    // would lock out its owners. A superuser sees ACLs unredacted, so there the `x` is the stored value.
     if (hidden === null || (await isSuperUser(zk))) return tree;
   } catch (error) {
     throw explainRefusal(error);
@@ -105,8 +106,8 @@ export async function readServer(
 }
 
 /**
- * Reads a znode into the tree, unless it is gone. Resolves with the paths of its wanted children, and with
- * true if the server hides a part of its ACL.
+ * Reads a znode into the tree, unless it has been deleted. Resolves with the paths of the children to read,
+ * and whether the server redacted part of the ACL.
  */
 async function readZnode(
   zk: ZooKeeper,
@@ -123,7 +124,8 @@ async function readZnode(
     const isHidden = isHiddenAcl(acl ?? []);
     if (stat.numChildren === 0) return { children: [], isHidden };
     const listed = await childrenToRead(zk, path, stat, wanted);
-    // Clients may have created some of them since the first answer. The next number is above theirs.
+    // Clients may have created children since the first response, and the next sequence number must be higher
+    // than theirs.
     takeCounter(tree, path, listed.stat);
     const prefix = path === "/" ? "/" : `${path}/`;
     return { children: listed.names.map((name) => prefix + name), isHidden };
@@ -133,7 +135,7 @@ async function readZnode(
   }
 }
 
-/** A list of children is not asked for if it is longer than this, and ten times as long as what is wanted. */
+/** Children are not listed if there are more than this many and more than ten times as many as are needed. */
 const listMax = 1000;
 
 async function childrenToRead(
@@ -166,7 +168,7 @@ function takeCounter(tree: Tree, path: string, stat: Stat): void {
   tree.raiseCVersion(path === "/" ? "" : path, createdOf(stat), stat.mzxid);
 }
 
-/** Creates a znode and those above it, unless they are there. */
+/** Creates a znode and its ancestors if they do not exist. */
 export function makeWay(tree: Tree, path: string): void {
   if (path === "/" || tree.find(path) !== noNode) return;
   makeWay(tree, parentPath(path));

@@ -47,12 +47,12 @@ const options = {
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
-/** Ephemeral znodes that are named. */
+/** Maximum number of skipped ephemeral znodes to list. */
 const namedMax = 20;
-/** Characters that go to the output at once. */
+/** Number of characters to buffer for each write to the output. */
 const pieceLength = 64 * 1024;
 
-/** `zabra export`. Resolves with the exit code. */
+/** Runs `zabra export`. Resolves with the exit code. */
 export async function runExport(words: readonly string[]): Promise<ExitCode> {
   const { form, values, positionals } = readToolWords(words, options, 1);
   if (values.help) {
@@ -83,7 +83,10 @@ export async function runExport(words: readonly string[]): Promise<ExitCode> {
   return ExitCode.EXECUTION_FINISHED;
 }
 
-/** Says what the client port hides, and how the same export can have it. */
+/**
+ * Explains that the client port does not expose containers or TTLs, and how to run an export that includes
+ * them.
+ */
 function plainOnes(
   { server = serverDefault, loginFile }: ConnectionForm,
   path: string,
@@ -113,8 +116,8 @@ async function readFrom(form: ConnectionForm, path: string, signal: AbortSignal)
 }
 
 /**
- * Resolves with a line about what is left out, or "". Null if the reader of standard output has gone before
- * the end.
+ * Writes the export. Resolves with a line that lists the skipped znodes, or "" if there are none. Resolves
+ * with null if the reader closed stdout early.
  */
 async function writeOut(
   tree: Tree,
@@ -145,7 +148,7 @@ async function writeOut(
     if (output === undefined) await pipeline(source, process.stdout, { end: false, signal });
     else await toFile(source, output, signal);
   } catch (error) {
-    // A reader that is gone, as with `| head`, has all that it wants.
+    // It is not an error if the reader closes the pipe early, as `| head` does.
     if (hasCode(error, "EPIPE")) return null;
     throw error;
   }
@@ -155,15 +158,15 @@ async function writeOut(
 }
 
 /**
- * Writes a file under another name first, so that half an export replaces nothing. A link stays one, and a
- * file keeps its mode. A new file is private, because it ignores ACLs. What is no file, as /dev/null, must
- * not be replaced by one.
+ * Writes to a temporary file and then renames it, so that a partial export never replaces the target.
+ * Preserves symlinks and the mode of an existing file. A new file is readable only by its owner, because ACLs
+ * do not protect its contents. Special files such as /dev/null are written directly and never replaced.
  */
 async function toFile(source: Readable, output: string, signal: AbortSignal): Promise<void> {
   const before = await stat(output).catch(() => null);
   const isReplaced = before === null || before.isFile();
   const target = before === null ? output : await realpath(output);
-  // In containers, many processes have the same number.
+  // Use a random suffix, because processes in different containers often have the same PID.
   const part = isReplaced ? `${target}.${randomUUID()}.tmp` : output;
   try {
     await pipeline(source, createWriteStream(part, { mode: before?.mode ?? 0o600, flush: isReplaced }), {

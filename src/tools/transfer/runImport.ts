@@ -27,7 +27,7 @@ const options = {
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
-/** `zabra import`. Resolves with the exit code. */
+/** Runs `zabra import`. Resolves with the exit code. */
 export async function runImport(words: readonly string[]): Promise<ExitCode> {
   const { form, values, positionals } = readToolWords(words, options, 1);
   if (values.help) {

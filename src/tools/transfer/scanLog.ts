@@ -2,7 +2,7 @@ import { logZxid } from "../../core/storage/fileNames.ts";
 import { readLog, type LogScan } from "../../core/storage/logReader.ts";
 import { nodeFileSystem } from "../../shell/disk/nodeFileSystem.ts";
 
-/** Lists the logs in a folder with the zxids in their names, the oldest first. */
+/** Lists the logs in a directory, oldest first, with the zxid from each file name. */
 export async function logsIn(folder: string): Promise<{ name: string; path: string; zxid: bigint }[]> {
   const entries = (await nodeFileSystem.list(folder)) ?? [];
   return entries
@@ -13,7 +13,7 @@ export async function logsIn(folder: string): Promise<{ name: string; path: stri
     .toSorted((one, other) => (one.zxid < other.zxid ? -1 : 1));
 }
 
-/** Passes on the whole transactions of a log. Resolves with how it ends. */
+/** Calls `take` for each intact transaction in a log. Resolves with a description of how the log ends. */
 export async function scanLog(
   path: string,
   bodyBytesMax: number,

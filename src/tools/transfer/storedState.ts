@@ -12,37 +12,42 @@ import { readInt64, StatOffset } from "../../core/znode/statLayout.ts";
 import { gzipInflater } from "../../shell/disk/gzip.ts";
 import { countText, sayProgress } from "./progressLine.ts";
 
-/** All znodes of an ensemble at one moment. */
+/** The state of an ensemble at one point in time. */
 export interface StoredState {
   readonly tree: Tree;
   /** Timeouts by session ID. */
   readonly sessions: ReadonlyMap<bigint, number>;
-  /** The last transaction that it has. */
+  /** The zxid of the last transaction included in the state. */
   readonly zxid: bigint;
-  /** When it was changed last, by the clock of its leader, in ms since 1970. 0 if nobody has written. */
+  /**
+   * The time of the last change according to the leader's clock, in ms since 1970. 0 if there were no writes.
+   */
   readonly changedMs: number;
   /**
-   * Whether the tree is what its digest says. False for a snapshot that a server of Apache has written while
-   * clients wrote: it has some of their last changes and misses others.
+   * Whether the tree matches its digest. False for a fuzzy snapshot that Apache ZooKeeper took during
+   * concurrent writes, which includes only some of those writes.
    */
   readonly isExact: boolean;
 }
 
-/** Offset of the time in a transaction's header. */
+/** Offset of the timestamp in a transaction header. */
 export const timeAt = 20;
 
-/** Accepts records of any server, whatever its jute.maxbuffer. */
+/** Large enough for records from any server, regardless of its jute.maxbuffer. */
 export const recordBytesMax = 1 << 30;
 
-/** Returns the tree of a new server. */
+/** Returns the initial tree of a new server. */
 export function newTree(digestEnabled = true): Tree {
   const rules = { digestEnabled, extendedTypesEnabled: true, emulate353TTLNodes: false, legacyCharsets };
   return new DataTree(rules, randomInt(2 ** 32));
 }
 
-/** Loads a tree, and keeps the newest zxid in it. */
+/** Loads a tree and tracks the highest zxid in it. */
 export class StateLoader extends TreeLoader {
-  /** The newest zxid that a loaded znode has. A snapshot of Apache may be newer than its name. */
+  /**
+   * The highest zxid of any loaded znode. In a ZooKeeper snapshot, this may be higher than the zxid in the
+   * file name.
+   */
   newestZxid = 0n;
   #changedZxid = 0n;
   #changedMs = 0;
@@ -52,7 +57,7 @@ export class StateLoader extends TreeLoader {
   constructor() {
     const tree = newTree();
     const sessions = new Map<bigint, number>();
-    // A digest that does not fit is counted. Its zxids would help nobody here.
+    // Ignore the details of digest mismatches. They are still counted, and their zxids are not useful here.
     super(tree, sessions, true, recordBytesMax, () => undefined);
     this.tree = tree;
     this.#sessions = sessions;
@@ -86,7 +91,7 @@ export class StateLoader extends TreeLoader {
     this.#changedMs = Number(readInt64(bytes, timeIn));
   }
 
-  /** Ends the loading. */
+  /** Finishes loading and returns the state. */
   finish(): StoredState {
     this.sumLate();
     this.logsReplayed();
@@ -101,12 +106,12 @@ export class StateLoader extends TreeLoader {
 }
 
 /**
- * Loads a snapshot, plain or compressed, and checks all of it. Rejects with a `ZabraError` if it is none or
- * damaged.
+ * Loads and fully verifies a snapshot, which may be compressed. Rejects with a `ZabraError` if the input is
+ * corrupt or is not a snapshot.
  *
- * @param name Names the snapshot in messages.
+ * @param name The snapshot's name, for use in messages.
  *
- * @param next Returns the pieces, then null.
+ * @param next Returns the next chunk, or null at the end.
  */
 export async function loadSnapshot(name: string, next: Pieces, bytes: number): Promise<StoredState> {
   const loader = new SnapshotLoader();
@@ -128,7 +133,7 @@ export async function loadSnapshot(name: string, next: Pieces, bytes: number): P
   return loader.finish();
 }
 
-/** Also takes the zxid from the end of the snapshot: a file may have any name. */
+/** Also reads the zxid from the end of the snapshot, because the file name may not contain it. */
 class SnapshotLoader extends StateLoader {
   endZxid = 0n;
 
@@ -138,6 +143,6 @@ class SnapshotLoader extends StateLoader {
   }
 
   override lastProcessedZxid(): void {
-    // It is that of the digest, or the snapshot has none, and its znodes tell.
+    // Not needed: the zxid comes from the digest, or from the znodes if the snapshot has no digest.
   }
 }

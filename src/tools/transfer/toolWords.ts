@@ -13,17 +13,17 @@ type Parsed<T extends Options> = ReturnType<
   typeof parseArgs<{ options: T; allowPositionals: true; strict: true }>
 >;
 
-/** What the words of a tool say. */
+/** The parsed arguments of a CLI command. */
 export interface ToolWords<T extends Options> {
   readonly form: ConnectionForm;
-  /** The tool's own options, by name. */
+  /** The command-specific options, keyed by name. */
   readonly values: Parsed<T>["values"];
   readonly positionals: readonly string[];
 }
 
 /**
- * Reads the words of a tool: the options of the connection, its own ones, and at most `places` others. Throws
- * a `ZabraError` for a word that it does not know.
+ * Parses the arguments of a CLI command: connection options, command-specific options, and at most `places`
+ * positional arguments. Throws a `ZabraError` for an unrecognized argument.
  */
 export function readToolWords<T extends Options>(
   words: readonly string[],
@@ -51,7 +51,10 @@ function parsed<T extends Options>(args: string[], options: T): Parsed<T> {
   }
 }
 
-/** Refuses an option with two values: the last one would count, and the user means both. */
+/**
+ * Rejects an option that is repeated with different values. Only the last value would apply, but the user
+ * expects both.
+ */
 function refuseTwice(given: readonly { readonly name: string; readonly value: string | undefined }[]): void {
   const values = new Map<string, string | undefined>();
   for (const { name, value } of given) {
@@ -64,7 +67,7 @@ function refuseTwice(given: readonly { readonly name: string; readonly value: st
   }
 }
 
-/** Refuses a path in the connect string: the paths of these tools are those of the server. */
+/** Rejects a chroot in the connect string, because these commands use the server's absolute paths. */
 export function refuseChroot({ server = "" }: ConnectionForm, advice?: string): void {
   const slash = server.indexOf("/");
   if (slash !== -1 && !server.includes("://"))
@@ -74,14 +77,17 @@ export function refuseChroot({ server = "" }: ConnectionForm, advice?: string): 
     );
 }
 
-/** Returns a signal that is aborted when somebody stops the program. A second time ends it at once. */
+/**
+ * Returns an `AbortSignal` that is aborted when the process receives a stop signal. Repeating the signal
+ * terminates the process immediately.
+ */
 export function stopSignal(): AbortSignal {
   const stopped = new AbortController();
   for (const signal of stopSignals) process.once(signal, () => stopped.abort());
   return stopped.signal;
 }
 
-/** Returns a path that a restore or an export can begin at. Throws a `ZabraError`. */
+/** Validates the root path for a restore or an export. Throws a `ZabraError` if it is invalid. */
 export function checkedPath(path: string): string {
   if (validatePath(path) && !isOwn(path) && path !== "/zookeeper") return path;
   throw new ZabraError(
@@ -91,19 +97,22 @@ export function checkedPath(path: string): string {
   );
 }
 
-/** Reads the option --sequence-max. Throws a `ZabraError`. */
+/** Parses the --sequence-max option. Throws a `ZabraError` if it is invalid. */
 export function raisesOf(text: string): number {
   const count = Number(text);
   if (text.trim() !== "" && Number.isSafeInteger(count) && count >= 0) return count;
   throw new ZabraError(`--sequence-max ${JSON.stringify(text)} is no number`, "write one such as 1000000");
 }
 
-/** A moment in the history of an ensemble: everything up to and including it has happened. */
+/** A point in an ensemble's history. It includes all transactions up to and including that point. */
 export type Moment = { readonly zxid: bigint } | { readonly timeMs: number };
 
 const timeForm = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/;
 
-/** Reads the options --zxid and --time. Undefined if there is neither. Throws a `ZabraError`. */
+/**
+ * Parses the --zxid and --time options. Returns undefined if neither is given. Throws a `ZabraError` if they
+ * are invalid.
+ */
 export function momentOf(zxid: string | undefined, time: string | undefined): Moment | undefined {
   if (zxid !== undefined && time !== undefined)
     throw new ZabraError("--zxid and --time name two moments", "give one of them");
@@ -114,7 +123,7 @@ export function momentOf(zxid: string | undefined, time: string | undefined): Mo
     return { zxid: value };
   }
   if (time === undefined) return undefined;
-  // Node takes almost any text for a time, and a day alone for one in UTC.
+  // Node parses almost any text as a date, and interprets a date without a time as UTC.
   const timeMs = timeForm.test(time) ? Date.parse(time.length === 10 ? `${time}T00:00` : time) : NaN;
   if (Number.isNaN(timeMs))
     throw new ZabraError(
@@ -128,7 +137,7 @@ export function momentText(moment: Moment): string {
   return "zxid" in moment ? formatHex(moment.zxid) : new Date(moment.timeMs).toISOString();
 }
 
-/** Returns a time as the clock on the wall shows it, with its distance from UTC. */
+/** Formats a timestamp in local time, with its UTC offset. */
 export function localTime(timeMs: number): string {
   const minutes = -new Date(timeMs).getTimezoneOffset();
   const local = new Date(timeMs + minutes * 60_000);

@@ -8,16 +8,16 @@ import type { AclChange } from "./changeTally.ts";
 import { ask, isSuperUser } from "./readServer.ts";
 import { countText, sayProgress } from "./progressLine.ts";
 
-/** Transactions on their way at the same time. The server does them in their order. */
+/** Maximum number of transactions in flight. The server executes them in order. */
 const transactionsMax = 4;
 const aclsMax = 256;
 
 /**
- * Writes changes by ordinary transactions, as few as servers accept. Rejects with the `ZooKeeperError` of the
- * first one that is refused, when those on their way have their answers.
- * ACLs come last, because they may forbid what comes before.
+ * Applies changes using as few regular transactions as the server's limits allow. If a transaction fails,
+ * waits for those in flight and then rejects with the first `ZooKeeperError`. ACLs are set last, because they
+ * may deny the earlier writes.
  *
- * @param interimAcls Are set before anything else is written.
+ * @param interimAcls ACLs to set before anything else is written.
  */
 export async function writeChanges(
   zk: ZooKeeper,
@@ -52,14 +52,15 @@ export async function writeChanges(
 async function write(zk: ZooKeeper, ops: MultiRequestOp[]): Promise<void> {
   const [{ type, record }] = ops;
   const path = record.path ?? "";
-  // A request of its own may have as much data as a client's. A check has to stand in a multi.
+  // Send a single operation unwrapped so that it can use all of `jute.maxbuffer`. `check` is only valid
+  // inside a multi.
   if (ops.length === 1 && type !== OpCode.check) return void (await ask(zk, type, path, record));
   throwRefusal(await ask(zk, OpCode.multi, path, ops), (i) => ops[i].record.path ?? "");
 }
 
 /**
- * Runs a job for each item: the first one alone, because a refusal mostly concerns it, then several at the
- * same time. After a failure no further one begins.
+ * Runs a job for each item. The first job runs alone, because it is the most likely to be rejected, and the
+ * rest run concurrently. No new jobs start after a failure.
  */
 async function inLanes<T>(
   items: Iterable<T>,
@@ -84,7 +85,7 @@ async function inLanes<T>(
     }
   };
   await Promise.all(Array.from({ length: lanes }, lane));
-  // The assignment is in a callback, which the compiler does not follow.
+  // The cast is needed because the compiler does not track the assignment in the callback.
   const found = failure as { readonly error: unknown } | null;
   if (found !== null) throw found.error;
 }

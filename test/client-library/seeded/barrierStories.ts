@@ -4,7 +4,9 @@ import type { Story } from "./seededRun.ts";
 export const barrierStories: Readonly<Record<string, Story>> = {
   async barrier(run, { barrier }) {
     const [keeper, ...others] = run.machines.toReversed();
-    /** Rises before each lift and after each raise. While it is odd, the barrier is certainly up. */
+    /**
+     * Incremented before each `lift` and after each `raise`. An odd value guarantees that the barrier is set.
+     */
     let phase = 0;
     const waiting = run.repeat(async (zk, machine) => {
       const before = phase;
@@ -35,10 +37,16 @@ export const barrierStories: Readonly<Record<string, Story>> = {
 
   async "double barrier"(run, { doubleBarrier }) {
     const members = 3;
-    /** Those who have called and not begun to leave, and those of them who have entered. */
+    /**
+     * `present` counts the members that have called `doubleBarrier` and not started to leave. `working` holds
+     * the subset that has entered.
+     */
     let present = 0;
     const working = new Set<EnteredBarrier>();
-    /** Rises whenever all are present. A member that has lost its session counts until it knows. */
+    /**
+     * Incremented whenever all members are present. A member whose session has expired counts until it
+     * detects the expiration.
+     */
     let meetings = 0;
     let inside = 0;
     let calmRounds = 0;
@@ -66,7 +74,7 @@ export const barrierStories: Readonly<Record<string, Story>> = {
         working.delete(round);
         present--;
         hasDroppedOut ||= round.lost.aborted;
-        // A member that has lost its place calls again without leaving.
+        // A member that has lost its znode reenters without calling `leave`.
         if (round.lost.aborted) return void inside--;
         const awaited = [...working];
         await round.leave().finally(() => inside--);

@@ -17,17 +17,17 @@ const writes: readonly number[] = [
   OpCode.multi,
 ];
 
-/** The machine of a client: its timers and its links, which can stand still, fall silent and break. */
+/** A simulated client host. Its timers can be paused, and its connections can stall or break. */
 export class ClientMachine implements ClientWorld {
   readonly digests = nodeHashFunctions;
-  /** The share of writes at which the connection breaks. That of reads is a tenth of it. */
+  /** Probability that the connection breaks on a write. The probability for reads is one tenth of this. */
   lossRate = 0;
-  /** No code of the client runs before then. */
+  /** No client code runs until this time. */
   pausedUntilMs = 0;
-  /** No packet passes before then, and the connections stay. */
+  /** No packets are delivered until this time, but connections stay open. */
   silentUntilMs = 0;
   lostAnswers = 0;
-  /** The session that was opened last. */
+  /** The most recently opened session. */
   session: ZooKeeper | null = null;
   #refusedUntilMs = 0;
   #cutLinks: (() => void)[] = [];
@@ -66,12 +66,12 @@ export class ClientMachine implements ClientWorld {
     return () => timer.cancel();
   }
 
-  /** Waits for up to `msMax`. */
+  /** Sleeps for a random time of up to `msMax`. */
   rest(msMax: number): Promise<void> {
     return new Promise((resolve) => this.after(this.#random.next() * msMax, resolve));
   }
 
-  /** Breaks all connections, and lets no new one come about for a while. */
+  /** Breaks all connections and rejects new ones for `ms` milliseconds. */
   cutOff(ms: number): void {
     this.#refusedUntilMs = this.nowMs() + ms;
     for (const cut of this.#cutLinks.splice(0)) cut();
@@ -122,7 +122,10 @@ export class ClientMachine implements ClientWorld {
     };
   }
 
-  /** The request is lost, or arrives at once, or arrives when its client has gone on to another connection. */
+  /**
+   * Breaks the connection during a request. The request is lost, delivered immediately, or delivered after
+   * the client has reconnected.
+   */
   #breakAt(frame: Buffer, wire: ClientWire | null, isWrite: boolean): void {
     const { time } = this.#ensemble;
     const fate = this.#random.next();
@@ -151,7 +154,10 @@ export class ClientMachine implements ClientWorld {
     return wire;
   }
 
-  /** Returns one direction of a connection. What it gets happens in order, and not before `fromMs`. */
+  /**
+   * Returns a scheduler for one direction of a connection. Callbacks run in order, and no earlier than
+   * `fromMs`.
+   */
   #lane(fromMs: () => number): (run: () => unknown) => void {
     const { time } = this.#ensemble;
     const waiting: (() => unknown)[] = [];

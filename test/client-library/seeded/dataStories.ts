@@ -12,7 +12,7 @@ import type { Recipes, SeededRun, Story } from "./seededRun.ts";
 
 const textOf = (data: Uint8Array): string => new TextDecoder().decode(data);
 
-/** Resolves with a session without faults, when all others have had the time to end or to come back. */
+/** Waits long enough for all other sessions to expire or reconnect, then opens a fault-free session. */
 async function afterFaults(run: SeededRun): Promise<ZooKeeper> {
   for (const machine of run.machines) await machine.rest(0);
   await new Promise<void>((resolve) => run.machines[0].after(4000, resolve));
@@ -75,7 +75,7 @@ async function queueStory(run: SeededRun, { queue }: Recipes): Promise<readonly 
     queues.set(zk, jobs);
     return jobs;
   };
-  /** The items that are certainly put, whose `done` was called, and whose `done` has resolved. */
+  /** Items for which `put` resolved, `done` was called, and `done` resolved, respectively. */
   const [put, tried, done] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const holders = new Map<string, Holders>();
   const ending = new AbortController();
@@ -90,7 +90,7 @@ async function queueStory(run: SeededRun, { queue }: Recipes): Promise<readonly 
     if (run.random.chance(0.2)) return item.release();
     tried.add(text);
     await item.done().catch((error: unknown) => {
-      // The servers may have lost the lock while `done` waited for them.
+      // Data loss on the servers may have removed the lock while `done` was pending.
       if (!run.hasLostData || run.isExpected(error)) throw error;
     });
     run.checkHistory(!done.has(text), `the item ${text} is done twice`);
@@ -111,11 +111,11 @@ async function queueStory(run: SeededRun, { queue }: Recipes): Promise<readonly 
     put.add(text);
   }, run.machines.slice(2));
   const zk = await afterFaults(run);
-  // No taker may sleep while there is an item.
+  // Consumers must not stay blocked while the queue has an item.
   await queueOf(zk).put("first after the faults");
   while ((await zk.children("/jobs")).length > 0) await run.machines[0].rest(500);
   for (const text of put) run.checkHistory(tried.has(text), `the item ${text} is lost`);
-  // One more for each taker that waits with a signal of its own.
+  // A consumer that is waiting with its own signal misses this abort, so it needs one more item to stop.
   ending.abort();
   let isTaking = true;
   const end = taking.finally(() => (isTaking = false));
@@ -186,7 +186,7 @@ async function cacheStory(
 ): Promise<readonly string[]> {
   const paths = ["/t", "/t/a", "/t/b", "/t/c", "/t/a/x", "/t/a/y", "/t/a/x/1", "/t/b/x", "/tt"];
   const followers = run.machines.slice(1).map((machine) => {
-    /** What the changes add up to. */
+    /** `told` is the state reconstructed from the change events. */
     const state = { told: new Map<string, Found>(), cache: null as ZnodeCache | null };
     const setup = async (zk: ZooKeeper): Promise<void> => {
       const told = (state.told = new Map<string, Found>());
@@ -221,7 +221,8 @@ async function cacheStory(
   };
   await run.repeat((zk) => change(zk, 4), run.machines.slice(0, 1));
   const zk = await afterFaults(run);
-  // No later event mends what this cache misses.
+  // Make the last changes while this cache is disconnected, so that no later event can repair a missed
+  // update.
   run.machines[1].cutOff(300);
   await change(zk, 20);
   const lines: string[] = [];

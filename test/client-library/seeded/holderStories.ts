@@ -2,11 +2,11 @@ import type { HeldLock, ZooKeeper } from "../../../src/client/clientNames.ts";
 import type { ClientMachine } from "./clientMachine.ts";
 import type { SeededRun, Story } from "./seededRun.ts";
 
-/** Those who hold something, with the share of it that each one has. */
+/** Tracks the current holders of a resource and each holder's share of it. */
 export class Holders {
   readonly #run: SeededRun;
   readonly #shares = new Map<HeldLock, number>();
-  /** The highest tokens of those who have held it: of all, and of those who have held it alone. */
+  /** Highest fencing tokens seen so far: `#token` for all holders, `#soleToken` for exclusive holders. */
   #token = 0n;
   #soleToken = 0n;
 
@@ -14,7 +14,10 @@ export class Holders {
     this.#run = run;
   }
 
-  /** Holds it for a while. The shares of those who have not heard of a loss may add up to 1. */
+  /**
+   * Holds the resource for a random time. Checks that the shares add up to at most 1, excluding holders that
+   * have been notified of a loss.
+   */
   async hold(held: HeldLock, machine: ClientMachine, share = 1): Promise<void> {
     this.#run.check(!held.lost.aborted, `${held.path} is already lost when it is handed out`);
     this.#shares.set(held, share);
@@ -37,10 +40,10 @@ async function compete(run: SeededRun, take: Take): Promise<void> {
   await run.repeat(async (zk, machine) => {
     const [held, share] = await take(zk, run.signal(machine));
     await holders.hold(held, machine, share);
-    // A holder that has lost its lock does not have to release it.
+    // A lost lock does not need to be released.
     if (!held.lost.aborted) await held.release();
   });
-  // A container that has never had a child stays.
+  // Acquire and release once more, because the server never deletes a container that has never had a child.
   const [last] = await take(await run.connect(), new AbortController().signal);
   await last.release();
 }
@@ -66,7 +69,7 @@ export const holderStories: Readonly<Record<string, Story>> = {
   },
 
   async group(run, { joinGroup }) {
-    // All want one id.
+    // All clients compete for the same member ID.
     await compete(run, async (zk, signal) => [await joinGroup(zk, "/group", { id: "web", signal }), 1]);
     return [];
   },
@@ -81,11 +84,12 @@ export const holderStories: Readonly<Record<string, Story>> = {
         members.set(zk, await joinGroup(zk, "/group", { id: `${id}` }));
       };
       await run.keepSession(library, machine, setup, async (kept) => {
-        // Each one leads once more when the faults are over, so none has stopped standing.
+        // Every client must lead once more after the faults end, which proves that none has dropped out of
+        // the election.
         for await (const term of leaderLatch(kept, "/latch")) {
           await holders.hold(term, machine);
           if (run.isOver && !term.lost.aborted) break;
-          // The latch keeps the term when the body has returned.
+          // The latch retains leadership after the loop body returns, so release it explicitly.
           machine.after(50, () => void term.release());
         }
         const member = members.get(await kept.session());

@@ -9,33 +9,36 @@ import { VirtualEnsemble } from "./virtualEnsemble.ts";
 
 export type Recipes = typeof recipes;
 
-/** What clients do with a recipe, and what must hold. Resolves with the znodes that may stay. */
+/**
+ * A scenario that exercises a recipe and checks its invariants. Resolves with the znodes that are allowed to
+ * remain.
+ */
 export type Story = (run: SeededRun, library: Recipes) => Promise<readonly string[]>;
 
-/** What the servers have when they return from an outage of two to four session timeouts. */
+/** The data that the servers restart with after an outage of two to four session timeouts. */
 export const outages = ["all data", "older data", "no data", "no outage"] as const;
 export type Outage = (typeof outages)[number];
 
 /** How long faults are injected, not counting the outage, in virtual ms. */
 const faultsMs = 6000;
 /**
- * The liveness bound: once the last fault has ended, a story must finish within this time. That includes one
- * more turn for each client, and a client holds a lock for up to two session timeouts.
+ * The liveness bound: a scenario must finish within this time after the last fault ends. This allows for one
+ * more iteration per client, each of which may hold a lock for up to two session timeouts.
  */
 const recoveryMs = 20 * sessionTimeoutMs;
-/** How long the servers may take to delete empty containers after that. */
+/** Time allowed for the servers to delete empty containers after the scenario finishes. */
 const cleanupMs = 60_000;
 const faultMsMax = 2.5 * sessionTimeoutMs;
 
 const impatience = new Error("the caller has given up");
 
-/** One story on a virtual clock: all that happens follows from the seed. */
+/** Runs one scenario on a virtual clock. The seed fully determines the run. */
 export class SeededRun {
   readonly random: SeededRandom;
   readonly machines: readonly ClientMachine[];
-  /** How often the cases have come that the story is about. */
+  /** Counts how often the conditions under test occurred. */
   readonly met = { successes: 0, expiries: 0, lostAnswers: 0 };
-  /** True when no more faults begin. */
+  /** True once fault injection has stopped. */
   isOver = false;
   /** True once the servers have lost committed writes. */
   hasLostData = false;
@@ -58,7 +61,10 @@ export class SeededRun {
     this.check(holds || this.hasLostData, otherwise);
   }
 
-  /** Runs `use` with one `keepSession` after the other, until it returns true. A fault may close each. */
+  /**
+   * Calls `use` with a new `keepSession` instance until it returns true, because a fault may close any
+   * instance.
+   */
   async keepSession(
     { keepSession }: Recipes,
     machine: ClientMachine,
@@ -66,7 +72,8 @@ export class SeededRun {
     use: (kept: recipes.KeptSession) => Promise<boolean>,
   ): Promise<void> {
     for (let isDone = false; !isDone;) {
-      // The backoff before the first session runs on the real clock, so the test retries that one itself.
+      // The backoff before the first session uses the real clock, so the test retries the first connection
+      // itself.
       let opens = 0;
       const open = (signal: AbortSignal): Promise<ZooKeeper> =>
         opens++ === 0 ? this.connect(machine) : machine.connect(signal);
@@ -79,7 +86,7 @@ export class SeededRun {
     }
   }
 
-  /** Resolves with a session that stays open until the znodes that are left have been counted. */
+  /** Opens a session that stays open until the check for leftover znodes is complete. */
   async connect(machine = new ClientMachine(this.#ensemble, this.random)): Promise<ZooKeeper> {
     for (;;) {
       try {
@@ -92,7 +99,7 @@ export class SeededRun {
     }
   }
 
-  /** Returns a signal, of which some fire soon. */
+  /** Returns an abort signal that, with some probability, fires after a short delay. */
   signal(machine: ClientMachine): AbortSignal {
     const controller = new AbortController();
     if (this.random.chance(0.2))
@@ -100,14 +107,17 @@ export class SeededRun {
     return controller.signal;
   }
 
-  /** Tells whether an error is one that the faults or `signal` explain. */
+  /** Returns true if the error is an expected result of an injected fault or of `signal`. */
   isExpected(error: unknown): boolean {
     const wasClosedOffline =
       error instanceof ConnectionLossError && /closed without a server/.test(error.message);
     return error === impatience || wasClosedOffline || error instanceof SessionExpiredError;
   }
 
-  /** Lets some machines take a step again and again, in one session after the other, until it is over. */
+  /**
+   * Runs `step` repeatedly on the given machines until `isOver` returns true, replacing any session that
+   * ends.
+   */
   async repeat(
     step: (zk: ZooKeeper, machine: ClientMachine) => Promise<void>,
     machines = this.machines,
@@ -115,7 +125,7 @@ export class SeededRun {
   ): Promise<void> {
     const work = async (machine: ClientMachine): Promise<void> => {
       let zk = await this.connect(machine);
-      // Two tasks share each session.
+      // The first machine runs two tasks, which share each session.
       let renewed: Promise<ZooKeeper> | null = null;
       const task = async (): Promise<void> => {
         while (!isOver()) {
@@ -133,7 +143,7 @@ export class SeededRun {
     await Promise.all(machines.map(work));
   }
 
-  /** Resolves with what has gone wrong. */
+  /** Runs the scenario and resolves with the violations found. */
   async play(story: Story, library: Recipes): Promise<readonly string[]> {
     const { time, violations } = this.#ensemble;
     await time.runUntil(time.nowMs + 600);
@@ -155,7 +165,7 @@ export class SeededRun {
     for (const machine of this.machines) machine.lossRate = 0;
     this.isOver = true;
     await this.#until(() => mayStay !== null, faultMsMax + recoveryMs, "the story does not end");
-    // A restored receipt blocks nobody, and goes with its session.
+    // A receipt restored from a backup blocks no client and is deleted with its session.
     const isRestoredReceipt = (path: string): boolean => this.hasLostData && /-receipts?$/.test(path);
     const left = (): string[] =>
       this.#left().filter((each) => mayStay?.includes(each) !== true && !isRestoredReceipt(each));
@@ -198,7 +208,7 @@ export class SeededRun {
     }
   }
 
-  /** Returns the znodes and the watches that the servers have. */
+  /** Lists the znodes and watches that remain on the servers. */
   #left(): string[] {
     const tree = this.#ensemble.leader?.core?.tree;
     if (tree === undefined) return ["no leader"];

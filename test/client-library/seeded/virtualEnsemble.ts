@@ -18,13 +18,13 @@ export interface ClientEnd {
 
 const sids = [1n, 2n, 3n];
 
-/** Three servers of the simulator, which run the product's core, for clients of the real library. */
+/** A simulated three-server ensemble that runs the production core and serves the real client library. */
 export class VirtualEnsemble implements ProcessHost {
   readonly time = new VirtualTime();
   readonly network: SimulatedNetwork;
   readonly violations: string[] = [];
   readonly boundsCheck = new BoundsCheck((text) => this.violated(text));
-  // The simulator's own runs check the rest.
+  // The simulator's own tests check the remaining invariants.
   readonly observer = {
     ...ignoringObserver,
     onDigestMismatch: (sid: bigint, message: string) => this.violated(`server ${sid}: ${message}`),
@@ -52,7 +52,7 @@ export class VirtualEnsemble implements ProcessHost {
     return [...this.#processes.values()];
   }
 
-  /** Kills any server, and starts it again later. */
+  /** Kills a random server and restarts it after `ms`. */
   killOne(ms: number): void {
     const sid = sids[this.#random.below(sids.length)];
     if (this.#processes.has(sid)) this.#kill(sid, ms);
@@ -84,7 +84,10 @@ export class VirtualEnsemble implements ProcessHost {
     this.#down.set(sid, { disk, restart: this.time.after(ms, () => this.#start(sid, disk)) });
   }
 
-  /** Cuts any server off from the others in silence. It goes on answering its clients until it notices. */
+  /**
+   * Silently partitions a random server from its peers. The server keeps serving its clients until it detects
+   * the partition.
+   */
   isolateOne(ms: number): void {
     const sid = sids[this.#random.below(sids.length)];
     for (const other of sids) {

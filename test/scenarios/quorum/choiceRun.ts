@@ -3,7 +3,10 @@ import { CommittedLog } from "../../../src/core/storage/committedLog.ts";
 import { planSync } from "../../../src/core/zab/sync/syncPlan.ts";
 import { zxidFrom, zxidText } from "./learnerRun.ts";
 
-/** A leader's history, and what it sends to learners that come with one of their own. */
+/**
+ * Runs a sync planning scenario: given a leader's history, reports what the leader sends to a learner with a
+ * given last zxid.
+ */
 export class ChoiceRun {
   #memory = new CommittedLog();
   #disk: bigint[] | null = null;
@@ -44,7 +47,7 @@ export class ChoiceRun {
   }
 }
 
-/** `1:3-5 2:1` */
+/** Parses zxid ranges such as `1:3-5 2:1`. */
 function rangesOf(words: string[]): bigint[] {
   return words.flatMap((word) => {
     const [from, last] = word.split("-");

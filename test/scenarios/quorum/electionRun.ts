@@ -11,7 +11,10 @@ interface Server {
 
 const settleMs = 200;
 
-/** Servers that elect. Notifications travel when a command says so; each that goes out is shown once. */
+/**
+ * Runs a leader election scenario. Notifications are delivered only on command, and each is printed once,
+ * when it is sent.
+ */
 export class ElectionRun {
   readonly #servers = new Map<bigint, Server>();
   #inFlight: { readonly from: bigint; readonly to: bigint; readonly notification: Notification }[] = [];
@@ -67,7 +70,10 @@ export class ElectionRun {
     if (this.#servers.has(to)) this.#inFlight.push({ from, to, notification });
   }
 
-  /** All that is under way, or what goes to these servers; what that leads to goes along. */
+  /**
+   * Delivers all in-flight notifications, or only those for the given servers, including any that are sent in
+   * response.
+   */
   #deliver(words: string[]): void {
     const to = new Set(words.map(BigInt));
     for (;;) {
@@ -78,7 +84,9 @@ export class ElectionRun {
     }
   }
 
-  /** Nothing is heard for as long as an agreement needs to count. */
+  /**
+   * Advances the clock, without delivering anything, by the time that an agreed vote needs to become final.
+   */
   #wait(): void {
     this.#nowMs += settleMs;
     for (const { election } of this.#servers.values()) election.tick(this.#nowMs);

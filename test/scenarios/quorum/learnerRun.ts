@@ -6,7 +6,7 @@ import { LearnerBroadcast } from "../../../src/core/zab/learner/learnerBroadcast
 import type { Proposed } from "../../../src/core/zab/roleOwner.ts";
 import { LearnerSync } from "../../../src/core/zab/learner/learnerSync.ts";
 
-/** `epoch:counter`, as people speak of zxids. */
+/** Formats a zxid in the conventional `epoch:counter` notation. */
 export function zxidText(zxid: bigint): string {
   return `${epochOf(zxid)}:${counterOf(zxid)}`;
 }
@@ -16,15 +16,18 @@ export function zxidFrom(text: string): bigint {
   return zxidOf(Number(epoch), Number(counter));
 }
 
-/** One learner, from its call to its leader's end: what that sends and what its disk has done come in as commands. */
+/**
+ * Runs a scenario for one learner, from connecting to the leader until losing it. Commands supply the
+ * leader's packets and the completion of disk operations.
+ */
 export class LearnerRun {
   #sync: LearnerSync | null = null;
-  /** Once it serves. */
+  /** Set once the learner is serving. */
   #broadcast: LearnerBroadcast | null = null;
   #log = new LogProgress((run) => run());
   #lastZxid = 0n;
   #told: string[] = [];
-  /** Ends what the disk is doing. */
+  /** Completes the pending disk operation. */
   #diskDone: () => void = () => undefined;
 
   run([verb, ...words]: string[]): string[] {
@@ -83,7 +86,7 @@ export class LearnerRun {
     this.#told.push(line);
   }
 
-  /** The disk has something to do, until the command `disk`. */
+  /** Starts a disk operation, which stays pending until the `disk` command. */
   #disk(line: string, done: () => void): void {
     this.#tell(line);
     this.#diskDone = done;

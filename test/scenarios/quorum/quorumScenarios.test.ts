@@ -13,10 +13,10 @@ const runs = {
   learner: () => new LearnerRun(),
 } as const;
 
-describe("scenarios of several servers", () => {
+describe("quorum scenarios", () => {
   const files = readdirSync(folder).filter((name) => name.endsWith(".txt"));
 
-  it("are there", () =>
+  it("include the expected files", () =>
     expect(files).to.include.members(["election.txt", "choice.txt", "learner-trunc.txt"]));
 
   for (const file of files) {

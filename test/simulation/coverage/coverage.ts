@@ -1,6 +1,7 @@
-// How much of the core the simulations reach: npm run simulate:coverage [-- --seeds 1000] [--details]
-// It fails below the thresholds, and if a function is never called that unreachable.ts gives no reason for.
-// Ends with "N passed, N failed".
+// Measures how much of the core the simulations cover.
+//   npm run simulate:coverage [-- --seeds 1000] [--details]
+// Fails if coverage is below the thresholds, or if a function is never called and unreachable.ts lists no
+// reason for it. The last line of output is "N passed, N failed".
 import { parseArgs } from "node:util";
 import { filesOf, measure, type FileCoverage } from "./measure.ts";
 import { unreachable } from "./unreachable.ts";

@@ -7,22 +7,24 @@ import { parseAst } from "rolldown/parseAst";
 import { bundle, makeScratchDirectory } from "../ensemble/importBundled.ts";
 import type * as runs from "./runs.ts";
 
-/** What the simulations have reached of one file. A line counts if a statement begins on it. */
+/** Simulation coverage of one file. Only lines on which a statement starts are counted. */
 export interface FileCoverage {
-  /** Its path below src/core. */
+  /** Path relative to src/core. */
   readonly file: string;
   readonly lineCount: number;
   readonly branchCount: number;
   readonly missedLines: readonly number[];
-  /** The line of each branch that was never taken. An `if` without an `else` has two branches, too. */
+  /** The line number of each branch that was never taken. An `if` without an `else` also has two branches. */
   readonly missedBranches: readonly number[];
-  /** The names of the functions and methods that were never called. Anonymous ones count by their lines only. */
+  /**
+   * Names of the functions and methods that were never called. Anonymous functions only affect line coverage.
+   */
   readonly missedFunctions: readonly string[];
 }
 
 const core = resolve("src", "core");
 
-/** Returns the source files directly in, or below, these directories of src/core. `dir/*` leaves out subdirectories. */
+/** Lists the source files in these directories of src/core, recursively. `dir/*` excludes subdirectories. */
 export function filesOf(directories: readonly string[]): string[] {
   return directories.flatMap((pattern) => {
     const directory = pattern.replace("/*", "");
@@ -33,7 +35,10 @@ export function filesOf(directories: readonly string[]): string[] {
   });
 }
 
-/** Bundles the simulations with all of `files`, used or not, and measures them while `run` calls them. */
+/**
+ * Bundles the simulations with all of `files`, including unused ones, and collects coverage while `run`
+ * executes.
+ */
 export async function measure(
   files: readonly string[],
   run: (module: typeof runs) => Promise<void>,

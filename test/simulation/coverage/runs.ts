@@ -3,7 +3,10 @@ import { EnsembleRun } from "../ensemble/ensembleRun.ts";
 import { loadLastRelease } from "../ensemble/lastRelease.ts";
 import { reuseMemories } from "../ensemble/reusedMemory.ts";
 
-/** Runs the simulations of one server's disk and of restores, then general seeds of the ensemble. Returns the failures. */
+/**
+ * Runs the single-server disk and restore simulations, then `seedCount` seeds of the general ensemble
+ * simulation. Returns the failures.
+ */
 export async function runSimulations(
   seedCount: number,
   onProgress: (text: string) => void,
@@ -20,7 +23,7 @@ export async function runSimulations(
   const takeMemoriesBack = reuseMemories();
   const release = await loadLastRelease();
   for (let seed = 1; seed <= seedCount; seed++) {
-    // Some paths exist only for servers of earlier releases.
+    // Some code paths exist only for compatibility with earlier releases.
     const lastRelease = seed % 8 === 0 && typeof release !== "string" ? release : null;
     const { violations } = await new EnsembleRun({ seed, lastRelease }).run();
     takeMemoriesBack();

@@ -1,4 +1,7 @@
-/** Functions that no simulation calls, by reason and by file below src/core. They still count as not reached. */
+/**
+ * Functions that no simulation calls, grouped by reason and by path relative to src/core. They still count as
+ * uncovered.
+ */
 export const unreachable: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   "Only the server's sockets, event loop and configuration call it, and the simulator has its own": {
     "election/connectionRules.ts": ["keepsDialled", "admit"],
@@ -62,11 +65,11 @@ export const unreachable: Readonly<Record<string, Readonly<Record<string, readon
     "zab/learner/digestDoubt.ts": ["isAtRoot"],
   },
   "It can be reached, but no simulated fault leads to it yet": {
-    // A new voter that has more than the leader, during a pending reconfiguration.
+    // Requires a new voter that is ahead of the leader during a pending reconfiguration.
     "peer/masterFinder.ts": ["standsNow"],
-    // A snapshot that is abandoned for lack of memory.
+    // Requires a snapshot that is aborted for lack of memory.
     "storage/snapshotError.ts": ["constructor_2"],
-    // Two servers with one ID.
+    // Requires two servers with the same ID.
     "zab/leader/learnerConnections.ts": ["hostOf"],
   },
 };

@@ -15,18 +15,18 @@ import type { VirtualTime } from "./virtualTime.ts";
 
 export interface ClusterOptions {
   readonly sids: readonly bigint[];
-  /** The configuration of the first start. */
+  /** The initial configuration. */
   readonly config: QuorumConfig;
   readonly settings: Settings;
   readonly mutant: Mutant | null;
   readonly lastRelease: Release | null;
-  /** Disks report that they have synced, and have not. */
+  /** Whether disks report a successful sync without persisting the data. */
   readonly lyingDisks: boolean;
   readonly slowDisks: boolean;
   readonly hasOwnVolumes: boolean;
 }
 
-/** The servers of a run with their disks and their network, and the basic operations that faults are made of. */
+/** The servers, disks and network of a run, with the primitive operations from which faults are built. */
 export class Cluster {
   readonly sids: readonly bigint[];
   readonly settings: Settings;
@@ -38,15 +38,18 @@ export class Cluster {
   readonly storedConfigs = new Map<bigint, StoredConfigs>();
   /** Servers whose disks take forty times as long as usual. */
   readonly slowSids = new Set<bigint>();
-  /** Number of consequences of faults that are still to come. */
+  /** Number of scheduled follow-up actions of faults that have not run yet. */
   pendingCount = 0;
   readonly #options: ClusterOptions;
   readonly #host: ProcessHost & Verdicts;
   readonly #processes = new Map<bigint, SimulatedProcess>();
   readonly #disks = new Map<bigint, SimulatedDisk>();
-  /** The versions of the configurations that a leader has put in force. */
+  /** Versions of the configurations that a leader has activated. */
   readonly #decidedVersions = new Set<bigint>();
-  /** New servers with the ID of an earlier one. They are empty, so their votes do not count until they have joined. */
+  /**
+   * Replacement servers that reuse an earlier server's ID. They start empty, so their votes do not count
+   * until they have joined.
+   */
   readonly #replacedSids = new Set<bigint>();
   readonly #clockRates = new Map<bigint, number>();
 
@@ -62,7 +65,7 @@ export class Cluster {
     for (const sid of this.sids) {
       this.replaceServer(sid, options.config);
       this.#clockRates.set(sid, 0.99 + random.next() * 0.02);
-      // What zkServer-initialize.sh leaves for a first start.
+      // Create the marker file that zkServer-initialize.sh leaves for the first start.
       if (!this.settings.storage.dbAutocreate) this.disk(sid).put("/data/initialize", new Uint8Array(0));
     }
   }
@@ -75,7 +78,7 @@ export class Cluster {
     return this.#disks.get(sid) ?? new SimulatedDisk();
   }
 
-  /** The newest committed configuration on any disk, and those that were proposed after it. */
+  /** Returns the newest committed configuration on any disk, plus any proposed after it. */
   liveConfigs(): QuorumConfig[] {
     const stored = [...this.storedConfigs.values()];
     const { version } = stored.reduce((one, other) =>
@@ -90,7 +93,7 @@ export class Cluster {
     return this.sids[this.random.below(this.sids.length)];
   }
 
-  /** A server that leads, or any server if none does. */
+  /** Returns the ID of a leader, or of a random server if there is no leader. */
   leaderSid(): bigint {
     for (const [sid, { core }] of this.#processes) if (core?.role.kind === "leader") return sid;
     return this.anySid();
@@ -104,7 +107,7 @@ export class Cluster {
     this.#host.trace(sid, text);
   }
 
-  /** Schedules a consequence of a fault. The run does not end before it. */
+  /** Schedules a follow-up action of a fault. The run does not end until the action has run. */
   later(ms: number, run: () => void): void {
     this.pendingCount++;
     this.time.after(ms, () => {
@@ -113,7 +116,7 @@ export class Cluster {
     });
   }
 
-  /** Starts the server unless it runs. */
+  /** Starts the server if it is not already running. */
   restart(sid: bigint): void {
     const configs = this.storedConfigs.get(sid);
     if (this.#processes.has(sid) || configs === undefined) return;
@@ -122,7 +125,7 @@ export class Cluster {
     const random = new SeededRandom(this.random.below(2 ** 32));
     disk.liesAboutSyncs = lyingDisks;
     disk.isSlow = slowDisks || this.slowSids.has(sid);
-    // A repair moves files out of version-2, which may be a volume of its own.
+    // A repair moves files out of version-2, which may be a separate volume.
     disk.renamesAcrossDirectories = !this.#options.hasOwnVolumes;
     disk.onOperation = ({ name }) => {
       const factor = this.slowSids.has(sid) ? 40 : 1;
@@ -152,19 +155,19 @@ export class Cluster {
     this.later(this.random.below(msMax), () => this.restart(sid));
   }
 
-  /** Gives a server that is down an empty disk. Its configuration files stay. */
+  /** Replaces a stopped server's disk with an empty one. Its configuration files are preserved. */
   replaceDisk(sid: bigint): void {
     this.#disks.set(sid, new SimulatedDisk());
   }
 
-  /** Gives a server that is down an empty disk and new configuration files. */
+  /** Gives a stopped server an empty disk and new configuration files. */
   replaceServer(sid: bigint, config: QuorumConfig): void {
     this.replaceDisk(sid);
     if (this.storedConfigs.has(sid)) this.#replacedSids.add(sid);
     this.storedConfigs.set(sid, new StoredConfigs(config, () => this.#checkConfigs(sid)));
   }
 
-  /** The server has stored a configuration as committed. */
+  /** Checks the configuration invariants after a server has stored a configuration as committed. */
   #checkConfigs(sid: bigint): void {
     const version = this.storedConfigs.get(sid)?.committed.version ?? 0n;
     if ((this.process(sid)?.peer?.leader ?? null) !== null) this.#decidedVersions.add(version);
@@ -185,7 +188,7 @@ export class Cluster {
     if (process !== null) process.pausedUntilMs = Math.max(process.pausedUntilMs, this.time.nowMs + ms);
   }
 
-  /** Holds back what the servers `from` send to the servers `to`, for `ms`. */
+  /** Delays all messages from the `from` servers to the `to` servers for `ms`. */
   cut(from: readonly bigint[], to: readonly bigint[], ms: number): void {
     const links = from.flatMap((one) =>
       to.flatMap((other) => (one === other ? [] : [[one, other] as const])),
@@ -194,14 +197,17 @@ export class Cluster {
     this.later(ms, () => links.forEach(([one, other]) => this.network.heal(one, other)));
   }
 
-  /** Cuts all links between these servers and the others, for `ms`. */
+  /** Partitions these servers from the rest of the ensemble for `ms`. */
   isolate(sids: readonly bigint[], ms: number): void {
     this.cut(sids, this.othersThan(...sids), ms);
     this.cut(this.othersThan(...sids), sids, ms);
   }
 }
 
-/** With groups, two of three decide. That may be servers 1 and 5, while 2, 3 and 4 do not. */
+/**
+ * With these groups, a quorum needs two of the three groups. Servers 1 and 5 form a quorum, but servers 2, 3
+ * and 4 do not.
+ */
 const groupsOfFive = [
   ["group.1", "1:2"],
   ["group.2", "3:4"],
@@ -209,7 +215,7 @@ const groupsOfFive = [
   ["weight.1", "2"],
 ] as const;
 
-/** Returns the first configuration. The last `observerCount` servers observe. */
+/** Returns the initial configuration, in which the last `observerCount` servers are observers. */
 export function firstConfig(
   sids: readonly bigint[],
   observerCount: number,

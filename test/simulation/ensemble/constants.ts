@@ -1,8 +1,8 @@
 import type { Draws } from "./draws.ts";
 
 /**
- * Small values for the core's constants, by file below src/core and name. They make a run with a few hundred znodes take
- * the paths that production takes with millions.
+ * Small values for the core's constants, keyed by path relative to src/core and then by name. They let a run
+ * with a few hundred znodes exercise the code paths that production reaches with millions.
  */
 const smallValues: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>> = {
   "server/zooKeeperServer.ts": { expiriesPerTickMax: [1] },
@@ -43,15 +43,19 @@ const smallValues: Readonly<Record<string, Readonly<Record<string, readonly numb
   "peer/masterFinder.ts": { vainCallsMax: [1] },
 };
 
-/** An epoch that runs out of zxids ends, so this constant has its small value only while faults are injected. */
+/**
+ * Running out of zxids ends the epoch, so this constant uses its small value only while faults are being
+ * injected.
+ */
 export const counterMaxKey = "server/pipeline/writePath.ts:counterMax";
 
-/** Values by `<file>:<name>`. A constant that is absent keeps the value that it has in the source. */
+/** Values keyed by `<file>:<name>`. A constant that is not listed keeps its value from the source. */
 export type Constants = ReadonlyMap<string, number>;
 
 /**
- * One entry for each numeric constant of each bundled copy of the core; see scripts/simulatorBundle.mjs. It is undefined
- * where the modules are loaded one by one, as in `npm test`. All constants then keep their values.
+ * One entry per numeric constant in each bundled copy of the core (see scripts/simulatorBundle.mjs).
+ * Undefined when the modules are loaded unbundled, as in `npm test`, in which case all constants keep their
+ * original values.
  */
 declare const coreConstants: { key: string; original: number; set(value: number): void }[] | undefined;
 
@@ -70,7 +74,7 @@ export function drawConstants(draws: Draws): Constants {
   return constants;
 }
 
-/** Gives the core these values until the next call. */
+/** Overrides the core's constants with these values until the next call. */
 export function applyConstants(constants: Constants): void {
   if (typeof coreConstants === "undefined") return;
   for (const constant of coreConstants) constant.set(constants.get(constant.key) ?? constant.original);

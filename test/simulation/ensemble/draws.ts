@@ -1,23 +1,26 @@
 import { SeededRandom } from "../random.ts";
 
-/** Probability that a setting differs from its usual value. Each seed has one of these. */
+/** Probability that a setting differs from its default. Each seed uses one of these rates. */
 const variationRates = [0, 0.1, 0.2, 0.35, 0.6];
 
-/** Values of settings by name, in place of those that the seed draws. Null stands for the usual value. `variationRate: 0` leaves all others at theirs. */
+/**
+ * Setting values, by name, that override the values drawn from the seed. Null selects the default.
+ * `variationRate: 0` leaves all other settings at their defaults.
+ */
 export type Overrides = Readonly<Record<string, unknown>>;
 
 /**
- * Draws the settings of one run. Each value depends only on the seed and the name of the setting, so adding or
- * overriding a setting changes no other.
+ * Draws random settings for one run. Each value depends only on the seed and the setting's name, so adding or
+ * overriding one setting does not affect any other.
  */
 export class Draws {
-  /** The settings that differ from their usual value. */
+  /** The settings that differ from their defaults. */
   readonly unusual = new Map<string, unknown>();
   readonly #seed: number;
   readonly #overrides: Overrides;
   readonly #variationRate: number;
 
-  /** @param seed Null gives every setting its usual value. */
+  /** @param seed If null, every setting gets its default value. */
   constructor(seed: number | null, overrides: Overrides = {}) {
     this.#seed = seed ?? 0;
     this.#overrides = overrides;
@@ -25,12 +28,15 @@ export class Draws {
     this.#variationRate = seed === null ? 0 : Number(overrides["variationRate"] ?? drawn);
   }
 
-  /** Returns `usual` or, at the variation rate of the seed, one of `others`. */
+  /** Returns `usual` or, with a probability equal to the seed's variation rate, one of `others`. */
   pick<T>(name: string, usual: T, ...others: T[]): T {
     return this.#pickAt(this.#variationRate, name, usual, others);
   }
 
-  /** A flag that is off by default and turns on much code of its own. Every seed that varies at all has it often. */
+  /**
+   * Draws a flag that is off by default and enables a large amount of separate code. The flag is often on for
+   * any seed with a nonzero variation rate.
+   */
   mode(name: string): boolean {
     return this.#pickAt(this.#variationRate === 0 ? 0 : 0.45, name, false, [true]);
   }

@@ -28,14 +28,18 @@ import { VirtualTime } from "./virtualTime.ts";
 import type { Workload, WorkloadHost } from "./workloads/workload.ts";
 import { fitsSettings, workloads } from "./workloads/workloads.ts";
 
-/** Time that a frame takes from a server to a client. */
+/** Network latency from a server to a client. */
 const clientDelayMs = 0.5;
-/** For how long after its upgrade a server may account for a known fault of the last release. */
+/**
+ * How long after a server's upgrade a violation may still be attributed to a known bug in the previous
+ * release.
+ */
 const lastReleaseMs = 30_000;
 
 /**
- * A whole ensemble and its clients in one process, on a virtual clock, network and disk, all from one seed. Faults come for a
- * while. Then they end, and the ensemble must recover. The oracles in `oracles/` judge throughout.
+ * Simulates a whole ensemble and its clients in one process, with a virtual clock, network and disks, all
+ * driven by one seed. Faults are injected for a while, after which the ensemble must recover. The oracles in
+ * `oracles/` check invariants throughout.
  */
 export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
   readonly time = new VirtualTime();
@@ -60,7 +64,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
   readonly #clients: readonly SimulatedClient[];
   readonly #operator: OperatorClient;
   readonly #violations: string[] = [];
-  /** Why the run has ended outside the fault model; null while it has not. */
+  /** The reason the run ended outside the fault model, or null if it has not. */
   #excuse: string | null = null;
   #mayHaveHole = false;
   #newestProposedZxid = 0n;
@@ -129,7 +133,10 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     this.#faults = new Faults(cluster, this.#clients, this.#dataFaults, changes);
   }
 
-  /** A generator of its own for each part, so that the draws of one part do not change those of another. */
+  /**
+   * Returns a separate generator for one component, so that its draws do not affect those of other
+   * components.
+   */
   #fork(): SeededRandom {
     return new SeededRandom(this.#random.below(2 ** 32));
   }
@@ -197,7 +204,10 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     }
   }
 
-  /** The faults end. Every server must serve again, within a time that the limits of the ensemble decide. */
+  /**
+   * Stops injecting faults. Every server must resume serving within a deadline derived from the ensemble's
+   * limits.
+   */
   async #recover(): Promise<void> {
     const cluster = this.#cluster;
     const { initLimit, syncLimit, tickTimeMs } = this.settings.peer;
@@ -208,7 +218,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     await this.#until(() => cluster.pendingCount === 0 && !this.sids.some(isPaused), 120_000);
     this.network.healAll();
     for (const sid of this.sids) cluster.restart(sid);
-    // A member may still find out that its tree differs, or that a reconfiguration has changed its role.
+    // A member may still discover that its tree has diverged or that a reconfiguration changed its role.
     const stableMs = 1500 + syncLimit * tickTimeMs;
     let settledSinceMs = Infinity;
     const isStable = (): boolean => {
@@ -217,7 +227,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     };
     const limitMs = 10_000 + 4 * initLimit * tickTimeMs + stableMs;
     await this.#until(isStable, limitMs);
-    // With a small queue for learners, the writes during a snapshot transfer may overflow it every time.
+    // With a small learner queue, writes during a snapshot transfer may overflow the queue on every attempt.
     if (!isStable() && this.settings.bounds.dataBytesMax > 0) {
       for (const client of this.#clients) client.idle(limitMs);
       await this.#until(isStable, limitMs);
@@ -225,7 +235,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     if (!this.#isOver && !isStable()) this.lostData("the ensemble does not recover after the faults");
   }
 
-  /** All servers serve, with one configuration and one tree. */
+  /** Returns true if all servers are serving with the same configuration version. */
   #isSettled(): boolean {
     const version = this.process(this.sids[0])?.peer?.config.version ?? 0n;
     if (version < this.#faults.dueVersion || this.#cluster.pendingCount > 0) return false;
@@ -236,10 +246,14 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     });
   }
 
-  /** Without faults, clients work, idle and write once more. Then they exit, and nothing of them may remain. */
+  /**
+   * Lets the clients work, idle and write once more without faults. The clients then exit, and must leave no
+   * state behind.
+   */
   async #finish(): Promise<void> {
     const { maxSessionTimeoutMs, sessionlessCnxnTimeoutMs, tickTimeMs } = this.settings.server;
-    // A tree that differs is found by the next write at the latest, and its server then disconnects its clients.
+    // A diverged tree is detected by the next write at the latest, and that server then disconnects its
+    // clients.
     if (!this.#dataFaults.hasCorrupted) this.quietSinceMs = this.time.nowMs;
     await this.#until(() => false, 1500);
     for (const client of this.#clients) client.finish();
@@ -262,13 +276,14 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
       await this.time.runUntil(Math.min(endMs, this.time.nowMs + 100));
   }
 
-  // ---- what servers report ----------------------------------------------------------------------------------
+  // ---- server callbacks
+  // -------------------------------------------------------------------------------------
 
   readonly observer: ProcessObserver = {
     onServing: (sid, epoch, lastZxid) => {
       if (epoch === null) this.history.commit(sid, lastZxid);
       else {
-        // Servers that have lost their data have forgotten their newest epoch, too.
+        // Servers that have lost their data have also forgotten their latest epoch.
         if (epoch < this.history.newestEpoch && this.#model.excuse() !== null)
           this.lostData(`server ${sid} leads epoch ${epoch} after epoch ${this.history.newestEpoch}`);
         this.history.onEstablished(sid, epoch, lastZxid);
@@ -300,7 +315,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     },
     onApplied: (sid, { zxid, data }, previousZxid, isCommitted) => {
       this.history.onApplied(sid, zxid, data);
-      // Only digests reveal a hole before a log of the last release.
+      // Only digests can reveal a gap before a log written by the previous release.
       const mayHaveHoles = this.#dataFaults.hasCorrupted && (this.#options.lastRelease ?? null) !== null;
       if (previousZxid !== null && !mayHaveHoles) this.history.checkSuccession(sid, previousZxid, zxid);
       if (isCommitted) this.history.commit(sid, zxid);
@@ -333,7 +348,10 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     this.toClient(connection, null);
   }
 
-  /** The last release serves with a hole in its corrupt logs, and without digests nothing reveals one before its logs. */
+  /**
+   * Records that a gap may go undetected. The previous release serves despite a gap in its corrupt logs, and
+   * without digests nothing reveals a gap before the logs that it wrote.
+   */
   #noteHiddenHole(sid: bigint): void {
     if ((this.#options.lastRelease ?? null) === null || !this.#dataFaults.hasCorrupted) return;
     const isUnchecked = this.#cluster.releases.wasOld(sid, 0) || !this.settings.server.prep.digestEnabled;
@@ -352,7 +370,10 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     if (wrong !== null) this.violatedUnless(this.lastReleaseExcuse(this.sids), wrong);
   }
 
-  /** By the time that another client can see its ephemeral znodes gone, a client must have stopped relying on them. */
+  /**
+   * Checks that a client has stopped relying on its ephemeral znodes by the time another client can observe
+   * their deletion.
+   */
   #checkHolder(sessionId: bigint, { zxid, leaderSid }: Proposal): void {
     this.met("sessions that end with ephemeral znodes");
     this.time.plainlyAfter(clientDelayMs * 1.2, () => {
@@ -387,7 +408,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
   }
 
   trace(sid: bigint, text: string): void {
-    // The limit of a learner's queue is meant to disconnect it, and its clients with it.
+    // Exceeding the learner queue limit intentionally disconnects the learner and its clients.
     if (text.includes("is too slow")) this.quietSinceMs = Infinity;
     this.#trace.push(
       `${((this.time.nowMs - 1_000_000) / 1000).toFixed(3)} ${sid === 0n ? "" : `server ${sid}: `}${text}`,
@@ -416,7 +437,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
 
   lostData(text: string, isKnownInLastRelease = false): void {
     if (this.#isOver) return;
-    // The last release lets a server vote or lead that has lost data.
+    // The previous release lets a server that has lost data vote or lead.
     const suspects = isKnownInLastRelease ? this.sids : this.#model.sidsWithoutData;
     const excuse = this.#model.excuse() ?? this.lastReleaseExcuse(suspects);
     this.violatedUnless(excuse, text);

@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Patch } from "./mutants/mutant.ts";
 
-/** `input` and `output` have options of Rolldown. */
+/** `input` and `output` are Rolldown options. */
 interface BundleOptions {
   readonly patches?: readonly Patch[];
   readonly input?: object;
@@ -16,14 +16,17 @@ export async function bundle(entry: string, outfile: string, options: BundleOpti
   await bundleSimulator(entry, outfile, options);
 }
 
-/** Makes a directory from which packages resolve. The repository must be the working directory. */
+/**
+ * Creates a scratch directory from which packages can be resolved. The working directory must be the
+ * repository root.
+ */
 export function makeScratchDirectory(): string {
   const cache = resolve("node_modules", ".cache", "zabra");
   mkdirSync(cache, { recursive: true });
   return mkdtempSync(join(cache, "simulator-"));
 }
 
-/** Imports a module with its own copy of everything that it imports, the core included. */
+/** Imports a module with a private copy of all its dependencies, including the core. */
 export async function importBundled<Module>(entry: string, patches: readonly Patch[] = []): Promise<Module> {
   const directory = makeScratchDirectory();
   try {

@@ -10,9 +10,9 @@ import type { StoredConfigs } from "./storedConfigs.ts";
 const commit = "0f735c3f";
 
 /**
- * Loads the last release from the history of the repository, which must be the working directory. Returns the reason if the
- * history lacks it. The release's core runs in today's simulated process. It has its own copy of every module, so only bytes
- * pass between it and this code.
+ * Loads the previous release from Git history. The working directory must be the repository root. Returns an
+ * error message if the commit is not in the history. The release's core runs under the current simulator
+ * code. It has its own copy of every module, so it exchanges only bytes with the current code.
  */
 export async function loadLastRelease(): Promise<Release | string> {
   if (spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`]).status !== 0)
@@ -54,7 +54,7 @@ function run(command: string, parameters: readonly string[]): void {
   if (status !== 0) throw new Error(`${command} has failed: ${error?.message ?? stderr}`);
 }
 
-/** Both releases read and write the configuration files of a server as text. */
+/** Wraps a server's stored configurations so that the two releases exchange them as text. */
 function asText(files: StoredConfigs, old: Release): StoredConfigs {
   const ours = ({ text }: QuorumConfig): QuorumConfig => thisCode.parseConfig(text);
   return {

@@ -8,15 +8,15 @@ import type { Settings } from "./settings.ts";
 import type { Endpoint, SimulatedNetwork, StreamEnd } from "./simulatedNetwork.ts";
 import type { StoredConfigs } from "./storedConfigs.ts";
 
-/** All that one process can do with another, which may run another release. */
+/** The interface between simulated processes, which may run different releases. */
 export interface OtherProcess extends Endpoint {
   readonly listening: LearnerPort | null;
   accept(end: StreamEnd): void;
-  /** A notification of an election. */
+  /** Delivers an election notification. */
   hear(sid: bigint, bytes: Uint8Array): void;
 }
 
-/** Short-lived states of a server, at which faults are aimed. */
+/** Short-lived server states that fault injection targets. */
 export type RareState =
   | "elected"
   | "learnerSyncing"
@@ -27,16 +27,19 @@ export type RareState =
   | "repairing"
   | "digestMismatch";
 
-/** What a process reports to the oracles and the faults of a run. */
+/** Events that a process reports to the run's oracles and fault injectors. */
 export interface ProcessObserver {
-  /** The server leads, follows or observes from now on. `epoch` is null unless it leads. */
+  /**
+   * Called when the server starts serving as leader, follower or observer. `epoch` is null unless it is the
+   * leader.
+   */
   onServing(sid: bigint, epoch: number | null, lastZxid: bigint): void;
-  /** The server answers reads without a quorum from now on. */
+  /** Called when the server starts serving reads without a quorum. */
   onReadOnly(sid: bigint, lastZxid: bigint): void;
   onProposed(sid: bigint, zxid: bigint, data: Uint8Array, request: WriteRequest): void;
   /**
-   * A transaction has taken effect in its tree, after `previousZxid` or, if that is null, after a snapshot. `isCommitted`:
-   * the server was serving in a quorum then.
+   * Called when the server applies a transaction to its tree, following `previousZxid` or, if that is null, a
+   * snapshot. `isCommitted` is true if the server was serving as part of a quorum at the time.
    */
   onApplied(
     sid: bigint,
@@ -48,7 +51,7 @@ export interface ProcessObserver {
   onRareState(sid: bigint, state: RareState): void;
 }
 
-/** For tests that have checks of their own. */
+/** A no-op observer for tests that do their own checks. */
 export const ignoringObserver: ProcessObserver = {
   onServing: () => undefined,
   onReadOnly: () => undefined,
@@ -58,19 +61,22 @@ export const ignoringObserver: ProcessObserver = {
   onRareState: () => undefined,
 };
 
-/** What a process needs from the simulation around it. */
+/** The services that the simulation provides to a process. */
 export interface ProcessHost {
   readonly boundsCheck: BoundsCheck;
   readonly network: SimulatedNetwork;
   readonly observer: ProcessObserver;
-  /** The process that runs as server `sid` now; null while it is down. */
+  /** Returns the process currently running as server `sid`, or null while that server is down. */
   process(sid: bigint): OtherProcess | null;
   trace(sid: bigint, text: string): void;
-  /** Something that must never happen. */
+  /** Reports an invariant violation. */
   violated(text: string): void;
-  /** The server has exited with this error. That is right only if a fault has made its disk fail. */
+  /**
+   * Reports that the server exited with this error. An exit is only acceptable after an injected disk
+   * failure.
+   */
   ended(sid: bigint, error: unknown): void;
-  /** A client's bytes, or the end of its connection. */
+  /** Delivers bytes to a client. `clientClosed` signals the end of its connection. */
   toClient(connection: ClientConnection, bytes: Uint8Array): void;
   clientClosed(connection: ClientConnection): void;
 }
@@ -79,8 +85,8 @@ export interface ProcessOptions {
   readonly sid: bigint;
   readonly configs: StoredConfigs;
   readonly settings: Settings;
-  /** How fast its clocks run; 1 is true time. */
+  /** Speed of the process's clocks relative to simulation time; 1 means no drift. */
   readonly clockRate: number;
-  /** A bug in the server itself; null for none. */
+  /** A bug injected into the server, or null for none. */
   readonly mutant: Mutant | null;
 }

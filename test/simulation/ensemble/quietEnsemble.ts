@@ -12,10 +12,10 @@ import { VirtualTime } from "./virtualTime.ts";
 
 const sids = [1n, 2n, 3n];
 const settings = usualSettings(sids.length);
-/** Tick of a quiet ensemble, in ms. */
+/** The `tickTime` of a `QuietEnsemble`, in ms. */
 export const { tickTimeMs } = settings.server;
 
-/** Three servers on virtual time, without clients and without faults of their own. */
+/** A three-server ensemble on virtual time, with no clients and no automatic fault injection. */
 export class QuietEnsemble {
   readonly time = new VirtualTime();
   readonly network: SimulatedNetwork;
@@ -44,7 +44,7 @@ export class QuietEnsemble {
     void process.start();
   }
 
-  /** Kills a server and starts it again on the disk that a loss of power has left. */
+  /** Simulates a power loss: kills a server and restarts it from the data that survived on its disk. */
   restart(sid: bigint): void {
     const process = this.processes.get(sid);
     if (process === undefined) throw new Error(`there is no server ${sid}`);

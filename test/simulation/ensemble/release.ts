@@ -7,7 +7,7 @@ import type { ProcessHost, ProcessOptions } from "./processHost.ts";
 import { wrongCounts } from "./oracles/quotaCheck.ts";
 import { SimulatedProcess } from "./simulatedProcess.ts";
 
-/** A version of the server, with the code that can look into its trees. */
+/** A server version, together with the functions that inspect its trees. */
 export interface Release {
   readonly name: string;
   newProcess(

@@ -4,9 +4,12 @@ interface MemoryClass {
 declare const WebAssembly: { Memory: MemoryClass };
 
 /**
- * Hands the WebAssembly memories of ended runs to the next run. Each start of a server takes 8 MB of them for its log.
- * Only a full collection frees them, and each of those throws away much compiled code.
- * This changes a global, so only the programs call it. They call the returned function between two runs.
+ * Reuses the WebAssembly memories of finished runs in the next run. Every server start allocates 8 MB of
+ * WebAssembly memory for its log. Only a full garbage collection frees that memory, and each full collection
+ * discards a lot of compiled code.
+ *
+ * This function patches a global, so only the command-line scripts call it. They call the returned function
+ * between runs.
  */
 export function reuseMemories(): () => void {
   const byPages = new Map<number, { readonly memories: object[]; lent: number }>();

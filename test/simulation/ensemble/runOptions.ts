@@ -5,48 +5,50 @@ import type { WorkloadName } from "./workloads/workloads.ts";
 
 export interface RunOptions {
   readonly seed: number;
-  /** By default the seed decides, as it does for the next. */
+  /** Number of servers. By default, the seed determines this and `seconds`. */
   readonly servers?: number;
-  /** Simulated time under faults. */
+  /** Simulated duration of the fault injection phase. */
   readonly seconds?: number;
-  /** Disks that only say that they sync: acknowledged before it is durable, which a run must be able to notice. */
+  /**
+   * Simulates disks that acknowledge a sync before the data is durable. A run must be able to detect this.
+   */
   readonly lyingDisks?: boolean;
-  /** A fault in the servers themselves. */
+  /** A bug injected into the servers. */
   readonly mutant?: Mutant | null;
-  /** How many clients there are. */
+  /** Number of clients. */
   readonly clients?: number;
-  /** Kinds of faults; by default those that the seed keeps. */
+  /** Fault kinds to inject. Defaults to those selected by the seed. */
   readonly kinds?: readonly string[];
-  /** By default those that the mutant needs, or that the seed keeps. */
+  /** Defaults to the workloads that the mutant requires, or else those selected by the seed. */
   readonly workloads?: readonly WorkloadName[];
-  /** Settings in place of those that the seed draws. */
+  /** Overrides for the settings chosen by the seed. */
   readonly settings?: Overrides;
-  /** Some servers run this release, and servers change between it and this code. */
+  /** If set, some servers run this release, and servers switch between it and the current code. */
   readonly lastRelease?: Release | null;
-  /** Numbers of the faults that are left out, from 0: for shrinking. */
+  /** Zero-based indexes of the faults to skip. Used for shrinking. */
   readonly without?: ReadonlySet<number>;
 }
 
-/** What a run has seen; `violations` is empty where everything held. */
+/** The result of a run. `violations` is empty if all guarantees held. */
 export interface RunResult {
   readonly violations: readonly string[];
-  /** Why the run has ended early, outside the fault model; null if it has not. */
+  /** The reason why the run left the fault model and ended early, or null if it did not. */
   readonly excuse: string | null;
-  /** The settings that differ from their usual values. */
+  /** The settings that differ from their defaults. */
   readonly settings: ReadonlyMap<string, unknown>;
-  /** Of the whole run. */
+  /** Simulated duration of the entire run. */
   readonly simulatedMs: number;
   readonly requests: number;
   readonly acked: number;
   readonly epochs: number;
   readonly faults: ReadonlyMap<string, number>;
-  /** How often the cases have come that the checks are about. */
+  /** How often each scenario covered by a check occurred. */
   readonly met: ReadonlyMap<string, number>;
-  /** The highest share of each bound that was seen. */
+  /** Peak utilization of each limit, as a fraction. */
   readonly highest: ReadonlyMap<string, number>;
-  /** How many faults there would have been. */
+  /** Total number of faults, including skipped ones. */
   readonly faultCount: number;
-  /** Of the whole trace: equal for equal seeds. */
+  /** Hash of the entire trace. The same seed produces the same hash. */
   readonly digest: string;
   readonly trace: readonly string[];
 }

@@ -1,11 +1,11 @@
 import type { RunResult } from "./runOptions.ts";
 
-/** What some runs have done together, and the processor time of all threads since the first began. */
+/** Aggregates the results of several runs, and the CPU time of all threads since the first run started. */
 export class RunTotals {
   readonly #usageBefore = process.cpuUsage();
   readonly #faults = new Map<string, number>();
   readonly #met = new Map<string, number>();
-  /** How near to its bound each queue has come. */
+  /** Peak size of each queue, as a fraction of its limit. */
   readonly #highest = new Map<string, number>();
   #runs = 0;
   #requests = 0;

@@ -8,7 +8,7 @@ import { Draws } from "./draws.ts";
 import { boundsOf, type Bounds } from "./oracles/bounds.ts";
 
 export const juteLengthMax = 1 << 21;
-/** Credentials of the super user, and their digest. */
+/** The superuser's credentials and their digest. */
 export const superCredentials = "super:secret";
 const superDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=";
 
@@ -18,10 +18,10 @@ type DrawnServerOptions = Required<
     | "sessionServerId"
     | "isGuest"
     | "taps"
-    // Only a test server, whose clock stands still, turns leases off.
+    // Only a test server with a frozen clock disables leases.
     | "sessionLeases"
     | "prep"
-    // Only the unit tests' harness has these.
+    // These options exist only in the unit test harness.
     | "kerberos"
     | "emulate353TTLNodes"
     | "state"
@@ -36,19 +36,21 @@ type DrawnPeerOptions = Required<
 >;
 
 /**
- * The configuration that all servers of a run share. Its types require every option of the core, so a new option does not
- * compile until it is drawn here.
+ * The configuration shared by all servers in a run. Its types make every core option required, so a new
+ * option causes a compile error until a value is chosen for it here.
  */
 export interface Settings {
   readonly server: DrawnServerOptions;
   readonly peer: DrawnPeerOptions;
   readonly storage: Required<StorageOptions>;
   readonly snapshotSizeFactor: number;
-  /** Number of znodes that a snapshot writes before other work has its turn. */
+  /** Number of znodes that a snapshot writes before yielding to other work. */
   readonly snapshotSliceNodes: number;
   /** autopurge.snapRetainCount; 0 turns purging off. */
   readonly snapRetainCount: number;
-  /** The one of two voters that the oracle lets decide alone. Null if there is no oracle. */
+  /**
+   * In a two-voter ensemble, the voter that the oracle allows to proceed alone. Null if there is no oracle.
+   */
   readonly oracleSid: bigint | null;
   readonly bounds: Bounds;
   readonly constants: Constants;
@@ -73,7 +75,7 @@ export function drawSettings(draws: Draws, serverCount: number): Settings {
   };
 }
 
-/** The settings of an ensemble in which nothing is drawn. */
+/** Returns the default settings, with no random choices. */
 export function usualSettings(serverCount: number): Settings {
   return drawSettings(new Draws(null), serverCount);
 }

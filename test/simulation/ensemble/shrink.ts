@@ -1,23 +1,26 @@
 import { EnsembleRun } from "./ensembleRun.ts";
 import type { RunOptions, RunResult } from "./runOptions.ts";
 
-/** Runs that are tried at most, so that a failure is told soon. */
+/** Maximum number of shrinking attempts, so that a failure is reported quickly. */
 const runsMax = 120;
 
-/** A run that fails as an earlier one did, with fewer faults, clients and seconds. */
+/** A run that reproduces an earlier failure with fewer faults, fewer clients and a shorter duration. */
 export interface Shrunk {
   readonly options: RunOptions;
   readonly result: RunResult;
 }
 
-/** Leaves out whatever the failure does not need: time, unusual settings, clients, then faults one by one. */
+/**
+ * Minimizes a failing run by reducing its duration, non-default settings and clients, and then removing
+ * faults one at a time.
+ */
 export async function shrink(options: RunOptions, result: RunResult): Promise<Shrunk> {
   let best: Shrunk = { options, result };
   let runs = 0;
   const fails = async (smaller: RunOptions): Promise<boolean> => {
     if (++runs > runsMax) return false;
     const tried = await new EnsembleRun({ ...smaller }).run();
-    // With less time or fewer clients other faults may come, and more.
+    // A shorter run or fewer clients can produce different faults, and even more of them.
     if (kindOf(tried) !== kindOf(result) || tried.faultCount > best.result.faultCount) return false;
     best = { options: smaller, result: tried };
     return true;
@@ -40,14 +43,17 @@ export async function shrink(options: RunOptions, result: RunResult): Promise<Sh
   return best;
 }
 
-/** The first violation without its numbers and names, so that shrinking does not drift to another failure. */
+/**
+ * Returns the first violation without its numbers and names, so that shrinking does not drift to a different
+ * failure.
+ */
 export function kindOf({ violations }: RunResult): string {
   return (violations.at(0) ?? "").replace(/^\w+ (\(.*?\) )?|0x\w+|\/\S+|\d+/g, "").slice(0, 60);
 }
 
 /**
- * What happened up to the first violation, without what each server said about its sessions and learners; then all
- * violations.
+ * Formats the trace up to the first violation, followed by all violations. Omits the servers' messages about
+ * closed client and learner connections.
  */
 export function storyOf({ options, result }: Shrunk): string {
   const told = result.trace.filter(

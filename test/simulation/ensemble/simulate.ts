@@ -1,12 +1,14 @@
-// A whole ensemble on a virtual clock, network and disk, from a seed: npm run simulate -- --seed N
-//   [--servers N] [--seconds N]    size of the ensemble, and simulated time under faults; by default the seed decides
-//   [--mixed]                      the last release and this code together, with upgrades and downgrades
-//   [--count N | --minutes M]      so many seeds from N on
-//   [--lying-disks]                disks that acknowledge what is not durable: this must fail
-//   [--keep-going]                 lists every seed that fails, without shrinking it
-//   [--trace]                      the story of each run
-// A run that fails is made as small as it can be, and its story is printed. One mutant is found in each run, so that a
-// simulator that finds nothing is not taken for servers without faults. Ends with "N passed, N failed".
+// Simulates a whole ensemble from a seed, with a virtual clock, network and disk:
+//   npm run simulate -- --seed N
+//   [--servers N] [--seconds N]    ensemble size and simulated duration of faults (default: from the seed)
+//   [--mixed]                      mix the previous release and current code, with upgrades and downgrades
+//   [--count N | --minutes M]      run consecutive seeds from --seed, limited by count or by time
+//   [--lying-disks]                use disks that acknowledge data before it is durable; the run must fail
+//   [--keep-going]                 list every failing seed without shrinking it
+//   [--trace]                      print the trace of each run
+// A failing run is minimized and its trace is printed. Every invocation must also catch one mutant, so that a
+// simulator that detects nothing is not mistaken for bug-free servers. The last line of output is "N passed,
+// N failed".
 import { parseArgs } from "node:util";
 import { EnsembleRun } from "./ensembleRun.ts";
 import { loadLastRelease } from "./lastRelease.ts";

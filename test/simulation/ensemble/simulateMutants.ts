@@ -1,5 +1,7 @@
-// Servers with one fault each, in the simulator: npm run simulate:mutants [-- --seeds 2000] [--seed 1] [--only text]
-// Each must be caught within so many seeds. Those that are not are listed. Ends with "N passed, N failed".
+// Simulates servers that have one injected bug each:
+//   npm run simulate:mutants [-- --seeds 2000] [--seed 1] [--only text]
+// Each mutant must be caught within the given number of seeds, and surviving mutants are listed. The last
+// line of output is "N passed, N failed".
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import * as unpatched from "./ensembleRun.ts";
@@ -29,7 +31,7 @@ const firstSeed = Number(values.seed);
 const seedsMax = Number(values.seeds);
 const takeMemoriesBack = reuseMemories();
 
-/** Returns the first seed that shows the fault, and how; null if none does. */
+/** Returns the first seed that exposes the bug and the resulting violation, or null if no seed does. */
 async function find(name: string, mutant: Mutant): Promise<string | null> {
   const { patches } = mutant;
   const entry = resolve("test", "simulation", "ensemble", "ensembleRun.ts");
@@ -37,14 +39,14 @@ async function find(name: string, mutant: Mutant): Promise<string | null> {
     patches === undefined ? unpatched : await importBundled<typeof unpatched>(entry, patches);
   for (let seed = firstSeed; seed < firstSeed + seedsMax; seed++) {
     takeMemoriesBack();
-    // Most bugs of the disk and the log need crashes, so every other seed has only those.
+    // Most disk and log bugs only surface after a crash, so every other seed injects only crashes.
     const hasOnlyCrashes = seed % 2 === 0 && !name.startsWith("general:");
     const run = new EnsembleRun({ seed, mutant, kinds: mutant.kinds ?? (hasOnlyCrashes ? crashes : []) });
     try {
       const { violations } = await run.run();
       if (violations.length > 0) return `seed ${seed}: ${violations[0]}`;
     } catch (error) {
-      // A server that fails over its own fault has shown it.
+      // A mutant that crashes on its own bug counts as caught.
       return `seed ${seed}: ${String(error)}`;
     }
   }

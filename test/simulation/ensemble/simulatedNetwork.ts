@@ -2,34 +2,37 @@ import { pooledCopy } from "../pooledCopy.ts";
 import type { SeededRandom } from "../random.ts";
 import type { VirtualTime } from "./virtualTime.ts";
 
-/** What a connection tells the process at one end of it. */
+/** Events that a connection delivers to the process at one of its ends. */
 export interface StreamListener {
   bytes(bytes: Uint8Array): void;
   closed(): void;
 }
 
-/** Who may be at an end of a connection: a process, which may be dead, or stand still. */
+/** The process at one end of a connection. It may be dead or paused. */
 export interface Endpoint {
   readonly sid: bigint;
   readonly isAlive: boolean;
-  /** Nothing reaches it before then. */
+  /** Nothing is delivered to the process before this time. */
   readonly pausedUntilMs: number;
 }
 
-/** How long what cannot be delivered waits for the next attempt: the network sends it again. */
+/** Delay before the network retries a message that could not be delivered. */
 const retryMs = 25;
-/** How long it takes until a lost message is sent again. */
+/** Delay before a lost message is retransmitted. */
 const resendMs = 600;
 
-/** Links between servers: late, slow, cut one way or both, by a seed. Connections keep the order of their bytes. */
+/**
+ * Simulates the links between servers, with seeded delays, slowdowns, and one-way or two-way partitions.
+ * Connections preserve byte order.
+ */
 export class SimulatedNetwork {
   readonly time: VirtualTime;
   readonly #random: SeededRandom;
   readonly #cut = new Set<string>();
   readonly #extraMs = new Map<string, number>();
-  /** Number of the last message on each link. */
+  /** Sequence number of the last message on each link. */
   readonly #newest = new Map<string, number>();
-  /** Messages on each link that have not arrived. */
+  /** Number of in-flight messages on each link. */
   readonly #underWay = new Map<string, number>();
   readonly #last = new Map<
     string,
@@ -41,9 +44,9 @@ export class SimulatedNetwork {
     }
   >();
   readonly #connected = new Map<string, ReadonlySet<Endpoint>>();
-  /** Added to the delay of everything, ms. */
+  /** Maximum extra delay added to all traffic, in ms. */
   slowMs = 0;
-  /** Share of the messages outside of connections that are lost. */
+  /** Fraction of datagrams that are lost. Does not apply to streams. */
   lossRate = 0;
   /** Whether connections break in the middle of a snapshot. */
   breaksSnapshots = false;
@@ -61,7 +64,7 @@ export class SimulatedNetwork {
     this.#cut.delete(`${from}>${to}`);
   }
 
-  /** Everything on this link takes `ms` longer; 0 ends that. */
+  /** Adds `ms` of latency to this link. Pass 0 to remove it. */
   delay(from: bigint, to: bigint, ms: number): void {
     if (ms > 0) this.#extraMs.set(`${from}>${to}`, ms);
     else this.#extraMs.delete(`${from}>${to}`);
@@ -92,8 +95,9 @@ export class SimulatedNetwork {
   }
 
   /**
-   * A message on the kept connection of two servers. Where the link is cut or loses it, it is sent again, as TCP does, or
-   * as a new connection does with the last one; a newer one to the same server takes its place.
+   * Sends a message over the persistent connection between two servers. If the link is partitioned or drops
+   * the message, it is retransmitted, as TCP would do, or as a new connection does with the last message. A
+   * newer message to the same server supersedes it.
    */
   datagram(from: Endpoint, to: () => Endpoint | null, toSid: bigint, run: () => void): void {
     const target = to();
@@ -106,7 +110,10 @@ export class SimulatedNetwork {
     return this.#underWay.get(`${from}>${to}`) ?? 0;
   }
 
-  /** The first word between two lives of servers: the other end says its last word again (QuorumCnxManager). */
+  /**
+   * On first contact between two server processes, the other side resends its last message
+   * (QuorumCnxManager).
+   */
   #connect(from: Endpoint, target: Endpoint): void {
     const pair = from.sid < target.sid ? `${from.sid}-${target.sid}` : `${target.sid}-${from.sid}`;
     const ends = new Set([from, target]);
@@ -125,7 +132,7 @@ export class SimulatedNetwork {
     const deliver = (): void => {
       if (isOver()) this.#underWay.set(link, this.underWay(from.sid, toSid) - 1);
     };
-    /** Whether it has arrived, or never will. */
+    /** Attempts delivery. Returns true if the message was delivered or can never be delivered. */
     const isOver = (): boolean => {
       const target = to();
       if (this.#newest.get(link) !== number && this.isCut(from.sid, toSid)) return true;
@@ -139,7 +146,7 @@ export class SimulatedNetwork {
     this.time.after(this.delayMs + (isLost ? resendMs : 0), deliver);
   }
 
-  /** Both ends of a new connection. */
+  /** Creates a connection and returns both of its ends. */
   stream(from: Endpoint, to: Endpoint): [StreamEnd, StreamEnd] {
     const near = new StreamEnd(this, from);
     const far = new StreamEnd(this, to);
@@ -155,16 +162,18 @@ export class StreamEnd {
   other: StreamEnd | null = null;
   listener: StreamListener | null = null;
   isClosed = false;
-  /** Nothing is read from it; what comes waits on its way. */
+  /** True while reading is paused. Incoming data stays in flight. */
   isHeld = false;
-  /** Sent and not arrived, bytes. */
+  /** Number of bytes sent but not yet delivered. */
   unsentBytes = 0;
-  /** Called once everything that was sent has arrived. */
+  /** Called once all sent data has been delivered. */
   whenDrained: (() => void) | null = null;
   readonly #network: SimulatedNetwork;
-  /** What has arrived is in order: nothing comes before this. */
+  /** Arrival time of the latest delivery. To preserve ordering, later data never arrives before it. */
   #lastMs = 0;
-  /** Counts what was lost at once: nothing that was sent before arrives. */
+  /**
+   * Incremented each time all in-flight data is dropped. Data sent before the increment is never delivered.
+   */
   #losses = 0;
   readonly #arriving: (() => void)[] = [];
   #isRetrying = false;
@@ -192,7 +201,7 @@ export class StreamEnd {
     run?.();
   }
 
-  /** What has been sent from here, and has not arrived, never does. */
+  /** Drops all data that was sent from this end and is still in flight. */
   vanish(): void {
     if (!this.isClosed) this.other?.lose();
   }

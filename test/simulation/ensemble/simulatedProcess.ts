@@ -55,7 +55,7 @@ const syncPacketTypes: ReadonlySet<number> = new Set([
   PacketType.NEWLEADER,
 ]);
 
-/** One life of a server: from its start to its kill; the disk outlives it. */
+/** One server process, from start until it is killed. The disk outlives the process. */
 export class SimulatedProcess
   implements ElectionNetwork, MasterLink, LearnerLinks, RoleDoor, Effects, TxnLog, Endpoint
 {
@@ -63,7 +63,7 @@ export class SimulatedProcess
   readonly disk: SimulatedDisk;
   isAlive = true;
   pausedUntilMs = 0;
-  /** What its clock on the wall is off by, ms. */
+  /** Skew of the process's wall clock, in ms. */
   wallSkewMs = 0;
   core: ZooKeeperServer | null = null;
   peer: QuorumPeer | null = null;
@@ -88,9 +88,9 @@ export class SimulatedProcess
   #isInInput = false;
   #learner: Learner | null = null;
   #waitingBytes = 0;
-  /** Null unless it leads. */
+  /** Null unless the server is the leader. */
   #known: KnownSessions | null = null;
-  /** The request that the leader is making a transaction of. */
+  /** The request that the leader is converting into a transaction. */
   #submitted: WriteRequest | null = null;
   #memory: MemoryState | null = null;
   readonly #metrics = new ServerMetrics(() => 0.5);
@@ -116,7 +116,8 @@ export class SimulatedProcess
     return this.#storage;
   }
 
-  // ---- life -------------------------------------------------------------------------------------------------
+  // ---- lifecycle
+  // --------------------------------------------------------------------------------------------
 
   async start(): Promise<void> {
     try {
@@ -132,7 +133,7 @@ export class SimulatedProcess
     const folder = settings.storage.folders.snapshots;
     const tree = new DataTree({ digestEnabled, extendedTypesEnabled, emulate353TTLNodes }, 7);
     const timeouts = new Map<bigint, number>();
-    // What a start complains of before it refuses to be one does no harm.
+    // Buffer recovery messages. They are harmless if recovery then rejects the data as corrupt.
     let held: string[] | null = [];
     const report = ({ message }: { message: string }): void => {
       if (held === null) this.#report(message);
@@ -253,17 +254,17 @@ export class SimulatedProcess
     return withChanged(ports, this.#options.mutant, this.#mutantTools(data));
   }
 
-  /** The network knows servers by their ids: nobody moves. */
+  /** No-op: the simulated network addresses servers by ID, so addresses never change. */
   reconfigured(): void {}
 
-  /** Hands its learner a packet that the leader has not sent. */
+  /** Delivers a packet to this server's learner that the leader never sent. */
   injectLeaderPacket(packet: QuorumPacket): void {
     const learner = this.#learner;
     if (learner !== null && this.pausedUntilMs <= this.#time.nowMs)
       this.input(() => this.peer?.leaderPacket(learner, packet));
   }
 
-  /** All its connections to other servers break. */
+  /** Drops all connections to other servers. */
   dropConnections(): void {
     for (const end of this.#ends) {
       if (end.isClosed) continue;
@@ -272,7 +273,7 @@ export class SimulatedProcess
     }
   }
 
-  /** Finishes the writes in flight and closes its files, as after SIGTERM. `kill` must follow. */
+  /** Finishes in-flight writes and closes the files, as on SIGTERM. Must be followed by `kill`. */
   async stop(): Promise<void> {
     this.input(() => this.core?.stop());
     await this.#time.sleep(20);
@@ -281,13 +282,16 @@ export class SimulatedProcess
       await this.#storage?.close().catch((error: unknown) => this.#fatal(error));
   }
 
-  /** Tells the server, in this and every later role, how much memory it has left. */
+  /** Notifies the server of its memory state, in the current role and all later roles. */
   setMemory(state: MemoryState): void {
     this.#memory = state;
     this.input(() => this.core?.memoryIs(state));
   }
 
-  /** Ends it at once. `isMachine`: its machine fails, so what it has sent is lost, and its clients are not told. */
+  /**
+   * Kills the process immediately. If `isMachine` is set, the whole machine fails: in-flight data is lost and
+   * clients are not notified.
+   */
   kill(isMachine: boolean): void {
     this.isAlive = false;
     this.#timer?.cancel();
@@ -324,7 +328,7 @@ export class SimulatedProcess
     } catch (error) {
       if (!(error instanceof Error && error.cause instanceof SnapshotGivenUp)) return this.#fatal(error);
     }
-    // As in the server, a purge that fails is tried again later.
+    // As in the real server, a failed purge is retried later.
     if (snapRetainCount > 0 && this.isAlive)
       await this.#storage?.purge(snapRetainCount).catch(() => undefined);
   }
@@ -336,7 +340,7 @@ export class SimulatedProcess
     this.#clock.wallMs = 1_700_000_000_000 + this.#clock.monotonicMs + this.wallSkewMs;
   }
 
-  /** One input of the machine, and the end of its turn. */
+  /** Runs one state machine input and then finishes the event-loop iteration. */
   input(run: () => void): void {
     if (!this.isAlive) return;
     if (this.#isInInput) return this.#host.violated("an effect has called back");
@@ -346,7 +350,7 @@ export class SimulatedProcess
       run();
       this.#storage?.flushIfDue();
     } catch (error) {
-      // A new error, so that a bug does not pass for a fault of the disk whose callback has run into it.
+      // Wrap the error so that a bug hit inside a disk callback is not mistaken for an injected disk fault.
       return this.#host.ended(
         this.sid,
         new Error(String(error).replaceAll("simulated", "injected"), { cause: error }),
@@ -402,7 +406,7 @@ export class SimulatedProcess
     );
   }
 
-  /** A learner that has enough is not read for, as `PacketSocket` has it. */
+  /** Pauses reading from the leader while the learner's queue is full, as `PacketSocket` does. */
   #holdLeader(): void {
     const end = this.#leaderEnd;
     const isHeld = this.#learner?.isFull === true;
@@ -411,7 +415,7 @@ export class SimulatedProcess
     this.#learner?.held(isHeld);
   }
 
-  /** What comes for a learner that has enough waits inside it. */
+  /** Checks the limit on the bytes that a learner buffers while its queue is full. */
   #seeWaiting(length: number): void {
     this.#waitingBytes = this.#learner?.isFull === true ? this.#waitingBytes + length : 0;
     this.#see(
@@ -421,14 +425,14 @@ export class SimulatedProcess
     );
   }
 
-  /** Whether a learner takes less than it is sent; once it has everything the rest follows. */
+  /** Returns whether the socket buffer to a learner is full. Sending resumes once it drains. */
   #isFull({ end }: Link): boolean {
     if (end.unsentBytes <= this.#options.settings.bounds.socketBytesMax) return false;
     end.whenDrained ??= () => this.#wake();
     return true;
   }
 
-  /** A turn without an input. */
+  /** Schedules an event-loop iteration with no input. */
   #wake(): void {
     const waitMs = Math.max(0, this.pausedUntilMs - this.#time.nowMs);
     this.#time.after(waitMs, () => this.input(() => undefined));
@@ -470,7 +474,8 @@ export class SimulatedProcess
     this.input(() => this.peer?.heard(sid, Notification.decode(bytes)));
   }
 
-  // ---- the way to a leader ----------------------------------------------------------------------------------
+  // ---- connection to the leader
+  // -----------------------------------------------------------------------------
 
   dial(sid: bigint, learner: Learner, port: LearnerPort): void {
     const refused = (): void => this.input(() => this.peer?.leaderLost(learner, "refused"));
@@ -559,7 +564,8 @@ export class SimulatedProcess
     };
   }
 
-  // ---- the learners of a leader -----------------------------------------------------------------------------
+  // ---- connections from learners
+  // ----------------------------------------------------------------------------
 
   listen(port: LearnerPort): void {
     this.listening = port;
@@ -604,7 +610,7 @@ export class SimulatedProcess
     link.end.close();
   }
 
-  /** The network tells of each end by itself. */
+  /** No-op: the simulated network reports every closed connection without probing. */
   probeLearner(): void {}
 
   beginStream(handler: ConnectedLearner): LearnerStream | null {
@@ -673,7 +679,7 @@ export class SimulatedProcess
     return core;
   }
 
-  /** Notes which request each transaction is made from, and checks that no session expires early. */
+  /** Records the request behind each transaction, and checks that no session expires early. */
   #observeLeader({ writePath, leaderWrites }: ZooKeeperServer): void {
     const known = (this.#known = new KnownSessions(this.#clock.monotonicMs));
     const submit = writePath.submit.bind(writePath);
@@ -695,7 +701,8 @@ export class SimulatedProcess
   }
 
   #heardOf(sessionId: bigint): void {
-    // A session that is due may have to wait for its turn, and nothing revives it meanwhile.
+    // An expired session may be waiting in a queue to be closed, and activity cannot revive it during that
+    // time.
     if (this.#known === null || this.core?.sessions.get(sessionId)?.closing === true) return;
     this.#setClock();
     this.#known.onHeard(sessionId, this.#clock.monotonicMs);
@@ -706,7 +713,10 @@ export class SimulatedProcess
     this.#known = null;
   }
 
-  /** A frame of a client, as an input. A request keeps its session alive, unless it only authenticates. */
+  /**
+   * Passes a client frame to the server as an input. Every request except authentication keeps its session
+   * alive.
+   */
   frame(connection: ClientConnection, bytes: Uint8Array): void {
     const isCounted = bytes.length >= 8 && connection.phase === "open" && this.core?.stopped === false;
     this.core?.frame(connection, bytes, 0, bytes.length);
@@ -733,7 +743,7 @@ export class SimulatedProcess
   report(): void {}
 }
 
-/** A learner's connection, as it hangs on its handler. */
+/** A learner's connection, stored as the `transport` of its handler. */
 class Link {
   readonly end: StreamEnd;
   isStreaming = false;
@@ -743,7 +753,7 @@ class Link {
   }
 }
 
-/** Empties a writer. Returns what it had, which is valid until its next write. */
+/** Clears a writer and returns its contents, which remain valid until the next write. */
 function taken(out: JuteWriter): Uint8Array {
   const bytes = out.view();
   out.clear();

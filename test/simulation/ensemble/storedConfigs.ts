@@ -1,7 +1,7 @@
 import type { ConfigFiles } from "../../../src/core/peer/storedConfigs.ts";
 import type { QuorumConfig } from "../../../src/core/quorum/quorumConfig.ts";
 
-/** The dynamic configuration files of one server: they outlive its kills. */
+/** The dynamic configuration files of one server. They persist across restarts. */
 export class StoredConfigs implements ConfigFiles {
   committed: QuorumConfig;
   lastSeen: QuorumConfig | null = null;

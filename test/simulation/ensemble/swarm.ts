@@ -1,7 +1,7 @@
 import { SeededRandom } from "../random.ts";
 import { workloads, type WorkloadName } from "./workloads/workloads.ts";
 
-/** What a client does outside of workloads, each with its weight. */
+/** Client operations outside of workloads, with their weights. */
 const weights = {
   ephemeral: 2,
   create: 2,
@@ -15,30 +15,34 @@ const weights = {
 };
 export type Operation = keyof typeof weights;
 
-/** Shares of the faults, operations and workloads that a seed leaves out. */
+/** Possible fractions of the faults, operations and workloads that a seed disables. */
 const sharesLeftOut = [0, 0.3, 0.6, 0.85];
-/** Simulated seconds under faults. They are 30 on average. */
+/** Possible durations of the fault injection phase, in simulated seconds. The average is 30. */
 const lengths = [6, 12, 18, 24, 30, 30, 45, 75];
 
 const serverCounts = [3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 5, 5, 5, 4, 4, 2, 1];
 const thinkTimesMs = [20, 60, 60, 250, 250, 1500];
 
 /**
- * What one seed does and what it leaves out. Few kinds come often in a run that leaves out many, so that rare ones meet.
- * Faults and requests are as frequent as in a run with all kinds.
+ * The features that one seed enables and disables (swarm testing). When many kinds are disabled, the
+ * remaining ones occur more often, which makes rare combinations likely. The overall fault and request rates
+ * are the same as with all kinds enabled.
  */
 export class Swarm {
   readonly seconds: number;
-  /** Each as often as its weight. "set" is always there: the others check what it writes. */
+  /**
+   * Each operation is repeated according to its weight. "set" is always included because the other operations
+   * check what it writes.
+   */
   readonly operations: readonly Operation[];
   readonly workloads: readonly WorkloadName[];
   readonly serverCount: number;
-  /** Longest time between a reply and a client's next request. */
+  /** Maximum time between a reply and the client's next request. */
   readonly thinkMsMax: number;
   readonly #random: SeededRandom;
 
   constructor(seed: number) {
-    // Not the stream of the run, which begins with the seed itself.
+    // Use a different random stream than the run, which starts from the unmodified seed.
     const random = new SeededRandom(~seed);
     this.#random = random;
     this.seconds = lengths[random.below(lengths.length)];
@@ -51,7 +55,7 @@ export class Swarm {
     this.workloads = this.keepSome(Object.keys(workloads) as WorkloadName[]);
   }
 
-  /** Returns at least one of them. */
+  /** Returns a random, non-empty subset. */
   keepSome<T>(all: readonly T[]): T[] {
     const random = this.#random;
     const share = sharesLeftOut[random.below(sharesLeftOut.length)];

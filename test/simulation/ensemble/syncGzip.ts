@@ -2,7 +2,10 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import type { Deflater } from "../../../src/core/storage/snapshotWriter.ts";
 import type { Inflater } from "../../../src/core/storage/unpackSnapshot.ts";
 
-/** Converts everything at the end, on this thread. The server's streams use the thread pool, whose timing no seed decides. */
+/**
+ * Buffers all input and converts it synchronously at the end. The server's streams use the thread pool, whose
+ * timing is not determined by the seed.
+ */
 function atEnd(convert: (bytes: Uint8Array) => Uint8Array): Deflater & Inflater {
   const chunks: Uint8Array[] = [];
   return {

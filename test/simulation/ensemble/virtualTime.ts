@@ -1,4 +1,4 @@
-/** Something that is to happen; `cancel` keeps it from happening. */
+/** A scheduled event that can be canceled. */
 export interface Scheduled {
   cancel(): void;
 }
@@ -21,7 +21,9 @@ class Entry implements Scheduled {
   }
 }
 
-/** A clock that moves only when something happens, in the order of time, then of scheduling. */
+/**
+ * A clock that advances from event to event. Events run in time order, with ties broken by scheduling order.
+ */
 export class VirtualTime {
   nowMs = 1_000_000;
   #number = 0;
@@ -31,7 +33,10 @@ export class VirtualTime {
     return this.#push(new Entry(this.nowMs + ms, this.#number++, run, true));
   }
 
-  /** The same for what neither makes nor settles a promise. The next event does not wait for any then. */
+  /**
+   * Like `after`, for callbacks that neither create nor settle a promise. The next event runs without waiting
+   * for microtasks.
+   */
   plainlyAfter(ms: number, run: () => void): Scheduled {
     return this.#push(new Entry(this.nowMs + ms, this.#number++, run, false));
   }
@@ -40,18 +45,19 @@ export class VirtualTime {
     return new Promise((resolve) => this.after(ms, resolve));
   }
 
-  /** Lets everything happen until then, with whatever promises follow from it. */
+  /** Runs all events up to `untilMs`, including the promise callbacks that they trigger. */
   async runUntil(untilMs: number): Promise<void> {
-    // Whoever calls: from here on every step is a reaction to a promise, behind which a tick comes last.
+    // Continue as a microtask regardless of the caller, so that a `nextTick` callback runs only after all
+    // other microtasks.
     await Promise.resolve();
-    // The caller may have settled promises, too.
+    // The caller may also have settled promises.
     let isFirst = true;
     for (let next = this.#heap.at(0); next !== undefined && next.atMs <= untilMs; next = this.#heap.at(0)) {
       this.#pop();
       if (next.run === null) continue;
       this.nowMs = next.atMs;
       next.run();
-      // Every promise that this has settled has its say before the next event.
+      // Run the callbacks of all promises that this event settled before the next event.
       if (isFirst || next.maySettle) await new Promise(afterPromises);
       isFirst = false;
     }

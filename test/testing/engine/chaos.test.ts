@@ -2,10 +2,13 @@ import { expect } from "chai";
 import { drawStrike, SeededDraws } from "../../../src/testing/engine/chaos.ts";
 import { EngineClient, Op, withEngine } from "./engineClient.ts";
 
-/** With this seed, the first session meets every kind of fault within 20 requests, and no long delay. */
+/** With this seed, the first session hits every kind of fault within 20 requests, without any long delay. */
 const seed = 1672;
 
-/** Writes 20 times with each of two clients, which come back after each cut. Returns what struck each of them. */
+/**
+ * Sends 20 writes from each of two clients, reconnecting after every disconnect. Returns the faults injected
+ * into each session.
+ */
 async function struck(pingCount: number): Promise<string[][]> {
   const bySession = new Map<string | undefined, string[]>();
   await withEngine({ chaos: seed }, async (engine, events) => {
@@ -25,14 +28,14 @@ async function struck(pingCount: number): Promise<string[][]> {
   return [...bySession.values()];
 }
 
-describe("chaos", () => {
-  it("strikes each session in the same way for the same seed, whatever pings and connects come between", async () => {
+describe("chaos mode", () => {
+  it("injects the same faults per session for a given seed, regardless of pings and connects", async () => {
     const expected = [["drop-request", "lose-reply", "drop-request", "delay"], ["drop-request"]];
     expect(await struck(0)).to.deep.equal(expected);
     expect(await struck(2)).to.deep.equal(expected);
   });
 
-  it("strikes one request in thirty, in three ways, and delays by 200 ms at most", () => {
+  it("injects one of three faults into 1 in 30 requests, with delays of at most 200 ms", () => {
     const draws = new SeededDraws("any");
     const strikes = Array.from({ length: 60_000 }, () => drawStrike(draws)).filter(
       (strike) => strike !== null,

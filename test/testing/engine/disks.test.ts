@@ -2,10 +2,10 @@ import { expect } from "chai";
 import { createBody } from "../../support/rawClient.ts";
 import { EngineClient, Op, withEngine } from "./engineClient.ts";
 
-describe("faults of disks", () => {
+describe("disk faults", () => {
   for (const servers of [1, 3])
     it(
-      `hold a write up while ${servers === 1 ? "the disk is" : "all disks are"} slow, but no read`,
+      `delay writes but not reads while ${servers === 1 ? "the disk is" : "all disks are"} slow`,
       withEngine({ servers }, async (engine) => {
         const client = await EngineClient.connect(engine.connectString);
         const reader = await EngineClient.connect(engine.connectString);
@@ -22,13 +22,13 @@ describe("faults of disks", () => {
     );
 
   it(
-    "end a server whose disk is full, until they are lifted, and lose nothing that was acknowledged",
+    "stop a server while its disk is full, without losing acknowledged writes",
     withEngine({}, async (engine) => {
       const client = await EngineClient.connect(engine.connectString);
       expect((await client.create("/a"))?.err).to.equal(0);
       const silenced = await EngineClient.connect(engine.connectString);
       engine.faults.add({ do: "silence", on: { session: silenced.session } });
-      // Nothing but the silence keeps this connection open, and with it the port.
+      // Only the silence fault keeps this connection open, and therefore the port.
       await engine.expire(silenced.session);
       const fault = engine.faults.add({ do: "full-disk" });
       expect(await client.create("/b")).to.equal(null);

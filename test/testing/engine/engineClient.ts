@@ -13,7 +13,7 @@ export const Op = {
   close: -11,
 } as const;
 
-/** A client that writes its own bytes, so that a test sees what is on the wire. */
+/** A client that encodes its own requests, so that tests can see what is on the wire. */
 export class EngineClient {
   readonly raw: RawClient;
   #xid = 0;
@@ -33,7 +33,7 @@ export class EngineClient {
     return client;
   }
 
-  /** Comes back with the session of another client. Returns whether it is still alive. */
+  /** Opens a new connection and tries to resume the session of another client. */
   static async again(connectString: string, { raw }: EngineClient): Promise<EngineClient> {
     const client = await EngineClient.open(connectString);
     await client.raw.connect(raw.timeoutMs, raw.sessionId, raw.password);
@@ -44,7 +44,7 @@ export class EngineClient {
     return `0x${BigInt.asUintN(64, this.raw.sessionId).toString(16)}`;
   }
 
-  /** Sends a request. The answer is null if the connection ends before it. */
+  /** Sends a request and returns the reply, or null if the connection closes first. */
   async ask(type: number, ...body: readonly Buffer[]): Promise<RawReply | null> {
     this.send(type, ...body);
     return this.raw.next();
@@ -79,7 +79,7 @@ export class EngineClient {
   }
 }
 
-/** Runs a test with an engine of its own and with the events of its clients. */
+/** Wraps a test so that it runs with its own test cluster and receives the cluster's client events. */
 export function withEngine(
   options: EngineOptions,
   run: (engine: TestEngine, events: WireEvent[]) => Promise<void>,

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { ZabraError } from "../../../src/core/zabraError.ts";
 import { readFault } from "../../../src/testing/engine/faultForm.ts";
 
-describe("a fault as users write it", () => {
+describe("a fault specification", () => {
   const refusals: readonly (readonly [unknown, string])[] = [
     [undefined, 'a fault is missing; write an object such as {"do":"lose-reply","on":{"op":"create"}}'],
     [{ do: "lose-repl" }, 'do is "lose-repl"; write lose-reply, drop-request, reset'],
@@ -27,7 +27,7 @@ describe("a fault as users write it", () => {
     [{ do: "delay-event", ms: 5, on: { op: "get" } }, 'op is "get"; write create, delete, set or children'],
   ];
   for (const [written, text] of refusals)
-    it(`is refused with what to write instead: ${JSON.stringify(written)}`, () => {
+    it(`is rejected with a suggested correction: ${JSON.stringify(written)}`, () => {
       expect(() => readFault(written, 3)).to.throw(ZabraError, text);
     });
 
@@ -39,11 +39,11 @@ describe("a fault as users write it", () => {
     ["SystemError", -1],
     [-112, -112],
   ] as const)
-    it(`may name its error ${code}`, () => {
+    it(`accepts the error code ${code}`, () => {
       expect(readFault({ do: "error", code }, 1).code).to.equal(number);
     });
 
-  it("strikes once, everything, by default", () => {
+  it("matches any request and triggers once by default", () => {
     const { times, share, op, path, sessionIds, server } = readFault({ do: "reset" }, 1);
     expect([times, share, op, path, sessionIds, server]).to.deep.equal([1, 1, null, null, null, null]);
     expect(readFault({ do: "reset", times: 0 }, 1).times).to.equal(Infinity);
@@ -60,18 +60,18 @@ describe("a fault as users write it", () => {
     ["a signed number as text", String(id)],
     ["the bytes of node-zookeeper-client", bytes],
   ] as const)
-    it(`takes the id of a session as ${what}`, () => {
+    it(`accepts a session ID as ${what}`, () => {
       expect(readFault({ do: "reset", on: { session } }, 1).sessionIds).to.deep.equal([id]);
     });
 
-  it("takes digits for a number, or else for hexadecimal ones", () => {
+  it("interprets an all-digit session ID as decimal first, then as hexadecimal", () => {
     expect(readFault({ do: "reset", on: { session: "100000000000000" } }, 1).sessionIds).to.deep.equal([
       100000000000000n,
       0x100000000000000n,
     ]);
   });
 
-  it("takes ZooKeeper's own names of acts, too", () => {
+  it("accepts ZooKeeper's operation names", () => {
     expect(readFault({ do: "reset", on: { op: "getData" } }, 1).op).to.equal("get");
     expect(readFault({ do: "reset", on: { op: "create2" } }, 1).op).to.equal("create");
   });

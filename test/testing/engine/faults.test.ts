@@ -2,9 +2,9 @@ import { expect } from "chai";
 import { createBody, int, text } from "../../support/rawClient.ts";
 import { EngineClient, Op, withEngine } from "./engineClient.ts";
 
-describe("faults on the wire", () => {
+describe("network faults", () => {
   it(
-    "lose the reply to a write that was carried out",
+    "drop the reply to a write that was applied",
     withEngine({}, async ({ connectString, faults }, events) => {
       const client = await EngineClient.connect(connectString);
       const fault = faults.add({ do: "lose-reply", on: { op: "create", path: "/locks/**" } });
@@ -27,7 +27,7 @@ describe("faults on the wire", () => {
   );
 
   it(
-    "drop a request before it is carried out, after the answers to earlier ones",
+    "drop a request before it is applied, after earlier requests are answered",
     withEngine({}, async ({ connectString, faults }) => {
       const client = await EngineClient.connect(connectString);
       faults.add({ do: "drop-request", on: { path: "/b" } });
@@ -45,7 +45,7 @@ describe("faults on the wire", () => {
   );
 
   it(
-    "answer with an error in the request's turn, and carry nothing out",
+    "return an error in request order without applying the request",
     withEngine({}, async ({ connectString, faults }) => {
       const client = await EngineClient.connect(connectString);
       faults.add({ do: "error", code: "ConnectionLoss", on: { op: "create", path: "/b" } });
@@ -60,7 +60,7 @@ describe("faults on the wire", () => {
   );
 
   it(
-    "delay a request and what follows it, but no ping",
+    "delay a request and all later requests except pings",
     withEngine({}, async ({ connectString, faults }) => {
       const client = await EngineClient.connect(connectString);
       const other = await EngineClient.connect(connectString);
@@ -79,7 +79,7 @@ describe("faults on the wire", () => {
   );
 
   it(
-    "delay an event, and the answers after it",
+    "delay a watch event and the replies that follow it",
     withEngine({}, async ({ connectString, faults }) => {
       const client = await EngineClient.connect(connectString);
       const other = await EngineClient.connect(connectString);
@@ -99,7 +99,7 @@ describe("faults on the wire", () => {
   );
 
   it(
-    "does not give an injected error the zxid of an event that is still delayed",
+    "do not give an injected error the zxid of an event that is still delayed",
     withEngine({}, async ({ connectString, faults }) => {
       const client = await EngineClient.connect(connectString);
       const other = await EngineClient.connect(connectString);
@@ -124,7 +124,7 @@ describe("faults on the wire", () => {
   );
 
   it(
-    "silence a connection at once, until they are lifted",
+    "silence a connection immediately, until the fault is cleared",
     withEngine({}, async ({ connectString, faults }) => {
       const client = await EngineClient.connect(connectString);
       const other = await EngineClient.connect(connectString);
@@ -157,7 +157,7 @@ describe("faults on the wire", () => {
     }),
   );
 
-  it("strike a share of the requests, and the same ones each time", async () => {
+  it("trigger on a deterministic fraction of the requests", async () => {
     const struck: string[] = [];
     for (let run = 0; run < 2; run++)
       await withEngine({}, async ({ connectString, faults }) => {
@@ -174,7 +174,7 @@ describe("faults on the wire", () => {
   });
 
   it(
-    "strike the znode in a multi, and the sequential one by the name that it will get",
+    "match a path inside a multi, and a sequential znode by its final name",
     withEngine({}, async ({ connectString, faults }) => {
       const client = await EngineClient.connect(connectString);
       const header = (type: number, isDone: number): Buffer =>
@@ -197,7 +197,7 @@ describe("faults on the wire", () => {
   );
 
   it(
-    "leave pings, connects and closes alone unless their op is named",
+    "ignore pings, connects and closes unless that operation is specified",
     withEngine({}, async ({ connectString, faults }) => {
       const fault = faults.add({ do: "drop-request", times: 0 });
       const client = await EngineClient.connect(connectString);

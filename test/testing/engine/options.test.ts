@@ -3,7 +3,7 @@ import { ZabraError } from "../../../src/core/zabraError.ts";
 import { startEngine } from "../../../src/testing/engine/testEngine.ts";
 import { freePortsInARow } from "../../support/freePorts.ts";
 
-describe("options of an engine", () => {
+describe("test cluster options", () => {
   for (const [options, text] of [
     [{ servers: 0 }, "servers is 0; write a whole number from 1 to 9"],
     [
@@ -13,13 +13,13 @@ describe("options of an engine", () => {
     [{ config: { clientPort: 2181 } }, "config has clientPort; write it into the option port"],
     [{ config: { dataDir: "/data" } }, "config has dataDir; remove it, since the data is in memory"],
   ] as const)
-    it(`are refused with what to write instead: ${JSON.stringify(options)}`, async () => {
+    it(`are rejected with a suggested correction: ${JSON.stringify(options)}`, async () => {
       const error = await startEngine(options).catch((caught: unknown) => caught);
       expect(error).to.be.instanceOf(ZabraError);
       expect(String(error)).to.contain(text);
     });
 
-  it("may misspell a key of the configuration, and the log says so", async () => {
+  it("cause a warning if a setting name is misspelled", async () => {
     const warnings: string[] = [];
     const log = {
       info: () => undefined,
@@ -31,7 +31,7 @@ describe("options of an engine", () => {
     expect(warnings.join()).to.contain("did you mean tickTime?");
   });
 
-  it("give the first of several servers its port, and the others the next ones", async () => {
+  it("assign consecutive ports to the servers, starting at the given port", async () => {
     const port = await freePortsInARow(2, [0]);
     const engine = await startEngine({ servers: 2, port });
     expect(engine.connectString).to.equal(`127.0.0.1:${port},127.0.0.1:${port + 1}`);

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { PathPattern } from "../../../src/testing/engine/faultForm.ts";
 
-describe("a pattern of paths", () => {
+describe("a path pattern", () => {
   for (const [pattern, path, isMatch] of [
     ["/a", "/a", true],
     ["/a", "/a/b", false],
@@ -23,7 +23,7 @@ describe("a pattern of paths", () => {
       expect(new PathPattern(pattern).matches({ path, isSequential: false })).to.equal(isMatch);
     });
 
-  it("stands for the name that a sequential znode will get", () => {
+  it("matches a sequential znode by its final name", () => {
     expect(new PathPattern("/queue/*").matches({ path: "/queue/", isSequential: true })).to.equal(true);
     expect(new PathPattern("/queue/*").matches({ path: "/queue/", isSequential: false })).to.equal(false);
     expect(new PathPattern("/queue/n-").matches({ path: "/queue/n-", isSequential: true })).to.equal(true);

@@ -11,7 +11,7 @@ import { EngineClient, Op, withEngine } from "./engineClient.ts";
 const tls = fileURLToPath(new URL("../../fixtures/tls/", import.meta.url));
 const nodeExists = -110;
 
-/** Connects an unmodified client. It tries again quickly. */
+/** Connects an unmodified client with a short retry delay. */
 async function nodeClient(connectString: string): Promise<NodeClient> {
   const client = new NodeClient(zookeeper.createClient(connectString, { spinDelay: 10, retries: 1 }));
   const connected = client.until("connected");
@@ -20,9 +20,9 @@ async function nodeClient(connectString: string): Promise<NodeClient> {
   return client;
 }
 
-describe("an engine and unmodified clients", () => {
+describe("a test cluster with unmodified clients", () => {
   it(
-    "lose the reply to a create: the client tries again, and its own znode is in the way",
+    "drops the reply to a create, so the client's retry fails with NodeExists",
     withEngine({}, async (engine) => {
       const client = await nodeClient(engine.connectString);
       const fault = engine.faults.add({ do: "lose-reply", on: { op: "create" } });
@@ -35,7 +35,7 @@ describe("an engine and unmodified clients", () => {
   );
 
   it(
-    "expire a session: its ephemeral znode goes, and the client hears of it when it comes back",
+    "expires a session, deletes its ephemeral znode and notifies the client on reconnect",
     withEngine({}, async (engine) => {
       const client = await nodeClient(engine.connectString);
       const other = await EngineClient.connect(engine.connectString);
@@ -52,7 +52,7 @@ describe("an engine and unmodified clients", () => {
   );
 
   it(
-    "disconnect a session, which lives on",
+    "disconnects a client without ending its session",
     withEngine({}, async (engine) => {
       const client = await nodeClient(engine.connectString);
       const { sessionId } = client;
@@ -65,7 +65,7 @@ describe("an engine and unmodified clients", () => {
   );
 
   it(
-    "lose a reply over TLS",
+    "drops a reply over TLS",
     withEngine(
       {
         config: {
@@ -98,7 +98,7 @@ describe("an engine and unmodified clients", () => {
   );
 
   it(
-    "get the server's own answer to a frame that is none, and to a four-letter word",
+    "passes malformed frames and four-letter commands through to the server",
     withEngine({}, async (engine) => {
       const client = await EngineClient.connect(engine.connectString);
       client.raw.socket.write(int(-5));
@@ -111,7 +111,7 @@ describe("an engine and unmodified clients", () => {
   );
 
   it(
-    "show nothing of a client from inside, which may do everything",
+    "hides an internal client and exempts it from ACLs and faults",
     withEngine({}, async (engine) => {
       const owner = await EngineClient.connect(engine.connectString);
       const onlyReader = Buffer.concat([int(1), int(1), text("world"), text("anyone")]);
@@ -130,7 +130,7 @@ describe("an engine and unmodified clients", () => {
   );
 
   it(
-    "send long answers in full to a client that reads them late",
+    "sends large replies in full to a slow reader",
     withEngine({}, async (engine) => {
       const client = await EngineClient.connect(engine.connectString);
       const data = Buffer.alloc(1_000_000, 7);

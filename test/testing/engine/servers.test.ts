@@ -10,7 +10,7 @@ const leaderOf = (engine: TestEngine): EngineMember => {
   return leader;
 };
 
-/** Resolves when another member than `before` leads. */
+/** Resolves when a member other than `before` becomes the leader. */
 const nextLeader = (engine: TestEngine, before: EngineMember): Promise<number> =>
   new Promise((resolve) => {
     const stop = engine.listen(({ what, server = 0 }) => {
@@ -20,7 +20,7 @@ const nextLeader = (engine: TestEngine, before: EngineMember): Promise<number> =
     });
   });
 
-/** Creates a znode through a member that may not serve yet. */
+/** Creates a znode through a member, retrying until that member is serving. */
 const written = async ({ connectString }: EngineMember, path: string): Promise<void> => {
   for (;;) {
     const client = await EngineClient.open(connectString);
@@ -34,7 +34,7 @@ const written = async ({ connectString }: EngineMember, path: string): Promise<v
 
 describe("three servers in one process", () => {
   it(
-    "elect another leader when theirs is stopped, which then catches up",
+    "elect a new leader when the leader is stopped, and resync it after a restart",
     withEngine({ servers: 3 }, async (engine) => {
       const leader = leaderOf(engine);
       const next = nextLeader(engine, leader);
@@ -50,7 +50,7 @@ describe("three servers in one process", () => {
   );
 
   it(
-    "go on without an isolated leader, whose clients can reach it and write nothing",
+    "keep serving without an isolated leader, which is reachable but rejects clients",
     withEngine({ servers: 3 }, async (engine) => {
       const leader = leaderOf(engine);
       const next = nextLeader(engine, leader);
@@ -68,7 +68,7 @@ describe("three servers in one process", () => {
   );
 
   it(
-    "answer nothing while they are paused, and everything afterwards",
+    "hold requests while paused and answer them after resuming",
     withEngine({ servers: 3 }, async (engine) => {
       const follower = engine.members.find(({ isLeader }) => !isLeader) ?? engine.members[0];
       const client = await EngineClient.connect(follower.connectString);
@@ -88,7 +88,7 @@ describe("three servers in one process", () => {
   );
 
   it(
-    "can all be stopped, and come back one by one with their data",
+    "keep their data when all are stopped and restarted one by one",
     withEngine({ servers: 3 }, async (engine) => {
       await written(engine.members[0], "/kept");
       for (const member of engine.members) await member.stop();

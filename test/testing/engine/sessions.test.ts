@@ -3,9 +3,9 @@ import type { WireEvent } from "../../../src/testing/engine/engineTypes.ts";
 import { startEngine } from "../../../src/testing/engine/testEngine.ts";
 import { EngineClient, withEngine } from "./engineClient.ts";
 
-describe("the sessions of an engine", () => {
+describe("test cluster sessions", () => {
   it(
-    "are shown with their clients, watches and ephemeral znodes",
+    "are listed with their clients, watches and ephemeral znodes",
     withEngine({}, async (engine) => {
       const client = await EngineClient.connect(engine.connectString, 5000);
       await client.create("/mine", 1);
@@ -26,7 +26,7 @@ describe("the sessions of an engine", () => {
   );
 
   it(
-    "end by themselves in real time, after a timeout as short as 100 ms",
+    "expire in real time, with a timeout as short as 100 ms",
     withEngine({}, async (engine) => {
       const client = await EngineClient.connect(engine.connectString, 100);
       expect(client.raw.timeoutMs).to.equal(100);
@@ -40,7 +40,7 @@ describe("the sessions of an engine", () => {
   );
 
   it(
-    "tell of their watches",
+    "emit events when their watches are set and fired",
     withEngine({}, async (engine, events) => {
       const client = await EngineClient.connect(engine.connectString);
       await client.get("/missing", true);
@@ -56,7 +56,7 @@ describe("the sessions of an engine", () => {
   );
 
   it(
-    "stay on a silenced connection until the fault is lifted, even when they end",
+    "keep a silenced connection open until the fault is cleared, even after expiry",
     withEngine({}, async (engine) => {
       const client = await EngineClient.connect(engine.connectString);
       const other = await EngineClient.connect(engine.connectString);
@@ -72,7 +72,7 @@ describe("the sessions of an engine", () => {
     }),
   );
 
-  it("are refused with what to write instead, if there are none of that name", async () => {
+  it("cannot be expired by an unknown ID, and the error explains why", async () => {
     const engine = await startEngine();
     const text = await engine.expire("0x17").catch(String);
     expect(text).to.contain("there is no session 0x17; no client has one");

@@ -5,7 +5,7 @@ import { createBody, RawClient, text } from "../../support/rawClient.ts";
 const create = 1;
 const getData = 4;
 
-describe("an engine", () => {
+describe("a test cluster", () => {
   let engine: TestEngine;
 
   afterEach(() => engine.stop());
@@ -18,7 +18,7 @@ describe("an engine", () => {
     client.close();
   });
 
-  it("keeps its data and its port from stop to start", async () => {
+  it("keeps its data and port across a restart", async () => {
     engine = await startEngine();
     const { connectString, members } = engine;
     const port = Number(connectString.split(":")[1]);

@@ -13,7 +13,7 @@ const ttlBody = (path: string, ttlMs: bigint): Buffer =>
 describe("the virtual clock", () => {
   for (const servers of [1, 3])
     it(
-      `ends a session without a client exactly after its timeout, with ${servers} servers`,
+      `expires a disconnected session exactly at its timeout, with ${servers} servers`,
       withEngine({ servers, clock: "virtual" }, async (engine, events) => {
         for (const { connectString } of engine.members) {
           const client = await EngineClient.connect(connectString, 100);
@@ -37,7 +37,7 @@ describe("the virtual clock", () => {
     );
 
   it(
-    "leaves connected clients alone, on every server",
+    "does not expire connected sessions on any server",
     withEngine({ servers: 3, clock: "virtual" }, async (engine) => {
       const clients = [];
       for (const { connectString } of engine.members)
@@ -50,7 +50,7 @@ describe("the virtual clock", () => {
   );
 
   it(
-    "ends TTL and container znodes, in the order of time",
+    "deletes TTL and container znodes in order of expiry",
     withEngine({ clock: "virtual" }, async (engine) => {
       const client = await EngineClient.connect(engine.connectString);
       expect((await client.ask(createTtl, ttlBody("/later", 5000n)))?.err).to.equal(0);
@@ -73,12 +73,12 @@ describe("the virtual clock", () => {
   );
 
   it(
-    "stands still between advances",
+    "does not move unless it is advanced",
     withEngine({ clock: "virtual" }, async (engine) => {
       const client = await EngineClient.connect(engine.connectString, 100);
       client.close();
       const other = await EngineClient.connect(engine.connectString, 100);
-      // Real time passes: longer than any timeout here.
+      // Let more real time pass than any session timeout in this test.
       engine.faults.add({ do: "delay", ms: 400, on: { op: "create" } });
       expect((await other.ask(Op.create, createBody("/a")))?.err).to.equal(0);
       expect(engine.sessions()).to.have.lengthOf(2);
@@ -87,7 +87,7 @@ describe("the virtual clock", () => {
   );
 
   it(
-    "cannot be advanced if it is real",
+    "must be enabled before time can be advanced",
     withEngine({}, async (engine) => {
       const error = await engine.advance(1).catch((caught: unknown) => caught);
       expect(String(error)).to.contain('start with clock "virtual"');

@@ -25,7 +25,7 @@ import { programWords } from "../../support/programWords.ts";
 import { runTool, startTool } from "../toolProgram.ts";
 import { skipUnless } from "../../support/platform.ts";
 
-/** SHA-1 of super:secret, as zoo.cfg has it. */
+/** The SHA-1 digest of super:secret, in zoo.cfg format. */
 const superDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=";
 const login = ["--auth", "digest:super:secret"];
 
@@ -60,7 +60,7 @@ describe("zabra backup and zabra restore", function () {
   const restore = (...words: string[]) =>
     runTool("restore", backups, "--server", server.connectString, ...words, ...login);
 
-  it("bring a subtree back while clients stay connected, with sequence numbers that nobody has had", async () => {
+  it("restore a subtree without disconnecting clients or reusing sequence numbers", async () => {
     await zk.create("/app", "before");
     await zk.create("/app/queue");
     for (let i = 0; i < 3; i++) await zk.create("/app/queue/job-", "", { mode: "persistent-sequential" });
@@ -90,13 +90,13 @@ describe("zabra backup and zabra restore", function () {
     expect(next).to.equal("/app/queue/job-0000000003");
   });
 
-  it("log in by the address, where the server lets everybody on its machine in", async () => {
+  it("authenticate by IP address when the server allows all local clients", async () => {
     const { code, stderr } = await runTool("backup", backups, "--from", admin, "--auth", "ip:");
     expect(code, stderr).to.equal(0);
     expect((await runTool("backup", backups, "--from", admin)).stderr).to.contain("--auth ip:");
   });
 
-  it("change nothing without a terminal and without --yes, and say so", async () => {
+  it("change nothing and explain why if there is no terminal and no --yes", async () => {
     await zk.create("/app", "before");
     await runTool("backup", backups, "--from", admin, ...login);
     await zk.set("/app", "after");
@@ -107,12 +107,12 @@ describe("zabra backup and zabra restore", function () {
     expect(await text("/app")).to.equal("after");
   });
 
-  it("bring back the state at a zxid and at a time, from the folders of a running server", async () => {
+  it("restore to a given zxid or time from the directories of a running server", async () => {
     await zk.create("/app", "one");
     const { mzxid } = await zk.set("/app", "two");
     const { mtime } = await zk.set("/app", "three");
     await new Promise<void>((later) => {
-      // Two transactions must not have the same time.
+      // Ensure that the next transaction gets a later timestamp.
       const look = (): void => void (BigInt(Date.now()) > mtime ? later() : setImmediate(look));
       look();
     });
@@ -132,7 +132,7 @@ describe("zabra backup and zabra restore", function () {
     expect(early.stderr).to.match(/reaches back to \d{4}-/);
   });
 
-  it("compress the snapshots of a folder, too, and drop no option", async () => {
+  it("apply --gzip to a directory source and reject options that have no effect", async () => {
     await zk.create("/app", "one");
     const taken = await runTool("backup", backups, "--from", join(folder, "data"), "--gzip");
     expect(taken.code, taken.stderr).to.equal(0);
@@ -143,7 +143,7 @@ describe("zabra backup and zabra restore", function () {
     expect(refused.stderr).to.include(`so --logs ${folder} has no effect: leave it out`);
   });
 
-  it("notice that the logs of a server are in another folder", async () => {
+  it("detect that a server's logs are in a separate directory", async () => {
     const [data, logs] = ["apart", "logs"].map((name) => join(folder, name));
     const config = { "admin.enableServer": false, dataLogDir: logs };
     const apart = await startServer({ dataDir: data, config });
@@ -177,7 +177,7 @@ describe("zabra backup and zabra restore", function () {
     expect(stderr).to.include("is damaged at offset");
   });
 
-  it("keep the backup that was just taken, although an older one is named after a time to come", async () => {
+  it("keep the new backup even if an older one has a future timestamp in its name", async () => {
     await zk.create("/app", "old");
     const back = (...words: string[]) => runTool("backup", backups, "--from", join(folder, "data"), ...words);
     const toCome = join(backups, "2136-01-01T00-00-00Z");
@@ -193,7 +193,7 @@ describe("zabra backup and zabra restore", function () {
     ]);
   });
 
-  it("keep a lost history, list it as a candidate, and delete it only on request", async () => {
+  it("keep a lost history, list it as a restore candidate, and delete it only on request", async () => {
     await zk.create("/app", "before");
     const before = (await runTool("backup", backups, "--from", join(folder, "data"))).stdout.trim();
     const anew = await startServer({
@@ -224,7 +224,7 @@ describe("zabra backup and zabra restore", function () {
     expect([last.code, readdirSync(backups).length]).to.deep.equal([1, 1]);
   });
 
-  it("report all other histories in one line, and use the delete command of the environment", async () => {
+  it("summarize other histories in one line and suggest the configured delete command", async () => {
     const args = [...programWords, "backup", backups, "--from", join(folder, "data"), "--keep", "1", "-q"];
     const env = { ZABRA_DELETE_BACKUP_COMMAND: "delete-job {}" };
     mkdirSync(join(backups, "2020-01-01T00-00-00Z"), { recursive: true });
@@ -260,7 +260,7 @@ describe("zabra backup and zabra restore", function () {
     expect((await restore("--yes", "--path", "/lock")).stderr).to.include("has no persistent znode /lock");
   });
 
-  it("let others read a backup only if its folder does", async function () {
+  it("make a backup readable by others only if its parent directory is", async function () {
     skipUnless(this, "fileModes");
     const modesIn = async (parent: string): Promise<string[]> => {
       const { stdout } = await runTool("backup", parent, "--from", join(folder, "data"));
@@ -275,14 +275,14 @@ describe("zabra backup and zabra restore", function () {
     expect(await modesIn(shared)).to.deep.equal(["750", "750", "750", "640"]);
   });
 
-  it("keep older backups if the files of a server do not fit their digest", async () => {
+  it("keep older backups if the server's files do not match their digest", async () => {
     await zk.create("/app", "right");
     const data = join(folder, "data");
     const back = () => runTool("backup", backups, "--from", data, "--keep", "1");
     expect((await back()).stderr).not.to.include("digest");
     const log = join(data, "version-2", "log.1");
     const bytes = readFileSync(log);
-    // A record is its checksum of 8 bytes, the length of its body in 4, the body, and an end mark.
+    // A record consists of an 8-byte checksum, a 4-byte body length, the body and an end marker.
     let record = 16;
     const bodyEnd = (): number => record + 12 + bytes.readUInt32BE(record + 8);
     while (!bytes.subarray(record, bodyEnd()).includes("right")) record = bodyEnd() + 1;
@@ -300,7 +300,7 @@ describe("zabra backup and zabra restore", function () {
     expect(readdirSync(backups)).to.have.length(2);
   });
 
-  describe("with an AdminServer that answers badly", () => {
+  describe("with a misbehaving AdminServer", () => {
     let http: Server;
     let answer: (send: (piece?: Buffer) => void, cut: () => void) => void;
 
@@ -326,7 +326,7 @@ describe("zabra backup and zabra restore", function () {
       http.close();
     });
 
-    it("ask again if the server has just sent snapshots to others", async () => {
+    it("retry when the server rate-limits snapshot requests", async () => {
       answer = (send) => {
         send(goodBackups().none);
         send();
@@ -338,7 +338,7 @@ describe("zabra backup and zabra restore", function () {
       expect((await runTool("backup", backups, "--from", admin)).stderr).to.include("status 429");
     });
 
-    it("leave nothing of a backup whose connection breaks", async () => {
+    it("leave no partial backup if the connection breaks", async () => {
       const { none } = goodBackups();
       answer = (send, cut) => {
         send(none.subarray(0, none.length / 2));
@@ -350,7 +350,7 @@ describe("zabra backup and zabra restore", function () {
       expect(readdirSync(backups)).to.deep.equal([]);
     });
 
-    it("leave nothing of a backup that is damaged on its way", async () => {
+    it("leave no partial backup if the data is corrupted in transit", async () => {
       const damaged = Buffer.from(goodBackups().none);
       damaged[Math.floor(damaged.length / 2)] ^= 1;
       answer = (send) => {
@@ -363,7 +363,7 @@ describe("zabra backup and zabra restore", function () {
       expect(readdirSync(backups)).to.deep.equal([]);
     });
 
-    it("leave nothing of a backup that somebody stops, and clear away what a killed one left", async function () {
+    it("clean up after an interrupted or killed backup", async function () {
       skipUnless(this, "signals");
       const asked = new Promise<void>((resolve) => {
         answer = (send) => {
@@ -398,7 +398,7 @@ describe("zabra backup and zabra restore", function () {
     });
   });
 
-  it("read compressed snapshots and refuse what is none", async () => {
+  it("read compressed snapshots and reject files that are not snapshots", async () => {
     for (const [compression, bytes] of Object.entries(goodBackups())) {
       const file = join(folder, `backup-${compression}`);
       writeFileSync(file, bytes);

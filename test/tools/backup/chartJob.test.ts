@@ -31,13 +31,13 @@ describe("the chart's restore job", () => {
     });
   }
 
-  it("limits sequence counters to what fits the default volume, unless SEQUENCE_MAX is set", () => {
+  it("limits sequence counters to fit the default volume unless SEQUENCE_MAX is set", () => {
     expect(findCommand({})).to.match(/--sequence-max 20000000$/m);
     expect(findCommand({ SEQUENCE_MAX: "" })).to.match(/--sequence-max 20000000$/m);
     expect(findCommand({ SEQUENCE_MAX: "5000000000" })).to.match(/--sequence-max 5000000000$/m);
   });
 
-  it("passes each option that an error advises", () => {
+  it("passes through every option that an error message suggests", () => {
     expect(findCommand({})).not.to.match(/--logs|--force/);
     const command = findCommand({ LOGS: "/backups/copy/logs", ZNODE: "/app", FORCE: "true" });
     expect(command).to.include("--logs ./copy/logs").and.include("--path /app").and.include("--force");

@@ -29,7 +29,7 @@ import { findState, type StateSource } from "../../../src/tools/transfer/findSta
 
 const { form } = takeConnectionOptions(["--auth", "ip:"]);
 
-/** Reduces a record to what the previous release wrote. */
+/** Rewrites a backup record in the format of the previous release. */
 function downgradeRecord(folder: string): void {
   const { number, zxid } = readRecord(folder);
   writeFileSync(recordPath(folder), JSON.stringify({ number, zxid: `0x${zxid.toString(16)}`, marks: [] }));
@@ -49,7 +49,7 @@ async function findDoubts(place: string, more: Partial<StateSource> = {}): Promi
 }
 
 for (const source of ["AdminServer", "dataDir"])
-  describe(`histories of backups from the ${source}`, function () {
+  describe(`history tracking for backups from the ${source}`, function () {
     this.timeout(60_000);
     let directory = "";
     let parent = "";
@@ -58,7 +58,7 @@ for (const source of ["AdminServer", "dataDir"])
     let umask = 0;
 
     beforeEach(async () => {
-      // A backup tightens the umask of its process.
+      // Taking a backup tightens the process's umask, so save it.
       umask = process.umask();
       directory = mkdtempSync(join(tmpdir(), "zabra-histories-"));
       parent = join(directory, "backups");
@@ -71,7 +71,7 @@ for (const source of ["AdminServer", "dataDir"])
       rmSync(directory, { recursive: true, force: true });
     });
 
-    /** Starts a server without data, or with the data of a backup. */
+    /** Replaces the server with one that is empty or starts from the given backup. */
     async function replaceServer(backup?: string, settings = {}): Promise<void> {
       await server?.stop();
       dataDir = mkdtempSync(join(directory, "data-"));
@@ -104,7 +104,10 @@ for (const source of ["AdminServer", "dataDir"])
     const listHistories = async (): Promise<string[][]> =>
       groupHistories(await readBackups()).map((history) => history.map(({ folder }) => folder));
 
-    /** The result must be the same for backups of earlier releases, with a partial record or without one. */
+    /**
+     * Checks the histories, then repeats the check with partial records and with no records, as in backups
+     * from earlier releases.
+     */
     async function expectHistories(...expected: string[][]): Promise<void> {
       expect(await listHistories()).to.deep.equal(expected);
       const backups = await listBackups(parent);
@@ -119,7 +122,7 @@ for (const source of ["AdminServer", "dataDir"])
       return (await removeOld(current, { count, days: undefined }, Date.now())).removed;
     }
 
-    it("finds one history in ordinary use, from the empty tree to the deletion of most znodes", async () => {
+    it("finds a single history in normal use, from an empty tree through mass deletion", async () => {
       const backups = [await backUp()];
       const many = Array.from({ length: 300 }, (_, i) => create(`/app/${i}`));
       for (const steps of [
@@ -136,7 +139,7 @@ for (const source of ["AdminServer", "dataDir"])
       await expectHistories(backups);
     });
 
-    it("separates two losses, although the znodes were recreated and the zxid is higher", async () => {
+    it("starts a new history after each data loss, even with the same znodes and a higher zxid", async () => {
       const backups = [];
       for (const count of [1, 20, 40]) {
         await write(create("/warm-up"), update("/warm-up", count), create("/app"), create("/app/config"));
@@ -146,7 +149,7 @@ for (const source of ["AdminServer", "dataDir"])
       await expectHistories(...backups);
     });
 
-    it("separates a loss from an earlier deletion of every znode", async () => {
+    it("distinguishes data loss from an earlier deletion of all znodes", async () => {
       await write(create("/app"));
       const lost = await backUp();
       await write(remove("/app"));
@@ -158,7 +161,7 @@ for (const source of ["AdminServer", "dataDir"])
       expect(histories.find((history) => history.includes(lost))).not.to.include(current);
     });
 
-    it("separates a rollback, also after new writes have overtaken the abandoned ones", async () => {
+    it("starts a new history after a rollback, even once it passes the abandoned zxid", async () => {
       await write(create("/app"));
       const older = await backUp();
       await write(update("/app", 3));
@@ -179,7 +182,7 @@ for (const source of ["AdminServer", "dataDir"])
       await expectHistories([await backUp()], [abandoned, older]);
     });
 
-    it("continues a history after its newest backup was copied into a dataDir", async () => {
+    it("continues a history after its newest backup is copied into a dataDir", async () => {
       await write(create("/app"));
       const lost = await backUp();
       await replaceServer();
@@ -209,7 +212,7 @@ for (const source of ["AdminServer", "dataDir"])
         expect(await listExpendable()).to.deep.equal([]);
       });
 
-    it("prunes older backups that were copied back, although their numbers are higher", async () => {
+    it("prunes older backups that were copied back, even though their numbers are higher", async () => {
       await write(create("/app"));
       const taken = [await backUp(), await backUp(), await backUp()];
       const offsite = join(directory, "offsite");
@@ -225,7 +228,7 @@ for (const source of ["AdminServer", "dataDir"])
       expect(await prune(2)).to.have.members(copied);
     });
 
-    it("finds the history of its oldest backups after they have lost their records", async () => {
+    it("assigns the oldest backups to their history even if their records are missing", async () => {
       await write(create("/app"));
       const backups = [];
       for (let run = 0; run < 3; run++) {
@@ -238,7 +241,7 @@ for (const source of ["AdminServer", "dataDir"])
       expect(await listHistories()).to.deep.equal([backups]);
     });
 
-    it("keeps a lost history separate after it has lost its record", async () => {
+    it("keeps a lost history separate even if its record is missing", async () => {
       await write(create("/app"));
       const lost = await backUp();
       await replaceServer();
@@ -248,7 +251,7 @@ for (const source of ["AdminServer", "dataDir"])
       expect(await listHistories()).to.deep.equal([[current], [lost]]);
     });
 
-    it("keeps an abandoned branch separate after it has lost its records", async () => {
+    it("keeps an abandoned branch separate even if its records are missing", async () => {
       await write(create("/app"));
       const common = await backUp();
       await write(create("/app/order"), update("/app/order", 5));
@@ -259,7 +262,7 @@ for (const source of ["AdminServer", "dataDir"])
       expect(await listHistories()).to.deep.equal([[current], [abandoned, common]]);
     });
 
-    it("deletes no history if a server has written to the newest backup", async () => {
+    it("does not delete a history if a server has written to the newest backup", async () => {
       await write(create("/app"));
       const lost = await backUp();
       await replaceServer();
@@ -285,7 +288,7 @@ for (const source of ["AdminServer", "dataDir"])
     });
 
     if (source === "AdminServer")
-      it("accepts the listed time of the newest backup", async () => {
+      it("accepts the timestamp that is listed for the newest backup", async () => {
         await write(create("/app"));
         const timeMs = backupTime(basename(await backUp())) ?? 0;
         expect(await findDoubts(parent, { until: { timeMs } })).to.equal("");
@@ -293,7 +296,7 @@ for (const source of ["AdminServer", "dataDir"])
       });
 
     if (source === "dataDir")
-      it("reports a backup with logs that does not match its digest", async () => {
+      it("reports a backup whose logs do not match their digest", async () => {
         await write((zk) => zk.create("/app", "right"));
         await server?.stop();
         const log = join(dataDir, "version-2", "log.1");
@@ -307,7 +310,7 @@ for (const source of ["AdminServer", "dataDir"])
       });
 
     if (source === "dataDir")
-      it("names a backup to delete if the volume is too full for a directory", async () => {
+      it("suggests a backup to delete if the volume is too full to create a directory", async () => {
         await write(create("/app"));
         const [oldest] = [await backUp(), await backUp()];
         const full = Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
@@ -323,7 +326,7 @@ for (const source of ["AdminServer", "dataDir"])
         }
       });
 
-    it("does not count a backup that has lost its files", async () => {
+    it("does not count a backup with missing files toward retention", async () => {
       await write(create("/app"));
       const [oldest, good, broken] = [await backUp(), await backUp(), await backUp()];
       const data = join(broken, "version-2");
@@ -334,7 +337,7 @@ for (const source of ["AdminServer", "dataDir"])
     });
 
     if (source === "dataDir")
-      it("does not count a backup with a flipped bit", async () => {
+      it("does not count a backup with a flipped bit toward retention", async () => {
         await write(create("/app"));
         const [oldest, good, broken] = [await backUp(), await backUp(), await backUp()];
         const bytes = readFileSync(findSnapshot(broken));
@@ -349,7 +352,7 @@ for (const source of ["AdminServer", "dataDir"])
         expect(existsSync(broken)).to.equal(false);
       });
 
-    it("retains the last backup of deleted znodes, although a session stays open", async () => {
+    it("retains the last backup that contains deleted znodes, even while a session stays open", async () => {
       const zk = await connect(server?.connectString ?? "");
       try {
         await zk.create("/lock", "", { mode: "ephemeral" });
@@ -367,14 +370,14 @@ for (const source of ["AdminServer", "dataDir"])
       }
     });
 
-    it("prunes the backups of an idle server without digests", async () => {
+    it("prunes the backups of an idle server with digests disabled", async () => {
       await replaceServer(undefined, { "digest.enabled": false });
       await write(create("/app"));
       const [first] = [await backUp(), await backUp()];
       expect(await prune(1)).to.deep.equal([first]);
     });
 
-    it("keeps a history separate whose abandoned write was a deletion", async () => {
+    it("detects an abandoned branch whose only write was a deletion", async () => {
       const many = Array.from({ length: 150 }, (_, i) => create(`/app/${i}`));
       await write(create("/old"), create("/app"), (zk) => Promise.all(many.map((step) => step(zk))));
       const older = await backUp();
@@ -388,7 +391,7 @@ for (const source of ["AdminServer", "dataDir"])
     });
 
     if (source === "dataDir")
-      it("orders a backup that has lost its record by its name", async () => {
+      it("orders a backup by its name if its record is missing", async () => {
         await write(create("/app"));
         const older = await backUp();
         await write(create("/new"));
@@ -398,7 +401,7 @@ for (const source of ["AdminServer", "dataDir"])
       });
 
     if (source === "dataDir")
-      it("does not delete the history that a restore from files continues", async () => {
+      it("does not delete a history that was continued by a file-level restore", async () => {
         await write(create("/orders"));
         const lost = await backUp();
         await replaceServer();
@@ -412,7 +415,7 @@ for (const source of ["AdminServer", "dataDir"])
       });
 
     if (source === "dataDir")
-      it("deletes no history if the newest backup is empty, corrupt or incomplete", async () => {
+      it("does not delete a history if the newest backup is empty, corrupt or incomplete", async () => {
         await write(create("/orders"));
         const lost = await backUp();
         await replaceServer();
@@ -429,7 +432,7 @@ for (const source of ["AdminServer", "dataDir"])
       });
 
     if (source === "dataDir")
-      it("neither chooses nor deletes a history until the lost data is back", async () => {
+      it("does not select or delete a history until the lost data is restored", async () => {
         await write(create("/app"), update("/app", 1));
         const lost = await backUp();
         await replaceServer();
@@ -444,7 +447,7 @@ for (const source of ["AdminServer", "dataDir"])
       });
 
     if (source === "dataDir")
-      it("finds one history in overlapping backups, and rejects a source that stays stale", async () => {
+      it("treats concurrent backups as one history and rejects a source that stays stale", async () => {
         await write(create("/app"));
         const [stale] = await Promise.all([backUp(), backUp()]);
         expect(await listHistories()).to.have.length(1);
@@ -471,7 +474,7 @@ for (const source of ["AdminServer", "dataDir"])
       });
 
     if (source === "dataDir")
-      it("reports a lost log with --time, also in a backup of the previous release", async () => {
+      it("reports a missing log with --time, including in backups from the previous release", async () => {
         await write(create("/first"));
         await replaceServer(await backUp());
         await write(create("/second"));

@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { beginFolder, removeUnfinished } from "../../../src/tools/backup/unfinished.ts";
 import { skipUnless } from "../../support/platform.ts";
 
-describe("what killed backups have left", () => {
+describe("a directory left by a killed backup", () => {
   let parent = "";
   beforeEach(() => {
     parent = mkdtempSync(join(tmpdir(), "zabra-unfinished-"));
@@ -21,7 +21,7 @@ describe("what killed backups have left", () => {
     return folder;
   }
 
-  it("goes after a day, whatever machine it is of; what may still be written stays", async () => {
+  it("is removed after a day regardless of its host, but kept while it may be in use", async () => {
     const [old, fresh] = [leave("backup-28930511-x7k2p-7", 48), leave("backup-28930512-aaaaa-7", 1)];
     const own = await beginFolder(parent);
     expect(await removeUnfinished(parent, own.path)).to.deep.equal([]);
@@ -29,7 +29,7 @@ describe("what killed backups have left", () => {
     expect([old, fresh, own.path].map(existsSync)).to.deep.equal([false, true, true]);
   });
 
-  it("goes at once if it is of this machine, and nobody writes to it", async function () {
+  it("is removed immediately if it belongs to this host and is no longer in use", async function () {
     skipUnless(this, "posix");
     const dead = leave(`${hostname()}-${process.pid}`, 0);
     const own = await beginFolder(parent);
@@ -38,7 +38,7 @@ describe("what killed backups have left", () => {
     expect(existsSync(dead)).to.equal(false);
   });
 
-  it("is not what another container writes, which has the same name and process number", async () => {
+  it("is not confused with a running backup in a container with the same hostname and PID", async () => {
     const other = await beginFolder(parent);
     const own = await beginFolder(parent);
     await removeUnfinished(parent, own.path);

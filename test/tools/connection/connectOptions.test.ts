@@ -16,7 +16,7 @@ describe("connectOptions", () => {
   };
   const optionsOf = (...words: string[]) => connectOptions(takeConnectionOptions(words).form);
 
-  it("speaks TLS by the client properties that zkCli reads", () => {
+  it("configures TLS from the client properties that zkCli reads", () => {
     const pem = fileURLToPath(new URL("../../fixtures/tls/ca.pem", import.meta.url));
     const file = write(
       "client.properties",
@@ -28,7 +28,7 @@ describe("connectOptions", () => {
     expect(optionsOf("-Dzookeeper.client.secure=false").tls).to.equal(undefined);
   });
 
-  it("logs in by options, by a file and by the JAAS file", () => {
+  it("reads credentials from options, an auth file and the JAAS file", () => {
     const logins = write("logins", "# who we are\ndigest:b:secret\n");
     const jaas = write(
       "jaas",
@@ -48,7 +48,7 @@ describe("connectOptions", () => {
     expect(sasl).to.deep.equal({ username: "u", password: "p" });
   });
 
-  it("logs in by Kerberos as options or the JAAS file say", () => {
+  it("configures Kerberos from options or the JAAS file", () => {
     const jaas = (options: string): string =>
       `-Djava.security.auth.login.config=${write("krb", `Client { com.sun.security.auth.module.Krb5LoginModule required ${options}; };`)}`;
     const kerberosOf = (...words: string[]) => optionsOf(...words).kerberos;
@@ -75,7 +75,7 @@ describe("connectOptions", () => {
     );
   });
 
-  it("names the file that it cannot use, and shows no password", () => {
+  it("reports unusable files and options without revealing passwords", () => {
     expect(() => optionsOf("-client-configuration", join(folder, "none"))).to.throw(
       `the client configuration ${join(folder, "none")} cannot be read (ENOENT)`,
     );

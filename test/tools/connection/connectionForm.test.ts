@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { takeConnectionOptions } from "../../../src/tools/connection/connectionForm.ts";
 
 describe("takeConnectionOptions", () => {
-  it("takes options with one dash and with two, with = and without, and leaves the others", () => {
+  it("parses one or two dashes, with or without =, and returns the remaining arguments", () => {
     const { form, rest } = takeConnectionOptions(
       "-server a:1 --timeout=500 x --keep 3 -r --tls --auth digest:b:c -Dp=q=r -Dempty -- --server z".split(
         " ",
@@ -27,7 +27,7 @@ describe("takeConnectionOptions", () => {
     });
   });
 
-  it("names an option whose value is missing or wrong", () => {
+  it("reports an option whose value is missing or invalid", () => {
     expect(() => takeConnectionOptions(["--server"])).to.throw("--server needs a value after it");
     expect(() => takeConnectionOptions(["--timeout", "soon"])).to.throw('the timeout "soon" is no number');
   });

@@ -6,8 +6,8 @@ import { emptyForm } from "../../../src/tools/connection/connectionForm.ts";
 import { explainConnection } from "../../../src/tools/connection/explainConnection.ts";
 import { openConnection } from "../../../src/tools/connection/openConnection.ts";
 
-describe("the reason why a tool finds no server", () => {
-  /** Returns the message for what a listener does that is no server of ZooKeeper. */
+describe("the error message for a failed connection", () => {
+  /** Returns the error message for connecting to a listener that is not a ZooKeeper server. */
   async function reasonAt(answer: (socket: Socket) => void, isTls = false): Promise<string> {
     const listener = createServer(answer).listen(0, "127.0.0.1");
     await once(listener, "listening");
@@ -19,7 +19,7 @@ describe("the reason why a tool finds no server", () => {
     return String(error);
   }
 
-  it("names the kind of port", async () => {
+  it("identifies the kind of port", async () => {
     const http = (socket: Socket): void => void socket.end("HTTP/1.1 400 Bad Request\r\n\r\n");
     expect(await reasonAt(http)).to.include(
       "it answers in HTTP, as an AdminServer does; write the port of clients",
@@ -31,7 +31,7 @@ describe("the reason why a tool finds no server", () => {
     expect(await reasonAt(closes, true)).to.match(/it speaks no TLS there|ECONNRESET/);
   });
 
-  it("says that nobody knows a name", () => {
+  it("reports an unknown hostname", () => {
     const error = new ConnectionLossError("", "no server of a lets the client in: getaddrinfo ENOTFOUND a");
     expect(explainConnection(error, false)).to.include({
       message: "no server of a lets the client in: there is no host named a",

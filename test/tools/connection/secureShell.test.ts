@@ -8,7 +8,7 @@ import { fileURLToPath, join } from "../../support/portablePaths.ts";
 const store = (name: string): string => fileURLToPath(new URL(`../../fixtures/tls/${name}`, import.meta.url));
 const passwordFile = store("password.txt");
 
-describe("zabra shell, with TLS and logins", () => {
+describe("zabra shell with TLS and authentication", () => {
   let server: StartedServer;
   let folder: string;
   before(async () => {
@@ -30,7 +30,7 @@ describe("zabra shell, with TLS and logins", () => {
     await server.stop();
   });
 
-  it("shows its certificate by the client properties that zkCli reads", async () => {
+  it("presents the client certificate configured in zkCli's client properties", async () => {
     const file = join(folder, "client.properties");
     writeFileSync(
       file,
@@ -47,7 +47,7 @@ describe("zabra shell, with TLS and logins", () => {
     expect(run.out).to.include("\nx509: CN=zk client,");
   });
 
-  it("logs in as the user of the JAAS file, and by --auth", async () => {
+  it("authenticates with both the JAAS file and --auth", async () => {
     const file = join(folder, "jaas.conf");
     const module = "org.apache.zookeeper.server.auth.DigestLoginModule";
     writeFileSync(file, `Client { ${module} required username="bob" password="secret"; };`);

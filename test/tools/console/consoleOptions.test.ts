@@ -3,19 +3,19 @@ import { readConsoleOptions } from "../../../src/tools/console/consoleOptions.ts
 
 const read = (line: string): ReturnType<typeof readConsoleOptions> => readConsoleOptions(line.split(" "));
 
-describe("options of zabra console", () => {
-  it("takes commas within an ensemble and spaces between two", () => {
+describe("zabra console options", () => {
+  it("separates servers with commas and ensembles with spaces", () => {
     const { ensembles, port, onlyReads } = read("a1:1,a2:2/app --port=80 b:3 --read");
     expect(ensembles.map(({ server }) => server)).to.deep.equal(["a1:1,a2:2/app", "b:3"]);
     expect([port, onlyReads]).to.deep.equal([80, true]);
     expect(read("--server c:4").ensembles.map(({ server }) => server)).to.deep.equal(["c:4"]);
   });
 
-  it("changes nothing with --read-only either", () => {
+  it("treats --read-only like --read", () => {
     expect([read("a --read-only").onlyReads, read("a").onlyReads]).to.deep.equal([true, false]);
   });
 
-  it("gives a login after --for to that ensemble alone", () => {
+  it("applies credentials after --for to that ensemble only", () => {
     const { ensembles } = read("a b --auth digest:all:1 --for b --auth digest:bob:2 --tls");
     expect(ensembles.map(({ logins }) => logins)).to.deep.equal([
       ["digest:all:1"],
@@ -31,5 +31,5 @@ describe("options of zabra console", () => {
     ["a --port 65536", /^--port is "65536"; /],
     ["a --port", /^--port needs a value/],
   ] as const)
-    it(`refuses ${line}`, () => void expect(() => read(line)).to.throw(message));
+    it(`rejects ${line}`, () => void expect(() => read(line)).to.throw(message));
 });

@@ -40,7 +40,7 @@ describe("zabra console", () => {
     await server.stop();
   });
 
-  it("answers nobody without its secret, with another Host, or from another origin", async () => {
+  it("rejects requests without its secret, with a foreign Host, or from another origin", async () => {
     server = await startTestServer();
     await open(server.connectString);
     expect((await get("place.json")).status).to.equal(200);
@@ -59,7 +59,7 @@ describe("zabra console", () => {
     expect((await get(`word.json?server=127.0.0.1:${url.port}&word=mntr`)).status).to.equal(400);
   });
 
-  it("logs in where --for says, nowhere else, and tells the page no password", async () => {
+  it("authenticates only to the --for ensemble and never sends the password to the page", async () => {
     server = await startTestServer();
     const other = `${server.connectString}/zookeeper`;
     await open(server.connectString, other, "--for", other, "--auth", "digest:bob:secret");
@@ -70,7 +70,7 @@ describe("zabra console", () => {
     expect(body).to.contain("digest:bob").and.not.to.contain("secret");
   });
 
-  it("changes nothing with --read", async () => {
+  it("rejects writes with --read", async () => {
     server = await startTestServer();
     await open(server.connectString, "--read");
     const zk = await session();
@@ -78,7 +78,7 @@ describe("zabra console", () => {
     expect(await zk.children("/")).to.deep.equal(["zookeeper"]);
   });
 
-  it("takes a session and its login to another server, and counts members that it was not given", async () => {
+  it("fails over with its session and credentials, and discovers unlisted members", async () => {
     server = await startTestServer({ servers: 3 });
     const [first, second, third] = server.servers;
     await open(`${first.connectString},${second.connectString}`, "--auth", "digest:bob:secret");
@@ -94,7 +94,7 @@ describe("zabra console", () => {
     expect(survey).to.include({ voters: 3, needed: 2 }).and.not.to.have.property("leaderlessAt");
   });
 
-  it("ends with one sentence if nobody listens, and if the path is missing", async () => {
+  it("exits with a one-line error if the server is unreachable or the path does not exist", async () => {
     server = await startTestServer();
     const address = `127.0.0.1:${await freePort()}`;
     const { code, stdout, stderr } = await runTool("console", address);
@@ -104,8 +104,8 @@ describe("zabra console", () => {
   });
 });
 
-describe("members of zabra console", () => {
-  it("adds the secure ports of other members if a secure port is named", async () => {
+describe("member discovery in zabra console", () => {
+  it("adds the secure ports of other members if a secure port is given", async () => {
     const members = membersOf([1, 2].map((id) => `server.${id}=127.0.0.${id}:1:2;2181;2281`));
     const targets = await matchMembers([{ host: "127.0.0.1", port: 2281 }], members);
     expect(targets.map(({ server }) => `${server.host}:${server.port}`)).to.deep.equal([
@@ -114,7 +114,7 @@ describe("members of zabra console", () => {
     ]);
   });
 
-  it("adds none behind a tunnel, where the addresses of the configuration lead elsewhere", async () => {
+  it("adds no members behind a tunnel, where the configured addresses do not apply", async () => {
     const members = membersOf(
       [1, 2, 3].map((id) => `server.${id}=127.0.0.${id}:1:2:participant;0.0.0.0:2181`),
     );

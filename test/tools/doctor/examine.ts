@@ -5,12 +5,12 @@ import type { Finding, FindingKind } from "../../../src/tools/doctor/diagnosis.t
 import { placeOfFolder } from "../../../src/tools/doctor/dataPlace.ts";
 import { withProgress } from "../../../src/tools/transfer/progressLine.ts";
 
-/** Examines a data folder as `zabra doctor` does. */
+/** Examines a data directory as `zabra doctor` does. */
 export function examine(dataDir: string, logs?: string): Promise<DataDiagnosis> {
   return withProgress("", () => examineData(dataDir, placeOfFolder(dataDir, logs)));
 }
 
-/** Returns the finding of a kind. Throws if there is none, or more than one. */
+/** Returns the single finding of the given kind. Throws unless there is exactly one. */
 export function only(findings: readonly Finding[], kind: FindingKind): Finding {
   const found = findings.filter((finding) => finding.kind === kind);
   if (found.length !== 1)
@@ -18,7 +18,7 @@ export function only(findings: readonly Finding[], kind: FindingKind): Finding {
   return found[0];
 }
 
-/** Returns the files below a folder with their content and times. */
+/** Returns the files under a directory with their contents and modification times. */
 export function contentOf(folder: string): unknown {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
     .toSorted()

@@ -40,13 +40,13 @@ describe("zabra doctor", function () {
     );
   const findings = async () => (await withProgress("", () => examineConfig(file, []))).findings;
 
-  it("finds a new server healthy before its first start", async () => {
+  it("reports a new server as healthy before its first start", async () => {
     write(join(folder, "data"), "clientPort=0");
     const { code, stdout } = await runTool("doctor", file);
     expect([code, stdout.split("\n")[0]]).to.deep.equal([0, `${file} is healthy.`]);
   });
 
-  it("names a certificate that ends soon, and a key of another certificate", async () => {
+  it("reports a certificate that expires soon or does not match its key", async () => {
     const day = (days: number): string => new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10);
     const soon = makeCertificate({ from: "2020", until: day(9), hosts: ["localhost"] });
     const other = makeCertificate({});
@@ -60,7 +60,7 @@ describe("zabra doctor", function () {
     expect(only(await findings(), "certificate")).to.include({ weight: "refused" });
   });
 
-  it("names a port that another program uses", async () => {
+  it("reports a port that is in use by another program", async () => {
     const holder = createServer().listen(0, "127.0.0.1");
     await once(holder, "listening");
     const { port } = holder.address() as AddressInfo;
@@ -69,7 +69,7 @@ describe("zabra doctor", function () {
     holder.close();
   });
 
-  it("compares myid, the members of zoo.cfg and those of the data", async () => {
+  it("cross-checks myid, the members in zoo.cfg and the members in the data", async () => {
     await withCopy("ensemble_reconfig/server1", async (data) => {
       write(data, "clientPort=0");
       expect(only(await findings(), "member").cause).to.contain("the data belongs to an ensemble");
@@ -87,7 +87,7 @@ describe("zabra doctor", function () {
     });
   });
 
-  it("examines the data although the configuration is refused", async () => {
+  it("examines the data even if the configuration is invalid", async () => {
     await withCopy("damaged_bad_crc_mid/data", async (data) => {
       write(data, "clientPort=none");
       const found = await findings();
@@ -96,7 +96,7 @@ describe("zabra doctor", function () {
     });
   });
 
-  it("asks running servers, and tells which of them does not answer", async () => {
+  it("queries running servers and reports those that do not respond", async () => {
     const one = await startServer();
     const gone = await startServer();
     const servers = `${one.connectString},${gone.connectString}`;
@@ -113,7 +113,7 @@ describe("zabra doctor", function () {
     expect(finding.cause).to.contain(`${gone.connectString} lets no client in`);
   });
 
-  it("notices servers that disagree about the members", async () => {
+  it("detects servers that disagree about the membership", async () => {
     const config = { "DigestAuthenticationProvider.superDigest": "super:lK75jTNcA+U9vtVEw5vB51mj/w4=" };
     const servers = [await startServer({ config }), await startServer({ config })];
     const zk = await connect(servers[0].connectString, {
@@ -130,7 +130,7 @@ describe("zabra doctor", function () {
     expect(cause).to.contain(`${servers[0].connectString} know 2 members, version 0x5`);
   });
 
-  it("names a folder that is none, or leads nowhere, and nothing beside it", async function () {
+  it("reports only the root cause if a data directory is a file or a dangling link", async function () {
     skipUnless(this, "symlinks");
     const odd = join(folder, "odd");
     writeFileSync(odd, "");
@@ -151,7 +151,7 @@ describe("zabra doctor", function () {
     expect((await findings())[0].cause).to.equal(`${link} is a link to ${folder}/gone, which does not exist`);
   });
 
-  describe("of a member", () => {
+  describe("for an ensemble member", () => {
     let ports: number[] = [];
     beforeEach(async () => {
       ports = await freePorts(5);
@@ -172,7 +172,7 @@ describe("zabra doctor", function () {
       asMember("sslQuorum=true", ...stores);
     };
 
-    it("names a certificate that the other members refuse", async () => {
+    it("reports a certificate that the other members would reject", async () => {
       withStore(makeCertificate({ hosts: ["other.example"] }).pem);
       const finding = only(await findings(), "certificate");
       expect(finding.weight).to.equal("refused");
@@ -188,7 +188,7 @@ describe("zabra doctor", function () {
       expect((await findings()).filter(({ weight }) => weight !== "note")).to.deep.equal([]);
     });
 
-    it("says that it runs without a leader, and who does not answer", async () => {
+    it("reports that the server has no leader and which peers are unreachable", async () => {
       asMember();
       const server = await runServer(loadConfig({ file }).config, { log: logTo([]) });
       const { cause, weight, next } = only(await findings(), "server");
@@ -199,7 +199,7 @@ describe("zabra doctor", function () {
     });
   });
 
-  it("saves the data of the server that the configuration describes", () => {
+  it("suggests a backup command that matches the configuration", () => {
     const commandFor = (...lines: string[]): string => {
       write(folder, "clientPort=2182", "admin.enableServer=true", "admin.serverPort=8090", ...lines);
       return saveCommand(loadConfig({ file }).config);
@@ -218,12 +218,12 @@ describe("zabra doctor", function () {
     );
   });
 
-  it("exits with 2 for wrong use", async () => {
+  it("exits with code 2 on a usage error", async () => {
     for (const words of [[], ["missing.cfg"]])
       expect((await runTool("doctor", ...words)).code, words.join(" ")).to.equal(2);
   });
 
-  it("is named by each refusal of a start", async () => {
+  it("is suggested whenever the server fails to start", async () => {
     const damaged = goldenDiskPath("damaged_bad_crc_mid/data");
     write(damaged, "clientPort=none");
     expect((await runTool(file)).stderr).to.match(new RegExp(`; for more: zabra doctor ${file}\n$`));
@@ -234,7 +234,7 @@ describe("zabra doctor", function () {
     });
   });
 
-  it("takes a folder with a blank in its name", async () => {
+  it("handles a directory name that contains a space", async () => {
     const data = join(folder, "my data");
     mkdirSync(data);
     writeFileSync(join(data, "log.1"), "");

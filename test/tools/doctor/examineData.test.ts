@@ -14,17 +14,17 @@ import { contentOf, examine, only } from "./examine.ts";
 
 const config = { "admin.enableServer": false };
 
-/** Whether a server starts on a folder, which it may change. */
+/** Returns whether a server starts on the directory. The server may modify it. */
 async function starts(dataDir: string): Promise<boolean> {
   const server = await startServer({ dataDir, config }).catch(() => null);
   await server?.stop();
   return server !== null;
 }
 
-describe("the doctor's judgement of data", function () {
+describe("the doctor's data check", function () {
   this.timeout(60_000);
 
-  it("is that of a server, for each folder that Apache has left, and changes nothing", async () => {
+  it("agrees with the server on every directory recorded from ZooKeeper, without modifying it", async () => {
     let refusedCount = 0;
     for (const path of goldenDiskSets().flatMap(version2Folders).map(dirname))
       await withCopy(path, async (folder) => {
@@ -38,7 +38,7 @@ describe("the doctor's judgement of data", function () {
     expect(refusedCount).to.be.greaterThan(5);
   });
 
-  it("names what a damaged log loses, as far as it can be read, and what is whole", async () => {
+  it("reports which transactions a corrupt log loses and which data is intact", async () => {
     const { findings, repair } = await examine(goldenDiskPath("damaged_bad_crc_mid/data"));
     const finding = only(findings, "damaged-log");
     expect(finding.weight).to.equal("refused");
@@ -67,13 +67,13 @@ describe("the doctor's judgement of data", function () {
     });
   });
 
-  it("takes a torn end for what it is", async () => {
+  it("reports a torn final write as harmless", async () => {
     const { findings, state } = await examine(goldenDiskPath("damaged_torn_cut/data"));
     expect(only(findings, "torn-log")).to.include({ weight: "note", loss: "nothing that was acknowledged" });
     expect(state).to.equal("10 znodes up to 0x6");
   });
 
-  it("does not call a torn end harmless if a new epoch without digests follows it", async () => {
+  it("does not report a torn write as harmless if a new epoch without digests follows it", async () => {
     await withCopy("damaged_torn_cut/data", async (folder) => {
       const header = { clientId: 1n, cxid: 1, zxid: zxidOf(1, 1), time: 1n, type: OpCode.error };
       const body = encodeTxn({ header, op: { type: OpCode.error, record: { err: -101 } }, digest: null });
@@ -88,12 +88,12 @@ describe("the doctor's judgement of data", function () {
     });
   });
 
-  it("tells of a damaged snapshot that older files replace", async () => {
+  it("reports a corrupt snapshot that can be recovered from older files", async () => {
     const { findings } = await examine(goldenDiskPath("snapbad_flip/data"));
     expect(only(findings, "damaged-snapshot")).to.include({ weight: "todo" });
   });
 
-  it("says what is lost if nothing replaces the snapshot", async () => {
+  it("reports the lost transactions if a corrupt snapshot cannot be replaced", async () => {
     await withCopy("snap_checked/data", async (folder) => {
       const data = join(folder, "version-2");
       writeFileSync(join(data, "snapshot.999"), readFileSync(join(data, "snapshot.0")).subarray(0, 50));
@@ -105,7 +105,7 @@ describe("the doctor's judgement of data", function () {
     });
   });
 
-  it("finds a log that is missing between snapshot and the next one", async () => {
+  it("detects a missing log between the snapshot and the next log", async () => {
     await withCopy("fuzzy/data", async (folder) => {
       const logs = logsIn(folder);
       expect(logs.length).to.be.greaterThan(2);
@@ -116,7 +116,7 @@ describe("the doctor's judgement of data", function () {
     });
   });
 
-  it("names the snapshot that would close a gap between the logs", async () => {
+  it("reports the corrupt snapshot that would cover a gap in the logs", async () => {
     await withCopy("snap_checked/data", async (folder) => {
       const data = join(folder, "version-2");
       writeFileSync(join(data, "snapshot.59"), readFileSync(join(data, "snapshot.59")).subarray(0, 99));
@@ -129,7 +129,7 @@ describe("the doctor's judgement of data", function () {
     });
   });
 
-  it("advises a start without a snapshot only with its condition", async () => {
+  it("states the precondition when it suggests starting without a snapshot", async () => {
     const finding = only(
       (await examine(goldenDiskPath("snapbad_no_snapshot/data"))).findings,
       "missing-snapshot",
@@ -138,7 +138,7 @@ describe("the doctor's judgement of data", function () {
     expect(finding.next).to.contain("snapshot.trust.empty=true");
   });
 
-  it("finds logs in the folder of the snapshots", async () => {
+  it("detects logs in the snapshot directory", async () => {
     await withCopy("split_dirs", async (folder) => {
       cpSync(join(folder, "log/version-2/log.1"), join(folder, "data/version-2/log.1"));
       const { findings } = await examine(join(folder, "data"), join(folder, "log"));
@@ -146,7 +146,7 @@ describe("the doctor's judgement of data", function () {
     });
   });
 
-  it("corrects epochs that cannot be, and never raises the vote of a member", async () => {
+  it("repairs inconsistent epochs without increasing the member's vote", async () => {
     await withCopy("ensemble_reconfig/server1", async (folder) => {
       const data = join(folder, "version-2");
       writeFileSync(join(data, "currentEpoch"), "9");
@@ -161,7 +161,7 @@ describe("the doctor's judgement of data", function () {
     });
   });
 
-  it("tells folders without data apart", async () => {
+  it("distinguishes missing, empty, unrelated and flattened directories", async () => {
     await withCopy("snap_checked/data", async (folder) => {
       const { findings } = await examine(join(folder, "none"));
       expect(only(findings, "folder").cause).to.contain("does not exist");
@@ -176,7 +176,7 @@ describe("the doctor's judgement of data", function () {
     });
   });
 
-  it("reads the folder of a running server, and says that it runs", async () => {
+  it("reads the directory of a running server and reports that it is in use", async () => {
     await withCopy("snap_checked/data", async (folder) => {
       const server = await startServer({ dataDir: folder, config });
       const zk = await connect(server.connectString);
@@ -190,7 +190,7 @@ describe("the doctor's judgement of data", function () {
     });
   });
 
-  it("leaves damage alone that a newer snapshot has made harmless", async () => {
+  it("suggests no action for corruption that a newer snapshot has made harmless", async () => {
     await withCopy("snap_checked/data", async (folder) => {
       const [oldest] = logsIn(folder);
       const path = join(folder, "version-2", oldest);

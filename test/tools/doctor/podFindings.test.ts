@@ -4,7 +4,7 @@ import { adaptWarningToPod, startupAdviceForPod } from "../../../src/shell/scali
 import type { FindingKind } from "../../../src/tools/doctor/diagnosis.ts";
 import { adaptToPod } from "../../../src/tools/doctor/podFindings.ts";
 
-describe("advice in a pod", () => {
+describe("advice in a Kubernetes pod", () => {
   const env = { ZABRA_STATEFULSET: "zoo", ZABRA_NAMESPACE: "prod", HOSTNAME: "zoo-2" };
   const place = {
     dataDir: "/data",
@@ -24,7 +24,7 @@ describe("advice in a pod", () => {
     expect(startupAdviceForPod(new Error("failed"), {})).to.equal(null);
   });
 
-  it("runs commands through kubectl, with the programs that the image has", () => {
+  it("runs commands through kubectl, using only programs available in the image", () => {
     expect(adapt("volume", "zabra purge /data -n 3", "")).to.equal(
       "kubectl -n prod exec zoo-2 -- sh -c 'zabra purge /data -n 3'",
     );
@@ -39,13 +39,13 @@ describe("advice in a pod", () => {
     expect(next).to.include("super:$ZOO_SUPER_PASSWORD").and.include(">saved.tar").and.not.include("secret");
   });
 
-  it("repairs a server that does not start in a copy of its pod", () => {
+  it("uses a copy of the pod to repair a server that does not start", () => {
     expect(adapt("damaged-log", "zabra doctor /conf/zoo.cfg --repair", null))
       .to.include("exec -it zoo-2-debug -- zabra doctor /data --logs /datalog --repair")
       .and.include("pvc data-zoo-2 datalog-zoo-2");
   });
 
-  it("stops the servers to repair a running one, and restores their number", () => {
+  it("scales down to repair a running server, then restores the replica count", () => {
     const helm = { ZABRA_SCALE_COMMAND: "helm upgrade zoo chart --set replicas={replicas}" };
     expect(adapt("damaged-log", "zabra doctor /conf/zoo.cfg --repair", "", helm)).to.match(
       /^`size=.* debug zoo-2 .*replicas=0 && .*--for=delete.* --repair; .*replicas=\$size; }`/,
@@ -57,7 +57,7 @@ describe("advice in a pod", () => {
     expect(adapt("configuration", next, null)).to.equal("run: kubectl get pods");
   });
 
-  it("says how to act on a configuration warning in the log", () => {
+  it("explains how to fix a configuration warning from the log", () => {
     const chart = { ...env, ZABRA_SCALE_COMMAND: "helm" };
     expect(adaptWarningToPod("zoo.cfg line 3: remove it", chart)).to.include("chart's values");
     expect(adaptWarningToPod("Set up a firewall", chart)).to.include("networkPolicy.enabled");
@@ -73,7 +73,7 @@ describe("advice in a pod", () => {
     );
   });
 
-  it("offers to replace the volumes only after a startup error in the data", () => {
+  it("suggests replacing the volumes only if startup failed because of the data", () => {
     const advice = (code: "GAP" | "REFUSED" | "ELECTION_PORT"): string | null =>
       startupAdviceForPod(new ZabraError("failed", "", { code }), env);
     expect(advice("GAP")).to.include("pvc data-zoo-2 datalog-zoo-2").and.include("debug zoo-2");

@@ -13,7 +13,7 @@ const config = { "admin.enableServer": false };
 describe("zabra doctor --repair", function () {
   this.timeout(60_000);
 
-  it("saves what is before the damage, says what is lost, and keeps the file as it was", async () => {
+  it("recovers the data before the corruption, reports the loss and keeps the original file", async () => {
     await withCopy("damaged_bad_crc_mid/data", async (folder) => {
       const repaired = await runTool("doctor", folder, "--repair", "--yes");
       expect(repaired.code, repaired.stderr).to.equal(0);
@@ -31,7 +31,7 @@ describe("zabra doctor --repair", function () {
     });
   });
 
-  it("changes nothing without --yes if there is no terminal to ask", async () => {
+  it("changes nothing without --yes if there is no terminal", async () => {
     await withCopy("damaged_bad_magic/data", async (folder) => {
       const before = contentOf(folder);
       const { code, stderr } = await runTool("doctor", folder, "--repair");
@@ -41,7 +41,7 @@ describe("zabra doctor --repair", function () {
     });
   });
 
-  it("writes epochs that belong together", async () => {
+  it("writes consistent epoch files", async () => {
     await withCopy("ensemble_reconfig/server1", async (folder) => {
       writeFileSync(join(folder, "version-2", "acceptedEpoch"), "1");
       const { code, stdout } = await runTool("doctor", folder, "--repair", "--yes", "--json");
@@ -50,7 +50,7 @@ describe("zabra doctor --repair", function () {
     });
   });
 
-  it("leaves no file to root that belongs to the user of the server", async function () {
+  it("preserves file ownership when run as root", async function () {
     skipUnless(this, "chown");
     await withCopy("ensemble_reconfig/server1", async (folder) => {
       const data = join(folder, "version-2");
@@ -63,10 +63,10 @@ describe("zabra doctor --repair", function () {
     });
   });
 
-  it("refuses to touch the folder of a running server", async () => {
+  it("does not modify the directory of a running server", async () => {
     await withCopy("snap_checked/data", async (folder) => {
       const server = await startServer({ dataDir: folder, config });
-      // The server has read its files, and does not notice this one.
+      // The server has already loaded its files, so it does not notice this one.
       writeFileSync(join(folder, "version-2", "snapshot.999"), "no snapshot");
       const { code, stderr } = await runTool("doctor", folder, "--repair", "--yes");
       expect(code).to.equal(1);

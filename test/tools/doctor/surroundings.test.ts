@@ -15,8 +15,8 @@ import { skipUnless } from "../../support/platform.ts";
 const place = placeOfFolder("/data", undefined);
 const hourMs = 3_600_000;
 
-describe("what the doctor says of the surroundings", () => {
-  it("names files that the owner of the folder cannot use, as after a start as root", async function () {
+describe("the doctor's environment check", () => {
+  it("reports files that the directory's owner cannot use, as after running as root", async function () {
     skipUnless(this, "fileModes");
     const names = ["log.1", "log.5", "snapshot.0", "notes.txt"];
     const rootHas = (...paths: string[]): RightsLook => ({
@@ -25,7 +25,7 @@ describe("what the doctor says of the surroundings", () => {
       may: async () => true,
     });
     const findings = (look: RightsLook) => ownerFindings(place, async () => names, look);
-    // An older log is only read, and everybody may read this one.
+    // Older logs are only read, and this one is world-readable.
     expect(await findings(rootHas("/data/version-2/log.1", "/data/version-2/notes.txt"))).to.deep.equal([]);
     const finding = only(await findings(rootHas("/data/version-2/log.5")), "owner");
     expect(finding.cause).to.match(/^\/data\/version-2\/log\.5 is closed to user 100/);
@@ -34,7 +34,7 @@ describe("what the doctor says of the surroundings", () => {
     expect(only(await findings(closed), "owner").cause).to.contain("closed to this user");
   });
 
-  it("compares free room and inodes with what the next files need", async function () {
+  it("compares free space and inodes with what the next log and snapshot need", async function () {
     skipUnless(this, "posix");
     const entries = [1, 2, 3, 4].map((zxid) => ({ name: `snapshot.${zxid}`, size: 10_000_000 }));
     const room = (bytes: number, files: number) =>
@@ -51,7 +51,7 @@ describe("what the doctor says of the surroundings", () => {
     );
   });
 
-  it("notices clocks that have jumped", async () => {
+  it("detects clock jumps", async () => {
     await withCopy("all_txns/data", async (folder) => {
       const path = join(folder, "version-2", "log.1");
       const look = () => withProgress("", () => surveyLogs(placeOfFolder(folder, undefined)));
@@ -69,7 +69,7 @@ describe("what the doctor says of the surroundings", () => {
   });
 });
 
-/** Returns a log whose first transaction is from a later time. */
+/** Moves the timestamp of the log's first transaction forward by `ms`. */
 function laterBy(log: Buffer, ms: number): Buffer {
   const [head, timeAt] = [16, 28 + 20];
   log.writeBigInt64BE(log.readBigInt64BE(timeAt) + BigInt(ms), timeAt);

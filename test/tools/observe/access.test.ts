@@ -7,14 +7,14 @@ import { ObservedEnsemble } from "./observedEnsemble.ts";
 import { portOf, type Line } from "./observerProcess.ts";
 import { skipUnless } from "../../support/platform.ts";
 
-describe("access to the observer", function () {
+describe("the observer's access control", function () {
   this.timeout(60_000);
   let setup: ObservedEnsemble;
   afterEach(() => setup.end());
 
   const superLogin = (first: Line): string => readFileSync(String(first["login"]), "utf8").trim();
 
-  /** Resolves with the data of a znode at the observer, or with the name of the error. */
+  /** Reads a znode from the observer. Resolves to its data, or to the error name on failure. */
   async function read(first: Line, path: string, auth?: string): Promise<string> {
     const client = await setup.connect(first["connectString"], auth);
     return client.get(path).then(
@@ -29,12 +29,12 @@ describe("access to the observer", function () {
     return [response.status, await response.text()];
   }
 
-  it("serves an open ensemble's protected znodes and session IDs only to its super user", async () => {
+  it("serves an open ensemble's protected znodes and session IDs only to the superuser", async () => {
     setup = await ObservedEnsemble.start();
     const zk = await setup.connect(undefined, "app:pw");
     await zk.create("/open", "public");
     await zk.create("/by-address", "secret", { acl: [{ scheme: "ip", id: "127.0.0.1", perms: "r" }] });
-    // Full rights on the root do not grant access to the znodes below it.
+    // Full permissions on the root do not grant access to the znodes below it.
     const rights = [...(await zk.getAcl("/")).acl, { scheme: "auth", id: "", perms: "cdrwa" }];
     await zk.setAcl("/", rights);
     const first = await setup.observe().line();
@@ -72,7 +72,7 @@ describe("access to the observer", function () {
     expect(await word(portOf(first["connectString"]), "mntr")).to.include("not in the whitelist");
   });
 
-  it("enables mntr when the root is opened after the start", async () => {
+  it("enables mntr when the root becomes readable after startup", async () => {
     setup = await ObservedEnsemble.start();
     const zk = await setup.connect();
     await zk.setAcl("/", [{ scheme: "world", id: "anyone", perms: "cdwa" }]);
@@ -84,7 +84,7 @@ describe("access to the observer", function () {
     expect(reply).to.include("zk_version");
   });
 
-  it("requires credentials if the ensemble does, and says which", async function () {
+  it("requires credentials if the ensemble does, and explains which ones", async function () {
     skipUnless(this, "signals");
     setup = await ObservedEnsemble.start({
       "enforce.auth.enabled": true,
@@ -109,7 +109,7 @@ describe("access to the observer", function () {
     );
   });
 
-  it("requires credentials beside a TLS ensemble, and explains a rejected client certificate", async () => {
+  it("requires credentials for a TLS ensemble, and explains a rejected client certificate", async () => {
     const stores = fileURLToPath(new URL("../../fixtures/tls/", import.meta.url));
     setup = await ObservedEnsemble.start({
       "client.portUnification": true,
@@ -132,7 +132,7 @@ describe("access to the observer", function () {
     expect(await read(first, "/")).to.equal("SessionClosedRequireAuthError");
   });
 
-  it("starts to require credentials when the ensemble does", async () => {
+  it("starts requiring credentials once the ensemble does", async () => {
     setup = await ObservedEnsemble.start();
     const observer = setup.observe();
     const first = await observer.line();
@@ -146,7 +146,7 @@ describe("access to the observer", function () {
     expect(await read(first, "/")).to.equal("SessionClosedRequireAuthError");
   });
 
-  it("opens only the metrics with --host", async () => {
+  it("exposes only the metrics without credentials when --host is set", async () => {
     setup = await ObservedEnsemble.start();
     await (await setup.connect()).create("/open", "public");
     const first = await setup.observe("--host", "0.0.0.0").line();

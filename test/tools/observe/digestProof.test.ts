@@ -17,21 +17,21 @@ const create = opOf(OpCode.create);
 const explained = (): boolean => true;
 const unexplained = (): boolean => false;
 
-describe("the proof by digests", () => {
+describe("digest verification", () => {
   let proof: DigestProof;
   beforeEach(() => (proof = new DigestProof()));
 
-  it("counts the digests that fit, and asks the leader nothing", () => {
+  it("counts matching digests without sending a sync to the leader", () => {
     for (let i = 1; i <= 3; i++) proof.applied(BigInt(i), create, 0n, unexplained, i);
     expect([proof.compared, proof.differsAt(1e9), proof.asks(1e9)]).to.deep.equal([3, null, false]);
   });
 
-  it("tells a mismatch without an excuse after two seconds, under any load, with its first zxid", () => {
+  it("reports the first zxid of an unexplained mismatch after two seconds, under any load", () => {
     for (let ms = 0; ms < 2000; ms++) proof.applied(BigInt(7 + ms), create, 5n, unexplained, ms);
     expect([proof.differsAt(1999), proof.differsAt(2000), proof.compared]).to.deep.equal([null, 7n, 0]);
   });
 
-  it("tolerates a single mismatch of a create, before and after the next digest matches", () => {
+  it("tolerates a single mismatch on a create, before and after the next digest matches", () => {
     proof.applied(1n, create, 5n, unexplained, 0);
     expect(proof.differsAt(60_000)).to.equal(null);
     proof.applied(2n, create, 0n, unexplained, 60_000);
@@ -44,7 +44,7 @@ describe("the proof by digests", () => {
     expect(proof.differsAt(2000)).to.equal(1n);
   });
 
-  it("drops a suspicion from brief syncs when a digest matches, because the leader may apply late", () => {
+  it("clears a suspected mismatch when a digest matches, because the leader may apply late", () => {
     proof.applied(1n, create, 5n, explained, 0);
     for (let i = 1; i <= 9; i++) {
       if (proof.asks(30 * i - 1)) proof.onSyncEnd(true);
@@ -55,7 +55,7 @@ describe("the proof by digests", () => {
     expect(proof.differsAt(1e9)).to.equal(null);
   });
 
-  it("excuses a false prediction for as long as writes overtake its syncs", () => {
+  it("tolerates a mispredicted digest as long as writes overtake its syncs", () => {
     proof.applied(1n, create, 5n, explained, 0);
     for (let ms = 50; ms < 600_000; ms += 50) {
       const hasAsked = proof.asks(ms);
@@ -65,7 +65,7 @@ describe("the proof by digests", () => {
     expect(proof.differsAt(1e9)).to.equal(null);
   });
 
-  it("does not take a pause for a rest, because the leader may be waiting for a disk", () => {
+  it("does not assume that a paused leader is idle, because it may be waiting for a disk", () => {
     proof.applied(1n, create, 5n, explained, 0);
     expect(proof.asks(500)).to.equal(true);
     proof.applied(2n, create, 5n, unexplained, 9000);
@@ -74,7 +74,7 @@ describe("the proof by digests", () => {
     expect(proof.differsAt(1e9)).to.equal(null);
   });
 
-  it("ends the excuse when a sync after a pause shows that the leader rests", () => {
+  it("stops tolerating mismatches once a sync after a pause shows that the leader is idle", () => {
     proof.begin(true);
     expect(proof.asks(0)).to.equal(true);
     proof.onSyncEnd(true);
@@ -82,7 +82,7 @@ describe("the proof by digests", () => {
     expect(proof.differsAt(2010)).to.equal(9n);
   });
 
-  it("ends the excuse under writes that wait for each other, after eight rests", () => {
+  it("stops tolerating mismatches after eight syncs between sequential writes", () => {
     proof.begin(false);
     let count = 0;
     for (let ms = 0; proof.suspectZxid === null; ms += 30) {
@@ -92,7 +92,7 @@ describe("the proof by digests", () => {
     expect(count).to.equal(9);
   });
 
-  it("excuses a new false prediction after a rest, but not the old gap", () => {
+  it("tolerates a new misprediction after an idle period, but not a repeated one", () => {
     for (const [i, gap] of [5n, 6n, 7n, 7n].entries()) {
       expect(proof.suspectZxid).to.equal(null);
       proof.applied(BigInt(i + 1), create, gap, explained, i * 1000);
@@ -102,10 +102,10 @@ describe("the proof by digests", () => {
   });
 });
 
-describe("an observer and a member of one leader", () => {
+describe("an observer and a member that follow the same leader", () => {
   const types = [OpCode.setData, OpCode.setACL, OpCode.delete, OpCode.create, OpCode.multi, OpCode.error];
 
-  /** Feeds both the same random transactions and pauses, and returns who has rejected a digest. */
+  /** Feeds the same random transactions and pauses to both, and returns which of them rejected a digest. */
   function follow(seed: number, { server }: CoreHarness): string {
     const random = new SeededRandom(seed);
     const pick = <T>(values: readonly T[]): T => values[random.below(values.length)];
@@ -132,7 +132,7 @@ describe("an observer and a member of one leader", () => {
     return `${isMemberRejecting ? "member" : ""}+${isObserverRejecting ? "observer" : ""}`;
   }
 
-  it("never disagree so that the observer accepts what the member rejects", () => {
+  it("never reach a state in which only the member rejects a digest", () => {
     const harness = new CoreHarness();
     const outcomes = new Set<string>();
     for (let seed = 1; seed <= 5000; seed++) {
@@ -144,7 +144,7 @@ describe("an observer and a member of one leader", () => {
   });
 });
 
-describe("the false digests of Apache's leader", () => {
+describe("incorrect digests from ZooKeeper's leader", () => {
   const header = { clientId: 0x1000abcn, cxid: 1, zxid: 0x100000005n, time: 1000n };
   const acl = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
   const record = (path: string, byte = 1) => ({ path, data: Uint8Array.of(byte), acl, parentCVersion: -1 });
@@ -155,7 +155,10 @@ describe("the false digests of Apache's leader", () => {
   const container = (path: string): TxnOp => ({ type: OpCode.createContainer, record: record(path) });
   const multi = (...ops: TxnOp[]): TxnOp => ({ type: OpCode.multi, record: ops }) as TxnOp;
 
-  /** Whether it is excused that the leader has the digest of `predicted` for `logged`. */
+  /**
+   * Returns whether the mismatch is tolerated when the leader logs `logged` but sends the digest of
+   * `predicted`.
+   */
   function isExcused(logged: TxnOp, predicted: TxnOp): boolean {
     const [own, leaders] = [logged, predicted].map((op) => {
       const tree = newTree();
@@ -172,18 +175,18 @@ describe("the false digests of Apache's leader", () => {
     return explainsGap(own, txn, gap);
   }
 
-  it("are those of another owner, also in a multi", () => {
+  it("are tolerated if they assume a different ephemeral owner, including in a multi", () => {
     expect(isExcused(plain("/a"), container("/a"))).to.equal(true);
     expect(isExcused(container("/a"), plain("/a"))).to.equal(true);
     const logged = multi(plain("/a"), plain("/b"), container("/c"));
     expect(isExcused(logged, multi(container("/a"), plain("/b"), plain("/c")))).to.equal(true);
   });
 
-  it("are those of a refused multi", () => {
+  it("are tolerated for a rejected multi", () => {
     expect(isExcused({ type: OpCode.error, record: { err: -114 } }, plain("/a"))).to.equal(true);
   });
 
-  it("are those of a cversion that wraps", () => {
+  it("are tolerated when the cversion wraps around", () => {
     const explains = (parentCVersion: number): boolean => {
       const op: TxnOp = { type: OpCode.createContainer, record: { ...record("/a/b"), parentCVersion } };
       return explainsGap(newTree(), { header: { ...header, type: op.type }, op, digest: 1n }, 5n);
@@ -191,25 +194,25 @@ describe("the false digests of Apache's leader", () => {
     expect([explains(-(2 ** 31)), explains(1)]).to.deep.equal([true, false]);
   });
 
-  it("are not those of another byte", () => {
+  it("are not tolerated if the data differs", () => {
     expect(isExcused(plain("/a", 1), plain("/a", 2))).to.equal(false);
     expect(isExcused(multi(plain("/a"), plain("/b", 1)), multi(plain("/a"), plain("/b", 2)))).to.equal(false);
   });
 });
 
-describe("the digests of the voters", () => {
+describe("voter digests", () => {
   const history = (id: number, ...digests: bigint[]) => ({
     id,
     digests: new Map(digests.map((digest, i) => [BigInt(128 * (i + 1)), digest])),
   });
 
-  it("are compared at the newest transaction that all have", () => {
+  it("are compared at the newest transaction that all voters have", () => {
     const found = compareVoters([history(3, 1n, 9n, 9n), history(1, 1n, 2n), history(2, 7n, 2n, 3n)]);
     expect(found?.zxid).to.equal(256n);
     expect([...(found?.idsByDigest.values() ?? [])]).to.deep.equal([[1, 2], [3]]);
   });
 
-  it("say nothing if one voter answers, also under two names", async () => {
+  it("are not compared if only one voter responds, even under two addresses", async () => {
     expect(compareVoters([history(1, 1n), history(1, 1n)])).to.equal(null);
     expect(await askDigests("no URL", [])).to.equal(null);
   });

@@ -43,7 +43,7 @@ describe("the observer's data directory", function () {
     }
   });
 
-  it("has no heartbeat and displaces no backup while the observer runs without having synchronized", async () => {
+  it("writes no heartbeat and displaces no backup until the observer has synchronized", async () => {
     const backups = join(setup.scratch, "backups");
     for (let i = 0; i < 2; i++) {
       const observer = setup.observe();
@@ -60,7 +60,7 @@ describe("the observer's data directory", function () {
     expect(code).to.equal(1);
   });
 
-  it("is backed up with --keep while a server runs on it with the same ID", async () => {
+  it("can be backed up with --keep while a server with the same ID runs on it", async () => {
     const observer = setup.observe();
     await observer.line();
     await observer.stop();
@@ -74,7 +74,7 @@ describe("the observer's data directory", function () {
     }
   });
 
-  it("is copied privately before the first write, and displaces no backup once the observer is down", async () => {
+  it("is backed up with private permissions, and displaces no backup once the observer is down", async () => {
     const backups = join(setup.scratch, "backups");
     mkdirSync(backups);
     chmodSync(backups, 0o755);

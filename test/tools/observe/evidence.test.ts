@@ -12,7 +12,7 @@ const acl = [
   { scheme: "ip", id: "10.20.30.40", perms: "w" },
 ];
 
-describe("the observer's evidence", function () {
+describe("the observer's report", function () {
   this.timeout(60_000);
   before(function () {
     skipUnless(this, "signals");
@@ -30,7 +30,7 @@ describe("the observer's evidence", function () {
   const scrape = async (first: Line): Promise<string> =>
     (await fetch(`${String(first["console"])}metrics`)).text();
 
-  it("has timestamps, and claims no equality without a leader", async () => {
+  it("includes timestamps and does not claim a match while there is no leader", async () => {
     const observer = setup.observe();
     const first = await observer.line();
     const good = await observer.line((line) => "differ" in line && Number(line["aclsCompared"]) >= 2);
@@ -43,7 +43,7 @@ describe("the observer's evidence", function () {
     expect(await scrape(first)).to.include('zabra_observer_state{state="disconnected"} 1');
   });
 
-  it("is no success if the time is up before the first comparison", async () => {
+  it("does not report success if time runs out before the first comparison", async () => {
     // The observer cannot join through a member that is down.
     const [down] = await setup.ensemble.followers();
     await down.stop();
@@ -52,7 +52,7 @@ describe("the observer's evidence", function () {
     expect(observer.lines.at(-1)).to.include({ end: "stopped" }).and.not.have.property("differ");
   });
 
-  it("names the znode and the voter whose ACL differs", async () => {
+  it("identifies the znode and the voter whose ACL differs", async () => {
     const observer = setup.observe();
     const first = await observer.line();
     const [odd] = await setup.ensemble.followers();
@@ -68,7 +68,7 @@ describe("the observer's evidence", function () {
     expect((await observer.stop()).code).to.equal(1);
   });
 
-  it("keeps a difference among the voters when it loses its leader", async () => {
+  it("remembers a difference among the voters after losing the leader", async () => {
     await corruptFollower("10.20.30.40");
     const observer = setup.observe();
     await observer.line(({ event }) => event === "voters-differ");
@@ -88,7 +88,7 @@ describe("the observer's evidence", function () {
     return odd;
   }
 
-  it("blames the voter that exposes a znode which the other voters hide", async () => {
+  it("identifies a voter that exposes a znode that the other voters deny access to", async () => {
     const closed = [
       { scheme: "ip", id: "10.9.8.7", perms: "r" },
       { scheme: "world", id: "anyone", perms: "c" },
@@ -102,7 +102,7 @@ describe("the observer's evidence", function () {
     expect((await observer.stop()).code).to.equal(1);
   });
 
-  it("blames the voter that hides a znode which the session may read", async () => {
+  it("identifies a voter that denies access to a znode that the session may read", async () => {
     await (await setup.connect()).create("/open", "", { acl: [{ ...acl[2], id: "10.9.8.7" }, acl[0]] });
     const odd = await corruptFollower("10.9.8.7\0\0\0\x01");
     const observer = setup.observe();
@@ -110,7 +110,7 @@ describe("the observer's evidence", function () {
     expect(line).to.deep.include({ event: "voters-differ", path: "/open", outliers: [odd.sid] });
   });
 
-  it("draws no conclusion from one voter while the other named voters are unreachable", async () => {
+  it("draws no conclusion from one voter while the other listed voters are unreachable", async () => {
     const odd = await corruptFollower("10.20.30.40");
     const down = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     const observer = new Observer([odd.connectString, ...down].join(), setup.dataDir);
@@ -151,7 +151,7 @@ describe("the observer's evidence", function () {
     ["ACL", "10.20.30.41"],
     ["data", "newer data"],
   ])
-    it(`names the znode and itself if its own ${part} differs, also after a restart`, async () => {
+    it(`identifies the znode and itself if its own ${part} differs, even after a restart`, async () => {
       const observer = setup.observe();
       const first = await observer.line();
       const zk = await setup.connect();

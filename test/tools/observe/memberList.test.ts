@@ -8,19 +8,19 @@ const configOf = (...lines: string[]): QuorumConfig => QuorumConfig.fromText(lin
 const serversOf = (...lines: string[]): QuorumServer[] => [...configOf(...lines).servers.values()];
 const hostsOf = ({ voters }: MemberList): string[] => voters.map(({ addresses: [{ host }] }) => host);
 
-describe("the members of an observed ensemble", () => {
-  it("leave the guest the highest free id above all voters", () => {
+describe("the member list of an observed ensemble", () => {
+  it("gives the observer the highest free ID above all voters", () => {
     expect(guestId(serversOf("server.1=a:1:2", "server.3=b:1:2"))).to.equal(254n);
     expect(guestId(serversOf("server.1=a:1:2", "server.254=b:1:2:observer"))).to.equal(253n);
     expect(guestId(serversOf("server.1001=a:1:2", "server.1002=b:1:2:observer"))).to.equal(1003n);
   });
 
-  it("refuse an id of the user's that a voter would dial back", () => {
+  it("rejects a user-supplied ID that a voter would dial back", () => {
     expect(() => new MemberList(serversOf("server.7=a:1:2"), [], 7n)).to.throw("write 254");
     expect(new MemberList(serversOf("server.7=a:1:2"), [], 8n).sid).to.equal(8n);
   });
 
-  it("are reached at the user's address where a server names its own machine", () => {
+  it("replaces wildcard and loopback hosts with the user-supplied address", () => {
     const servers = serversOf("server.1=0.0.0.0:1:2", "server.2=localhost:1:2", "server.3=c:1:2");
     expect(servers.map((each) => reachedAt(each, "zk1").addresses[0].host)).to.deep.equal([
       "zk1",
@@ -29,7 +29,7 @@ describe("the members of an observed ensemble", () => {
     ]);
   });
 
-  it("follow a later list, keep named and known addresses, and never get its version or a vote", () => {
+  it("applies a newer configuration but keeps known addresses, version 0 and observer status", () => {
     const named = serversOf("server.2=tunnel:1:2");
     const list = new MemberList([...serversOf("server.1=a:1:2", "server.3=c:1:2"), ...named], named);
     const later = ["server.1=0.0.0.0:1:2", "server.2=b:1:2", "server.4=d:1:2", "server.254=e:1:2"];
@@ -39,8 +39,8 @@ describe("the members of an observed ensemble", () => {
   });
 });
 
-describe("the words of zabra observe", () => {
-  it("take times, sizes and several members", () => {
+describe("zabra observe arguments", () => {
+  it("accept durations, sizes and multiple members", () => {
     const words = "a,b:1 --for 8h --max-snapshot 1.5GB --server 1=a:2888:3888 --server=2=b:2888:3888";
     const { addresses, forMs, snapshotBytesMax, servers } = readObserveOptions(words.split(" "));
     expect(addresses.map(({ port }) => port)).to.deep.equal([2181, 1]);
@@ -55,7 +55,7 @@ describe("the words of zabra observe", () => {
     ["a/app", "without a path"],
     ["a --port 70000", "1 to 65535"],
   ])
-    it(`say what to write in place of "${words}"`, () => {
+    it(`are rejected with a suggested correction: "${words}"`, () => {
       expect(() => readObserveOptions(words.split(" ").filter(Boolean))).to.throw(advice);
     });
 });

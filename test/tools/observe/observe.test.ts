@@ -59,7 +59,7 @@ describe("zabra observe", function () {
     rmSync(parent, { recursive: true, force: true });
   });
 
-  it("compares and shows the writes of others, and takes nothing of its own clients to the ensemble", async () => {
+  it("verifies and shows replicated writes, but forwards no writes from its own clients", async () => {
     const observer = observe();
     const first = await observer.line();
     expect(first).to.include({ id: 254, leader: (await ensemble.leader()).sid, proof: "digests" });
@@ -71,7 +71,7 @@ describe("zabra observe", function () {
     const login = `digest ${readFileSync(String(first["login"]), "utf8").trim()}`;
     const feed = await FeedReader.open(portOf(first["console"]), client, { login });
     expect((await feed.next("server")).guest).to.include({ by: "digests" });
-    // The refusal waits for the sync before it.
+    // The rejection is sent only after the preceding sync completes.
     client.send(1, 9, text("/"));
     client.send(2, 1, createBody("/mine"));
     expect([await client.next(), await client.next()].map((reply) => [reply?.xid, reply?.err])).to.deep.equal(
@@ -90,11 +90,11 @@ describe("zabra observe", function () {
     feed.web.terminate();
     client.close();
     expect(await observer.stop()).to.deep.equal({ code: 0, stderr: "" });
-    // The third transaction opens the session through which it compares ACLs.
+    // The third transaction opens the session that the observer uses to compare ACLs.
     expect(observer.lines.at(-1)).to.include({ end: "stopped", compared: 3, differ: 0 });
   });
 
-  it("does not take over a session of the ensemble, nor call it expired", async () => {
+  it("neither takes over an ensemble session nor reports it as expired", async () => {
     const first = await observe().line();
     const own = await RawClient.open(ensemble.member(2).port);
     await own.connect();
@@ -104,7 +104,7 @@ describe("zabra observe", function () {
     own.close();
   });
 
-  it("takes one more snapshot within an hour, and then waits", async () => {
+  it("fetches at most one additional snapshot per hour, and then waits", async () => {
     for (let i = 0; i < 2; i++) {
       const observer = observe();
       await observer.line();
@@ -128,7 +128,7 @@ describe("zabra observe", function () {
     expect((await third.ended).code).to.equal(1);
   });
 
-  it("ends with 22 if its tree is not the one that it has left, without a snapshot, and again", async () => {
+  it("exits with code 22 on every start, without a snapshot, if its stored tree has changed", async () => {
     const first = observe();
     await first.line();
     await first.stop();
@@ -143,13 +143,13 @@ describe("zabra observe", function () {
     expect(readdirSync(join(folder, "version-2"))).to.deep.equal(files);
   });
 
-  it("gives up on a tree above --max-snapshot, and leaves only the note of that snapshot", async () => {
+  it("aborts on a tree larger than --max-snapshot, leaving only a record of the attempt", async () => {
     await zk.create("/large", new Uint8Array(900_000));
     await expectRefusal(observe(undefined, "--max-snapshot", "100k"), /larger than .* raise --max-snapshot/);
     expect(readdirSync(folder)).to.deep.equal(["observe.json"]);
   });
 
-  it("refuses a lone server, a folder in use, a member's folder, and another history", async () => {
+  it("rejects a standalone server and a directory that is in use or holds other data", async () => {
     const lone = await startServer();
     const refused = observe(lone.connectString);
     await refused.ended;
@@ -161,10 +161,11 @@ describe("zabra observe", function () {
     await expectRefusal(observe(), /is in use/);
     expect(await word(portOf(first["connectString"]), "ruok")).to.equal("imok");
     await running.stop();
-    // The same addresses, with new data.
+    // Restart the ensemble at the same addresses with new data.
     const czxid = async (): Promise<bigint> => (await zk.get("/app")).stat.czxid;
     const old = await czxid();
-    // A history with a later epoch could be the old one, in which /app was made again.
+    // Retry if the new history has a later epoch, because it could pass for the old history with /app
+    // recreated.
     do {
       await zk.close();
       await Promise.all(ensemble.members.map((member) => member.stop()));

@@ -5,7 +5,7 @@ import { connect, type ConnectOptions, type ZooKeeper } from "../../../src/clien
 import { TestEnsemble } from "../../ensemble/testEnsemble.ts";
 import { Observer } from "./observerProcess.ts";
 
-/** A running ensemble of three, with the observers and clients of one test. */
+/** A running three-server ensemble, with the observers and clients of one test. */
 export class ObservedEnsemble {
   readonly ensemble: TestEnsemble;
   readonly scratch = mkdtempSync(join(tmpdir(), "zabra-observe-"));

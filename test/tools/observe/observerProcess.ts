@@ -5,16 +5,16 @@ import { programWords } from "../../support/programWords.ts";
 
 export type Line = Readonly<Record<string, string | number | undefined>>;
 
-/** The command as a process. */
+/** Runs `zabra observe` as a child process. */
 export class Observer {
   readonly lines: Line[] = [];
   readonly ended: Promise<{ code: number | null; stderr: string }>;
-  /** Resolves when standard error has a text. */
+  /** Resolves when the process first writes to standard error. */
   readonly complains: Promise<unknown>;
   readonly #child;
   readonly #output;
 
-  /** @param more Options of the command, and Node's `--max-old-space-size`. */
+  /** @param more Options for the command, and optionally Node's `--max-old-space-size`. */
   constructor(address: string, folder: string, ...more: string[]) {
     const nodeOptions = more.filter((option) => option.startsWith("--max-old-space-size="));
     const options = more.filter((option) => !nodeOptions.includes(option));
@@ -33,7 +33,7 @@ export class Observer {
     this.ended = once(child, "close").then(() => ({ code: child.exitCode, stderr }));
   }
 
-  /** Resolves with the first line that passes, now or later. */
+  /** Resolves to the first output line that matches the predicate, waiting for it if necessary. */
   async line(passes: (line: Line) => boolean = () => true): Promise<Line> {
     const gone = this.ended.then(({ stderr }) => stderr);
     for (;;) {

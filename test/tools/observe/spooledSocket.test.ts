@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { SpooledSocket, type SpoolHost } from "../../../src/tools/observe/spooledSocket.ts";
 
-describe("the spool in front of a leader's socket", () => {
+describe("the disk spool for the leader's socket", () => {
   let folder: string;
   beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "zabra-spool-"))));
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
@@ -24,7 +24,7 @@ describe("the spool in front of a leader's socket", () => {
     return [leader, own, new SpooledSocket(own, path, { ...quiet, ...host })];
   }
 
-  it("takes all bytes while nobody reads, and passes them on after the leader has hung up", async () => {
+  it("buffers all data while there is no reader, and delivers it after the leader disconnects", async () => {
     const [leader, own, spool] = await open(join(folder, "received"));
     const bytes = randomBytes(24 * 1024 * 1024);
     leader.end(bytes);
@@ -33,7 +33,7 @@ describe("the spool in front of a leader's socket", () => {
     expect((await buffer(spool)).equals(bytes)).to.equal(true);
   });
 
-  it("keeps the order when the reader pauses now and then", async () => {
+  it("preserves the order when the reader pauses intermittently", async () => {
     const [leader, , spool] = await open(join(folder, "received"));
     const bytes = randomBytes(8 * 1024 * 1024);
     const chunks: Buffer[] = [];

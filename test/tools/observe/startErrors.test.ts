@@ -10,7 +10,7 @@ describe("an observer that cannot join", function () {
   let setup: ObservedEnsemble;
   afterEach(() => setup.end());
 
-  it("names a member name that does not resolve", async () => {
+  it("reports a member hostname that does not resolve", async () => {
     setup = await ObservedEnsemble.start();
     // A label of this length is rejected without a DNS query.
     const host = `${"x".repeat(70)}.invalid`;
@@ -19,10 +19,10 @@ describe("an observer that cannot join", function () {
     expect(code).to.equal(1);
   });
 
-  it("explains a lack of memory instead of crashing", async () => {
+  it("reports running out of memory instead of crashing", async () => {
     setup = await ObservedEnsemble.start();
     const zk = await setup.connect();
-    // Unlike the data of znodes, ACLs are kept in the heap.
+    // Unlike znode data, ACLs are stored on the JavaScript heap.
     for (let i = 0; i < 80; i++)
       await zk.create(`/n${i}`, "", {
         acl: [{ scheme: "digest", id: `${i}${"x".repeat(900_000)}:hash`, perms: "r" }],
@@ -32,7 +32,7 @@ describe("an observer that cannot join", function () {
     expect(code).to.equal(1);
   });
 
-  it("blames its certificate if TLS 1.3 rejects it, and not a member that is down", async () => {
+  it("reports a TLS 1.3 certificate rejection rather than a member that is down", async () => {
     const tls = {
       sslQuorum: true,
       "ssl.quorum.enabledProtocols": "TLSv1.3",

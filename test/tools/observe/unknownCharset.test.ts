@@ -6,7 +6,7 @@ import type { GuestServer } from "../../../src/shell/quorum/guest.ts";
 import { Comparison } from "../../../src/tools/observe/comparison.ts";
 import type { FoundEnsemble } from "../../../src/tools/observe/findEnsemble.ts";
 
-describe("leader digests that keep differing although no differing znode is found", () => {
+describe("persistent leader digest mismatches with no differing znode", () => {
   /** Returns what the observer reports and logs. */
   async function observe(hasNonAsciiPaths: boolean): Promise<unknown[]> {
     const events: unknown[] = [];
@@ -40,7 +40,7 @@ describe("leader digests that keep differing although no differing znode is foun
     expect(await observe(false)).to.deep.equal(["different"]);
   });
 
-  it("make the observer compare znodes instead if a charset can explain them", async () => {
+  it("make the observer compare znodes instead if JVM charsets could explain them", async () => {
     const [warning, ...events] = await observe(true);
     expect(warning).to.include("JVM charsets");
     expect(events).to.deep.equal([{ event: "proof", proof: "reads" }]);

@@ -18,7 +18,10 @@ describe("voters whose AdminServers report different digests", () => {
   before(() => once(admin.listen(0, "127.0.0.1"), "listening"));
   after(() => void admin.close());
 
-  /** Polls the voters once for each element, which says whether the tree has non-ASCII paths then. */
+  /**
+   * Polls the voters once per argument. Each argument specifies whether the tree has non-ASCII paths during
+   * that poll.
+   */
   async function poll(...hasNonAsciiPaths: boolean[]): Promise<ReportLine[]> {
     const tree = { owesDigests: false, hasNonAsciiPaths: () => false };
     const context = { log: { warn: () => undefined } };
@@ -43,7 +46,7 @@ describe("voters whose AdminServers report different digests", () => {
     expect((await poll(false, false))[0]).to.deep.include({ event: "voters-differ", outliers: [1] });
   });
 
-  it("are not reported without a differing znode if their charsets can explain it", async () => {
+  it("are not reported without a differing znode if JVM charsets could explain the mismatch", async () => {
     expect(await poll(true, true, true)).to.deep.equal([]);
   });
 

@@ -5,7 +5,7 @@ import { startServer } from "../../../src/index.ts";
 import { VoterSessions } from "../../../src/tools/observe/voterSessions.ts";
 
 describe("the observer's sessions with the voters", () => {
-  it("do not delay the stop until a connection to a hanging voter times out", async function () {
+  it("do not delay shutdown while a connection to a hung voter times out", async function () {
     this.timeout(60_000);
     const server = await startServer();
     const sockets: Socket[] = [];

@@ -3,7 +3,7 @@ import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts"
 import { startServer, type StartedServer } from "../../../src/index.ts";
 import { comparable, runShellHere } from "../../support/shellRuns.ts";
 
-describe("cp and mv of the shell", () => {
+describe("the shell's cp and mv commands", () => {
   let server: StartedServer;
   let zk: ZooKeeper;
 
@@ -20,7 +20,7 @@ describe("cp and mv of the shell", () => {
     await server.stop();
   });
 
-  /** Runs one command. Returns its output, then its errors. */
+  /** Runs one command. Returns its standard output followed by its standard error. */
   async function run(command: string, chroot = ""): Promise<string> {
     const done = comparable(
       await runShellHere(["-server", server.connectString + chroot, ...command.split(" ")]),
@@ -35,7 +35,7 @@ describe("cp and mv of the shell", () => {
   const plainOnes = (path: string): string =>
     `if there were containers or znodes with a TTL, they are plain ones in ${path}: servers do not show clients which they are\n`;
 
-  it("take a subtree along, and say what they cannot see", async () => {
+  it("transfer a subtree and warn that container and TTL types cannot be detected", async () => {
     expect(await run("cp /a /copy")).to.equal(`copied 3 znodes\n${plainOnes("/copy")}`);
     expect(await run("mv /copy /moved")).to.equal(`moved 3 znodes\n${plainOnes("/moved")}`);
     expect(await zk.children("/")).to.deep.equal(["a", "moved", "zookeeper"]);
@@ -43,7 +43,7 @@ describe("cp and mv of the shell", () => {
   });
 
   for (const command of ["cp", "mv"])
-    it(`${command} keeps the next sequence number, also of a queue below`, async () => {
+    it(`${command} preserves the next sequence number, including for a nested queue`, async () => {
       await zk.create("/a/jobs");
       for (let i = 0; i < 4; i++) {
         const job = await zk.create("/a/jobs/", "", { mode: "persistent-sequential" });
@@ -56,7 +56,7 @@ describe("cp and mv of the shell", () => {
         );
     });
 
-  it("leave free numbers to a queue that gets a job of another one", async () => {
+  it("advance the sequence counter of a queue that receives an item from another queue", async () => {
     const create = (path: string) => zk.create(path, "", { mode: "persistent-sequential" });
     for (const path of ["/failed", "/retried"]) await zk.create(path);
     for (let i = 0; i < 3; i++) await create("/a/job-");
@@ -66,7 +66,7 @@ describe("cp and mv of the shell", () => {
     expect(await create("/retried/job-")).to.equal("/retried/job-0000000003");
   });
 
-  it("take quotas along, below a chroot, too", async () => {
+  it("transfer quotas, including under a chroot", async () => {
     const quotaOf = async (path: string): Promise<string> =>
       Buffer.from((await zk.get(`/zookeeper/quota${path}/zookeeper_limits`)).data).toString();
     await setQuota("/a/b");
@@ -78,7 +78,7 @@ describe("cp and mv of the shell", () => {
     expect(await zk.exists("/zookeeper/quota/a")).to.equal(null);
   });
 
-  it("leave a quota out below another one, and say so", async () => {
+  it("skip a quota that would be nested in another quota, with a warning", async () => {
     await zk.create("/limited");
     await setQuota("/limited");
     await setQuota("/a");
@@ -86,7 +86,7 @@ describe("cp and mv of the shell", () => {
     expect(await zk.exists("/zookeeper/quota/limited/a")).to.equal(null);
   });
 
-  it("leave out ephemeral znodes by name, and move none", async () => {
+  it("skip ephemeral znodes when copying and reject them when moving", async () => {
     await zk.create("/a/session", "", { mode: "ephemeral" });
     expect(await run("cp /a /copy")).to.include(
       "leaves out, because they are ephemeral, 1 znode: /a/session\n",
@@ -98,14 +98,14 @@ describe("cp and mv of the shell", () => {
     expect(await zk.children("/")).to.deep.equal(["a", "copy", "zookeeper"]);
   });
 
-  it("copy no ACL of which the server hides a part", async () => {
+  it("do not copy an ACL that the server partially masks", async () => {
     const open = { scheme: "world", id: "anyone", perms: "r" } as const;
     await zk.create("/a/mine", "", { acl: [{ scheme: "digest", id: "bob:aGFzaA==", perms: "cdrwa" }, open] });
     expect(await run("cp /a /copy")).to.match(/^\/a\/mine: the server hides a part of the ACL/);
     expect(await zk.exists("/copy")).to.equal(null);
   });
 
-  it("refuse a target that is there, or inside, and a source that is not", async () => {
+  it("reject an existing target, a target inside the source, and a missing source", async () => {
     await zk.create("/b", "mine");
     expect(await run("cp /a /b")).to.equal("Node already exists: /b\n");
     expect(await run("mv /a /b")).to.equal("Node already exists: /b\n");
@@ -116,14 +116,14 @@ describe("cp and mv of the shell", () => {
     expect(await run("cp /none /c")).to.equal("Node does not exist: /none\n");
   });
 
-  it("advise to delete nothing that was there before", async () => {
+  it("do not suggest deleting a target that already existed", async () => {
     await zk.create("/closed");
     await zk.create("/closed/precious", "gold");
     await zk.setAcl("/closed", [{ scheme: "world", id: "anyone", perms: "r" }]);
     expect(await run("cp /a /closed/precious")).to.equal("Node already exists: /closed/precious\n");
   });
 
-  it("advise to delete the copy that is not complete, and nothing beside it", async () => {
+  it("suggest deleting only the incomplete copy", async () => {
     for (let i = 0; i < 4; i++) await zk.create(`/a/large-${i}`, new Uint8Array(300_000));
     await zk.create("/a/shut");
     await zk.create("/a/shut/child");
@@ -132,7 +132,7 @@ describe("cp and mv of the shell", () => {
     expect(comparable(await runShellHere(words)).err).to.include("delete it with deleteall '/a copy', then");
   });
 
-  it("mv refuses what does not fit into one transaction, and cp takes it", async () => {
+  it("allow cp but not mv for a subtree that exceeds one transaction", async () => {
     for (let i = 0; i < 4; i++) await zk.create(`/a/large-${i}`, new Uint8Array(300_000));
     expect(await run("mv /a /moved")).to.match(/^\/a is too large for one transaction.*nothing was moved/);
     expect(await run("cp /a /copy")).to.match(/^copied 7 znodes\n/);

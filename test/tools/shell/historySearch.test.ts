@@ -6,7 +6,7 @@ import { TextSink } from "../../support/shellRuns.ts";
 
 const [older, newer, giveUp] = ["\x12", "\x13", "\x07"];
 
-describe("Ctrl-R at the terminal of the shell", () => {
+describe("Ctrl-R history search in the shell", () => {
   let editor: Interface;
   let keys: PassThrough;
   let search: HistorySearch;
@@ -22,13 +22,13 @@ describe("Ctrl-R at the terminal of the shell", () => {
 
   afterEach(() => editor.close());
 
-  /** Types keys. Returns the prompt and the line that the editor shows then. */
+  /** Types the given keys and returns the prompt and line that the editor then shows. */
   function type(...typed: string[]): string {
     for (const each of typed) keys.emit("data", Buffer.from(each));
     return editor.getPrompt() + editor.line;
   }
 
-  it("finds earlier lines by a part of them, and goes on to others", () => {
+  it("finds earlier lines by substring and steps through the matches", () => {
     expect(type(`${older}ls`)).to.equal("(reverse-i-search)`ls': ls /");
     expect(type(older)).to.equal("(reverse-i-search)`ls': ls /old");
     expect(type(older)).to.equal("(failed reverse-i-search)`ls': ls /old");
@@ -36,7 +36,7 @@ describe("Ctrl-R at the terminal of the shell", () => {
     expect(type("\x7f\x7f", "é")).to.equal("(reverse-i-search)`é': get /é");
   });
 
-  it("leaves the line to whatever key comes next", () => {
+  it("accepts the match on any other key and passes that key on", () => {
     const lines: string[] = [];
     editor.on("line", (line) => lines.push(line));
     expect(type(`${older}quota`, "\x1b[D")).to.equal("> get /zookeeper/quota");
@@ -45,7 +45,7 @@ describe("Ctrl-R at the terminal of the shell", () => {
     expect(type("new\r", older, "ne")).to.equal("(reverse-i-search)`ne': new");
   });
 
-  it("gives the line back that was there, and does nothing while a command runs", () => {
+  it("restores the original line on cancel, and is disabled while a command runs", () => {
     expect(type(`abc${older}quota`)).to.include("get /zookeeper/quota");
     expect(type(giveUp)).to.equal("> abc");
     search.isOn = false;

@@ -3,7 +3,7 @@ import { startServer, type StartedServer } from "../../../src/index.ts";
 import { comparable, runShellHere } from "../../support/shellRuns.ts";
 import { skipUnless } from "../../support/platform.ts";
 
-/** Runs commands in one shell, a line each. Returns its output without the lines around it. */
+/** Runs commands in one shell, one per line. Returns the output without the banner and prompts. */
 async function outputOf(
   server: StartedServer,
   lines: readonly string[],
@@ -16,7 +16,7 @@ async function outputOf(
     .replace(/\[zk: .*?\(\w+\) \d+\] /g, "");
 }
 
-describe("commands of zabra shell that zkCli lacks", () => {
+describe("zabra shell commands that zkCli lacks", () => {
   let server: StartedServer;
   before(async () => {
     server = await startServer();
@@ -24,12 +24,12 @@ describe("commands of zabra shell that zkCli lacks", () => {
   });
   after(() => server.stop());
 
-  it("tree shows a subtree, to a depth", async () => {
+  it("tree prints a subtree, optionally limited in depth", async () => {
     expect(await outputOf(server, ["tree /a"])).to.equal("/a\n├── b\n│   └── c\n└── x\n");
     expect(await outputOf(server, ["tree -L 1 /a"])).to.equal("/a\n├── b\n└── x\n");
   });
 
-  it("say what they cannot find or read", async () => {
+  it("report znodes that are missing or unreadable", async () => {
     const missing = "Node does not exist: /none\n";
     expect(await outputOf(server, ["find /none x", "diff /a /none"])).to.equal(missing + missing);
     await outputOf(server, ["create /shut", "create /shut/in", "setAcl /shut/in ip:::9:r"]);
@@ -39,13 +39,13 @@ describe("commands of zabra shell that zkCli lacks", () => {
     await outputOf(server, ["delete /shut/in", "delete /shut"]);
   });
 
-  it("find looks for names and grep for data", async () => {
+  it("find searches names and grep searches data", async () => {
     expect(await outputOf(server, ["find /a ?", "find / *x*"])).to.equal("/a/b\n/a/x\n/a/b/c\n/a/x\n");
     expect(await outputOf(server, ["grep -i RE /a"])).to.equal("/a/b:red\n/a/x:green\n");
     expect(await outputOf(server, ["grep ( /a"])).to.match(/Invalid regular expression/);
   });
 
-  it("diff tells what differs", async () => {
+  it("diff reports the differences between two subtrees", async () => {
     const steps = ["cp /a /copy", "set /copy/x blue", "delete /copy/b/c", "create /copy/new"];
     await outputOf(server, steps);
     expect(await outputOf(server, ["diff /a /copy"])).to.equal("! /a/x\n< /a/b/c\n> /copy/new\n");
@@ -55,11 +55,11 @@ describe("commands of zabra shell that zkCli lacks", () => {
     await outputOf(server, ["deleteall /copy"]);
   });
 
-  it("edit writes the bytes that the editor has saved, in whatever encoding", async function () {
+  it("edit stores the exact bytes that the editor saved, in any encoding", async function () {
     skipUnless(this, "posix");
     const { VISUAL } = process.env;
     process.env["VISUAL"] = "printf 'caf\\351\\n' >";
-    // Files have names of 255 characters at most.
+    // File names are limited to 255 characters.
     const long = `/${"n".repeat(300)}`;
     try {
       expect(await outputOf(server, [`create ${long} cafe`, `edit ${long}`, `delete ${long}`])).to.include(
@@ -75,18 +75,18 @@ describe("commands of zabra shell that zkCli lacks", () => {
     await outputOf(server, ["delete /edited"]);
   });
 
-  it("the output of a script ends with a line end, as that of zkCli", async () => {
+  it("script output ends with a newline, as in zkCli", async () => {
     const { out } = await runShellHere(["-server", server.connectString], "ls /a/x\n");
     expect(out).to.match(/\) 0\] \[\]\n\[zk: .*\) 1\] JLine support is disabled\n$/);
   });
 
-  it("--json makes each result one line of JSON", async () => {
+  it("--json prints each result as one line of JSON", async () => {
     const [get, ls] = (await outputOf(server, ["get /a/b", "ls /a"], "--json")).split("\n");
     expect(JSON.parse(get)).to.deep.include({ path: "/a/b", data: "red" });
     expect(JSON.parse(ls)).to.deep.include({ children: ["b", "x"] });
   });
 
-  it("leave the ephemeral znodes of a single command until the session timeout", async () => {
+  it("a one-shot command leaves its ephemeral znodes until the session times out", async () => {
     const words = ["-server", server.connectString];
     await runShellHere([...words, "create", "-e", "/lasting"]);
     expect(comparable(await runShellHere([...words, "get", "/lasting"])).out).to.equal("null\n");
@@ -94,7 +94,7 @@ describe("commands of zabra shell that zkCli lacks", () => {
     expect((await runShellHere([...words, "get", "/ended"])).err).to.equal("Node does not exist: /ended\n");
   });
 
-  it("people get sentences, and control characters become visible", async () => {
+  it("print descriptive errors and escape control characters on a terminal", async () => {
     const words = ["-server", server.connectString];
     expect((await runShellHere([...words, "get", "/none"], "", true)).err).to.include(
       "/none: there is no such znode",
@@ -119,7 +119,7 @@ describe("commands of zabra shell that zkCli lacks", () => {
 });
 
 describe("zabra shell without a server", () => {
-  it("fails soon, with the words of zkCli", async () => {
+  it("fails fast with zkCli's error message", async () => {
     const server = await startServer();
     const { connectString } = server;
     await server.stop();

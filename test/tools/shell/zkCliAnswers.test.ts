@@ -5,12 +5,15 @@ import { comparable, runShellHere, type ShellRun } from "../../support/shellRuns
 
 const golden = new URL("../../golden/shell/answers.json", import.meta.url);
 
-/** What Apache's zkCli 3.9.6 has answered to the commands of compat/shell/commands.txt, one after the other. */
+/**
+ * Type guard for the recorded responses of ZooKeeper's zkCli 3.9.6 to the commands in
+ * compat/shell/commands.txt, run in order.
+ */
 function isRuns(value: unknown): value is ShellRun[] {
   return Array.isArray(value);
 }
 
-describe("one-line commands of zabra shell", () => {
+describe("one-shot zabra shell commands", () => {
   let server: StartedServer;
   before(async () => {
     server = await startServer({ config: { maxClientCnxns: 0, extendedTypesEnabled: true } });
@@ -25,7 +28,7 @@ describe("one-line commands of zabra shell", () => {
     expect({ code, err }).to.deep.equal({ code: 0, err: "" });
   });
 
-  it("answer as zkCli does, with its exit codes", async () => {
+  it("match zkCli's output and exit codes", async () => {
     for (const run of runs) {
       const before = ["-waitforconnection", "-server", server.connectString];
       const here = await runShellHere([...before, ...run.words]);

@@ -4,7 +4,7 @@ import { startServer, type StartedServer } from "../../../src/index.ts";
 import { askThenWrite } from "../../../src/tools/transfer/askThenWrite.ts";
 import { readServer } from "../../../src/tools/transfer/readServer.ts";
 
-describe("a server that is brought back to an earlier state", () => {
+describe("restoring a server to an earlier state", () => {
   let server: StartedServer;
   let zk: ZooKeeper;
   const read = () => readServer(zk, () => null);
@@ -20,8 +20,8 @@ describe("a server that is brought back to an earlier state", () => {
   });
 
   /**
-   * Brings the server back to a tree. `meanwhile` is what clients do between the first look and the first
-   * write. `answers` are those of a user who is asked; without any, nobody is.
+   * Restores the server to `tree`. `meanwhile` simulates client activity between the first read and the first
+   * write. `answers` are the user's responses to confirmation prompts; if it is empty, there are no prompts.
    */
   async function bringBack(
     tree: Awaited<ReturnType<typeof read>>,
@@ -50,7 +50,7 @@ describe("a server that is brought back to an earlier state", () => {
     return lines;
   }
 
-  it("is looked at again if a client has changed the same znode meanwhile", async () => {
+  it("rereads the tree if a client changes the same znode concurrently", async () => {
     await zk.create("/app", "wanted");
     const tree = await read();
     await zk.set("/app", "first");
@@ -63,7 +63,7 @@ describe("a server that is brought back to an earlier state", () => {
     expect(Buffer.from((await zk.get("/app")).data).toString()).to.equal("wanted");
   });
 
-  it("asks again before it deletes what it has not shown", async () => {
+  it("prompts again before deleting a znode that it has not listed", async () => {
     await zk.create("/app", "wanted");
     const tree = await read();
     await zk.set("/app", "first");
@@ -75,7 +75,7 @@ describe("a server that is brought back to an earlier state", () => {
     expect(await zk.exists("/precious")).not.to.equal(null);
   });
 
-  it("says who keeps it from its end", async () => {
+  it("reports the znode whose concurrent changes prevent it from finishing", async () => {
     await zk.create("/app", "wanted");
     const tree = await read();
     await zk.set("/app", "other");
@@ -94,7 +94,7 @@ describe("a server that is brought back to an earlier state", () => {
     );
   });
 
-  it("says that nothing has changed if somebody stops it while it looks", async () => {
+  it("reports that nothing changed if it is aborted while reading", async () => {
     const tree = await read();
     const signal = AbortSignal.abort();
     const stopped = askThenWrite(
@@ -106,7 +106,7 @@ describe("a server that is brought back to an earlier state", () => {
     expect(error).to.include({ name: "ZabraError", message: "stopped; nothing has changed" });
   });
 
-  it("does not ask again for what clients create below a znode that has to go", async () => {
+  it("does not prompt again for new children of a znode that is to be deleted", async () => {
     const tree = await read();
     await zk.create("/new");
     const lines = await bringBack(tree, () => zk.create("/new/child"), [true]);
@@ -114,7 +114,7 @@ describe("a server that is brought back to an earlier state", () => {
     expect(await zk.exists("/new")).to.equal(null);
   });
 
-  it("loses no znode that a client creates below one that has to go", async () => {
+  it("keeps a new ephemeral child of a znode that is to be deleted", async () => {
     const tree = await read();
     await zk.create("/new");
     const lines = await bringBack(tree, () => zk.create("/new/mine", "", { mode: "ephemeral" }));
@@ -123,7 +123,7 @@ describe("a server that is brought back to an earlier state", () => {
   });
 
   for (const isGone of [true, false])
-    it(`gets a child back beside which others can be created, if its parent ${isGone ? "is gone" : "is new"}`, async () => {
+    it(`restores a sequential child without later name collisions if its parent ${isGone ? "is gone" : "is new"}`, async () => {
       const mode = "persistent-sequential";
       await zk.create("/jobs");
       for (let i = 0; i < 3; i++) await zk.create("/jobs/job-", "", { mode });
@@ -135,7 +135,7 @@ describe("a server that is brought back to an earlier state", () => {
         expect(await zk.create("/jobs/job-", "", { mode })).to.equal(`/jobs/job-000000000${number}`);
     });
 
-  it("has room for what a lower quota, or a znode that has to go, leaves no room for", async () => {
+  it("succeeds even if a lowered quota or a znode that is to be deleted leaves no headroom", async () => {
     const limits = "/zookeeper/quota/app/zookeeper_limits";
     for (const path of ["/app", "/app/a", "/app/b", "/zookeeper/quota/app"]) await zk.create(path);
     await zk.create("/zookeeper/quota/app/zookeeper_stats", "count=3,bytes=0");
@@ -153,7 +153,7 @@ describe("a server that is brought back to an earlier state", () => {
     expect(Buffer.from((await zk.get(limits)).data).toString()).to.include("countHardLimit=3");
   });
 
-  it("keeps the ACLs, and gets back those that have changed", async () => {
+  it("restores ACLs that have changed", async () => {
     const acl = [{ scheme: "world", id: "anyone", perms: "ra" }];
     await zk.create("/app", "", { acl });
     const tree = await read();

@@ -24,7 +24,7 @@ describe("zabra export and zabra import", function () {
     file = join(folder, "znodes.jsonl");
     const config = {
       "admin.serverPort": 0,
-      // The SHA-1 of super:secret.
+      // The SHA-1 digest of super:secret.
       "DigestAuthenticationProvider.superDigest": "super:lK75jTNcA+U9vtVEw5vB51mj/w4=",
       extendedTypesEnabled: true,
       enforceQuota: true,
@@ -42,7 +42,7 @@ describe("zabra export and zabra import", function () {
   const importFile = () => runTool("import", file, "--yes", "--server", server.connectString);
   const auth = ["--auth", "digest:super:secret"];
 
-  it("write the same lines again that were read, with ACLs, TTLs, containers and quotas", async () => {
+  it("round-trip znodes with ACLs, TTLs, containers and quotas", async () => {
     const lines = [
       '{"path":"/","data":""}',
       '{"path":"/app","data":"text","next":5000}',
@@ -66,13 +66,13 @@ describe("zabra export and zabra import", function () {
     expect(exported.stderr).to.include("1 ephemeral znodes: /app/0000005000");
     lines[1] = lines[1].replace("5000", "5001");
     expect(readFileSync(out, "utf8").split("\n").slice(0, -1)).to.deep.equal(lines);
-    // The client port does not tell containers and TTLs.
+    // The client protocol does not expose container types or TTLs.
     const plain = lines.map((line) => line.replace(',"container":true', "").replace(',"ttlMs":600000', ""));
     const overWire = await runTool("export", "--server", server.connectString, ...auth);
     expect(overWire.stdout.split("\n").slice(0, -1)).to.deep.equal(plain);
   });
 
-  it("say that servers hide containers and TTLs, before and after", async () => {
+  it("warn that the client protocol does not expose containers and TTLs", async () => {
     await zk.create("/lease", "x");
     const exported = await runTool("export", "--server", server.connectString);
     expect(exported.stderr).to.match(/containers or znodes with a TTL, they are written as plain ones/);
@@ -95,7 +95,7 @@ describe("zabra export and zabra import", function () {
       /^neither sees nor changes.* TTL or container kind of 1 znode: \/lease\n/,
     );
     expect(imported.stderr).not.to.include("nothing to change");
-    // An import does not bring back children without a line.
+    // An import does not restore children that are not listed in the file.
     expect(imported.stderr).to.include("is a plain one there and has no children, delete it");
     expect(imported.code).to.equal(0);
   });
@@ -106,7 +106,7 @@ describe("zabra export and zabra import", function () {
     expect((await runTool("import", file, ...chroot)).stderr).to.include("use full paths in the file");
   });
 
-  it("read gzipped lines, also from standard input, and say if they are damaged", async () => {
+  it("read gzipped input from a file or standard input, and report corruption", async () => {
     const packed = gzipSync('{"path":"/a","data":"x"}\n{"path":"/a/b","data":"y"}\n');
     writeFileSync(file, packed);
     expect(await importFile()).to.deep.include({ code: 0 });
@@ -120,7 +120,7 @@ describe("zabra export and zabra import", function () {
     expect(damaged.stderr).to.include(`${file} is gzipped, but damaged or not complete`);
   });
 
-  it("take the end of their reader for no fault", async function () {
+  it("do not treat a closed output pipe as an error", async function () {
     skipUnless(this, "posix");
     for (let i = 0; i < 100; i++) await zk.create(`/large-${i}`, new Uint8Array(10_000));
     for (const words of [["export"], ["shell", "find", "/", "*"], ["shell", "get", "/large-0"]]) {
@@ -132,7 +132,7 @@ describe("zabra export and zabra import", function () {
     }
   });
 
-  it("replace no pipe or link by a file, and keep the rights of a file", async function () {
+  it("write through pipes and symlinks, and preserve the mode of an existing file", async function () {
     skipUnless(this, "posix");
     const [pipe, link] = ["pipe", "link"].map((name) => join(folder, name));
     execFileSync("mkfifo", [pipe]);
@@ -152,7 +152,7 @@ describe("zabra export and zabra import", function () {
     expect([code, content]).to.deep.equal([0, '{"path":"/","data":""}\n']);
   });
 
-  it("refuse ACLs that the server shows without their passwords", async () => {
+  it("reject ACLs whose password hashes the server masks", async () => {
     await zk.create("/secret", "", { acl: [{ scheme: "digest", id: "bob:aGFzaA==", perms: "cdrwa" }] });
     await zk.create("/mine", "", {
       acl: [
@@ -168,7 +168,7 @@ describe("zabra export and zabra import", function () {
     expect(forbidden.stderr).to.match(/\/secret: .*; log in as a super user/);
   });
 
-  it("change nothing if any line is wrong, and name each one", async () => {
+  it("report every invalid line and change nothing", async () => {
     const lines = [
       '{"path":"/good","data":"x"}',
       "nonsense",
@@ -187,7 +187,7 @@ describe("zabra export and zabra import", function () {
     expect(await zk.children("/")).to.deep.equal(["zookeeper"]);
   });
 
-  it("write as much data as a client can, also into a queue", async () => {
+  it("write data as large as a client can, including into a queue", async () => {
     await zk.create("/full");
     const data = "x".repeat(1_048_540);
     await zk.set("/full", data);
@@ -202,7 +202,7 @@ describe("zabra export and zabra import", function () {
     expect(await zk.create("/queue/", "", { mode: "persistent-sequential" })).to.equal("/queue/0000001990");
   });
 
-  it("change only what a line without data names", async () => {
+  it("change only the specified fields if a line has no data", async () => {
     const acl = [{ scheme: "world", id: "anyone", perms: "cdra" }];
     await zk.create("/queue", "kept", { acl });
     writeFileSync(file, '{"path":"/queue","next":7}\n');
@@ -218,7 +218,7 @@ describe("zabra export and zabra import", function () {
     expect((await zk.exists("/queue"))?.dataLength).to.equal(0);
   });
 
-  it("leave a sequential znode the only one with its number, if its parent has no line", async () => {
+  it("avoid reusing the number of a sequential znode whose parent is not listed", async () => {
     writeFileSync(file, '{"path":"/jobs/job-0000000002","data":""}\n{"path":"/at/1700000000","data":""}\n');
     expect(await importFile()).to.deep.include({ code: 0 });
     const mode = "persistent-sequential";
@@ -226,7 +226,7 @@ describe("zabra export and zabra import", function () {
     expect(await zk.create("/at/", "", { mode })).to.equal("/at/0000000001");
   });
 
-  it("let no client have a sequence number that is too low, while the numbers rise", async () => {
+  it("prevent clients from getting a low sequence number while the counter is advancing", async () => {
     writeFileSync(file, '{"path":"/queue","data":"","next":20000}\n');
     const created = zk.watch("/queue");
     const importing = runTool("import", file, "--yes", "--server", server.connectString, ...auth);
@@ -244,7 +244,7 @@ describe("zabra export and zabra import", function () {
     ]);
   });
 
-  it("leave alone what has no line, and take no more sequence numbers than allowed", async () => {
+  it("leave unlisted znodes unchanged and enforce the sequence counter limit", async () => {
     await zk.create("/app", "old");
     await zk.create("/app/mine", "mine");
     writeFileSync(file, '{"path":"/app/new/deep","data":"x"}\n{"path":"/queue","data":"","next":2000000}\n');

@@ -7,7 +7,7 @@ import { backupName } from "../../../src/tools/transfer/backupNames.ts";
 import { findState } from "../../../src/tools/transfer/findState.ts";
 import { goldenDiskPath } from "../../support/goldenDisk.ts";
 
-describe("a time in a folder of backups", () => {
+describe("a point in time in a backup directory", () => {
   const data = goldenDiskPath("snap_checked/data/version-2");
   let place = "";
   const noon = Date.parse("2030-05-01T12:00:00Z");
@@ -18,7 +18,10 @@ describe("a time in a folder of backups", () => {
       (error: Error) => error.message,
     );
 
-  /** Copies the snapshots of a server, from the oldest on, one into each backup, as an AdminServer sends them. */
+  /**
+   * Copies a server's snapshots, oldest first, into one backup each, as if they had been downloaded from an
+   * AdminServer.
+   */
   before(async () => {
     place = await mkdtemp(join(tmpdir(), "backups-"));
     const snapshots = (await readdir(data)).filter((name) => name.startsWith("snapshot.")).toSorted();
@@ -31,23 +34,23 @@ describe("a time in a folder of backups", () => {
     await rm(place, { recursive: true });
   });
 
-  it("means the last backup before it, if no logs lead there", async () => {
+  it("resolves to the preceding backup if no logs cover it", async () => {
     expect([await at(noon), await at(noon + 2 * hourMs)]).to.deep.equal([0n, 0x59n]);
   });
 
-  it("is refused before the first backup", async () => {
+  it("is rejected if it precedes the first backup", async () => {
     expect(await at(noon - 2 * hourMs)).to.include("has no backup that leads to 2030-05-01T10:00:00.000Z");
   });
 
-  it("is found in the logs of a backup that was taken within the same second", async () => {
-    // The log has 0x5c at 53 ms and 0x5d at 223 ms of this second.
+  it("is found in the logs of a backup taken within the same second", async () => {
+    // The log contains 0x5c at 53 ms and 0x5d at 223 ms into this second.
     const secondMs = 1_795_384_999_000;
     const parent = join(place, "with-logs");
     await cp(data, join(parent, backupName(secondMs)), { recursive: true });
     expect(await at(secondMs + 100, parent)).to.equal(0x5cn);
   });
 
-  it("is read from an AdminServer only by an address with http", async () => {
+  it("requires an http URL if the source is an AdminServer", async () => {
     const form = emptyForm();
     const source = { place: "localhost:8080", logs: undefined, until: undefined, form };
     const refusal: unknown = await findState(source).catch((error: unknown) => error);

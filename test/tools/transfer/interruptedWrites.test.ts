@@ -34,7 +34,10 @@ describe("an interrupted restore", () => {
     await server.stop();
   });
 
-  /** Backs up /vault with this ACL and counter, and deletes it. Returns a function that restores it. */
+  /**
+   * Backs up /vault with the given ACL and sequence counter, and then deletes it. Returns a function that
+   * restores it.
+   */
   async function backUp(acl: AclForm, counter = 0) {
     await admin.create("/vault", "backed up", { acl });
     const valid = await readServer(admin, wantBelow(["/vault"]));

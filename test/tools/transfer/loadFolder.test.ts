@@ -4,12 +4,12 @@ import { expect } from "chai";
 import { loadFolder } from "../../../src/tools/transfer/loadFolder.ts";
 import { goldenDiskPath } from "../../support/goldenDisk.ts";
 
-describe("the state at a moment", () => {
+describe("the state at a given zxid", () => {
   const folder = goldenDiskPath("fuzzy/data/version-2");
   const load = (zxid?: bigint) =>
     loadFolder({ snapshots: folder, logs: folder }, zxid === undefined ? undefined : { zxid });
 
-  it("is exact, even if the snapshot has later transactions than its name says", async () => {
+  it("is exact even if the snapshot is fuzzy", async () => {
     const newest = await load();
     expect(newest.isExact).to.equal(true);
     let countBefore = 0;
@@ -23,7 +23,7 @@ describe("the state at a moment", () => {
     expect(countBefore).to.be.greaterThan(0);
   });
 
-  it("is refused if only a snapshot leads there that has later transactions than its name says", async () => {
+  it("is rejected if it is only reachable from a snapshot that contains later transactions", async () => {
     const reason = await load(0x17d7n).then(
       () => "found",
       (error: Error) => error.message,
@@ -31,7 +31,7 @@ describe("the state at a moment", () => {
     expect(reason).to.include("the state at 0x17d7 is out of reach");
   });
 
-  it("is read without a change of the folder", async () => {
+  it("is read without modifying the directory", async () => {
     const look = (): unknown =>
       readdirSync(folder).map((name) => [
         name,

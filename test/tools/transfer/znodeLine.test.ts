@@ -19,7 +19,7 @@ const plain: Znode = {
   created: 0,
 };
 
-describe("a line of an export", () => {
+describe("an export line", () => {
   const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
   const cases: [what: string, znode: Partial<Znode>, line: string][] = [
     ["no data", {}, '{"path":"/a","data":null}'],
@@ -48,7 +48,7 @@ describe("a line of an export", () => {
     ["sequence numbers beyond its children", { created: 3 }, '{"path":"/a","data":null,"next":3}'],
   ];
   for (const [what, znode, line] of cases)
-    it(`has ${what}, and reads as the same`, () => {
+    it(`round-trips ${what}`, () => {
       const whole = { ...plain, ...znode };
       expect(lineOf("/a", whole, 2)).to.equal(line);
       const { data, acl, ttlMs, isContainer, next } = znodeIn(line);
@@ -77,7 +77,7 @@ describe("a line of an export", () => {
     ['{"path":"/a","next":1.5}', /next is "1.5"/],
   ];
   for (const [line, cause] of wrong)
-    it(`is refused with what to write instead: ${line}`, () => {
+    it(`is rejected with a suggested correction: ${line}`, () => {
       expect(() => znodeIn(line)).to.throw(LineError, cause);
     });
 });

@@ -28,14 +28,14 @@ interface Outcome {
   readonly stderr: string;
 }
 
-describe("the scripts of Apache", function () {
+describe("the ZooKeeper-compatible scripts", function () {
   this.timeout(60_000);
   before(function () {
     skipUnless(this, "posix");
   });
   let folder = "";
 
-  /** A folder as Apache's archive has it, with links to the scripts. */
+  /** Creates a directory laid out like a ZooKeeper distribution, with symlinks to the scripts. */
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "zabra-scripts-"));
     for (const name of ["bin", "conf"]) mkdirSync(join(folder, name));
@@ -63,7 +63,7 @@ describe("the scripts of Apache", function () {
     chmodSync(join(folder, "zabra"), 0o755);
   }
 
-  describe("find the configuration and the variables", () => {
+  describe("find the configuration and environment variables", () => {
     const cases: [string, string, Record<string, string>, string][] = [
       ["beside the folder of the script", "zkServer.sh start-foreground", {}, "HOME/bin/../conf/zoo.cfg"],
       ["by its name", "zkServer.sh start-foreground b.cfg", {}, "HOME/bin/../conf/b.cfg"],
@@ -78,7 +78,7 @@ describe("the scripts of Apache", function () {
       });
     }
 
-    it("from the files that a shell runs", () => {
+    it("from zookeeper-env.sh and java.env", () => {
       program('echo "$JVMFLAGS, $SERVER_JVMFLAGS, $ZABRA_ENV_FILES"');
       writeFileSync(join(folder, "conf", "zookeeper-env.sh"), "JVMFLAGS=-Da=$(echo 1)\n");
       writeFileSync(join(folder, "conf", "java.env"), "[[ a == a ]] && SERVER_JVMFLAGS=-Xmx1g\n");
@@ -86,9 +86,9 @@ describe("the scripts of Apache", function () {
     });
   });
 
-  describe("with options in Apache's scripts", () => {
+  describe("with options set in ZooKeeper's original scripts", () => {
     const option = "-Dzookeeper.sessionRequireClientSASLAuth=true";
-    /** Behaves like Apache's zkEnv.sh. */
+    /** Behaves like ZooKeeper's zkEnv.sh. */
     const zkEnv = [
       '[ -n "$ZOOCFGDIR" ] || ZOOCFGDIR="$ZOOBINDIR/../conf"',
       'ZOOCFG="$ZOOCFGDIR/${ZOOCFG:-zoo.cfg}"',
@@ -107,7 +107,7 @@ describe("the scripts of Apache", function () {
     beforeEach(() => program('echo "$1|$SERVER_JVMFLAGS|$JVMFLAGS|$ZK_SERVER_HEAP"'));
 
     for (const file of ["bin/zkEnv.sh", "libexec/zkEnv.sh"])
-      it(`pass on the options of ${file}, and run java.env once`, () => {
+      it(`forward the options from ${file} and source java.env only once`, () => {
         write(file, `${zkEnv}. "$ZOOBINDIR/more.sh"`);
         write("bin/more.sh", `SERVER_JVMFLAGS=$SERVER_JVMFLAGS${option}`);
         write("conf/java.env", "JVMFLAGS=$JVMFLAGS-Da");
@@ -123,7 +123,7 @@ describe("the scripts of Apache", function () {
       expect(run("zkServer.sh start-foreground", { ZOOCFG: "/b/c" }).stdout).to.match(/^\/b\/c\|/);
     });
 
-    it("do not start without a security option of the replaced zkServer.sh", () => {
+    it("do not start if a security option from the replaced zkServer.sh would be lost", () => {
       write("conf/zoo.cfg", `dataDir=${folder}/data\nclientPort=0\nadmin.enableServer=false\n`);
       write("bin-apache/zkServer.sh", `#!/bin/sh\nnohup "$JAVA" \\\n  ${option} "$ZOOMAIN"\n`);
       program(`exec "${process.execPath}" "${built}" "$@" --check-config`);
@@ -135,7 +135,7 @@ describe("the scripts of Apache", function () {
     });
   });
 
-  it("check on a server whose configuration has an unknown security setting, but start none", async () => {
+  it("allow status checks but not startup if a security setting is unknown", async () => {
     const lines = `dataDir=${folder}\nclientPort=${await freePort()}\nadmin.enableServer=false\nssl.future=a\n`;
     const file = join(folder, "conf", "zoo.cfg");
     writeFileSync(file, lines);
@@ -148,7 +148,7 @@ describe("the scripts of Apache", function () {
     expect(zabra().stderr).to.include("security setting would be ignored");
   });
 
-  it("tell of words that do not count, and where options belong", () => {
+  it("warn about ignored arguments and explain where options belong", () => {
     program('echo "$*"');
     const { stdout, stderr } = run("zkServer.sh start-foreground zoo.cfg --port 5");
     expect(stdout).to.equal("HOME/bin/../conf/zoo.cfg\n");
@@ -156,7 +156,7 @@ describe("the scripts of Apache", function () {
     expect(run("zkServer.sh start-foreground zoo.cfg").stderr).not.to.include("count");
   });
 
-  it("names all that zkServer-initialize.sh --force deletes", () => {
+  it("list everything that zkServer-initialize.sh --force would delete", () => {
     program("exit 1");
     for (const name of ["data", "log"]) mkdirSync(join(folder, name, "version-2"), { recursive: true });
     const { code, stdout } = run("zkServer-initialize.sh");
@@ -164,7 +164,7 @@ describe("the scripts of Apache", function () {
     expect(stdout).to.match(/--force deletes .*myid: HOME\/data\/version-2, HOME\/log\/version-2\n$/);
   });
 
-  it("have Apache's exit codes, and the words that tools look for", async () => {
+  it("match ZooKeeper's exit codes and the messages that tools look for", async () => {
     const golden = fileURLToPath(new URL("../../golden/scripts.json", import.meta.url));
     const apache = JSON.parse(readFileSync(golden, "utf8")) as ScriptAnswers;
     expect(await scriptAnswers(fileURLToPath(new URL("../../../dist", import.meta.url)))).to.deep.equal(
@@ -172,9 +172,12 @@ describe("the scripts of Apache", function () {
     );
   }).timeout(180_000);
 
-  describe("find the configuration of Debian's package", () => {
-    /** A link to /etc/zookeeper/conf cannot be made here, so the variable stands for the search. */
-    it("by the file environment, unless --config names another", () => {
+  describe("find the configuration of the Debian package", () => {
+    /**
+     * The test cannot create a link to /etc/zookeeper/conf, so it sets the variable instead of relying on the
+     * search.
+     */
+    it("through its environment file, unless --config overrides it", () => {
       program('echo "$ZOO_LOG_DIR, $JMXLOCALONLY, $1"');
       const debian = join(folder, "debian");
       mkdirSync(debian);
@@ -190,7 +193,7 @@ describe("the scripts of Apache", function () {
     });
   });
 
-  it("leave the script that reads them with a dot alive, and give it their exit code", () => {
+  it("return their exit code to a script that sources them, without exiting it", () => {
     program('echo "$@"', "cat", "exit 3");
     const reads = (name: string): string => `. ${folder}/bin/${name} -n 3 <<END\nls /\nEND\necho "code $?"\n`;
     const caller = join(folder, "caller");
@@ -207,19 +210,19 @@ describe("the scripts of Apache", function () {
     });
     for (const name of names) {
       expect(runCaller("bash", reads(name)).stdout, name).to.match(/(^|\n)code \d+\n$/);
-      // Where sh is dash, it tells neither the file nor the words.
+      // If sh is dash, a sourced script receives neither its file name nor its arguments.
       expect(runCaller("sh", reads(name)).stdout, name).to.match(/(^|\n)code \d+\n$/);
     }
   });
 
-  it("answer an unknown verb with the usage", () => {
+  it("print the usage for an unknown command", () => {
     program("exit 9");
     const { code, stderr } = run("zkServer.sh begin");
     expect(code).to.equal(0);
     expect(stderr).to.match(/usage: .*start-foreground/);
   });
 
-  it("say why a server has not started", () => {
+  it("report why a server failed to start", () => {
     program('[ "$1" = --print-config ] || echo "port is taken"', "exit 1");
     const { code, stdout, stderr } = run("zkServer.sh start");
     expect([code, stdout]).to.deep.equal([1, "Starting zookeeper ... FAILED TO START\n"]);
@@ -227,7 +230,7 @@ describe("the scripts of Apache", function () {
     expect(existsSync(join(folder, "data", "zookeeper_server.pid"))).to.equal(false);
   });
 
-  it("fail if the server refuses its configuration, however late", () => {
+  it("fail if the server rejects its configuration, no matter how long that takes", () => {
     program(
       'case "$*" in *--check-config*) echo "tickTime=soon"; exit 2 ;; --print-config*) exit 2 ;; esac',
       "exec sleep 5",
@@ -237,14 +240,14 @@ describe("the scripts of Apache", function () {
     expect(stderr).to.match(/tickTime=soon/);
   });
 
-  it("stop nothing in a restart if the configuration is invalid", () => {
+  it("do not stop the server on restart if the configuration is invalid", () => {
     program('case "$*" in *--check-config*) echo "tickTime=soon"; exit 2 ;; esac');
     const { code, stdout, stderr } = run("zkServer.sh restart");
     expect([code, stdout]).to.deep.equal([1, "Starting zookeeper ... FAILED TO START\n"]);
     expect(stderr).to.match(/tickTime=soon\n.*no server was stopped/);
   });
 
-  describe("do not stop another program that has the number of a server", () => {
+  describe("do not stop an unrelated process that has reused the server's PID", () => {
     const strangers: [string, readonly string[]][] = [
       ["a sleep", ["sleep", "60"]],
       ["a reader of a log of ZooKeeper", ["tail", "-f", "zookeeper.log"]],
@@ -264,7 +267,7 @@ describe("the scripts of Apache", function () {
         expect(other.kill(), "it still runs").to.equal(true);
       });
 
-    it("the server of another folder", async () => {
+    it("a server with a different data directory", async () => {
       program("exit 1");
       const other = spawn(process.execPath, [built, "--port", "0", "--data-dir", join(folder, "other")]);
       await once(other.stdout, "data");
@@ -277,7 +280,7 @@ describe("the scripts of Apache", function () {
     });
   });
 
-  it("stop a server that was started in another way", async function () {
+  it("stop a server that was started without them", async function () {
     skipUnless(this, "linux");
     program("exit 1");
     const server = spawn(process.execPath, [built, "--port", "0", "--data-dir", join(folder, "data")]);
@@ -288,7 +291,7 @@ describe("the scripts of Apache", function () {
     expect(await ended).to.deep.equal([0, null]);
   });
 
-  it("start, show and stop a server", async () => {
+  it("start a server, report its status and stop it", async () => {
     program(`exec '${process.execPath}' '${built}' "$@"`);
     const file = join(folder, "conf", "zoo.cfg");
     writeFileSync(
@@ -319,7 +322,7 @@ describe("the scripts of Apache", function () {
     expect(stderr).to.match(/probably not running/);
   });
 
-  it("prepare the folders of a new server, and keep old data", () => {
+  it("initialize the directories of a new server and keep old data unless forced", () => {
     program("exit 1");
     expect(run("zkServer-initialize.sh --myid=3").code).to.equal(0);
     expect(readFileSync(join(folder, "data", "myid"), "utf8")).to.equal("3\n");

@@ -20,7 +20,7 @@ function stat(mzxid: bigint, mtimeMs: bigint): Buffer {
   return Buffer.concat([...head, int(1), int(0), int(0), long(0n), int(0), int(0), long(1n)]);
 }
 
-/** One step for each thing received, a hundred milliseconds each, from the given moment on. */
+/** Builds one 100 ms step for each received item, starting at `startMs`. */
 function lines(received: readonly Received[], startMs = 1000): StepLines[] {
   const step: Step = { kind: "send", conn: 1, requests: [] };
   const trace: StepTrace[] = received.map((one, i) => ({
@@ -33,12 +33,12 @@ function lines(received: readonly Received[], startMs = 1000): StepLines[] {
 }
 
 describe("compat:diff", () => {
-  it("makes the same sequence from the same seed each time", () => {
+  it("generates the same sequence for the same seed", () => {
     expect(generate(5, true).steps).to.deep.equal(generate(5, true).steps);
     expect(generate(5, true).steps).not.to.deep.equal(generate(6, true).steps);
   });
 
-  it("sometimes sends data near the longest frame, and requests right after auth", () => {
+  it("sometimes generates data near the maximum frame size, and requests right after auth", () => {
     const sends = Array.from({ length: 300 }, (_, seed) => generate(seed, false).steps).flatMap((steps) =>
       steps.flatMap((step) => (step.kind === "send" ? [step.requests] : [])),
     );
@@ -48,7 +48,7 @@ describe("compat:diff", () => {
     expect(openers).to.include("auth").and.not.to.include("closeSession");
   });
 
-  it("pads data until the frame is as long as it says", () => {
+  it("pads data to reach the requested frame length", () => {
     const context = { root: "/root", zxidOf: () => 0n };
     for (const frame of [100, 0xfffff]) {
       const request: Request = { op: "setData", path: "$R", data: "x", version: -1, frame };
@@ -56,20 +56,20 @@ describe("compat:diff", () => {
     }
   });
 
-  it("compares zxids by rank, and notices a refusal without a zxid of its own", () => {
+  it("compares zxids by rank and detects an error reply that did not get a new zxid", () => {
     const usual = lines([reply(5n), reply(6n, -101), reply(8n)]);
     expect(firstDifference(usual, lines([reply(105n), reply(107n, -101), reply(108n)]))).to.equal(null);
     const none = firstDifference(usual, lines([reply(5n), reply(5n, -101), reply(8n)]));
     expect([none?.step, none?.conn, none?.place]).to.deep.equal([1, 1, 0]);
   });
 
-  it("compares times by the step that made their zxid, and notices one that did not change", () => {
+  it("compares timestamps by the step that produced their zxid and detects a stale one", () => {
     const usual = lines([reply(1n), reply(2n, 0, stat(2n, 1150n))]);
     expect(firstDifference(usual, lines([reply(1n), reply(2n, 0, stat(2n, 1199n))]))).to.equal(null);
     expect(firstDifference(usual, lines([reply(1n), reply(2n, 0, stat(2n, 1000n))]))).not.to.equal(null);
   });
 
-  it("notices extra bytes, and a connection that was closed", () => {
+  it("detects extra bytes and a closed connection", () => {
     const usual = lines([reply(1n)]);
     expect(firstDifference(usual, lines([reply(1n, 0, Buffer.of(0))]))).not.to.equal(null);
     expect(firstDifference(usual, lines([{ kind: "closed" }]))).not.to.equal(null);
@@ -104,7 +104,7 @@ describe("compat:diff", () => {
     expect(isSet("$R", false, "restart", "drop")).to.equal(true);
   });
 
-  it("shrinks to the steps, requests and operations that are needed", async () => {
+  it("shrinks to the minimal steps, requests and operations", async () => {
     const remove = (path: string): Request => ({ op: "delete", path, version: -1 });
     const multi: Request = {
       op: "multi",
@@ -125,7 +125,7 @@ describe("compat:diff", () => {
     ]);
   });
 
-  it("sends no request below a new quota in the same write, because Apache may not know the quota yet", () => {
+  it("does not batch a request with its new quota, which ZooKeeper may not have applied yet", () => {
     const create = (path: string): Request => ({ op: "create", path, data: "", acl: null, flags: 0 });
     const limits = create("/zookeeper/quota$R/zookeeper_limits");
     expect(withheldBy(create("$R/a"), [limits])).to.equal("requests below a quota in one write");
@@ -133,7 +133,7 @@ describe("compat:diff", () => {
     expect(withheldBy(create("$R/a"), [create("$R/b")])).to.equal(null);
   });
 
-  it("does not send counts of a quota that nobody can read", () => {
+  it("does not send unparsable quota counts", () => {
     const set = (data: string | null, path = "/zookeeper/quota$R/zookeeper_stats"): Request => ({
       op: "setData",
       path,
@@ -149,7 +149,7 @@ describe("compat:diff", () => {
     expect(withheldBy(set("x", "$R/zookeeper_limits"), [])).to.equal(null);
   });
 
-  it("excuses complaints about a digest only in Apache's folder, by both, and at a snapshot or an error", () => {
+  it("tolerates digest warnings only from both servers, on ZooKeeper data, at a snapshot or error", () => {
     const complaints = [
       "apache reports: WARN Message:Digests are not matching. Value is Zxid. Value:8023",
       'zabra reports: {"level":"warn","zxid":"0x1f57","msg":"tree digest differs from the one on disk"}',

@@ -26,7 +26,7 @@ function node(change: Partial<ZnodeStat> = {}, content: Partial<ZnodeDump> = {})
 const tree = (nodes: Record<string, ZnodeDump>): Map<string, ZnodeDump> => new Map(Object.entries(nodes));
 
 describe("compareNodes", () => {
-  it("sees no difference in zxids of equal rank, times and session ids", () => {
+  it("ignores differences in timestamps, session IDs and zxids of equal rank", () => {
     const left = { czxid: 3n, mzxid: 7n, pzxid: 3n, version: 1 };
     const right = { czxid: 5n, mzxid: 8n, pzxid: 5n, version: 1, ctime: 5n, mtime: 7n };
     const trees = [
@@ -36,7 +36,7 @@ describe("compareNodes", () => {
     expect(compareNodes(trees)).to.deep.equal([]);
   });
 
-  it("leaves out the length of data that are left out, and nothing else", () => {
+  it("ignores dataLength only as far as it reflects ignored data", () => {
     const [count9, count10] = ["count=9", "count=10"].map((text) =>
       node({ dataLength: text.length }, { bytes: Buffer.from(text) }),
     );
@@ -50,7 +50,7 @@ describe("compareNodes", () => {
     expect(compareNodes(longer, { data: () => null }).join()).to.include("dataLength");
   });
 
-  it("names every field that differs", () => {
+  it("reports every field that differs", () => {
     const changes: [Partial<ZnodeDump>, Partial<ZnodeStat>, RegExp][] = [
       [{}, { mzxid: 9n }, /^\/a: mzxid is #0 at apache, #1 at zabra$/],
       [{}, { version: 1 }, /^\/a: version is 0 at apache, 1 at zabra$/],
@@ -77,12 +77,12 @@ describe("compareNodes", () => {
     }
   });
 
-  it("names nodes that only one side has, and ranks zxids without them", () => {
+  it("reports nodes that exist on only one side and excludes them from zxid ranks", () => {
     const one = tree({ "/a": node({ czxid: 4n, mzxid: 4n, pzxid: 4n }), "/extra": node() });
     expect(compareNodes([one, tree({ "/a": node() })])).to.deep.equal(["/extra: only first has it"]);
   });
 
-  it("compares owners by what they own, and children in order or as sets", () => {
+  it("compares owners by the nodes they own, and children in order or as sets", () => {
     const owned = (a: bigint, b: bigint): Map<string, ZnodeDump> =>
       tree({ "/a": node({ ephemeralOwner: a }), "/b": node({ ephemeralOwner: b }) });
     expect(compareNodes([owned(1n, 1n), owned(1n, 2n)])).to.deep.equal([
@@ -96,7 +96,7 @@ describe("compareNodes", () => {
     );
   });
 
-  it("leaves out the paths that it is given, with everything below them", () => {
+  it("ignores the given paths and their descendants", () => {
     const trees = [tree({ "/a": node(), "/q": node(), "/q/r": node() }), tree({ "/a": node() })] as const;
     expect(compareNodes(trees, { leaveOut: (path) => path === "/q" })).to.deep.equal([]);
   });

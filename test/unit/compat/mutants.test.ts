@@ -3,13 +3,13 @@ import { transform } from "esbuild";
 import { findMutant, patchedSources } from "../../../compat/diff/mutants/buildMutant.ts";
 import { mutants } from "../../../compat/diff/mutants/mutants.ts";
 
-describe("mutants of the fuzzer", () => {
-  it("are fourteen, each with a name of its own", () => {
+describe("fuzzer mutants", () => {
+  it("have distinct names", () => {
     expect(new Set(mutants.map(({ name }) => name)).size).to.equal(16);
   });
 
   for (const mutant of mutants) {
-    it(`${mutant.name} fits the source and can be compiled`, async () => {
+    it(`${mutant.name} applies to the source and compiles`, async () => {
       for (const [path, source] of patchedSources(mutant)) {
         const { warnings } = await transform(source, { loader: "ts", sourcefile: path });
         expect(warnings).to.deep.equal([]);
@@ -17,7 +17,7 @@ describe("mutants of the fuzzer", () => {
     });
   }
 
-  it("refuse a source that has changed", () => {
+  it("fail to apply if the source has changed", () => {
     const patch = {
       file: "src/core/server/pipeline/readReplies.ts",
       find: "nowhere in that file",

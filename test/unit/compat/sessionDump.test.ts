@@ -6,7 +6,7 @@ const golden = (name: string): string =>
   readFileSync(new URL(`../../golden/4lw/${name}/dump.txt`, import.meta.url), "utf8");
 
 describe("dumpSessions", () => {
-  it("reads what Apache answers", () => {
+  it("parses ZooKeeper's dump output", () => {
     expect(parseSessionDump(golden("standalone"))).to.deep.equal({
       sessions: ["0x100004f9e930000"],
       ephemerals: ["0x100004f9e930000: /rec/s0/eph"],
@@ -17,7 +17,7 @@ describe("dumpSessions", () => {
     expect(() => parseSessionDump("dump is not executed")).to.throw("this is no session dump");
   });
 
-  it("shows what only one of the servers knows", () => {
+  it("reports sessions and ephemerals that exist on only one server", () => {
     const [one, other] = [parseSessionDump(golden("standalone")), { sessions: ["0x1"], ephemerals: [] }];
     expect(sessionDifferences([one, other], ["left", "right"])).to.deep.equal([
       "session 0x100004f9e930000: only at left",

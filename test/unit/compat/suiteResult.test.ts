@@ -9,7 +9,7 @@ skip auth.sasl: the library has none
 `;
 
 describe("the result of a client suite", () => {
-  it("is read line by line", () => {
+  it("is parsed line by line", () => {
     const result = parseSuite(whole, "1", 5);
     expect(result.faults).to.deep.equal([]);
     expect(result.scenarios).to.deep.equal([
@@ -33,7 +33,7 @@ describe("the result of a client suite", () => {
     });
   }
 
-  it("can mean that the toolchain is missing", () => {
+  it("can indicate that the toolchain is missing", () => {
     const result = parseSuite("skipped: no go on this machine\n", "0", 0);
     expect([result.skipped, countSuite(result)]).to.deep.equal([
       "no go on this machine",

@@ -11,14 +11,14 @@ import {
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const textOf = (data: Uint8Array): string => new TextDecoder().decode(data);
 
-/** Changes nothing in the field, and returns the data that would be saved. */
+/** Returns the data that would be saved if the user left the editor field unchanged. */
 function saved(data: Uint8Array, form: DataForm): Uint8Array | null {
   const text = editableData(data, form);
   return text === null ? null : dataOfText(text, form, data);
 }
 
-describe("the data of a znode", () => {
-  it("are shown in the form that suits them", () => {
+describe("znode data", () => {
+  it("is displayed in the most suitable format", () => {
     const first = (data: Uint8Array): DataForm => formsOf(data)[0];
     expect(first(bytes('{"a":1}'))).to.equal("json");
     expect(first(bytes("[broken"))).to.equal("text");
@@ -28,11 +28,11 @@ describe("the data of a znode", () => {
     expect(first(bytes("<svg onload='x'/>"))).to.equal("text");
   });
 
-  it("show characters that hide or reorder text", () => {
+  it("is displayed with escapes for characters that hide or reorder text", () => {
     expect(shownData(bytes("a\u202eb\u0007\tc\r\nd"), "text").text).to.equal("a\\u202eb\\u0007\tc\nd");
   });
 
-  it("stay the same byte for byte when nothing is changed", () => {
+  it("is saved byte for byte if it was not edited", () => {
     const texts = [
       "",
       "a\nb\n",
@@ -53,7 +53,7 @@ describe("the data of a znode", () => {
     expect(saved(all, "hex")).to.deep.equal(all);
   });
 
-  it("are one line again if they were, and keep lines that somebody has chosen", () => {
+  it("keeps its original JSON layout after an edit", () => {
     const change = (before: string): string => {
       const text = editableData(bytes(before), "json") ?? "";
       return textOf(dataOfText(text.replace("1", "2"), "json", bytes(before)));
@@ -62,12 +62,12 @@ describe("the data of a znode", () => {
       expect(change(text)).to.equal(text.replace("1", "2"));
   });
 
-  it("cannot be changed as text if a field for text would lose something", () => {
+  it("cannot be edited as text if a text field would lose information", () => {
     expect(editableData(bytes("a\rb"), "text")).to.equal(null);
     expect(editableData(bytes("a\rb"), "hex")).to.equal("61 0d 62");
   });
 
-  it("can be changed, or there is a reason", () => {
+  it("comes with a reason if it cannot be edited", () => {
     const large = "\n".repeat(100_000);
     expect(editRefusal(bytes("a\r\nb\n"), "text")).to.equal(null);
     expect(editRefusal(bytes("a\rb"), "text")).to.match(/end with \\r alone/);
@@ -76,7 +76,7 @@ describe("the data of a znode", () => {
     expect(editRefusal(bytes(large), "image")).to.match(/switch to Hex/);
   });
 
-  it("are JSON at any depth, with lines for people", () => {
+  it("is pretty-printed as JSON at any nesting depth", () => {
     const deep = bytes("[".repeat(100_000) + "]".repeat(100_000));
     expect(formsOf(deep)[0]).to.equal("json");
     expect(shownData(deep, "json").text.length).to.be.below(1_000_000);
@@ -84,7 +84,7 @@ describe("the data of a znode", () => {
     expect(shownData(bytes(text), "json").text).to.equal(JSON.stringify(JSON.parse(text), null, 2));
   });
 
-  it("are refused with a reason if the text does not fit the form", () => {
+  it("is rejected with a reason if the input is invalid for the format", () => {
     expect(() => dataOfText("{", "json", bytes("{}"))).to.throw("Invalid JSON: ");
     expect(() => dataOfText("6g", "hex", bytes(""))).to.throw("“g” is not a hexadecimal digit");
     expect(() => dataOfText("616", "hex", bytes(""))).to.throw("needs two hexadecimal digits");

@@ -3,7 +3,7 @@ import { expect } from "chai";
 
 const text = readFileSync(new URL("../../../src/console/design.css", import.meta.url), "utf8");
 
-/** The colours by name, for light and dark. */
+/** The light and dark value of each color, by name. */
 const colours = new Map(
   Array.from(text.matchAll(/--([\w-]+): light-dark\(#(\w{6}), #(\w{6})\)/g), ([, name, ...pair]) => [
     name,
@@ -11,7 +11,7 @@ const colours = new Map(
   ]),
 );
 
-/** Relative luminance by WCAG 2. */
+/** Relative luminance as defined by WCAG 2. */
 function luminance(hex: string): number {
   const [r, g, b] = [0, 2, 4].map((at) => {
     const share = Number.parseInt(hex.slice(at, at + 2), 16) / 255;
@@ -25,8 +25,8 @@ function contrast(one: string, other: string): number {
   return (high + 0.05) / (low + 0.05);
 }
 
-describe("the console's style", () => {
-  it("has colours that let text be read on each ground, in light and dark", () => {
+describe("the console's stylesheet", () => {
+  it("has sufficient text contrast on every background in both themes", () => {
     const grounds = ["page", "surface", "hover", "accent-soft"];
     const pairs = [
       ...grounds.flatMap((ground) =>
@@ -46,7 +46,7 @@ describe("the console's style", () => {
     expect(weak).to.deep.equal([]);
   });
 
-  it("has room for text of any size: nothing as high as a line is so by pixels", () => {
+  it("supports any text size by avoiding fixed pixel heights above 16px", () => {
     const folder = new URL("../../../src/console/", import.meta.url);
     const sheets = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) =>
       name.endsWith(".css"),

@@ -6,7 +6,7 @@ const at = 1_700_000_000_000;
 
 const members = [1, 2, 3].map((id): Member => ({ id, role: "unknown", address: `127.0.0.1:${2887 + id}` }));
 
-/** A vote in the first epoch, in which all have the same transactions unless `last` says otherwise. */
+/** Builds a vote in the first epoch. All votes have the same zxid unless `last` overrides it. */
 function vote(from: number, candidate: number, last: Partial<VoteEvent> = {}): VoteEvent {
   const zxid = "0x100000007";
   return { kind: "vote", at, from, for: candidate, round: 2, epoch: 1, zxid, state: "looking", ...last };
@@ -20,8 +20,8 @@ function told(events: readonly (VoteEvent | RoleEvent)[], before: number | null 
   return electionStory({ at, self: 1, before, events }, members).scenes.map(({ sentence }) => sentence);
 }
 
-describe("The story of an election", () => {
-  it("goes from the silence of the leader to the next one", () => {
+describe("the election animation", () => {
+  it("runs from the loss of the leader to the election of the next one", () => {
     const events = [
       role(1, "looking"),
       vote(1, 1),
@@ -39,7 +39,7 @@ describe("The story of an election", () => {
     ]);
   });
 
-  it("says why a vote changes: the epoch, then the transactions, then the number", () => {
+  it("explains a vote change by epoch, then zxid, then server ID", () => {
     const later = { epoch: 2, zxid: "0x200000001" };
     expect(told([vote(2, 2), vote(2, 1, later)])[2]).to.equal(
       "Member 2 changes its vote to member 1: it has a higher epoch (2 versus 1).",
@@ -49,12 +49,12 @@ describe("The story of an election", () => {
     );
   });
 
-  it("draws no votes to members that may be partitioned", () => {
+  it("draws no vote messages to members that may be partitioned", () => {
     const { scenes } = electionStory({ at, self: 1, before: 1, events: [vote(1, 1)] }, members);
     expect(scenes.flatMap(({ messages }) => messages)).to.deep.equal([]);
   });
 
-  it("counts no observer among the voters, also while nobody knows its role", () => {
+  it("does not count an observer as a voter, even while its role is unknown", () => {
     const observer: Member = { id: 4, role: "unknown", isObserver: true, address: "127.0.0.1:2891" };
     const events = [vote(1, 1), vote(2, 1), vote(4, 4)];
     const { scenes } = electionStory({ at, self: 1, before: null, events }, [...members, observer]);
@@ -62,7 +62,7 @@ describe("The story of an election", () => {
     expect(scenes.flatMap(({ messages }) => messages).some(({ to }) => to === 4)).to.equal(false);
   });
 
-  it("has members that follow a leader already", () => {
+  it("includes members that already follow a leader", () => {
     const events = [vote(1, 1), vote(2, 3, { state: "follower" }), vote(3, 3, { state: "leader" })];
     expect(told(events, null).slice(0, 3)).to.deep.equal([
       "Member 1 has no leader and starts an election.",
@@ -71,7 +71,7 @@ describe("The story of an election", () => {
     ]);
   });
 
-  it("tells of nobody who joins the majority later, but of a better candidate", () => {
+  it("omits late votes for the winner but shows a better candidate", () => {
     const early = [vote(1, 1), vote(2, 2), vote(1, 2)];
     expect(told([...early, vote(3, 3), vote(3, 2)], null)).to.have.length(4);
     const sentences = told([...early, vote(3, 3), vote(2, 3), vote(1, 3), role(1, "follower", 2)], null);
@@ -81,7 +81,7 @@ describe("The story of an election", () => {
     expect(sentences.at(-1)).to.match(/^Member 3 leads epoch 2/);
   });
 
-  it("has the epoch and the leader that a role had then, and nothing of members that were not heard", () => {
+  it("uses the epoch and leader from the role event, and marks silent members as unknown", () => {
     const end: RoleEvent = { ...role(1, "follower", 4), leader: 2 };
     const events = [role(1, "looking", 3), vote(1, 1), role(1, "read-only", 3), end];
     const { scenes, isOpen } = electionStory({ at, self: 1, before: null, events }, members);
@@ -92,7 +92,7 @@ describe("The story of an election", () => {
     expect(waiting.isOpen).to.equal(true);
   });
 
-  it("has the former leader on the stage again when somebody votes for it", () => {
+  it("shows the former leader again when a member votes for it", () => {
     const events = [vote(1, 1), vote(2, 3), vote(1, 3)];
     const { scenes } = electionStory({ at, self: 1, before: 3, events }, members);
     expect(scenes[0].marks.get(3)).to.deep.equal({ isGone: true });
@@ -100,7 +100,7 @@ describe("The story of an election", () => {
     expect(scenes.at(-1)?.marks.get(3)).to.equal(undefined);
   });
 
-  it("counts no member twice", () => {
+  it("does not count a member twice", () => {
     const { scenes } = electionStory({ at, self: 1, before: 3, events: [vote(2, 2), vote(2, 2)] }, members);
     expect(scenes.at(-1)?.tally).to.deep.equal({ yes: 1, voters: 3, what: "vote for member 2" });
     expect(scenes).to.have.length(2);

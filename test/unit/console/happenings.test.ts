@@ -32,8 +32,8 @@ function hear(before: readonly Happening[], told: readonly Told[], heardMs = 5):
   return joined(before, told, { heardMs, members });
 }
 
-describe("What the page has heard", () => {
-  it("counts votes and roles once that a feed repeats, and keeps when they were heard", () => {
+describe("the page's event history", () => {
+  it("deduplicates repeated votes and roles, keeping their original arrival times", () => {
     const before = hear([], [vote, role]);
     const again = hear(
       before,
@@ -47,7 +47,7 @@ describe("What the page has heard", () => {
     expect(again.map(({ heardMs }) => heardMs)).to.deep.equal([5, 5, 9]);
   });
 
-  it("tells what happened before the page looked from what happens now", () => {
+  it("distinguishes past events from live events", () => {
     const [past, now] = hear(
       [],
       [
@@ -58,7 +58,7 @@ describe("What the page has heard", () => {
     expect([past.heardMs, now.heardMs]).to.deep.equal([-Infinity, 5]);
   });
 
-  it("takes the steps of the leader, and the time of the page's own server", () => {
+  it("combines the leader's steps with the timestamp from the page's own server", () => {
     const steps = [proposal, { step: "ack", id: 3, afterMs: 0.2 } as const, commit];
     const atLeader = { ...txn, at: at + 70_000, steps };
     const { path: _, ...hidden } = atLeader;
@@ -70,7 +70,7 @@ describe("What the page has heard", () => {
       expect(all.map(({ heardMs: __, ...each }) => each)).to.deep.equal([{ ...txn, steps, members }]);
   });
 
-  it("does not forget a commit when a slower member still waits for it", () => {
+  it("keeps a committed transaction when a slower member reports it as pending", () => {
     const waiting: TxnEvent = {
       kind: "txn",
       at,
@@ -84,7 +84,7 @@ describe("What the page has heard", () => {
     expect(hear(hear([], [waiting]), [txn])[0]).to.include({ type: "setData", session: "0x1", path: "/a" });
   });
 
-  it("keeps no path for another reader", () => {
+  it("drops all paths when the user changes", () => {
     const multi: TxnEvent = {
       ...txn,
       zxid: "0x100000009",

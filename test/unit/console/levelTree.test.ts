@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { LevelTree } from "../../../src/console/tree/levelTree.ts";
 
-/** A tree with `/a`, `/b` and `/c`, in which `/b` is open and has `/b/x` and `/b/y`. */
+/** Returns a tree with `/a`, `/b` and `/c`, in which `/b` is expanded and contains `/b/x` and `/b/y`. */
 function openTree(): LevelTree {
   const tree = new LevelTree();
   tree.open("/");
@@ -14,8 +14,8 @@ function openTree(): LevelTree {
 const pathsOf = (tree: LevelTree, from = 0, to = Infinity): string[] =>
   tree.rows(from, to).map(({ path }) => path);
 
-describe("the tree's levels", () => {
-  it("make a row of each znode whose parent is open", () => {
+describe("the tree view", () => {
+  it("has a row for each znode whose parent is expanded", () => {
     const tree = openTree();
     expect(pathsOf(tree)).to.deep.equal(["/", "/a", "/b", "/b/x", "/b/y", "/c"]);
     expect(tree.rowCount).to.equal(6);
@@ -24,7 +24,7 @@ describe("the tree's levels", () => {
     ]);
   });
 
-  it("give the same rows part by part, and know the number of each", () => {
+  it("returns consistent rows for any range and knows the index of each row", () => {
     const tree = openTree();
     tree.open("/b/x");
     tree.setChildren("/b/x", ["1", "2", "3"]);
@@ -37,7 +37,7 @@ describe("the tree's levels", () => {
     expect(all.map((path) => tree.indexOf(path))).to.deep.equal(all.map((_, index) => index));
   });
 
-  it("forget the names that the next reader may not know, and show them again once they are read", () => {
+  it("clears names that the next user may not see, and shows them again once they are reloaded", () => {
     const tree = openTree();
     tree.forgetNames();
     expect([pathsOf(tree), tree.rowCount, tree.openPaths]).to.deep.equal([["/"], 1, ["/", "/b"]]);
@@ -46,7 +46,7 @@ describe("the tree's levels", () => {
     expect(pathsOf(tree)).to.deep.equal(["/", "/a", "/b", "/b/x"]);
   });
 
-  it("mark children that come later, and close those that go", () => {
+  it("marks added children as new and collapses deleted ones", () => {
     const tree = openTree();
     tree.setChildren("/", ["a", "bb", "c"]);
     expect(tree.rows(0, 9).filter(({ isNew }) => isNew)).to.have.lengthOf(1);
@@ -55,7 +55,7 @@ describe("the tree's levels", () => {
     expect(tree.indexOf("/b/x")).to.equal(-1);
   });
 
-  it("close a znode with everything below it", () => {
+  it("collapses a znode together with its descendants", () => {
     const tree = openTree();
     tree.open("/b/x");
     tree.close("/b");

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { changedText, fieldText, firstLineEnd } from "../../../src/console/znode/lineEnds.ts";
 
-describe("the ends of lines", () => {
-  it("stay as they are around a change", () => {
+describe("line endings", () => {
+  it("are preserved around an edit", () => {
     const mixed = "one\r\ntwo\nthree\r\n";
     const change = (from: string, to: string): string => {
       const field = fieldText(mixed).replace(from, () => to);
@@ -18,7 +18,7 @@ describe("the ends of lines", () => {
     expect(change("three\n", "three\n\n\n")).to.equal(`${mixed}\r\n\r\n`);
   });
 
-  it("are right after any change", () => {
+  it("stay consistent with the edited text after any change", () => {
     const pieces = ["a", "\r\n", "\n"];
     const texts = [
       "",
@@ -31,7 +31,7 @@ describe("the ends of lines", () => {
           expect(fieldText(changedText(before, fieldText(after), end))).to.equal(fieldText(after));
   });
 
-  it("of new lines are those of the first", () => {
+  it("of new lines match the first line", () => {
     const end = (text: string): string => firstLineEnd(new TextEncoder().encode(text));
     expect(["a\r\nb\n", "a\nb\r\n", "a", "", "\n"].map(end)).to.deep.equal(["\r\n", "\n", "\n", "\n", "\n"]);
   });

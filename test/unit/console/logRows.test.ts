@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { momentOf } from "../../../src/console/timeWords.ts";
 import { earlierRows, placeOf } from "../../../src/console/transactions/logRows.ts";
 
-describe("Earlier transactions", () => {
-  it("are named in an address by a zxid or a moment", () => {
+describe("earlier transactions", () => {
+  it("are addressed in the URL by zxid or timestamp", () => {
     const places = [
       ["0x1a"],
       ["after", "0x1a"],
@@ -17,7 +17,7 @@ describe("Earlier transactions", () => {
     expect(places.map(placeOf)).to.deep.equal(wanted);
   });
 
-  it("are those of last night for a time of day that has not come yet", () => {
+  it("refer to the previous day if the time of day is still in the future", () => {
     const now = new Date(2030, 0, 2, 0, 10).getTime();
     expect([momentOf("0:05:30", now), momentOf("23:50", now)]).to.deep.equal([
       now - 270_000,
@@ -26,7 +26,7 @@ describe("Earlier transactions", () => {
     expect(momentOf("24:61", now)).to.equal(null);
   });
 
-  it("count those that are missing between two of an epoch", () => {
+  it("include a count of those missing between two transactions of the same epoch", () => {
     const common = { kind: "txn", at: 1, type: "setData", session: "0x1", bytes: 1, steps: [] } as const;
     const rows = earlierRows(
       ["0x100000001", "0x100000005", "0x200000009"].map((zxid) => ({ ...common, zxid })),

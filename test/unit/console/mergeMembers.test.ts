@@ -6,7 +6,7 @@ type Role = Member["role"];
 
 const membersOf = (...roles: Role[]): Member[] => roles.map((role, i) => ({ id: i + 1, address: "", role }));
 
-/** What member `id` reports of the members 1, 2 and 3. */
+/** Builds the report of member `id` about members 1, 2 and 3. */
 function report(id: number, epoch: number, ...roles: Role[]) {
   return { id, epoch, role: roles[id - 1], members: membersOf(...roles) };
 }
@@ -24,12 +24,12 @@ describe("mergeMembers", () => {
     expect(mergedRoles(...reports)).to.deep.equal(["gone", "follower", "leader"]);
   });
 
-  it("does not show reachable members as gone on the page of a partitioned member", () => {
+  it("does not show reachable members as down on the page of a partitioned member", () => {
     const reports = [report(1, 1, "looking", "gone", "gone"), report(3, 1, "gone", "follower", "leader")];
     expect(mergedRoles(...reports)).to.deep.equal(["looking", "follower", "leader"]);
   });
 
-  it("learns of the leader from a follower if the leader's console is unreachable", () => {
+  it("identifies the leader through a follower if the leader's console is unreachable", () => {
     const reports = [report(1, 1, "looking", "gone", "gone"), report(2, 1, "unknown", "follower", "leader")];
     expect(mergedRoles(...reports)).to.deep.equal(["looking", "follower", "leader"]);
   });
@@ -44,7 +44,7 @@ describe("mergeMembers", () => {
     expect(mergedRoles(report(1, 1, ...roles))).to.deep.equal(roles);
   });
 
-  it("ignores the leader's outdated entry for a member that reports another role", () => {
+  it("ignores the leader's stale entry for a member that reports a different role", () => {
     const leader = report(2, 1, "gone", "leader");
     leader.members[0] = { ...leader.members[0], silentMs: 300 };
     const own = report(1, 1, "follower", "leader");
@@ -67,7 +67,7 @@ describe("formatLag", () => {
     expect(formatLag({ ...follower, zxid: "0x200000001" })).to.equal("in sync");
   });
 
-  it("says that a member has lost its leader", () => {
+  it("reports that a member has lost its leader", () => {
     expect(formatLag({ ...follower, silentMs: 5000 })).to.equal("no contact with the leader for 5 seconds");
     expect(formatLag({ id: 1, address: "", role: "looking" })).to.equal("no leader");
   });

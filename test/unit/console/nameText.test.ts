@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { nameText } from "../../../src/console/nameText.ts";
 
-describe("the paths on the page", () => {
-  it("look different if they are", () => {
+describe("nameText", () => {
+  it("renders lookalike paths differently", () => {
     const alike = [
       [
         "a b",
@@ -24,19 +24,19 @@ describe("the paths on the page", () => {
       ["/a/b", "/a\u2215b", "/a /b", "/a/ b", "/a/b "],
     ];
     for (const paths of alike) {
-      // As a page shows them: spaces beside each other are one, and none is at an edge.
+      // Mimic HTML rendering, which collapses consecutive spaces and trims leading and trailing ones.
       const seen = paths.map((path) => nameText(path).normalize("NFKC").replace(/\s+/g, " ").trim());
       expect(new Set(seen).size, JSON.stringify(seen)).to.equal(paths.length);
     }
   });
 
-  it("say what is in them, character by character", () => {
+  it("escapes each ambiguous or invisible character", () => {
     expect(nameText("/a  b/c ")).to.equal("/a\\u0020 b/c\\u0020");
     expect(nameText("/cafe\u0301")).to.equal("/cafe\\u0301");
     expect(nameText("p\u0430y\u202e")).to.equal("p\\u0430y\\u202e");
   });
 
-  it("stay as they are in any language", () => {
+  it("leaves ordinary paths unchanged in any language", () => {
     for (const path of [
       "/",
       "/a b/c.d",

@@ -6,13 +6,13 @@ import type { LeaderSearch, Member, ServerEvent } from "../../../src/core/stats/
 const now = Date.now();
 const ago = (ms: number): string => clockTime(now - ms);
 
-/** The status on the page of member 1, where the members have these roles. */
+/** Returns the status shown in member 1's console when the members have the given roles. */
 function statusOf(roles: Member["role"][], more: Partial<ServerEvent> = {}): Status {
   const members = roles.map((role, i) => ({ id: i + 1, address: "", role }));
   return describeServer({ id: 1, at: now, members, concerns: [], ...more });
 }
 
-/** The status on the page of member 1, in an ensemble that member 3 leads. */
+/** Returns the status shown in member 1's console when member 3 is the leader. */
 function statusWith(...changes: Partial<Member>[]): Status {
   const roles = ["follower", "follower", "leader"] as const;
   return statusOf([], { members: roles.map((role, i) => ({ id: i + 1, address: "", role, ...changes[i] })) });
@@ -22,7 +22,7 @@ const silent = [2, 3].map((id) => ({ id, forMs: 44_000 }));
 const search: LeaderSearch = { forMs: 40_000, voters: 3, needed: 2, isQuorum: false, silent };
 
 describe("The status bar", () => {
-  it("does not claim an outage of the ensemble on a member that may only be partitioned", () => {
+  it("does not report an ensemble-wide outage on a member that may only be partitioned", () => {
     expect(statusOf(["looking", "gone", "gone"], { search })).to.deep.equal({
       tone: "bad",
       title: "No leader for 40 seconds.",
@@ -34,25 +34,25 @@ describe("The status bar", () => {
     expect(statusOf(["looking", "looking", "gone"], { search }).text).not.to.contain("may still have");
   });
 
-  it("reports a partition if the page reaches a leader that its member cannot reach", () => {
+  it("reports a partition if the console can reach a leader that the local member cannot", () => {
     expect(statusOf(["looking", "follower", "leader"], { search })).to.include({
       title: "Partitioned for 44 seconds.",
       text: "Member 1 cannot reach the leader, member 3, and cannot accept writes.",
     });
   });
 
-  it("does not report a partition on the last report of a leader that has just crashed", () => {
+  it("does not report a partition based on the last update from a leader that just crashed", () => {
     const { title } = statusOf(["looking", "gone", "leader"], { search: { ...search, forMs: 2000 } });
     expect(title).to.equal("No leader for 2 seconds.");
   });
 
-  it("does not take the start of a member for the start of the outage", () => {
+  it("does not mistake a member's start time for the start of the outage", () => {
     const { title, text } = statusOf(["looking", "gone", "gone"], { search, keptSince: now - 40_000 });
     expect(title).to.equal("No leader for at least 40 seconds.");
     expect(text).to.contain(`since ${ago(44_000)} or earlier.`);
   });
 
-  it("calls the servers of an ensemble members, also in the reasons of /readyz", () => {
+  it("refers to ensemble servers as members, including in /readyz reasons", () => {
     const concerns = ["no response from the leader (server 3)", "/data/server is full"];
     expect(statusOf(["follower", "follower", "leader"], { concerns }).text).to.equal(
       "No response from the leader (member 3). /data/server is full.",
@@ -65,7 +65,7 @@ describe("The status bar", () => {
     expect(text).to.match(/cannot accept writes. Member 1 cannot vote: .* Member 2 cannot vote/);
   });
 
-  it("lists members separately that were lost at different times, and gives no quorum size for groups", () => {
+  it("lists members lost at different times separately and omits the quorum size for groups", () => {
     const lost = [
       { id: 2, forMs: 600_000 },
       { id: 4, forMs: 20_000 },
@@ -76,7 +76,7 @@ describe("The status bar", () => {
     );
   });
 
-  it("names a member that the leader has lost", () => {
+  it("names a member that has lost contact with the leader", () => {
     const members: Member[] = [
       { id: 1, address: "", role: "leader" },
       { id: 2, address: "", role: "follower" },
@@ -89,7 +89,7 @@ describe("The status bar", () => {
     });
   });
 
-  it("reports blocked writes if the page's member or its leader cannot commit", () => {
+  it("reports blocked writes if the local member or its leader cannot commit", () => {
     expect(statusWith({ isStalled: true })).to.deep.equal({
       tone: "bad",
       title: "Writes blocked.",
@@ -111,11 +111,11 @@ describe("The status bar", () => {
     expect(status.title).to.equal("Degraded.");
   });
 
-  it("does not count a member that has only just been lost as healthy", () => {
+  it("does not count a member that just disconnected as healthy", () => {
     expect(statusWith({}, { role: "gone", silentMs: 100 }).title).to.equal("Degraded.");
   });
 
-  it("keeps the time of the last contact when reports differ by milliseconds", () => {
+  it("keeps the last contact time stable when reports differ by milliseconds", () => {
     const silentMs = 70_000 + (now % 1000);
     const [first, second] = [0, 2].map((ms) => statusWith({}, { silentMs: silentMs + ms }).text);
     expect(second).to.equal(first);

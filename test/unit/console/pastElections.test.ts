@@ -13,7 +13,7 @@ function role(id: number, at: number, leader?: number, epoch = 1): Happening {
   return { kind: "role", at, id, epoch, heardMs: 1, members: [], ...part };
 }
 
-describe("Earlier elections", () => {
+describe("Past elections", () => {
   const ofOne = [
     role(1, 1000, 3),
     role(1, 60_000),
@@ -26,14 +26,14 @@ describe("Earlier elections", () => {
     ...electionsOf([role(2, 60_020), role(2, 60_290, 2), role(2, 120_000), role(2, 120_200, 3)], 2, 0),
   ];
 
-  it("know the leader before, but not across a start", () => {
+  it("record the previous leader, except across a restart", () => {
     expect(all.slice(0, 2).map(({ at, before }) => [at, before])).to.deep.equal([
       [60_000, 3],
       [200_000, null],
     ]);
   });
 
-  it("are listed once, with those that only another member has seen", () => {
+  it("are listed once each, including those seen only by another member", () => {
     expect(listedElections(all, 1).map(({ self, at }) => `${self} ${at}`)).to.deep.equal([
       "1 60000",
       "1 200000",
@@ -46,7 +46,7 @@ describe("Earlier elections", () => {
     expect(leaderChanges(electionsOf(elections, 1, 0)).map(({ at }) => at)).to.deep.equal([0, 18_000]);
   });
 
-  it("are found by a link, at another member if the named one does not tell them", () => {
+  it("are resolved from a link, falling back to another member's history", () => {
     expect(linkedElection(all, 2, 60_290)).to.include({ self: 2, at: 60_020 });
     expect(linkedElection(all, 3, 60_010)).to.include({ self: 1, at: 60_000 });
     expect(linkedElection(all, 3, 90_000)).to.equal(undefined);

@@ -3,8 +3,8 @@ import { rasterImageOf } from "../../../src/console/znode/rasterImage.ts";
 
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text.replaceAll(" ", ""), "hex"));
 
-describe("a picture", () => {
-  it("is recognised by its first bytes", () => {
+describe("rasterImageOf", () => {
+  it("detects the image type and dimensions from the header", () => {
     const files = {
       "image/png": "89504e47 0d0a1a0a 0000000d 49484452 00000003 00000002",
       "image/gif": "474946383961 0300 0200 00",
@@ -15,7 +15,7 @@ describe("a picture", () => {
       expect(rasterImageOf(hex(bytes)), type).to.deep.equal({ type, width: 3, height: 2 });
   });
 
-  it("is none if it is markup, cut off, or too large to be drawn", () => {
+  it("returns null for markup, truncated images and images too large to render", () => {
     expect(rasterImageOf(new TextEncoder().encode("<svg width='3' height='2'/>"))).to.equal(null);
     expect(rasterImageOf(hex("89504e47 0d0a1a0a"))).to.equal(null);
     expect(rasterImageOf(hex("ffd8 ffe0 0000 ffe0 0000"))).to.equal(null);

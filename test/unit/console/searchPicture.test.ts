@@ -5,7 +5,10 @@ import { MemberLog } from "../../../src/shell/quorum/memberLog.ts";
 
 const minuteMs = 60_000;
 
-/** Returns the minutes without contact that member 1 reports, a minute into an election without any votes. */
+/**
+ * Returns the minutes since the last contact with each peer, as reported by member 1 one minute into an
+ * election without any votes.
+ */
 function silentMinutes(memberLog: MemberLog): number[] | undefined {
   const peer = {
     contact: () => ({ state: "looking", forMs: minuteMs, silent: [2n, 3n] }),
@@ -16,7 +19,7 @@ function silentMinutes(memberLog: MemberLog): number[] | undefined {
   return search?.silent.map(({ forMs }) => Math.floor(forMs / minuteMs));
 }
 
-describe("The last contact that a member without a leader reports", () => {
+describe("The last contact time reported by a member without a leader", () => {
   let log: MemberLog;
   beforeEach(() => {
     log = new MemberLog();
@@ -25,7 +28,7 @@ describe("The last contact that a member without a leader reports", () => {
     log.began("looking", 1, null);
   });
 
-  it("is the last contact with the leader for another follower, not the start of the election", () => {
+  it("uses the last leader contact for another follower, not the start of the election", () => {
     expect(silentMinutes(log)).to.deep.equal([5, 5]);
   });
 

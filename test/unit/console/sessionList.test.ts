@@ -8,7 +8,7 @@ const row = (id: string, address: string): SessionRow => {
 };
 const rows = [row("0x1a", "10.0.0.1:1"), row("0x2a", "10.0.0.2:1")];
 
-describe("The list of sessions", () => {
+describe("The session list", () => {
   const asked: string[] = [];
   let total = rows.length;
   let hasLeader = true;
@@ -28,10 +28,10 @@ describe("The list of sessions", () => {
     reader.close();
     mock.timers.reset();
   });
-  /** Lets promises settle. */
+  /** Waits for pending promises to settle. */
   const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-  it("is filtered by the page if the page has all of it", async () => {
+  it("filters locally if all sessions are loaded", async () => {
     reader.read("");
     await settled();
     for (const text of ["0", "0x", "0x2"]) reader.read(text);
@@ -42,7 +42,7 @@ describe("The list of sessions", () => {
     expect(list === null ? null : found(list, "0x2")).to.deep.equal({ rows: [rows[1]], matching: 1 });
   });
 
-  it("asks the server for the rest of many sessions when somebody has typed, not for each letter", async () => {
+  it("debounces server-side filtering when there are too many sessions to load", async () => {
     total = 50_000;
     reader.read("0x1");
     await settled();
@@ -54,7 +54,7 @@ describe("The list of sessions", () => {
     expect(asked).to.deep.equal(["0x1a22"]);
   });
 
-  it("asks again a second after it could not be read, as without a leader", async () => {
+  it("retries one second after a failed read, such as when there is no leader", async () => {
     hasLeader = false;
     reader.read("");
     await settled();

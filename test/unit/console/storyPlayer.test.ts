@@ -9,13 +9,13 @@ function title(key: string, heardMs: number, more: Partial<StoryTitle> = {}): St
   return { key, kind: "write", title: key, at, heardMs, tell: () => story, ...more };
 }
 
-describe("The player of stories", () => {
+describe("StoryPlayer", () => {
   let player: StoryPlayer;
   beforeEach(() => (player = new StoryPlayer(() => true)));
   afterEach(() => player.close());
   const told = (): string | undefined => player.told.value?.title.key;
 
-  it("plays nothing as live that was over before the page began to look", () => {
+  it("does not play events from before the page was opened as live", () => {
     player.offer([title("old", -Infinity, { kind: "election" })]);
     expect([told(), player.isLive.value]).to.deep.equal([undefined, true]);
     player.followLive();
@@ -24,14 +24,14 @@ describe("The player of stories", () => {
     expect(told()).to.equal("new");
   });
 
-  it("plays an old story for a reader who chooses it, and does not call it live", () => {
+  it("replays a past event that the user selects without marking it as live", () => {
     player.choose(title("old", -Infinity));
     expect([told(), player.isLive.value]).to.deep.equal(["old", false]);
     player.followLive();
     expect([told(), player.isLive.value]).to.deep.equal([undefined, true]);
   });
 
-  it("goes on to what was heard later, also if the clock of the server was set back", () => {
+  it("advances to an event received later, even if the server clock jumped backward", () => {
     const heardMs = performance.now();
     const before = title("before", heardMs);
     player.offer([before]);

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { isLong, partsOf, shortParts } from "../../../src/console/znode/textParts.ts";
 
 describe("a long text", () => {
-  it("is cut after some lines, and nothing is lost", () => {
+  it("is split into parts with a fixed number of lines without losing content", () => {
     for (const text of ["", "a", "a\n", "a\nb", "a\nb\n", "\n\n\n\n\n"]) {
       const parts = partsOf(text, 2);
       expect(parts.join("")).to.equal(text);
@@ -10,7 +10,7 @@ describe("a long text", () => {
     }
   });
 
-  it("has many characters or many lines", () => {
+  it("is detected by its character count or line count", () => {
     expect(isLong("a\n".repeat(1500))).to.equal(false);
     expect(isLong("\n".repeat(5000))).to.equal(true);
     expect(isLong("a".repeat(60_000))).to.equal(true);
@@ -18,7 +18,7 @@ describe("a long text", () => {
 });
 
 describe("a part with very long lines", () => {
-  it("is cut after a line if there is one, never within a character, and loses nothing", () => {
+  it("is split losslessly, at a line break if possible and never inside a character", () => {
     const text = `first\nx${"😀".repeat(60_000)}`;
     const parts = shortParts(text);
     expect(parts.map((part) => part.length)).to.deep.equal([6, 50_001, 50_000, 20_000]);

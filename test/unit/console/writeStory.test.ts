@@ -9,7 +9,7 @@ function member(id: number, role: Member["role"]): Member {
 
 const three = [member(1, "follower"), member(2, "follower"), member(3, "leader")];
 
-/** A write through member 1, whose disk is faster than that of member 2. */
+/** A write submitted through member 1, whose disk is faster than member 2's. */
 const txn: TxnEvent = {
   kind: "txn",
   at: 1_700_000_000_000,
@@ -32,8 +32,8 @@ function sentences(scenes: readonly Scene[]): readonly string[] {
   return scenes.map(({ sentence }) => sentence);
 }
 
-describe("The story of a write", () => {
-  it("goes from the client to its member, to the leader, to a majority of disks, and back", () => {
+describe("The write animation", () => {
+  it("follows the write from the client through its member and the leader to a quorum and back", () => {
     const { scenes, client, zxid } = writeStory(txn, three, 1);
     expect(sentences(scenes)).to.deep.equal([
       "A client asks member 1 to update /config/db.",
@@ -51,7 +51,7 @@ describe("The story of a write", () => {
     expect([client, zxid]).to.deep.equal([{ session: txn.session, at: 1 }, txn.zxid]);
   });
 
-  it("has no times and no order of acks on an observer, which hears neither", () => {
+  it("omits timings and ack order on an observer, which receives neither", () => {
     const { scenes, isOpen } = writeStory({ ...txn, steps: [] }, [...three, member(254, "observer")], null);
     expect(isOpen).to.equal(false);
     expect(scenes.map(({ chapter }) => chapter)).to.deep.equal([
@@ -66,7 +66,7 @@ describe("The story of a write", () => {
     expect(scenes[3].messages.at(-1)).to.include({ to: 254, label: "INFORM" });
   });
 
-  it("says nothing of followers that an observer does not know of", () => {
+  it("shows no messages to followers that are unknown to an observer", () => {
     const members = [
       member(1, "unknown"),
       member(2, "unknown"),
@@ -78,7 +78,7 @@ describe("The story of a write", () => {
     expect(scenes.at(-1)?.marks.get(1)).to.deep.equal({ isUnknown: true });
   });
 
-  it("shows on each card what that member has", () => {
+  it("shows the state of the write on each member's card", () => {
     const { scenes } = writeStory(txn, three, 1);
     const entries = scenes.map(({ marks }) =>
       [1, 2, 3].map((id) => marks.get(id)?.entry ?? "none").join(" "),
@@ -94,13 +94,13 @@ describe("The story of a write", () => {
     ]);
   });
 
-  it("needs no request to the leader if the client speaks to the leader", () => {
+  it("skips the forwarding step if the client is connected to the leader", () => {
     const { scenes } = writeStory(txn, three, 3);
     expect(scenes.map(({ chapter }) => chapter)).not.to.include("Forward");
     expect(scenes[0].sentence).to.equal("A client asks member 3, the leader, to update /config/db.");
   });
 
-  it("does not guess which member the client speaks to", () => {
+  it("does not guess which member the client is connected to", () => {
     const { scenes, client } = writeStory(txn, three, null);
     expect(scenes[0].sentence).to.equal(
       "A client asks to update /config/db. The request reaches the leader, member 3.",
@@ -109,26 +109,26 @@ describe("The story of a write", () => {
     expect(client).to.equal(null);
   });
 
-  it("sends nothing to a member that is gone", () => {
+  it("sends no messages to a member that is down", () => {
     const members = [three[0], member(2, "gone"), three[2]];
     const { scenes } = writeStory(txn, members, 1);
     expect(scenes.flatMap(({ messages }) => messages.map(({ to }) => to))).not.to.include(2);
     expect(scenes.at(-1)?.marks.get(2)).to.deep.equal({ isGone: true });
   });
 
-  it("tells only what has happened while the majority is missing", () => {
+  it("shows only the completed steps until a quorum has acknowledged the write", () => {
     const { scenes, isOpen } = writeStory({ ...txn, steps: txn.steps.slice(0, 2) }, three, 1);
     expect(scenes.at(-1)?.sentence).to.equal("The leader syncs the write to disk: 1 of 3.");
     expect(isOpen).to.equal(true);
   });
 
-  it("does not wait for a write of an earlier epoch", () => {
+  it("does not wait for a write from an earlier epoch", () => {
     const { scenes, isOpen } = writeStory({ ...txn, steps: txn.steps.slice(0, 2) }, three, 1, 2);
     expect(scenes.at(-1)?.sentence).to.match(/^The leader stepped down before the commit\./);
     expect(isOpen).to.equal(false);
   });
 
-  it("has a lone server as a majority of one", () => {
+  it("treats a standalone server as a quorum of one", () => {
     const steps = txn.steps.filter(({ id }) => id === 3).map((step) => ({ ...step, id: 0 }));
     const { scenes } = writeStory({ ...txn, steps }, [member(0, "standalone")], null);
     expect(sentences(scenes)).to.deep.equal([
@@ -140,7 +140,7 @@ describe("The story of a write", () => {
     ]);
   });
 
-  it("makes characters visible that would change how a path looks", () => {
+  it("escapes characters that would change how a path is displayed", () => {
     const { scenes } = writeStory({ ...txn, path: "/a\u202eb" }, three, 1);
     expect(scenes[0].sentence).to.equal("A client asks member 1 to update /a\\u202eb.");
   });

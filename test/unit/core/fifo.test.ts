@@ -10,7 +10,7 @@ const step = fc.oneof(
 );
 
 describe("Fifo", () => {
-  it("works like an array of which the oldest and the newest item can be removed", () => {
+  it("behaves like an array under push, shift and pop", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
         const fifo = new Fifo<{ n: number }>();
@@ -34,16 +34,16 @@ describe("Fifo", () => {
     );
   });
 
-  it("releases removed items, even if it never runs empty", async () => {
+  it("releases removed items even if it never becomes empty", async () => {
     const fifo = new Fifo<object>();
     fifo.push({});
     const taken = Array.from({ length: 500 }, () => {
       fifo.push({});
       return new WeakRef(fifo.shift() ?? {});
     });
-    // What a WeakRef was asked for, or made of, stays until the turn is over.
+    // Creating or dereferencing a WeakRef keeps its target alive until the current event-loop iteration ends.
     await new Promise((resolve) => setImmediate(resolve));
-    // Collects first.
+    // Called for its side effect of forcing a garbage collection.
     memoryInUse();
     expect(taken.filter((each) => each.deref() !== undefined)).to.have.length(0);
   });

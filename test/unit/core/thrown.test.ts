@@ -5,7 +5,7 @@ import { asError, errorCode, errorParts, errorText, isError } from "../../../src
 describe("a thrown value", () => {
   const foreign: unknown = runInNewContext("Object.assign(new Error('no file'), { code: 'ENOENT' })");
 
-  it("counts as an error even if it comes from another realm", () => {
+  it("is recognized as an error even if it comes from another realm", () => {
     expect(foreign).to.not.be.instanceOf(Error);
     expect([isError(foreign), errorText(foreign), errorCode(foreign)]).to.deep.equal([
       true,
@@ -15,13 +15,13 @@ describe("a thrown value", () => {
     expect(asError(foreign)).to.equal(foreign);
   });
 
-  it("gives the parts of an AggregateError", () => {
+  it("is split into its inner errors if it is an AggregateError", () => {
     const parts = errorParts(runInNewContext("new AggregateError([new Error('one'), 'two'])"));
     expect(parts.map(errorText)).to.deep.equal(["one", "two"]);
     expect(errorParts(foreign)).to.deep.equal([]);
   });
 
-  it("may be of any type", () => {
+  it("can be of any type", () => {
     for (const thrown of ["text", 7, null, undefined, { code: 1 }]) {
       expect([isError(thrown), errorText(thrown)]).to.deep.equal([false, String(thrown)]);
       expect(asError(thrown).message).to.equal(String(thrown));

@@ -16,9 +16,9 @@ describe("visibleText", () => {
     ["what lies beyond 16 bits", "\u{e0041}", String.raw`\udb40\udc41`],
     ["half of a pair", "\ud800", String.raw`\ud800`],
   ] as const) {
-    it(`shows ${what}`, () => expect(visibleText(text)).to.equal(expected));
+    it(`renders ${what}`, () => expect(visibleText(text)).to.equal(expected));
   }
 
-  it("keeps what the caller needs", () =>
+  it("leaves the characters that the caller exempts unescaped", () =>
     expect(visibleText("a\tb\u202e\n", "\t\n")).to.equal("a\tb\\u202e\n"));
 });

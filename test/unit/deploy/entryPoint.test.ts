@@ -10,7 +10,7 @@ import { skipUnless } from "../../support/platform.ts";
 
 const entryPoint = fileURLToPath(new URL("../../../docs/deploy/docker-entrypoint.sh", import.meta.url));
 
-describe("the entry point of the image", () => {
+describe("the Docker image entrypoint", () => {
   before(function () {
     skipUnless(this, "linux");
   });
@@ -25,7 +25,9 @@ describe("the entry point of the image", () => {
 
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-  /** Runs a command as the container would; answers its output, which contains the variables that it gets. */
+  /**
+   * Runs a command as the container would and returns its output. The default command prints its environment.
+   */
   function start(
     variables: Record<string, string> = {},
     command: readonly string[] = ["env"],
@@ -39,7 +41,7 @@ describe("the entry point of the image", () => {
     return stdout;
   }
 
-  it("writes the configuration of the official image by default", () => {
+  it("writes the same default configuration as the official image", () => {
     start();
     expect(readFileSync(file, "utf8").replaceAll(folder, "").trim().split("\n")).to.have.members([
       "dataDir=/data",
@@ -57,7 +59,7 @@ describe("the entry point of the image", () => {
     expect(readFileSync(join(folder, "data", "myid"), "utf8")).to.equal("1\n");
   });
 
-  it("writes what the variables say", () => {
+  it("builds the configuration from environment variables", () => {
     const servers = [1, 2, 3].map((id) => `server.${id}=zoo${id}:2888:3888;2181`);
     const variables = {
       ZOO_SERVERS: servers.join(" "),
@@ -76,7 +78,7 @@ describe("the entry point of the image", () => {
     expect([config.disk.snapCount, config.ensemble?.reconfigEnabled]).to.deep.equal([5, true]);
   });
 
-  it("keeps files that are there", () => {
+  it("does not overwrite existing files", () => {
     writeFileSync(file, "dataDir=/elsewhere\n");
     mkdirSync(join(folder, "data"));
     writeFileSync(join(folder, "data", "myid"), "7\n");
@@ -86,7 +88,7 @@ describe("the entry point of the image", () => {
     expect(existsSync(join(folder, "datalog"))).to.equal(true);
   });
 
-  it("opens the AdminServer to others, unless somebody says otherwise", () => {
+  it("binds the AdminServer to all interfaces unless an address is configured", () => {
     const flags = /^SERVER_JVMFLAGS=(.*)$/m.exec(start({ SERVER_JVMFLAGS: "-Xmx1g" }))?.[1] ?? "";
     expect(flags).to.match(/ -Xmx1g$/);
     const addressOf = (more: string): string | undefined => {
@@ -97,7 +99,7 @@ describe("the entry point of the image", () => {
     expect([addressOf(""), addressOf("admin.serverAddress=::1")]).to.deep.equal(["0.0.0.0", "::1"]);
   });
 
-  it("opens the AdminServer also if java.env sets the same variable", () => {
+  it("binds the AdminServer to all interfaces even if java.env sets SERVER_JVMFLAGS", () => {
     const scripts = fileURLToPath(new URL("../../../src/bin", import.meta.url));
     writeFileSync(join(folder, "conf", "java.env"), "export SERVER_JVMFLAGS=-Xmx1g\n");
     writeFileSync(join(folder, "program"), '#!/bin/sh\necho "flags $SERVER_JVMFLAGS"\n', { mode: 0o755 });
@@ -106,7 +108,7 @@ describe("the entry point of the image", () => {
     expect(told).to.contain("flags -Dzookeeper.admin.serverAddress=0.0.0.0 -Xmx1g\n");
   });
 
-  it("sets up the user super from a variable or a file, and keeps the password to itself", () => {
+  it("sets up the super user from a variable or a file without exposing the password", () => {
     const secret = join(folder, "secret");
     writeFileSync(secret, "pass word\n");
     const given: Record<string, string>[] = [

@@ -10,10 +10,10 @@ import { HttpRoutes, sendText, type HttpHandler } from "../../../src/shell/http/
 import { askHttp } from "../../support/askHttp.ts";
 import { logTo } from "../../support/logTo.ts";
 
-/** Connections that a port keeps, and those on top for health checks. */
+/** The port's connection limit, and the number of extra connections reserved for health checks. */
 const most = 250;
 const spare = 20;
-/** The head of a request with a body, and one byte of that body. */
+/** The headers of a request, followed by only the first byte of its body. */
 const halfRequest = "POST /restore HTTP/1.1\r\nHost: test\r\nContent-Length: 1000\r\n\r\n{";
 
 describe("an HTTP port", () => {
@@ -51,7 +51,7 @@ describe("an HTTP port", () => {
     return routes;
   }
 
-  it("answers health checks while others hold half-sent requests on all its connections", async () => {
+  it("serves health checks while incomplete requests occupy all regular connections", async () => {
     const reading = new EventEmitter();
     const restore: HttpHandler = async ({ request }) => {
       reading.emit("one");
@@ -68,7 +68,7 @@ describe("an HTTP port", () => {
     expect([refused.status, refused.body]).to.deep.equal([503, "too many connections are open; try again\n"]);
   });
 
-  it("closes a connection without a request for a new one, and none that is being answered", async () => {
+  it("evicts an idle connection to accept a new one, but never one with a response in progress", async () => {
     const asked = new EventEmitter();
     const slow: HttpHandler = ({ response }) => void asked.emit("one", response);
     const to = await open(routesWith({ "/slow": slow }));
@@ -84,7 +84,7 @@ describe("an HTTP port", () => {
     expect((await answer).body).to.equal("done\n");
   });
 
-  it("cuts no upload that gets on, however many there are", async () => {
+  it("never drops an upload that is making progress, however many are active", async () => {
     const half = Buffer.alloc(100_000);
     const reading = new EventEmitter();
     const restore: HttpHandler = async ({ request, response }) => {
@@ -115,16 +115,16 @@ describe("an HTTP port", () => {
     expect(new Set(await Promise.all(answers))).to.deep.equal(new Set(["HTTP/1.1 200 OK"]));
   });
 
-  it("closes a connection that does not finish the head of its request", async () => {
+  it("closes a connection that does not finish sending its request headers", async () => {
     const to = await open(routesWith({}), { headMs: 20 });
     const late = await connected(to, "GET /readyz HTTP/1.1\r\n");
     late.resume();
     await once(late, "close");
   });
 
-  it("closes a silent connection, but not while the server works on the answer", async () => {
+  it("closes an idle connection, but not while the server is preparing the response", async () => {
     const work: HttpHandler = async ({ request, response }) => {
-      // Node reports the silence, and only the port may act on it.
+      // Node emits the idle timeout, but only the port may act on it.
       await once(request.socket, "timeout");
       await once(request.socket, "timeout");
       sendText(response, 200, "worked");
@@ -137,8 +137,8 @@ describe("an HTTP port", () => {
   });
 });
 
-describe("the speed of an HTTP connection", () => {
-  it("falls with the time in which the client moves nothing, and starts again with each step", async () => {
+describe("the transfer rate of an HTTP connection", () => {
+  it("decays while the client transfers nothing, and resets at each new phase", async () => {
     const socket = connect({ port: 1, host: "127.0.0.1", autoSelectFamily: false, lookup: () => undefined });
     socket.on("error", () => undefined);
     const connection = new HttpConnection(socket, false, 0);

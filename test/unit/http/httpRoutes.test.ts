@@ -6,7 +6,7 @@ import { expect } from "chai";
 import { HttpRoutes, sendText } from "../../../src/shell/http/httpRoutes.ts";
 import { createLog } from "../../../src/shell/log/log.ts";
 
-describe("the routes of an HTTP port", () => {
+describe("HTTP routes", () => {
   const lines: string[] = [];
   const log = createLog({
     level: "error",
@@ -41,7 +41,7 @@ describe("the routes of an HTTP port", () => {
     return [response, await text(response)];
   }
 
-  it("answer GET, HEAD and POST with the parameters of path and query", async () => {
+  it("handle GET, HEAD and POST with path and query parameters", async () => {
     expect((await ask("GET", "/readyz/?q=a%20b&q=c"))[1]).to.equal("ready a b\n");
     expect((await ask("GET", "/commands/st%61t"))[1]).to.equal("stat\n");
     expect((await ask("POST", "/commands/restore", "bytes"))[1]).to.equal("got bytes\n");
@@ -49,7 +49,7 @@ describe("the routes of an HTTP port", () => {
     expect([head.statusCode, body]).to.deep.equal([200, ""]);
   });
 
-  it("answer OPTIONS for every path, as checks of balancers expect, and for a health check with its status", async () => {
+  it("answer OPTIONS on every path for load balancers, and with the status on health check paths", async () => {
     const answers = [];
     for (const path of ["/", "*", "/nowhere", "/commands/stat", "/health"]) {
       const [{ statusCode, headers }, body] = await ask("OPTIONS", path);
@@ -64,7 +64,7 @@ describe("the routes of an HTTP port", () => {
     ]);
   });
 
-  it("refuse what a path does not take, and say what it takes", async () => {
+  it("reject unsupported methods and list the allowed ones", async () => {
     const refusals = [];
     for (const [method, path] of [
       ["POST", "/readyz"],
@@ -87,7 +87,7 @@ describe("the routes of an HTTP port", () => {
     ]);
   });
 
-  it("turn an error into the status 500, and log its reason", async () => {
+  it("respond with status 500 and log the cause if a handler fails", async () => {
     const [{ statusCode }, body] = await ask("GET", "/broken");
     expect([statusCode, body]).to.deep.equal([500, "the request failed; the server's log has the reason\n"]);
     expect(lines.join()).to.contain("no such thing");

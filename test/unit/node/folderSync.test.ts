@@ -3,9 +3,9 @@ import { forgiveFolderSync, syncFolder, syncFolderNow } from "../../../src/node/
 import { diskError } from "../../simulation/simulatedDisk.ts";
 import { skipUnless } from "../../support/platform.ts";
 
-describe("the sync of a folder", () => {
+describe("directory fsync", () => {
   it("is skipped with one warning if the file system does not support it", async function () {
-    // The kernel answers EINVAL for folders there.
+    // The kernel returns EINVAL for an fsync of a directory in /proc.
     skipUnless(this, "linux");
     const said: string[] = [];
     await syncFolder("/proc/self");

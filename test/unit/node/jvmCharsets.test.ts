@@ -4,7 +4,10 @@ import { findCharset } from "../../../src/node/jvmCharsets.ts";
 
 const password = Buffer.from("パス 비밀 密码1ä");
 const symbols = "①€〜";
-/** From Java 17, in hex: `new String(password, charset)` as UTF-16BE, and `symbols.getBytes(charset)`. */
+/**
+ * Hex-encoded results from Java 17: `new String(password, charset)` as UTF-16BE, and
+ * `symbols.getBytes(charset)`.
+ */
 const javaResults = {
   "EUC-JP": ["fffdfffdfffd002089dcfffdfffd00207d72fffdfffd00318fb0", "3f3fa1c1"],
   "EUC-KR": ["fffdfffdfffdfffd0020936efffd8adbfffd002091cefffdfffdfffd0031cc44", "a8e7a2e63f"],

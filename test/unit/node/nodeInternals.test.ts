@@ -24,8 +24,9 @@ import { skipUnless } from "../../support/platform.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 
-// If one of these fails, Node has changed the interface in its title. Adapt src/node/nodeInternals.ts.
-describe(`undocumented interfaces of Node ${process.version}`, () => {
+// If one of these tests fails, Node has changed the interface named in its title. Update
+// src/node/nodeInternals.ts.
+describe(`undocumented interfaces in Node ${process.version}`, () => {
   it("TLSSocket._parent is the wrapped socket", () => {
     const raw = new Socket();
     const socket = new TLSSocket(raw);
@@ -70,7 +71,7 @@ describe(`undocumented interfaces of Node ${process.version}`, () => {
     }
   });
 
-  it("process.moduleLoadList names the runner of node:test once it is loaded", () => {
+  it("process.moduleLoadList includes the node:test runner once it is loaded", () => {
     const code = `import { isNodeTestLoaded } from "./src/node/nodeInternals.ts";
       const before = isNodeTestLoaded();
       await import("node:test");
@@ -146,7 +147,7 @@ describe("nodeInternals", () => {
   it("is the only module that uses undocumented interfaces", () => {
     const undocumented =
       /(?:\w[.?!]*\.|["'`])_[a-z]\w*|moduleLoadList|setFlagsFromString|process\.binding|internalBinding|getOwnPropertySymbols|[A-Z]{3}WRAP\b|["']node:_|["']internal\//g;
-    // A DNS SRV name and a prefix of znode names.
+    // False positives: a DNS SRV name and a znode name prefix.
     const unrelated = /\._tcp\.|_c_/g;
     const exempt = ["src/node/nodeInternals.ts"];
     const uses = ["src", "protocol"]

@@ -10,7 +10,7 @@ import * as txn from "../../../protocol/records/txn.ts";
 import * as txnBody from "../../../protocol/records/txnBody.ts";
 import { toHex } from "./roundTrip.ts";
 
-/** Every plain record that protocol/ declares. */
+/** All plain records declared in protocol/. */
 export const records: readonly RecordType<unknown>[] = [client, election, multi, quorum, snapshot, txn]
   .flatMap((module) => Object.values<unknown>(module))
   .filter(isRecord);
@@ -19,7 +19,7 @@ function isRecord(value: unknown): value is RecordType<unknown> {
   return typeof value === "object" && value !== null && "fields" in value && "decode" in value;
 }
 
-/** Values at which 32, 53 or 64 bits end, and their neighbours by sign. */
+/** Positive and negative values at the 32-, 53- and 64-bit boundaries. */
 export const longEdges = [
   0n,
   1n,
@@ -44,7 +44,10 @@ export const anyLong: fc.Arbitrary<bigint> = fc.oneof(
 export const anyInt = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
 export const anyBytes = fc.uint8Array({ maxLength: 40 });
 
-/** Text that a JVM writes and reads back unchanged: no UTF-16 surrogate. Long enough to leave the short path. */
+/**
+ * Strings that round-trip unchanged through a JVM, so no UTF-16 surrogates. Some are long enough to bypass
+ * the fast path for short strings.
+ */
 export const anyText: fc.Arbitrary<string> = fc.oneof(
   fc.constantFrom("", "/", "\0", "\ufffd", "ÿ", "߿ࠀ", "/zookeeper/config/long/enough/for/the/long/way"),
   fc
@@ -62,7 +65,7 @@ const byPrimitive = new Map<JuteType<unknown>, fc.Arbitrary<unknown>>([
   [schema.ustring, fc.option(anyText)],
 ] as [JuteType<unknown>, fc.Arbitrary<unknown>][]);
 
-/** Values of a type, from its declaration. */
+/** Derives an arbitrary from a type's declaration. */
 export function arbitraryOf(type: JuteType<unknown>): fc.Arbitrary<unknown> {
   const primitive = byPrimitive.get(type);
   if (primitive !== undefined) return primitive;
@@ -74,7 +77,7 @@ export function arbitraryOf(type: JuteType<unknown>): fc.Arbitrary<unknown> {
   );
 }
 
-/** A codec that is not a plain record, with values of its own. */
+/** A codec that is not a plain record, paired with a custom arbitrary. */
 export interface OddCodec {
   readonly codec: Codec<unknown>;
   readonly values: fc.Arbitrary<unknown>;
@@ -89,7 +92,7 @@ const valuesOf = <T>(type: JuteType<T>): fc.Arbitrary<T> => arbitraryOf(type) as
 
 type RecordByType = readonly (readonly [types: readonly number[], record: JuteType<unknown>])[];
 
-/** `{ type, record }` for each type. */
+/** Generates `{ type, record }` for any of the given types. */
 function item<T>(types: RecordByType): fc.Arbitrary<T> {
   const each = types.map(([opCodes, type]) =>
     fc.record({ type: fc.constantFrom(...opCodes), record: arbitraryOf(type) }),
@@ -97,7 +100,7 @@ function item<T>(types: RecordByType): fc.Arbitrary<T> {
   return fc.oneof(...each) as unknown as fc.Arbitrary<T>;
 }
 
-/** Such items as a multi holds them. */
+/** Generates a list of `{ type, record }` items, as in a multi. */
 function items<T>(types: RecordByType): fc.Arbitrary<T[]> {
   return fc.array(item<T>(types), { maxLength: 5 });
 }
@@ -129,7 +132,7 @@ const learnerInfos: fc.Arbitrary<quorum.LearnerInfo> = fc.oneof(
   fc.record({ sid: anyLong, protocolVersion: fc.constant(null), configVersion: fc.constant(null) }),
 );
 
-/** What a multi may hold, and with the rest, what a log may. */
+/** The operations allowed in a multi. `txnOps` adds the other operations that a log can contain. */
 const multiTxnOps: RecordByType = [
   [[1, 15], txn.CreateTxn],
   [[19], txn.CreateContainerTxn],
@@ -151,7 +154,10 @@ const txnOps: fc.Arbitrary<txnBody.TxnOp> = fc.oneof(
   items<txnBody.TxnOp>(multiTxnOps).map((record) => ({ type: 14, record }) as const),
 );
 
-/** Two empty paths without a digest behind them have the bytes of a digest without paths: no session has such. */
+/**
+ * Two empty paths without a digest encode to the same bytes as a digest without paths. No real session has
+ * such paths.
+ */
 function isTakenForDigest({ op, digest }: txnBody.LoggedTxn): boolean {
   if (op.type !== -11 || digest !== null) return false;
   const paths = op.record?.paths2Delete;
@@ -160,7 +166,8 @@ function isTakenForDigest({ op, digest }: txnBody.LoggedTxn): boolean {
 
 export const loggedTxns: fc.Arbitrary<txnBody.LoggedTxn> = fc
   .record({ header: valuesOf(txn.TxnHeader), op: txnOps, digest: fc.option(valuesOf(txn.TxnDigest)) })
-  // The header tells the type. No other version of a digest is told from paths where a closeSession has none.
+  // The header determines the type. Use the standard digest version, because no other version can be
+  // distinguished from a path list in a closeSession without paths.
   .map(({ header, op, digest }) => ({
     header: { ...header, type: op.type },
     op,
@@ -170,7 +177,7 @@ export const loggedTxns: fc.Arbitrary<txnBody.LoggedTxn> = fc
 
 const nodes = valuesOf(snapshot.SnapshotNode).filter((node) => node.path !== snapshot.nodesEndPath);
 
-/** Every codec of protocol/ that is written by hand. */
+/** All handwritten codecs in protocol/. */
 export const oddCodecs: readonly OddCodec[] = [
   odd(
     multi.MultiRequest,
@@ -213,13 +220,16 @@ export const oddCodecs: readonly OddCodec[] = [
   odd(election.Notification, notifications),
 ];
 
-/** Everything above, with values of each. */
+/** All of the codecs above, each with its arbitrary. */
 export const everyCodec: readonly OddCodec[] = [
   ...records.map((record) => ({ codec: record, values: arbitraryOf(record) })),
   ...oddCodecs,
 ];
 
-/** A value as text that is equal for equal values: bytes in hex behind #, 64-bit values with an n. */
+/**
+ * Formats a value as a canonical string for comparison. Bytes are hex with a # prefix, and 64-bit values have
+ * an n suffix.
+ */
 export function plain(value: unknown): string {
   if (value instanceof Uint8Array) return `#${toHex(value)}`;
   if (typeof value === "bigint") return `${value}n`;

@@ -5,10 +5,10 @@ import { JuteWriter } from "../../../protocol/jute/writer.ts";
 
 const room = 320;
 
-describe("copies of parts", () => {
+describe("byte range copies", () => {
   const parts = fc.tuple(fc.uint8Array({ maxLength: 300, size: "max" }), fc.nat(300), fc.nat(300), fc.nat(4));
 
-  it("have exactly the bytes of the part, whatever its length and the kind of its array", () => {
+  it("contain exactly the bytes of the range, for any length and array type", () => {
     fc.assert(
       fc.property(parts, ([bytes, one, other, word]) => {
         const [start, end] = [Math.min(one, other), Math.max(one, other)].map((edge) =>
@@ -30,8 +30,8 @@ describe("copies of parts", () => {
   });
 });
 
-describe("a writer", () => {
-  it("accepts words, as programs that use the codec pass them", () => {
+describe("JuteWriter", () => {
+  it("writes 32-bit words as passed by programs that use the codec", () => {
     const writer = new JuteWriter(1);
     writer.writeWords(new Int32Array(Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12).buffer), 1, 7);
     expect([...writer.view()]).to.deep.equal([5, 6, 7, 8, 9, 10, 11]);

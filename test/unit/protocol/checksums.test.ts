@@ -6,7 +6,7 @@ import { adler32, crc32, signedCrc32, signedCrc32OfWords } from "../../../protoc
 import { checksumsCode } from "../../../protocol/checksumsCode.ts";
 import { assemble } from "../../../scripts/assemble.mjs";
 
-/** RFC 1950, section 8.2, with a modulus at every byte. */
+/** Reference implementation from RFC 1950, section 8.2, which applies the modulus after every byte. */
 function naiveAdler32(bytes: Uint8Array, seed = 1): number {
   let [a, b] = [seed & 0xffff, seed >>> 16];
   for (const byte of bytes) {
@@ -16,7 +16,7 @@ function naiveAdler32(bytes: Uint8Array, seed = 1): number {
   return b * 65536 + a;
 }
 
-/** RFC 1952, section 8, bit by bit. */
+/** Bit-by-bit reference implementation from RFC 1952, section 8. */
 function naiveCrc32(bytes: Uint8Array, seed = 0): number {
   let crc = ~seed;
   for (const byte of bytes) {
@@ -28,7 +28,7 @@ function naiveCrc32(bytes: Uint8Array, seed = 0): number {
 
 const text = new TextEncoder().encode("123456789");
 
-/** Lengths around a step, a piece that is summed up at once, and their multiples. */
+/** Lengths around the loop step size, the block size that is summed in one pass, and their multiples. */
 const lengths = [
   0, 1, 2, 3, 4, 5, 7, 8, 9, 47, 48, 49, 3800, 3801, 5551, 5552, 5553, 11_104, 65_521, 100_003,
 ];
@@ -38,11 +38,11 @@ for (const [name, checksum, naive, check] of [
   ["crc32", crc32, naiveCrc32, 0xcbf43926],
 ] as const) {
   describe(name, () => {
-    it("gives the known value of the text 123456789", () => {
+    it("returns the standard check value for 123456789", () => {
       expect(checksum(text, 0, text.length)).to.equal(check);
     });
 
-    it("agrees with the simple algorithm at every length, also for bytes with the highest sums", () => {
+    it("matches the reference implementation at every length, even for bytes that maximize the sums", () => {
       for (const length of lengths) {
         for (const fill of [0, 0x5a, 0xff]) {
           const bytes = new Uint8Array(length).fill(fill);
@@ -51,7 +51,7 @@ for (const [name, checksum, naive, check] of [
       }
     });
 
-    it("agrees with the simple algorithm on any part of any bytes", () => {
+    it("matches the reference implementation on any range of any input", () => {
       fc.assert(
         fc.property(
           fc.uint8Array({ maxLength: 300, size: "max" }),
@@ -66,7 +66,7 @@ for (const [name, checksum, naive, check] of [
       );
     });
 
-    it("continues from the checksum of the bytes before", () => {
+    it("resumes from the checksum of the preceding bytes", () => {
       fc.assert(
         fc.property(fc.uint8Array({ maxLength: 600, size: "max" }), fc.nat(600), (bytes, at) => {
           const cut = Math.min(at, bytes.length);
@@ -79,7 +79,7 @@ for (const [name, checksum, naive, check] of [
 }
 
 describe("crc32", () => {
-  it("gives the same result for whole words, also for an odd number of them", () => {
+  it("returns the same result for input given as 32-bit words, even an odd number of them", () => {
     const bytes = Uint8Array.from({ length: 256 }, (_, i) => i * 37);
     const words = new Int32Array(bytes.buffer);
     for (let from = 0; from < 4; from++)
@@ -89,8 +89,8 @@ describe("crc32", () => {
         );
   });
 
-  it("agrees with zlib's", function () {
-    // Node has it since 20.15 only.
+  it("matches zlib's crc32", function () {
+    // `zlib.crc32` was added in Node 20.15.
     if (zlib.crc32 === undefined) {
       process.stdout.write("skipped: zlib of this Node has no crc32\n");
       this.skip();
@@ -105,7 +105,7 @@ describe("crc32", () => {
 });
 
 describe("adler32", () => {
-  it("stays exact if both sums begin at their highest value and every byte is 255", () => {
+  it("stays exact if both sums start at their maximum and every byte is 255", () => {
     const seed = ((65520 << 16) | 65520) >>> 0;
     for (const length of [3792, 3799, 3800, 3801, 7600, 20_000]) {
       const bytes = new Uint8Array(length).fill(0xff);
@@ -113,7 +113,7 @@ describe("adler32", () => {
     }
   });
 
-  it("agrees with the simple algorithm on long pieces that begin and end between words", () => {
+  it("matches the reference implementation on long ranges that are not word-aligned", () => {
     fc.assert(
       fc.property(fc.infiniteStream(fc.nat(255)), fc.nat(0xffff), fc.nat(9), (stream, more, at) => {
         const bytes = Uint8Array.from({ length: 5000 + more }, () => stream.next().value ?? 0).subarray(
@@ -127,7 +127,7 @@ describe("adler32", () => {
     );
   });
 
-  it("agrees with the checksum that zlib puts after a deflated stream", () => {
+  it("matches the checksum that zlib appends to a deflated stream", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 20_000, size: "max" }), (bytes) => {
         const stream = zlib.deflateSync(bytes, { level: 0 });
@@ -146,7 +146,7 @@ describe("checksums.wat", () => {
     expect(await assemble(read("checksums.wat"))).to.equal(checksumsCode);
   });
 
-  it("is optional: without WebAssembly, the results are the same", async () => {
+  it("is optional, with identical results when WebAssembly is unavailable", async () => {
     const { WebAssembly: machine } = globalThis as { WebAssembly?: unknown };
     let plain: typeof import("../../../protocol/checksums.ts");
     try {

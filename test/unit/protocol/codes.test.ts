@@ -4,23 +4,24 @@ import { isOpCode, OpCode, opCodeName } from "../../../protocol/opcodes.ts";
 import { replyBodyOf, requestBodyOf } from "../../../protocol/records/bodiesByOpcode.ts";
 
 describe("code tables", () => {
-  it("have a name for each code, and show the number of any other", () => {
+  it("name every known code and show the number for an unknown code", () => {
     for (const [name, code] of Object.entries(OpCode)) expect(opCodeName(code)).to.equal(name);
     for (const [name, code] of Object.entries(ErrorCode)) expect(errorCodeName(code)).to.equal(name);
     expect([opCodeName(10), opCodeName(-12)]).to.deep.equal(["unknown 10", "unknown -12"]);
     expect([errorCodeName(1), errorCodeName(-9)]).to.deep.equal(["unknown 1", "unknown -9"]);
   });
 
-  it("recognise the numbers that are request types", () => {
+  it("recognize which numbers are request types", () => {
     expect([0, 22, 100, 107, -11, -1].every(isOpCode)).to.equal(true);
     expect([10, 23, 99, 108, -2, -12, 1.5].some(isOpCode)).to.equal(false);
   });
 
-  it("have a body for each request that a client may send, and for its reply", () => {
+  it("define a request body and a reply body for every client request", () => {
     const codes = Object.values(OpCode);
     const without = (bodyOf: (code: number) => unknown) => codes.filter((code) => bodyOf(code) === undefined);
     expect(without(requestBodyOf)).to.have.members([OpCode.notification, OpCode.error]);
-    // check answers inside multi only, createSession by a ConnectResponse without a header.
+    // `check` only has a reply inside a multi, and the reply to `createSession` is a ConnectResponse without
+    // a header.
     expect(without(replyBodyOf)).to.have.members([
       OpCode.notification,
       OpCode.error,

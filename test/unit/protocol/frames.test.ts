@@ -5,11 +5,11 @@ import { toHex } from "./roundTrip.ts";
 
 const frameBytesMax = 64;
 
-/** Keeps what it is given. */
+/** Records the frames and invalid lengths that it receives. */
 class RecordingSink implements FrameSink {
   readonly frames: string[] = [];
   readonly badLengths: number[] = [];
-  /** Says stop after each frame for which this is true. */
+  /** The sink pauses the splitter after each frame for which this returns true. */
   stopAfter: (frame: number) => boolean = () => false;
 
   onFrame(bytes: Uint8Array, start: number, end: number): boolean {
@@ -22,7 +22,7 @@ class RecordingSink implements FrameSink {
   }
 }
 
-/** Takes the stream over at the first of these words. */
+/** Takes over the stream at the first of the given four-letter commands. */
 class WordSink extends RecordingSink {
   readonly words: ReadonlySet<number>;
   word = 0;
@@ -50,7 +50,7 @@ function join(parts: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(parts));
 }
 
-/** Cuts at the given places, taken modulo what is left. */
+/** Splits `bytes` into chunks. Each entry in `cuts` is a chunk size, taken modulo the remaining length. */
 function chunksOf(bytes: Uint8Array, cuts: readonly number[]): Uint8Array[] {
   const chunks: Uint8Array[] = [];
   let at = 0;
@@ -67,7 +67,7 @@ const bodies = fc.array(body, { maxLength: 12 });
 const cuts = fc.array(fc.nat(90), { maxLength: 40 });
 
 describe("FrameSplitter", () => {
-  it("gives the same frames wherever the stream is cut", () => {
+  it("emits the same frames no matter where the stream is split", () => {
     fc.assert(
       fc.property(bodies, cuts, fc.uint8Array({ maxLength: 3 }), (frames, places, rest) => {
         const sink = new RecordingSink();
@@ -82,7 +82,7 @@ describe("FrameSplitter", () => {
     );
   });
 
-  it("never overwrites a frame that it has handed over, because its data may still wait for the disk", () => {
+  it("never overwrites an emitted frame, whose data may still be waiting for a disk write", () => {
     fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 20 }),
@@ -119,7 +119,7 @@ describe("FrameSplitter", () => {
     expect(sink.frames).to.deep.equal(frames.map(toHex));
   });
 
-  it("stops when it is told to, keeps the rest, and continues in order", () => {
+  it("buffers the remaining input while paused, and resumes in order", () => {
     fc.assert(
       fc.property(
         bodies,
@@ -149,7 +149,7 @@ describe("FrameSplitter", () => {
     );
   });
 
-  it("does nothing on resume unless it was stopped", () => {
+  it("does nothing on resume unless it was paused", () => {
     const sink = new RecordingSink();
     const splitter = new FrameSplitter(frameBytesMax, sink);
     splitter.push(withLength(new Uint8Array(9)).subarray(0, 8));
@@ -158,7 +158,7 @@ describe("FrameSplitter", () => {
     expect(splitter.heldBytes).to.equal(8);
   });
 
-  it("gives up the stream at a negative or excessive length, after it has handed over the frames before", () => {
+  it("abandons the stream at a negative or oversized length, after emitting the preceding frames", () => {
     const bad = fc.constantFrom(-1, -(2 ** 31), frameBytesMax + 1, 2 ** 31 - 1, 0x72756f6b);
     fc.assert(
       fc.property(bodies, bad, fc.uint8Array({ maxLength: 90 }), cuts, (frames, length, rest, places) => {
@@ -183,7 +183,7 @@ describe("FrameSplitter", () => {
     expect(sink.badLengths).to.deep.equal([4]);
   });
 
-  it("hands over nothing after end, even if it is called from inside a frame", () => {
+  it("emits nothing after end(), even if end() is called from the frame callback", () => {
     const sink = new RecordingSink();
     const splitter = new FrameSplitter(frameBytesMax, sink);
     sink.stopAfter = () => {
@@ -209,8 +209,8 @@ describe("FrameSplitter", () => {
   });
 });
 
-describe("FrameSplitter and four-letter words", () => {
-  it("hands over the stream at a four-letter word, with the bytes after it", () => {
+describe("FrameSplitter and four-letter commands", () => {
+  it("hands off the stream at a four-letter command, including the bytes that follow it", () => {
     fc.assert(
       fc.property(bodies, fc.uint8Array({ maxLength: 20 }), cuts, (frames, rest, places) => {
         const sink = new WordSink("ruok", "mntr");
@@ -232,7 +232,7 @@ describe("FrameSplitter and four-letter words", () => {
     );
   });
 
-  it("treats an unknown word as an invalid length", () => {
+  it("treats an unknown command as an invalid length", () => {
     const sink = new WordSink("ruok");
     new FrameSplitter(frameBytesMax, sink).push(Buffer.from("RUOK"));
     new FrameSplitter(frameBytesMax, sink).push(Buffer.from("ruoj"));
@@ -252,7 +252,7 @@ describe("FrameSplitter and four-letter words", () => {
   });
 });
 
-/** Bytes of the blocks that are allocated meanwhile. */
+/** Returns the number of bytes allocated for Uint8Arrays while `run` executes. */
 function allocatedBy(run: () => void): number {
   const Original = globalThis.Uint8Array;
   let allocated = 0;
@@ -271,8 +271,8 @@ function allocatedBy(run: () => void): number {
   return allocated;
 }
 
-describe("memory of a FrameSplitter", () => {
-  it("grows with the bytes received, not with the length claimed", () => {
+describe("FrameSplitter memory usage", () => {
+  it("grows with the bytes received, not with the declared length", () => {
     const sink = new RecordingSink();
     const splitter = new FrameSplitter(1_048_575, sink);
     const head = withLength(new Uint8Array(100), 1_048_575);
@@ -282,7 +282,7 @@ describe("memory of a FrameSplitter", () => {
     expect(splitter.heldBytes).to.equal(1004);
   });
 
-  it("is copied in proportion to the size of a frame, however small its pieces are", () => {
+  it("is linear in the frame size, no matter how small the chunks are", () => {
     const sink = new RecordingSink();
     const splitter = new FrameSplitter(1_048_575, sink);
     const stream = withLength(new Uint8Array(1_000_000));
@@ -295,7 +295,7 @@ describe("memory of a FrameSplitter", () => {
     expect(splitter.heldBytes).to.equal(0);
   });
 
-  it("is not copied again for each of many frames after a stop", () => {
+  it("does not grow with each of the many frames that are buffered during a pause", () => {
     const sink = new RecordingSink();
     sink.stopAfter = () => true;
     const splitter = new FrameSplitter(1_048_575, sink);

@@ -25,7 +25,7 @@ interface GoldenFile {
   readonly bytes: Uint8Array;
 }
 
-/** Files of all sets whose name begins so. */
+/** Returns the files in all golden sets whose names start with `kind`. */
 function filesOf(kind: string): GoldenFile[] {
   const folders = goldenDiskSets().flatMap((set) => version2Folders(set));
   return folders.flatMap((folder) =>
@@ -38,7 +38,10 @@ function filesOf(kind: string): GoldenFile[] {
   );
 }
 
-/** Bodies of a log's whole records, up to padding or damage: int64 Adler-32, int32 length, body, "B". */
+/**
+ * Returns the bodies of a log's complete records, stopping at padding or corruption. Record layout: int64
+ * Adler-32, int32 length, body, "B".
+ */
 function bodiesOf(bytes: Uint8Array): Uint8Array[] {
   const view = new DataView(bytes.buffer);
   const bodies: Uint8Array[] = [];
@@ -53,7 +56,10 @@ function bodiesOf(bytes: Uint8Array): Uint8Array[] {
   return bodies;
 }
 
-/** The parts of a snapshot; whether digest and zxid are among them follows from how much stands behind the nodes. */
+/**
+ * Returns the parts of a snapshot. The number of bytes after the nodes determines whether the digest and the
+ * zxid are present.
+ */
 function partsOf(bytes: Uint8Array): JuteType<unknown>[] {
   const reader = new JuteReader(bytes);
   FileHeader.read(reader);
@@ -81,7 +87,7 @@ function expectSealsToHold(bytes: Uint8Array, parts: readonly JuteType<unknown>[
   }
 }
 
-describe("files of Apache's servers", () => {
+describe("files written by ZooKeeper servers", () => {
   it("contain transactions that encode back to the same bytes", () => {
     const types = new Set<number>();
     let count = 0;
@@ -96,7 +102,7 @@ describe("files of Apache's servers", () => {
     expect([...types]).to.have.members([1, 2, 5, 7, 14, 15, 16, 19, 20, 21, -1, -10, -11]);
   });
 
-  it("begin with the header of their kind", () => {
+  it("start with the header for their file type", () => {
     for (const [kind, magic, dbid] of [
       ["log.", FileMagic.log, 0n],
       ["snapshot.", FileMagic.snapshot, -1n],

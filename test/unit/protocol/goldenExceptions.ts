@@ -1,11 +1,14 @@
 /**
- * Frames of test/golden/wire that do not encode back to their own bytes, by scenario: the line's index, what the codec
- * makes of the frame (see roundTrip), and, for a client's frame, what Apache did about it in the recording. Every
- * other frame round-trips; a line here that no longer holds fails the test as well.
+ * Frames in test/golden/wire that do not encode back to the same bytes, by scenario. Each entry has the line
+ * index, the codec's outcome for the frame (see `roundTrip`) and, for a client frame, how ZooKeeper responded
+ * in the recording. All other frames round-trip. A stale entry also fails the test.
  *
- * Kinds: EOF, LENGTH, VALUE are JuteErrors. "a becomes b": the JVM rewrites the string, or reads a boolean, count or
- * end marker more liberally than it writes it. "n bytes more than R": bytes that nobody reads. "frame length": the
- * splitter refuses.
+ * Outcomes:
+ * - EOF, LENGTH and VALUE are JuteErrors.
+ * - "a becomes b": the JVM rewrites the string, or reads a boolean, count or end marker more liberally than
+ *   it writes it.
+ * - "n bytes more than R": trailing bytes that are never read.
+ * - "frame length": the splitter rejects the frame.
  */
 export type GoldenException = readonly [index: number, codec: string, apache?: string];
 
@@ -32,7 +35,7 @@ export const wireExceptions: Readonly<Record<string, readonly GoldenException[]>
     [18, "frame length 1195725856", "closes"], // HTTP request
   ],
   connect_half_close: [
-    [0, "ends 2 bytes into a frame", "closes"], // half of a length
+    [0, "ends 2 bytes into a frame", "closes"], // half of a length prefix
   ],
   connect_odd_fields: [
     [20, "8 bytes more than boolean", "answers"], // bytes after readOnly
@@ -72,14 +75,14 @@ export const wireExceptions: Readonly<Record<string, readonly GoldenException[]>
     [18, "EOF CreateRequest.data at 41", "err -5"], // malformed create
   ],
   fourletter: [
-    [12, "frame length 1381322571", "closes"], // upper case
+    [12, "frame length 1381322571", "closes"], // uppercase
   ],
   frames_after_connect: [
     [2, "EOF RequestHeader.xid at 0", "closes"], // length 0
     [6, "EOF RequestHeader.type at 4", "closes"], // length 4: half a header
     [10, "frame length -1", "closes"], // length -1
     [14, "frame length 1048576", "closes"], // length 1048576
-    [18, "frame length 1920298859", "closes"], // four-letter word after connect
+    [18, "frame length 1920298859", "closes"], // four-letter command after connect
   ],
   get_data: [
     [24, "EOF GetDataRequest.watch at 26", "err -5"], // no watch byte

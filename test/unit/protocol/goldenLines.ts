@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 
 const goldenFolder = new URL("../../golden/", import.meta.url);
 
-/** One line of a recording of the client wire, see test/golden/wire/README.md. */
+/** One line of a client protocol recording. See test/golden/wire/README.md. */
 export interface WireLine {
   readonly conn: number;
   readonly dir: "c2s" | "s2c";
@@ -11,7 +11,7 @@ export interface WireLine {
   readonly eof?: boolean;
 }
 
-/** One frame of a recording between peers, see test/golden/README.md. */
+/** One frame of a recording of traffic between peers. See test/golden/README.md. */
 export interface PeerLine {
   readonly conn: number;
   readonly port: "election" | "learner";
@@ -21,7 +21,7 @@ export interface PeerLine {
   readonly decoded: Readonly<Record<string, unknown>>;
 }
 
-/** Names of the recordings in a folder of test/golden, without their extension, sorted. */
+/** Returns the sorted names of the recordings in a subdirectory of test/golden, without the extension. */
 export function goldenNames(folder: "wire" | "peer"): string[] {
   return readdirSync(new URL(`${folder}/`, goldenFolder))
     .filter((name) => name.endsWith(".jsonl"))
@@ -33,7 +33,7 @@ export function wireLines(name: string): WireLine[] {
   return jsonLines(`wire/${name}.jsonl`) as WireLine[];
 }
 
-/** The first line, which describes the recording, is left out. */
+/** Skips the first line, which describes the recording. */
 export function peerLines(name: string): PeerLine[] {
   return jsonLines(`peer/${name}.jsonl`).slice(1) as PeerLine[];
 }

@@ -25,7 +25,7 @@ import { LoggedTxn } from "../../../protocol/records/txnBody.ts";
 import { goldenNames, peerLines, type PeerLine } from "./goldenLines.ts";
 import { fromHex, roundTrip, same } from "./roundTrip.ts";
 
-/** Text that fills a packet's data: a config. */
+/** Configuration text that makes up the entire payload of a packet. */
 const ConfigText = codec<string>(
   "ConfigText",
   0,
@@ -45,7 +45,7 @@ const RequestPacketData = codec<LearnerRequest>(
   },
 );
 
-/** What stands in a packet's data; absent: nothing may. */
+/** Returns the type of a packet's payload, or undefined if the packet must not have one. */
 function dataOf(line: PeerLine): JuteType<unknown> | undefined {
   switch (line.type) {
     case "FOLLOWERINFO":
@@ -108,7 +108,7 @@ function packetOutcome(line: PeerLine, bytes: Uint8Array): string {
   return roundTrip(InformAndActivate.decode(packet.data).txn, [LoggedTxn]);
 }
 
-describe("frames between Apache's servers", () => {
+describe("frames exchanged between ZooKeeper servers", () => {
   const types = new Set<string>();
 
   for (const name of goldenNames("peer")) {
@@ -137,7 +137,7 @@ describe("frames between Apache's servers", () => {
     }
   });
 
-  it("begin with the magic number if quorum SASL is on", () => {
+  it("start with the magic number if quorum SASL is enabled", () => {
     const lines = peerLines("quorum_sasl_digest");
     const auth = lines.filter((line) => line.type === "QUORUMAUTH");
     expect(auth).to.have.length(44);
@@ -152,7 +152,7 @@ describe("frames between Apache's servers", () => {
   });
 });
 
-/** The fields of `decoded`, from our decoder. */
+/** Computes the fields of `decoded` with our own decoder. */
 function factsOf(line: PeerLine): object | undefined {
   const bytes = fromHex(line.hex);
   switch (line.type) {

@@ -4,12 +4,12 @@ import { goldenNames, wireLines } from "./goldenLines.ts";
 import { answerTo, wireOutcomes } from "./goldenWireOutcomes.ts";
 import { same } from "./roundTrip.ts";
 
-describe("frames that Apache's clients and servers sent", () => {
+describe("frames sent by ZooKeeper clients and servers", () => {
   const names = goldenNames("wire");
   let frames = 0;
 
   for (const name of names) {
-    it(`${name}: encode back to the same bytes, or as the list of exceptions says`, () => {
+    it(`${name}: encode back to the same bytes, apart from the listed exceptions`, () => {
       const lines = wireLines(name);
       const odd: GoldenException[] = [];
       for (const [index, outcome] of wireOutcomes(lines)) {

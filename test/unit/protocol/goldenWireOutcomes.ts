@@ -15,31 +15,35 @@ import { OpCode, opCodeName } from "../../../protocol/opcodes.ts";
 import type { WireLine } from "./goldenLines.ts";
 import { fromHex, roundTrip, same } from "./roundTrip.ts";
 
-/** ConnectRequest is 44 bytes with its usual password, the answer 36; one byte more says whether read-only. */
+/**
+ * With a standard password, a ConnectRequest is 44 bytes and the response is 36. An optional extra byte holds
+ * the read-only flag.
+ */
 const connectResponseBytes = 36;
 
-/** jute.maxbuffer: a longer frame is none. */
+/** jute.maxbuffer. Longer frames are invalid. */
 const frameBytesMax = 0xfffff;
 
-/** Lengths from here on are letters: "a" in front. */
+/** A length of this value or more is really ASCII text, starting with "a" or a later letter. */
 const wordMin = 0x61000000;
 
-/** What one connection is known to have said so far. */
+/** The parser state of one connection. */
 interface Conversation {
-  /** Bytes of a frame that goes on in the next line. */
+  /** The bytes of a partial frame that continues on the next line. */
   readonly held: Record<WireLine["dir"], Uint8Array>;
-  /** Index of the last line that brought bytes. */
+  /** Index of the last line that contained bytes. */
   readonly lastLine: Record<WireLine["dir"], number>;
   readonly connected: Record<WireLine["dir"], boolean>;
-  /** Requests that have no reply yet, in their order. */
+  /** Requests awaiting a reply, in order. */
   readonly asked: { xid: number; type: number }[];
-  /** The stream is four-letter words and their texts. */
+  /** Whether the stream consists of four-letter commands and their output. */
   words: boolean;
 }
 
 /**
- * The outcome of every line of a recording that ends a frame, by index: `same`, or why not. Closes and silences have
- * none, nor has a connection that began with a four-letter word: there is no frame in it.
+ * Returns the outcome of every recording line that completes a frame, by index: either `same` or the reason
+ * for the difference. Lines that record a close or a period without traffic have no outcome. Neither does a
+ * connection that starts with a four-letter command, because it contains no frames.
  */
 export function wireOutcomes(lines: readonly WireLine[]): Map<number, string> {
   const outcomes = new Map<number, string>();
@@ -72,7 +76,7 @@ function newConversation(): Conversation {
   };
 }
 
-/** Cuts on its own, not by the FrameSplitter under test elsewhere. */
+/** Splits frames independently of FrameSplitter, which is tested elsewhere. */
 function lineOutcomes(line: WireLine, talk: Conversation): string[] {
   const outcomes: string[] = [];
   let bytes = new Uint8Array([...talk.held[line.dir], ...fromHex(line.hex)]);
@@ -140,8 +144,9 @@ function errorParts(type: number, frame: Uint8Array): JuteType<unknown>[] {
 }
 
 /**
- * What Apache did about a client's frame, by the lines that follow: `closes`, `err -5` with ` and closes` if it did,
- * `answers` (err 0, or a ConnectResponse), `nothing` (within the scenario's time).
+ * Determines from the following lines how ZooKeeper responded to a client frame: `closes`, `err -5` (plus `
+ * and closes` if it also closed the connection), `answers` (err 0 or a ConnectResponse), or `nothing` (no
+ * response before the scenario ended).
  */
 export function answerTo(lines: readonly WireLine[], index: number): string {
   const { conn } = lines[index];

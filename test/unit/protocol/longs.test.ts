@@ -7,7 +7,7 @@ import { StatPersisted } from "../../../protocol/records/snapshot.ts";
 import { anyLong, longEdges } from "./arbitraries.ts";
 import { toHex } from "./roundTrip.ts";
 
-/** Value, as Java's Long.toHexString prints it (and, filled up with zeros, as it travels). */
+/** Values with their output from Java's Long.toHexString. Padded with zeros, this is also the wire format. */
 const edges: readonly (readonly [bigint, string])[] = [
   [0n, "0"],
   [2147483647n, "7fffffff"],
@@ -28,7 +28,7 @@ describe("64-bit values", () => {
   for (const [value, hex] of edges) {
     const onWire = hex.padStart(16, "0");
 
-    it(`${value} has only one text`, () => {
+    it(`${value} has a single canonical hex representation`, () => {
       expect(toHexString(value)).to.equal(hex);
       expect(formatHex(value)).to.equal(`0x${hex}`);
       for (const text of [hex, `0x${hex}`, onWire, hex.toUpperCase()]) expect(parseHex(text)).to.equal(value);
@@ -53,7 +53,7 @@ describe("64-bit values", () => {
       expect(toHex(StatPersisted.encode({ ...persisted, pzxid: value }).subarray(52))).to.equal(onWire);
     });
 
-    it(`${value} is exact in headers, times and ttls`, () => {
+    it(`${value} is exact in headers, timestamps and TTLs`, () => {
       const header = { clientId: value, cxid: 1, zxid: value, time: value, type: 21 };
       expect(toHex(TxnHeader.encode(header))).to.equal(`${onWire}00000001${onWire}${onWire}00000015`);
       expect(TxnHeader.decode(TxnHeader.encode(header))).to.deep.equal(header);
@@ -70,18 +70,18 @@ describe("64-bit values", () => {
     expect(sorted.at(-1)).to.equal(9223372036854775807n);
   });
 
-  it("come back from their text", () => {
+  it("round-trip through their hex representation", () => {
     fc.assert(fc.property(anyLong, (value) => parseHex(formatHex(value)) === value));
   });
 
-  it("are not read from text that is not a hexadecimal number of up to 64 bits", () => {
+  it("are not parsed from anything but a hexadecimal number of up to 64 bits", () => {
     for (const text of ["", "0x", "-1", "g", "0x 1", "1 ", "10000000000000000", "0X1", "0x0x1", "1n"]) {
       expect(parseHex(text), text).to.equal(null);
     }
   });
 });
 
-describe("parts of a zxid", () => {
+describe("the parts of a zxid", () => {
   it("are a signed epoch and an unsigned counter", () => {
     expect([epochOf(0x500000007n), counterOf(0x500000007n)]).to.deep.equal([5, 7]);
     expect([epochOf(0x5ffffffffn), counterOf(0x5ffffffffn)]).to.deep.equal([5, 4294967295]);
@@ -90,7 +90,7 @@ describe("parts of a zxid", () => {
     expect([epochOf(2n ** 63n - 1n), counterOf(2n ** 63n - 1n)]).to.deep.equal([2147483647, 4294967295]);
   });
 
-  it("make up the zxid again", () => {
+  it("recombine into the original zxid", () => {
     fc.assert(fc.property(anyLong, (zxid) => zxidOf(epochOf(zxid), counterOf(zxid)) === zxid));
     expect(zxidOf(1, 0x80000000)).to.equal(0x180000000n);
   });

@@ -8,7 +8,7 @@ import { expect } from "chai";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 
-/** The declarations that a user's compiler reads, by file, without their comments. */
+/** Returns the type declarations that a user's compiler sees, by file, with comments stripped. */
 function declarations(outDir: string): Map<string, string> {
   const compiler = join(
     dirname(createRequire(import.meta.url).resolve("typescript/package.json")),
@@ -25,8 +25,8 @@ function declarations(outDir: string): Map<string, string> {
   return new Map(files.map((name) => [name, withoutComments(name)]));
 }
 
-describe("the published types of the protocol", () => {
-  it("give every field its type", () => {
+describe("the published protocol types", () => {
+  it("leave no field typed as any", () => {
     const outDir = mkdtempSync(join(tmpdir(), "zabra-types-"));
     try {
       const byFile = declarations(outDir);

@@ -32,7 +32,7 @@ function splitter(): { sink: Collector; cut: PacketSplitter } {
   return { sink, cut: new PacketSplitter(bytesMax, sink) };
 }
 
-/** Pieces of at most `size` bytes. */
+/** Splits `bytes` into chunks of at most `size` bytes. */
 function pieces(bytes: Buffer, size: number): Buffer[] {
   return Array.from({ length: Math.ceil(bytes.length / size) }, (_, i) =>
     bytes.subarray(i * size, (i + 1) * size),
@@ -51,7 +51,10 @@ interface Line {
   readonly hex: string;
 }
 
-/** The packets of each direction of each learner connection of all recordings, but those with a snapshot in between. */
+/**
+ * Returns the packets for each direction of each recorded learner connection, excluding packets that precede
+ * a snapshot in the stream.
+ */
 function recordedStreams(): string[][] {
   const folder = new URL("../../golden/peer/", import.meta.url);
   const streams = new Map<string, string[]>();
@@ -68,7 +71,7 @@ function recordedStreams(): string[][] {
 }
 
 describe("packet splitter", () => {
-  it("finds every packet between Apache's servers, in pieces of any size", () => {
+  it("finds every packet recorded between ZooKeeper servers, at any chunk size", () => {
     const streams = recordedStreams();
     expect(streams.length).to.be.greaterThan(20);
     for (const hexes of streams) {
@@ -81,7 +84,7 @@ describe("packet splitter", () => {
     }
   });
 
-  it("finds random packets in pieces of any size", () => {
+  it("finds random packets at any chunk size", () => {
     const text = fc.option(fc.string({ maxLength: 5 }));
     const packets = fc.array(
       fc.record({
@@ -100,7 +103,7 @@ describe("packet splitter", () => {
     );
   });
 
-  it("hands the bytes after SNAP to their reader, and continues with the packets after them", () => {
+  it("passes the bytes after SNAP to a raw reader, then resumes parsing packets", () => {
     const body = Buffer.from("a snapshot of so many bytes");
     const stream = Buffer.concat([packet(PacketType.SNAP, null), body, packet(PacketType.NEWLEADER, null)]);
     for (const size of [1, 5, 1000]) {
@@ -118,7 +121,7 @@ describe("packet splitter", () => {
     }
   });
 
-  it("refuses impossible lengths, and hands over nothing after them", () => {
+  it("rejects invalid lengths and emits nothing after them", () => {
     const good = packet(PacketType.PING, null);
     const badData = packet(PacketType.PROPOSAL, null);
     badData.writeInt32BE(bytesMax + 1, 12);
@@ -138,7 +141,7 @@ describe("packet splitter", () => {
     }
   });
 
-  it("holds the bytes received, not the length claimed", () => {
+  it("buffers only the bytes received, not the declared length", () => {
     const { cut } = splitter();
     const head = packet(PacketType.PROPOSAL, null).subarray(0, 16);
     head.writeInt32BE(bytesMax, 12);
@@ -148,10 +151,10 @@ describe("packet splitter", () => {
   });
 });
 
-describe("an ACK of a proposal", () => {
+describe("a proposal ACK", () => {
   const ack = (zxid: bigint): Buffer =>
     Buffer.from(QuorumPacket.encode({ type: PacketType.ACK, zxid, data: null, authinfo: null }));
-  /** Zxids of the ACKs that are looked at when all these come at once. */
+  /** Returns the zxids of the ACKs that are processed when all `packets` arrive in one chunk. */
   const heard = (packets: readonly Buffer[], cutOff = 0): string[] => {
     const zxids: string[] = [];
     const cut = new PacketSplitter(bytesMax, {
@@ -167,19 +170,19 @@ describe("an ACK of a proposal", () => {
     return zxids;
   };
 
-  it("is skipped if a later one follows", () => {
+  it("is skipped if a later ACK directly follows it", () => {
     expect(heard([1n, 2n, 3n].map(ack))).to.deep.equal(["3"]);
     expect(heard([0x7fffffffn, 0x80000000n].map(ack))).to.deep.equal(["80000000"]);
     expect(heard([ack(1n), ack(2n), packet(PacketType.PING, null), ack(3n)])).to.deep.equal(["2", "3"]);
   });
 
-  it("counts if the next one is incomplete, of another epoch, or not later", () => {
+  it("is processed if the next ACK is incomplete, from another epoch, or not later", () => {
     expect(heard([ack(1n), ack(2n)], 1)).to.deep.equal(["1"]);
     expect(heard([ack(0x100000001n), ack(0x200000002n)])).to.deep.equal(["100000001", "200000002"]);
     expect(heard([ack(2n), ack(1n)])).to.deep.equal(["2", "1"]);
   });
 
-  it("never hides the ACK of NEWLEADER", () => {
+  it("never supersedes the NEWLEADER ACK", () => {
     expect(heard([ack(0x100000000n), ack(0x100000001n)])).to.deep.equal(["100000000", "100000001"]);
   });
 });

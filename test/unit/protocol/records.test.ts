@@ -19,7 +19,7 @@ describe("records", () => {
   });
 
   for (const { codec, values } of everyCodec) {
-    it(`${codec.name}: decodes to the encoded value`, () => {
+    it(`${codec.name}: decodes back to the original value`, () => {
       fc.assert(
         fc.property(values, (value) => {
           const bytes = codec.encode(value);
@@ -31,7 +31,7 @@ describe("records", () => {
     });
   }
 
-  it("refuse what has no place in their bytes", () => {
+  it("reject unknown fields and values that do not fit their field", () => {
     const encode = (form: unknown) => (): unknown => protocol.SetDataRequest.encode(form as SetDataRequest);
     const request = { path: "/a", data: null };
     expect(encode({ ...request, vesion: 3 })).to.throw(
@@ -48,7 +48,7 @@ describe("records", () => {
     expect(reply(2n ** 64n)).to.throw(TypeError, "write a whole number of 64 bits");
   });
 
-  it("have the same bytes if their fields are written by hand", () => {
+  it("encode to the same bytes with handwritten and generic field writers", () => {
     for (const codec of records) {
       const byFields: Codec<unknown> = record(codec.name, Object.fromEntries(codec.fields));
       fc.assert(
@@ -60,7 +60,7 @@ describe("records", () => {
     }
   });
 
-  it("are read from any position in a block, without a change of the bytes around them", () => {
+  it("decode from any offset in a buffer, regardless of the surrounding bytes", () => {
     const { codec, values } = everyCodec[0];
     fc.assert(
       fc.property(values, anyBytes, anyBytes, (value, before, after) => {
@@ -75,7 +75,7 @@ describe("records", () => {
   });
 });
 
-/** Four bytes that lengths, counts and types break on. */
+/** Four-byte values that are likely to break lengths, counts and types. */
 const evilInts = [-1, -2, -(2 ** 31), 2 ** 31 - 1, 2 ** 30, 0x10000, 0xfffff, 0x1ffffe, 0x1fffff, 14, 0].map(
   (value) => {
     const bytes = new Uint8Array(4);
@@ -84,7 +84,7 @@ const evilInts = [-1, -2, -(2 ** 31), 2 ** 31 - 1, 2 ** 30, 0x10000, 0xfffff, 0x
   },
 );
 
-/** What may happen to a byte string; `at` is taken modulo its length. */
+/** A random mutation of a byte string. `at` is taken modulo the string's length. */
 const mutation = fc.record({
   kind: fc.constantFrom("flip", "overwrite", "cut", "insert", "remove"),
   at: fc.nat(),
@@ -111,14 +111,20 @@ function mutate(
   }
 }
 
-/** How much a decoded value holds: one for each value, list and object, and the units of its texts and bytes. */
+/**
+ * Returns the size of a decoded value: one for each scalar, list and object, plus the lengths of its strings
+ * and byte arrays.
+ */
 function weightOf(value: unknown): number {
   if (typeof value === "string" || value instanceof Uint8Array) return 1 + value.length;
   if (typeof value !== "object" || value === null) return 1;
   return Object.values(value).reduce<number>((sum, part) => sum + weightOf(part), 1);
 }
 
-/** A value or JuteError; what is built is bounded by the bytes that are there. */
+/**
+ * Asserts that decoding either throws a JuteError or returns a value whose size is bounded by the input
+ * length.
+ */
 function expectValueOrRefusal(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): void {
   let value: unknown;
   try {
@@ -132,9 +138,9 @@ function expectValueOrRefusal(decode: (bytes: Uint8Array) => unknown, bytes: Uin
   expect(weightOf(value)).to.be.at.most(20 + 2 * bytes.length);
 }
 
-describe("bytes from outside", () => {
+describe("untrusted bytes", () => {
   for (const { codec, values } of everyCodec) {
-    it(`${codec.name}: mutated bytes give a value or a JuteError`, () => {
+    it(`${codec.name}: mutated bytes yield a value or a JuteError`, () => {
       const mutations = fc.array(mutation, { minLength: 1, maxLength: 4 });
       fc.assert(
         fc.property(values, mutations, (value, changes) => {
@@ -146,7 +152,7 @@ describe("bytes from outside", () => {
     });
   }
 
-  it("give a value or a JuteError when they are random", () => {
+  it("yield a value or a JuteError when they are random", () => {
     fc.assert(
       fc.property(fc.constantFrom(...everyCodec), fc.uint8Array({ maxLength: 120 }), ({ codec }, bytes) =>
         expectValueOrRefusal((random) => codec.decode(random), bytes),
@@ -155,7 +161,7 @@ describe("bytes from outside", () => {
     );
   });
 
-  it("give a transaction or a JuteError", () => {
+  it("yield a transaction or a JuteError", () => {
     const types = [1, 2, 5, 7, 13, 14, 15, 16, 19, 20, 21, -1, -10, -11];
     const type = fc.constantFrom(...types);
     fc.assert(
@@ -190,7 +196,7 @@ describe("bytes from outside", () => {
     expectValueOrRefusal((nested) => protocol.decodeTxn(nested), bytes);
   });
 
-  it("are refused if a vector claims more elements than fit, before anything is allocated", () => {
+  it("are rejected before any allocation if a vector declares more elements than can fit", () => {
     const claim = (count: number, elements: number) => {
       const bytes = new Uint8Array(4 + 12 * elements);
       new DataView(bytes.buffer).setInt32(0, count);
@@ -205,7 +211,7 @@ describe("bytes from outside", () => {
     expect(claim(3, 1)).not.to.throw();
   });
 
-  it("are refused with record, field and offset in the message", () => {
+  it("are rejected with a message that includes the record, field and offset", () => {
     const bytes = fromHex("000000010000001f000000057761");
     expect(() => protocol.SetACLResponse.decode(bytes)).to.throw(
       JuteError,
@@ -218,7 +224,7 @@ describe("bytes from outside", () => {
     );
   });
 
-  it("contain buffers up to jute.maxbuffer and its extra size", () => {
+  it("may contain buffers up to jute.maxbuffer plus the extra size", () => {
     const bytes = new Uint8Array(24);
     const reader = new JuteReader(bytes);
     reader.lengthMax = 8;
@@ -231,7 +237,7 @@ describe("bytes from outside", () => {
 });
 
 describe("vector", () => {
-  it("refuses an element type that may take no bytes, because nothing would bound the count", () => {
+  it("rejects an element type that can be zero bytes long, because the count would be unbounded", () => {
     expect(() => vector(record("Nothing", {}))).to.throw(RangeError);
   });
 

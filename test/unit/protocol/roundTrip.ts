@@ -11,13 +11,13 @@ export function toHex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-/** What became of a frame that went through decode and encode. */
+/** The outcome for a frame that is unchanged after decoding and encoding. */
 export const same = "same";
 
 /**
- * Reads the parts one after the other and writes them again: `same`, or what was wrong: the error's code, field and
- * offset; bytes behind the last part that nobody read; or what came out instead, from the first to the last byte
- * that differs.
+ * Decodes and re-encodes the parts in order. Returns `same`, or a description of the problem: the error's
+ * code, field and offset; the number of unread bytes after the last part; or the changed output, from the
+ * first to the last byte that differs.
  */
 export function roundTrip(bytes: Uint8Array, parts: readonly JuteType<unknown>[]): string {
   const reader = new JuteReader(bytes);

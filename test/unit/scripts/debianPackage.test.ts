@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { findMaintainer } from "../../../scripts/debianPackage.mjs";
 
-describe("the maintainer of the Debian package", () => {
-  /** Hides the git configuration of this machine and of the checkout. */
+describe("the Debian package maintainer", () => {
+  /** Hides the git configuration of both the machine and the checkout. */
   const withoutGit = { PATH: process.env["PATH"], GIT_DIR: "none", GIT_CONFIG_NOSYSTEM: "1" };
   const withGit = {
     ...withoutGit,
@@ -23,7 +23,7 @@ describe("the maintainer of the Debian package", () => {
     assert.equal(findMaintainer(".", withGit), "Git User <git@example.com>");
   });
 
-  it("is never invented", () => {
+  it("is never filled in with a made-up default", () => {
     assert.throws(() => findMaintainer(".", withoutGit), /has no name; set DEBFULLNAME and DEBEMAIL/);
     assert.throws(() => findMaintainer(".", { ...withoutGit, DEBFULLNAME: "A" }), /has no email address/);
   });

@@ -10,7 +10,7 @@ const sources = {
     import { count } from "./shared.ts";
     count();
     void import("./later.ts").then(({ tell }) => tell());`,
-  // The text looks like code that a joined file has otherwise than its modules.
+  // The string looks like code that bundling would rewrite.
   "later.ts": `
     import { count } from "./shared.ts";
     const text = \`
@@ -26,7 +26,7 @@ var kept = import("./shared.ts");\`;
 };
 const printed = '2 true \nvar kept = import("./shared.ts");\n';
 
-describe("joined modules", () => {
+describe("bundled modules", () => {
   let folder = "";
   const path = (name: string): string => join(folder, name);
   const run = (name: string): string => execFileSync(process.execPath, [path(name)], { encoding: "utf8" });
@@ -37,12 +37,12 @@ describe("joined modules", () => {
   });
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("do in one file what they do alone", async () => {
+  it("behave the same in a single file as they do separately", async () => {
     await joinInOne(path("main.ts"), path("joined.mjs"));
     expect(run("joined.mjs")).to.equal(printed);
   });
 
-  it("share their state if import() loads some from another file", async () => {
+  it("share their state when import() loads some of them from another file", async () => {
     const { files } = await joinModules({ input: { main: path("main.ts") }, first: "first", rest: "rest" });
     for (const { fileName, code } of files) writeFileSync(path(fileName), code);
     const rest = files.find(({ fileName }) => fileName === "rest.js");
@@ -50,7 +50,7 @@ describe("joined modules", () => {
     expect(run("main.js")).to.equal(printed);
   });
 
-  it("may not be in two files", () => {
+  it("must not be duplicated across files", () => {
     const first = { fileName: "first.js", modules: { "src/state.ts": {}, "src/main.ts": {} } };
     const other = { fileName: "rest.js", modules: { "src/later.ts": {} } };
     refuseCopies([first, other]);

@@ -3,7 +3,7 @@ import { Script } from "node:vm";
 import { expect } from "chai";
 import { makeScript, type JoinedFile } from "../../../scripts/oneScript.mjs";
 
-/** Runs the script, and returns what its files have reported. */
+/** Runs the script and returns the values that its files reported. */
 function run(files: readonly JoinedFile[]): unknown[] {
   const reports: unknown[] = [];
   const script = new Script(makeScript(files, "main.js"));
@@ -14,7 +14,7 @@ function run(files: readonly JoinedFile[]): unknown[] {
 }
 
 describe("makeScript", () => {
-  it("runs a file when it is needed first, and once", () => {
+  it("runs a file only once, when it is first required", () => {
     const late = {
       fileName: "late.js",
       code: `require("report").push("late"); exports.path = require("node:path");`,
@@ -28,13 +28,13 @@ describe("makeScript", () => {
     expect(run([main, late])).to.deep.equal(["main", "file:///program.js", "late", true, "function"]);
   });
 
-  it("hands out what a file has exported so far to a file that this one needs", () => {
+  it("returns partial exports for a circular require", () => {
     const main = { fileName: "main.js", code: `exports.early = 1; require("./other.js");` };
     const other = { fileName: "other.js", code: `require("report").push(require("./main.js").early);` };
     expect(run([main, other])).to.deep.equal([1]);
   });
 
-  it("refuses characters beyond ASCII, since the program is read as one byte a character", () => {
+  it("rejects non-ASCII characters, because the program is read as one byte per character", () => {
     const main = { fileName: "main.js", code: `const one = 1;\n  const dashes = /[–]/;\n` };
     expect(() => makeScript([main], "main.js")).to.throw(
       "main.js: write \\u… in place of characters beyond ASCII in this line: const dashes = /[–]/;",

@@ -29,7 +29,7 @@ describe("npm test", () => {
     return spawnSync(process.execPath, [runMocha, ...words], { encoding: "utf8" });
   }
 
-  it("names what fails, leaves something open, never returns or ends its process, and runs the other files", () => {
+  it("reports files that fail, leak handles, hang or exit, and still runs the other files", () => {
     const { status, stdout } = run(folder, "--timeout", "500", "--jobs", "1");
     expect(status).to.equal(1);
     for (const part of [
@@ -68,14 +68,14 @@ describe("npm test", () => {
     expect(run(join(folder, "h.spec.ts"), "--grep", "docs").stdout).to.include("1 passing");
   });
 
-  it("has only existing files in its list of slow tests", () => {
+  it("lists only existing files as slow tests", () => {
     const root = new URL("../../../", import.meta.url);
     const lines = readFileSync(new URL("test/slow.txt", root), "utf8").match(/^[^#\s].*/gm) ?? [];
     expect(lines.length).to.be.above(0);
     expect(lines.filter((line) => !existsSync(new URL(line, root)))).to.deep.equal([]);
   });
 
-  it("takes some tests of a file, and fails if there is none", () => {
+  it("filters tests with --grep and fails if none match", () => {
     const file = join(folder, "g.test.ts");
     expect(run(file, "--grep", "too")).to.include({ status: 0 });
     expect(run(file, "--grep", "nothing").status).to.equal(1);

@@ -26,15 +26,15 @@ describe("decodeText", () => {
     ["lines that end in NUL bytes", Buffer.from(text.replaceAll("\n", "\0\n"))],
   ];
   for (const [name, bytes] of savings) {
-    it(`reads ${name}`, () => expect(decodeText(bytes)).to.equal(text));
+    it(`decodes a text file (${name})`, () => expect(decodeText(bytes)).to.equal(text));
   }
 
-  it("reads a single number in UTF-16, as a shell saves it", () => {
+  it("decodes a single number in UTF-16, as written by a shell redirect", () => {
     expect(decodeText(Buffer.from("1", "utf16le"))).to.equal("1");
     expect(decodeText(Buffer.from("\ufeff12\r\n", "utf16le"))).to.equal("12\n");
   });
 
-  it("reads lines in one encoding after lines in another, as >> can leave them", () => {
+  it("decodes a file with mixed encodings, as produced by appending with >>", () => {
     const [first, second] = ["tickTime=2000 ü\n", "clientPort=2181\n"];
     const wide = (part: string): Buffer => Buffer.from(part, "utf16le");
     expect(decodeText(Buffer.concat([Buffer.from(first), wide(second)]))).to.equal(first + second);
@@ -43,7 +43,7 @@ describe("decodeText", () => {
     expect(decodeText(wide(chinese))).to.equal(chinese);
   });
 
-  it("reads letters beyond ASCII in UTF-8, UTF-16 and the 8-bit characters of Windows", () => {
+  it("decodes non-ASCII characters in UTF-8, UTF-16 and Windows-1252", () => {
     expect(decodeText(Buffer.from("zürich “x”"))).to.equal("zürich “x”");
     expect(decodeText(Buffer.from("\ufeffzürich 東京", "utf16le"))).to.equal("zürich 東京");
     expect(decodeText(Buffer.from("z\xfcrich \x93x\x94 \x80", "latin1"))).to.equal("zürich “x” €");
@@ -57,7 +57,7 @@ describe("decodeText", () => {
     ["a NUL byte within a line", Buffer.from("a=b\nsecret\0x\n"), /^line 2 has a NUL byte(?!.*secret)/],
   ];
   for (const [name, bytes, message] of refused) {
-    it(`refuses ${name}`, () => expect(() => decodeText(bytes)).to.throw(ZabraError, message));
+    it(`rejects ${name}`, () => expect(() => decodeText(bytes)).to.throw(ZabraError, message));
   }
 });
 
@@ -99,7 +99,7 @@ describe("trimBlanks", () => {
     "\u202f",
     "\0",
   ]) {
-    it(`takes U+${blank.charCodeAt(0).toString(16).padStart(4, "0")} from both ends alone`, () => {
+    it(`trims U+${blank.charCodeAt(0).toString(16).padStart(4, "0")} from both ends but not from the middle`, () => {
       expect(trimBlanks(`${blank}a${blank}b${blank}`)).to.equal(`a${blank}b`);
     });
   }

@@ -1,6 +1,7 @@
 /**
- * The folders of the source in one order: each imports only what stands before it, types included. The files
- * directly in a folder count as a room of their own, and a file that joins later rooms has its own line.
+ * Source directories in dependency order: each may import only from earlier entries, including type-only
+ * imports. The files directly in a directory count as a separate layer, and a file that ties later layers
+ * together has its own entry.
  */
 export const roomOrder: readonly string[] = [
   "protocol",
@@ -32,7 +33,7 @@ export const roomOrder: readonly string[] = [
   "src/client/browser",
   "src/client/node",
 
-  // What a server has of Node.
+  // The server's Node.js I/O layer.
   "src/shell",
   "src/shell/time",
   "src/shell/log",
@@ -57,14 +58,14 @@ export const roomOrder: readonly string[] = [
   "src/shell/cli",
   "src/shell/launch",
 
-  // Servers for tests.
+  // Test servers.
   "src/testing/engine",
   "src/testing/znodes",
   "src/testing",
   "src/testing/control",
   "src/testing/startTestServer.ts",
 
-  // The programs beside the server.
+  // Command-line tools.
   "src/tools/connection",
   "src/tools/transfer",
   "src/tools/backup",
@@ -75,7 +76,7 @@ export const roomOrder: readonly string[] = [
   "src/tools/runTool.ts",
   "src/tools/toolMain.ts",
 
-  // The page in the browser.
+  // The web console.
   "src/console",
   "src/console/breaking",
   "src/console/gateway",

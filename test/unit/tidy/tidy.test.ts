@@ -7,7 +7,10 @@ import { roomOrder } from "./roomOrder.ts";
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const columnsMax = 110;
 
-/** Files of the repository with one of these endings, as paths from its top with slashes. */
+/**
+ * Returns the files under the given directories whose names end in `ending`, as slash-separated paths
+ * relative to the repository root.
+ */
 function filesOf(folders: readonly string[], ending: string): string[] {
   return folders.flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
@@ -23,23 +26,23 @@ const pages = [
   "CONTRIBUTING.md",
   ...filesOf(["docs", "spec", "src", "protocol", "test", "compat", "bench"], ".md"),
 ];
-/** Pages about the files of their folder. */
+/** READMEs that describe the files in their directory. */
 const folderPages = pages.filter((page) => /^(?:src|protocol|compat|bench)\/.*README\.md$/.test(page));
 
-/** The line of `roomOrder` that a source file belongs to. */
+/** Returns the `roomOrder` entry that a source file belongs to. */
 function roomOf(file: string): string {
   if (roomOrder.includes(file)) return file;
   const parts = file.split("/");
   return parts.slice(0, Math.min(parts[0] === "protocol" ? 1 : 3, parts.length - 1)).join("/");
 }
 
-/** The source files that a file imports, with the types that it imports. */
+/** Returns the source files that a file imports, including type-only imports. */
 function importsOf(file: string): string[] {
   const targets = textOf(file).matchAll(/(?:from|import\()\s*"(\.[^"]+)"/g);
   return Array.from(targets, ([, target]) => join(dirname(file), target).replaceAll("\\", "/"));
 }
 
-/** The names by which a link can reach a place in a page. */
+/** Returns the anchors in a Markdown page that links can target. */
 function anchorsOf(page: string): Set<string> {
   const text = textOf(page).replace(/```[\s\S]*?```/g, "");
   const named = [...text.matchAll(/<a id="([^"]+)"/g)].map(([, id]) => id);
@@ -53,27 +56,30 @@ function anchorsOf(page: string): Set<string> {
   return new Set([...named, ...headings]);
 }
 
-/** What a page names in code: files, groups such as `build*.ts`, and folders with a slash at the end. */
+/**
+ * Returns the paths that a page mentions in code spans: files, globs such as `build*.ts`, and directories
+ * with a trailing slash.
+ */
 function namesIn(page: string): string[] {
   const names = textOf(page).matchAll(/`([\w*./-]+(?:\/|\.(?:ts|mjs|java|py|go|rs)))`/g);
   return Array.from(names, ([, name]) => name);
 }
 
-/** Tells whether a name stands for a file, whose path begins in the folder of the page. */
+/** Checks whether a name from a page matches a file. `file` is relative to the page's directory. */
 function standsFor(name: string, file: string): boolean {
   if (name.endsWith("/")) return file.startsWith(name);
   const end = name.replaceAll(".", "\\.").replaceAll("*", "[^/]*");
   return new RegExp(`(?:^|/)${end}$`).test(file);
 }
 
-/** The files below the folder of a page, with paths that begin there. */
+/** Returns the files under a page's directory, as paths relative to that directory. */
 function filesBeside(page: string, ending: string): string[] {
   const folder = dirname(page);
   return filesOf([folder], ending).map((file) => relative(folder, file).replaceAll("\\", "/"));
 }
 
 describe("the repository", () => {
-  it("imports in each folder only what stands before it in the order of folders", () => {
+  it("has no imports that violate the layer order", () => {
     const files = [...sources, ...filesOf(["src"], ".tsx")];
     const place = (file: string): number => roomOrder.indexOf(roomOf(file));
     const against = files.flatMap((file) =>
@@ -85,7 +91,7 @@ describe("the repository", () => {
     expect([...new Set(files.map(roomOf))].toSorted()).to.deep.equal(roomOrder.toSorted());
   });
 
-  it("has no link that leads nowhere", () => {
+  it("has no broken links", () => {
     const broken: string[] = [];
     for (const page of pages) {
       const text = textOf(page).replace(/```[\s\S]*?```/g, "");
@@ -101,7 +107,7 @@ describe("the repository", () => {
     expect(broken).to.deep.equal([]);
   });
 
-  it("names no file that does not exist, in pages and comments", () => {
+  it("has no references to missing files in docs or comments", () => {
     const missing: string[] = [];
     for (const file of [...pages, ...sources])
       for (const [name] of textOf(file).matchAll(
@@ -112,7 +118,7 @@ describe("the repository", () => {
     expect(missing).to.deep.equal([]);
   });
 
-  it("has each file that the README of a folder names", () => {
+  it("contains every file that a directory's README mentions", () => {
     const missing = folderPages.flatMap((page) => {
       const files = filesBeside(page, "");
       const isThere = (name: string): boolean =>
@@ -124,7 +130,7 @@ describe("the repository", () => {
     expect(missing).to.deep.equal([]);
   });
 
-  it("has no module that the README of its folder, or of the one above, leaves out", () => {
+  it("lists every module in the README of its directory or a parent directory", () => {
     const unnamed = folderPages.flatMap((page) => {
       const names = namesIn(page);
       const inner = folderPages.map((other) => relative(dirname(page), dirname(other))).filter(Boolean);
@@ -135,7 +141,7 @@ describe("the repository", () => {
     expect(unnamed).to.deep.equal([]);
   });
 
-  it("shows every folder of src and test on the maps", () => {
+  it("lists every directory of src and test in the architecture and contributor guides", () => {
     const foldersOf = (top: string): string[] =>
       readdirSync(join(root, top), { withFileTypes: true })
         .filter((entry) => entry.isDirectory())
@@ -147,7 +153,7 @@ describe("the repository", () => {
     expect(all.filter((folder) => !table.includes(`\`${folder}/`))).to.deep.equal([]);
   });
 
-  it("has the tests that show the differences from Apache", () => {
+  it("contains every test that test/differences.md cites", () => {
     const plain = (text: string): string => text.replace(/\s+/g, " ");
     const named = plain(textOf("test/differences.md")).matchAll(/`(test\/[^`]+)`: "([^"]+)"/g);
     const missing = Array.from(named, ([, file, title]) => ({ file, title })).filter(
@@ -156,7 +162,7 @@ describe("the repository", () => {
     expect(missing).to.deep.equal([]);
   });
 
-  it("has the tests that the register of bugs names", () => {
+  it("contains every test that the bug list cites", () => {
     const titles = filesOf(["test"], ".test.ts").flatMap((file) => textOf(file).match(/(it|describe)\(.*/g));
     const [, register] = textOf("docs/reliability.md").split("## Bugs that were found");
     const named = Array.from(register.matchAll(/`([^`]+)` \|$/gm), ([, words]) => words);
@@ -164,7 +170,7 @@ describe("the repository", () => {
     expect(named.filter((words) => !titles.some((title) => title?.includes(words)))).to.deep.equal([]);
   });
 
-  it("names a test or the code for each difference from Apache", () => {
+  it("cites a test or source file for each difference from ZooKeeper", () => {
     const rows = textOf("test/differences.md");
     const unnamed = textOf("docs/differences.md")
       .split("\n\n")
@@ -187,19 +193,19 @@ describe("the repository", () => {
   });
 
   /**
-   * May look into messages: the first for errors of others that have no data, the second to put those of the
-   * client library into other words.
+   * Files that may inspect error messages: the first handles third-party errors that carry no structured
+   * data, and the second rewords errors from the client library.
    */
   const readers = ["src/core/thrown.ts", "src/tools/connection/explainConnection.ts"];
   const looksIntoMessage =
     /(?:\bmessage|\berrorText\([^()]*\)|\bString\((?:error|cause|reason|thrown)\))\s*\??\.(?:match(?:All)?|includes|startsWith|endsWith|slice|substring|replace(?:All)?|split|indexOf|search)\(|\.(?:test|exec)\(\s*(?:[\w.]+\.)?(?:message\b|errorText\()/;
 
-  it("takes the meaning of an error from its data, never from its message", () => {
+  it("classifies errors by their fields, never by their message text", () => {
     const looking = sources.filter((file) => !readers.includes(file) && looksIntoMessage.test(textOf(file)));
     expect(looking).to.deep.equal([]);
   });
 
-  it("has no script that npm runs, or warns about, where the package is installed", () => {
+  it("has no install scripts that npm would run or warn about", () => {
     const { scripts } = JSON.parse(textOf("package.json"));
     expect(scripts).to.not.have.any.keys("preinstall", "install", "postinstall", "prepare");
   });

@@ -4,7 +4,7 @@ import { usesOf } from "../uses.cjs";
 
 let clock;
 const timers = {
-  // Without process.nextTick no socket of Node works, those of clients neither.
+  // Do not fake process.nextTick. All Node sockets depend on it, including those of clients.
   fake: () => void (clock = fakeTimers.install({ toNotFake: ["nextTick", "queueMicrotask"] })),
   unfake: () => clock.uninstall(),
 };

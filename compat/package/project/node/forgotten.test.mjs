@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { connect } from "zabra/client";
 import { startTestServer } from "zabra/testing";
 
-// No server is stopped here, and the run ends all the same.
+// These tests never stop their servers, and the process must still exit.
 await test("a server with a space that nobody stops", async () => {
   const server = await startTestServer({ console: true });
   const space = await server.space();

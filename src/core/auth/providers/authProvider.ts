@@ -1,22 +1,23 @@
 import type { AuthId } from "../authId.ts";
 
-/** The data of a connection that an auth request needs. */
+/** The connection state needed to evaluate an auth request. */
 export interface AuthConnection {
-  /** Address of the client as text. */
+  /** The client's address as a string. */
   readonly remoteAddress: string;
   readonly authIds: readonly AuthId[];
-  /** The tree, whose ACLs may have digest ids that a JVM with another charset has computed. */
+  /** The data tree, whose ACLs may contain digest IDs computed by a JVM with a different charset. */
   readonly acls?: { hasDigestId(id: string): boolean };
 }
 
-/** The counter that a decision of the scheme ensemble raises, as `ServerMetrics` names it. */
+/** The `ServerMetrics` counter to increment for an outcome of the ensemble scheme. */
 export type EnsembleAuthMetric = "ensembleAuthSkip" | "ensembleAuthSuccess" | "ensembleAuthFail";
 
 /**
- * Result of an auth request. `add` has the identities to add, without those that the connection already has.
- * `metric` is a counter to raise by one. A refusal is answered with AUTHFAILED before the connection closes.
- * If it is `silent`, the connection closes without an answer. With `isWrongSuper`, the request names the
- * super user with another password, which may be a guess. It is accepted like any other name.
+ * Result of an auth request. `add` lists the identities to add, excluding any that the connection already
+ * has. `metric` is a counter to increment. On rejection, the server responds with AUTHFAILED and closes the
+ * connection, or closes it without a response if `silent` is set. `isWrongSuper` means that the request named
+ * the super user with the wrong password, which may be a guessing attempt. The request is still accepted like
+ * one for any other user.
  */
 export type AuthResult =
   | {
@@ -24,29 +25,34 @@ export type AuthResult =
       readonly add: AuthId[];
       readonly metric?: EnsembleAuthMetric;
       readonly isWrongSuper?: boolean;
-      /** A charset that is not configured, in which the credentials would match an ACL or `superDigest`. */
+      /**
+       * A charset other than the configured one in which the credentials would match an ACL or `superDigest`.
+       */
       readonly legacyCharset?: string;
     }
   | { readonly ok: false; readonly silent?: boolean; readonly metric?: EnsembleAuthMetric };
 
-/** The result of nearly every refused auth request. */
+/** The result used for nearly all rejected auth requests. */
 export const authRefused: AuthResult = { ok: false };
 
-/** A scheme of authentication (ServerAuthenticationProvider of Apache). */
+/** An authentication scheme (ZooKeeper's ServerAuthenticationProvider). */
 export interface AuthProvider {
   readonly scheme: string;
-  /** True if an id of this scheme is a user's, so that the ACL scheme `auth` stands for it. */
+  /** True if IDs of this scheme identify a user, so that the ACL scheme `auth` expands to them. */
   readonly authenticated: boolean;
-  /** True if a null id in an ACL is not just invalid: Apache fails unexpectedly (MARSHALLINGERROR). */
+  /**
+   * True if a null ID in an ACL makes ZooKeeper fail unexpectedly (MARSHALLINGERROR) instead of being
+   * rejected as invalid.
+   */
   readonly nullIdThrows: boolean;
-  /** True if `matches` accepts only equal texts, so that many ids can be looked up at once. */
+  /** True if `matches` is plain string equality, which allows a set lookup over many IDs. */
   readonly matchesEqual: boolean;
-  /** Tells whether `id` may be in an ACL. */
+  /** Returns true if `id` is valid in an ACL. */
   isValid(id: string): boolean;
-  /** Tells whether the ACL's text `expression` includes the connection's id `id`. Must not allocate. */
+  /** Returns true if the ACL expression `expression` matches the connection's `id`. Must not allocate. */
   matches(id: string, expression: string): boolean;
-  /** Returns the name of the user with this id, for whoAmI and the audit log. */
+  /** Returns the user name for this ID, for whoAmI and the audit log. */
   userName(id: string): string;
-  /** Decides about an auth request. `data` is null if the request has none. */
+  /** Evaluates an auth request. `data` is null if the request carries no data. */
   authenticate(data: Uint8Array | null, connection: AuthConnection): AuthResult;
 }

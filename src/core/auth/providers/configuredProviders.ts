@@ -11,9 +11,9 @@ import { X509Provider } from "./x509Provider.ts";
 const packageName = "org.apache.zookeeper.server.auth.";
 
 /**
- * Returns the providers by scheme (ProviderRegistry): ip always, digest unless it is switched off, and those
- * of authProvider.*. Throws an Error that names the key if a class is unknown. Apache logs a warning and
- * continues without the scheme, which silently shuts out its users.
+ * Returns the providers by scheme (ProviderRegistry): always ip, digest unless it is disabled, and any
+ * registered through authProvider.*. Throws an Error that names the setting if a class is unknown. ZooKeeper
+ * instead logs a warning and continues without the scheme, which silently locks out its users.
  */
 export function createProviders(
   settings: AuthSettings,

@@ -6,11 +6,12 @@ import { decodeUtf8, encodeUtf8 } from "../charsets.ts";
 import { base64, type HashFunctions } from "../hashFunctions.ts";
 import { authRefused, type AuthConnection, type AuthProvider, type AuthResult } from "./authProvider.ts";
 
-/** Longer credentials are not tried in other charsets, each of which costs two hashes. */
+/** Maximum size of credentials that are also tried in other charsets. Each charset costs two hashes. */
 const legacyBytesMax = 1024;
 
 /**
- * Users who prove themselves by `<user>:<password>`. Their id is `<user>:<base64 of the hash of that text>`.
+ * Authenticates users with `<user>:<password>`. The resulting ID is `<user>:<base64 of the hash of that
+ * text>`.
  */
 export class DigestProvider implements AuthProvider {
   readonly scheme = "digest";
@@ -21,7 +22,7 @@ export class DigestProvider implements AuthProvider {
   readonly #algorithm: string;
   readonly #settings: AuthSettings;
 
-  /** Throws if the hash function is not available. Apache does not start then either. */
+  /** Throws if the hash function is not available. ZooKeeper also fails to start in that case. */
   constructor(digests: HashFunctions, settings: AuthSettings) {
     const algorithm = settings.digestAlg;
     this.#digests = digests;
@@ -38,8 +39,8 @@ export class DigestProvider implements AuthProvider {
   }
 
   /**
-   * Tells whether a split at every colon gives two parts. As in Java, empty parts at the end do not count:
-   * `:b` is valid, `a:` is not.
+   * Returns true if splitting on colons yields exactly two parts. As in Java, trailing empty parts are
+   * dropped, so `:b` is valid but `a:` is not.
    */
   isValid(id: string): boolean {
     let end = id.length;
@@ -58,8 +59,8 @@ export class DigestProvider implements AuthProvider {
   }
 
   /**
-   * Accepts any text, also an empty one. The super digest also adds an identity of the scheme super, before
-   * the other one.
+   * Accepts any string, including an empty one. If it matches the super digest, an identity with the super
+   * scheme is added before the digest identity.
    */
   authenticate(data: Uint8Array | null, connection: AuthConnection): AuthResult {
     if (data === null) return authRefused;
@@ -72,7 +73,8 @@ export class DigestProvider implements AuthProvider {
         each !== utf8Id &&
         (each === superDigest || connection.acls?.hasDigestId(each) === true),
     );
-    // In another charset, one password can have the hash of another, so only the configured charset counts.
+    // In other charsets, different passwords can hash to the same value, so only the configured charset
+    // counts.
     const aliases = [utf8Id, ...used.filter(([, name]) => name === jvmCharset?.name).map(([each]) => each)];
     const isSuper = superDigest !== null && (id === superDigest || aliases.includes(superDigest));
     const isNew = (one: AuthId): boolean =>
@@ -94,15 +96,18 @@ export class DigestProvider implements AuthProvider {
     };
   }
 
-  /** The text is encoded again, because ill-formed bytes have become U+FFFD, and those are hashed. */
+  /**
+   * Re-encodes the string, because the hash covers the U+FFFD characters that replaced any ill-formed bytes.
+   */
   #idOf(text: string, bytes = encodeUtf8(text)): string {
     return `${this.userName(text)}:${base64(this.#digests.digest(this.#algorithm, bytes))}`;
   }
 
   /**
-   * Returns the ids of non-ASCII credentials on JVMs with other default charsets, each with the first such
-   * charset. ZooKeeper decodes credentials in the default charset. It hashes the text in UTF-8, or before 3.7
-   * in the default charset. DIFFERS: Zabra accepts both hashes of the configured charset.
+   * Returns the IDs that non-ASCII credentials would have on JVMs with other default charsets, each mapped to
+   * the first charset that produces it. ZooKeeper decodes credentials in the default charset. It hashes the
+   * result as UTF-8 or, before 3.7, in the default charset. DIFFERS: Zabra accepts both hashes for the
+   * configured charset.
    */
   #legacyIds(data: Uint8Array): Map<string, string> {
     const ids = new Map<string, string>();

@@ -1,7 +1,10 @@
 import type { AuthConnection, AuthProvider, AuthResult } from "./authProvider.ts";
 import { decodeUtf8 } from "../charsets.ts";
 
-/** Lets clients say which ensemble they want to reach. It proves nothing, and no ACL can name it. */
+/**
+ * Lets clients specify which ensemble they expect to reach. It establishes no identity and cannot be used in
+ * an ACL.
+ */
 export class EnsembleProvider implements AuthProvider {
   readonly scheme = "ensemble";
   readonly authenticated = false;
@@ -26,7 +29,7 @@ export class EnsembleProvider implements AuthProvider {
     return id;
   }
 
-  /** Refuses a wrong name without an answer, so that the client tries the next server of its list. */
+  /** Rejects a wrong name without a response, so that the client tries the next server in its list. */
   authenticate(data: Uint8Array | null, _connection: AuthConnection): AuthResult {
     if (data === null || data.length === 0 || this.#names === null) {
       return { ok: true, add: [], metric: "ensembleAuthSkip" };

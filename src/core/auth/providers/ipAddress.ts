@@ -2,10 +2,10 @@ const dot = 0x2e;
 const colon = 0x3a;
 
 /**
- * Reads `text[start, end)` as an address, as IPAuthenticationProvider does, into `out` (16 bytes or more).
- * Returns the number of its bytes: 4, 16, or 0 if the text is no address. Host names, zones, and IPv6 text
- * that ends in an IPv4 address are refused. Numbers are read as by Integer.parseInt, so `+1` and `0007` are
- * valid. Allocates nothing.
+ * Parses `text[start, end)` as an IP address, like IPAuthenticationProvider, into `out` (at least 16 bytes).
+ * Returns the address length: 4, 16, or 0 if the text is not a valid address. Host names, zone IDs and IPv6
+ * addresses with an embedded IPv4 suffix are rejected. Numbers are parsed like Integer.parseInt, so `+1` and
+ * `0007` are valid. Does not allocate.
  */
 export function parseAddress(text: string, start: number, end: number, out: Uint8Array): 0 | 4 | 16 {
   const firstColon = text.indexOf(":", start);
@@ -55,8 +55,8 @@ function countSegments(text: string, start: number, end: number): number {
 }
 
 /**
- * Writes the segments to `out`, the first one to place `first` of eight. Returns their number, or -1 if one
- * is invalid or there are too many.
+ * Writes the segments to `out`, starting at segment index `first` of eight. Returns the number of segments,
+ * or -1 if a segment is invalid or there are too many.
  */
 function readSegments(text: string, start: number, end: number, out: Uint8Array, first: number): number {
   if (start === end) return 0;
@@ -75,8 +75,8 @@ function readSegments(text: string, start: number, end: number, out: Uint8Array,
 }
 
 /**
- * Reads a number as Integer.parseInt does: an optional sign, then ASCII digits. Returns NaN for anything
- * else, and for a number that does not fit an int.
+ * Parses a number like Integer.parseInt: an optional sign followed by ASCII digits. Returns NaN for any other
+ * input, or if the number does not fit in an int.
  */
 export function parseNumber(text: string, start: number, end: number, radix: 10 | 16): number {
   const sign = start < end ? text.charCodeAt(start) : 0;

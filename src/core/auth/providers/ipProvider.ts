@@ -1,11 +1,15 @@
 import type { AuthProvider, AuthResult } from "./authProvider.ts";
 import { parseAddress, parseNumber } from "./ipAddress.ts";
 
-// All checks share these buffers, because a check must not allocate. Checks neither nest nor wait.
+// All checks share these buffers, because checks must not allocate. This is safe because they are synchronous
+// and never nested.
 const wanted = new Uint8Array(16);
 const actual = new Uint8Array(16);
 
-/** Addresses, as `<address>` or `<address>/<bits>`. Every connection has its own as its first identity. */
+/**
+ * Matches IP addresses, written as `<address>` or `<address>/<bits>`. Every connection has its remote address
+ * as its first identity.
+ */
 export const ipProvider: AuthProvider = {
   scheme: "ip",
   authenticated: false,
@@ -29,7 +33,7 @@ export const ipProvider: AuthProvider = {
 let wantedBytes = 0;
 
 /**
- * Writes the address to `wanted`. Returns the number of its bits that count, or -1 if the text is not valid.
+ * Parses the address into `wanted`. Returns the prefix length in bits, or -1 if the expression is invalid.
  */
 function parseExpression(text: string): number {
   const slash = text.indexOf("/");

@@ -1,7 +1,7 @@
 import { authRefused, type AuthProvider, type AuthResult } from "./authProvider.ts";
 import { isKerberosName } from "../sasl/kerberosName.ts";
 
-/** Names that SASL has proved. Auth requests cannot add any, because the request sasl does. */
+/** Identities authenticated by SASL. They are added by sasl requests, never by auth requests. */
 export class SaslProvider implements AuthProvider {
   readonly scheme = "sasl";
   readonly authenticated = true;
@@ -17,7 +17,10 @@ export class SaslProvider implements AuthProvider {
     return isKerberosName(id);
   }
 
-  /** Every sasl entry includes the sasl user named `super`. This does not make it a super user elsewhere. */
+  /**
+   * The SASL user named `super` matches every sasl entry. This does not make it a super user for other
+   * schemes.
+   */
   matches(id: string, expression: string): boolean {
     return id === "super" || id === expression || expression === this.#letAnySaslUserDoX;
   }

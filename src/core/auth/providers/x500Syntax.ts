@@ -8,7 +8,8 @@ const keywords = new Set(
 );
 
 /**
- * Tells whether `new X500Principal(text)` accepts the text. The JDK mixes the grammars of RFC 1779 and 2253.
+ * Returns true if `new X500Principal(text)` would accept the string. The JDK mixes the grammars of RFC 1779
+ * and 2253.
  */
 export function isX500Name(text: string): boolean {
   return (
@@ -17,7 +18,7 @@ export function isX500Name(text: string): boolean {
   );
 }
 
-/** Splits a text at the separators that are neither escaped nor inside quotes. */
+/** Splits a string on the separators that are neither escaped nor quoted. */
 function splitAt(text: string, separators: string, escaped: typeof isEscaped): string[] {
   const pieces: string[] = [];
   let start = 0;
@@ -45,8 +46,8 @@ function countQuotes(text: string, from: number, to: number): number {
 }
 
 /**
- * Tells whether a separator is escaped. If two or more backslashes precede it, the JDK counts every backslash
- * back to `from`, not only those in a row.
+ * Returns true if a separator is escaped. If two or more backslashes precede it, the JDK counts every
+ * backslash back to `from`, not just the consecutive ones.
  */
 function isEscaped(text: string, from: number, at: number): boolean {
   if (at < 1 || text[at - 1] !== "\\") return false;
@@ -114,7 +115,7 @@ function isQuotedValue(text: string): boolean {
   return quoted.test(text);
 }
 
-/** Text after a separator that was taken for escaped is not checked. */
+/** Any text after a separator that was mistakenly treated as escaped is not validated. */
 const plain = /^(?:[^,+<>;"\\]|\\(?:[0-9A-Fa-f]{2}|[,=\n+<>#;\\" ]))+(?:[+,;]|$)/;
 
 function isPlainValue(text: string): boolean {

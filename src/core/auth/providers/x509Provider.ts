@@ -2,7 +2,7 @@ import { authRefused, type AuthConnection, type AuthProvider, type AuthResult } 
 import { isX500Name } from "./x500Syntax.ts";
 
 /**
- * Subjects of client certificates, in the form of RFC 2253. The TLS handshake has proved them, not the core.
+ * Client certificate subjects, in RFC 2253 format. They are verified by the TLS handshake, not by the core.
  */
 export class X509Provider implements AuthProvider {
   readonly scheme = "x509";
@@ -28,8 +28,8 @@ export class X509Provider implements AuthProvider {
   }
 
   /**
-   * Accepts a connection that has a certificate. Apache checks the certificate again and adds the ids that
-   * are already there.
+   * Accepts any connection that has a client certificate. ZooKeeper revalidates the certificate and re-adds
+   * the IDs that the connection already has.
    */
   authenticate(_data: Uint8Array | null, connection: AuthConnection): AuthResult {
     return connection.authIds.some(({ scheme }) => scheme === "x509") ? { ok: true, add: [] } : authRefused;

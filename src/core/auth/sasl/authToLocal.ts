@@ -4,11 +4,11 @@ import { JavaPattern } from "../../java/regex/javaPattern.ts";
 import { errorText } from "../../thrown.ts";
 import { isKerberosName } from "./kerberosName.ts";
 
-/** The keys that decide about the id of a client that has logged in by Kerberos. */
+/** The settings that determine the ID of a client authenticated by Kerberos. */
 export interface AuthToLocalSettings {
-  /** security.auth_to_local: rules, of which the first that fits gives the short name. */
+  /** security.auth_to_local: a list of rules. The first matching rule determines the short name. */
   readonly authToLocal: string;
-  /** Realm of krb5.conf for names without one; empty without one. */
+  /** The default realm from krb5.conf, for names without a realm. Empty if none is configured. */
   readonly defaultRealm: string;
   /** kerberos.removeHostFromPrincipal */
   readonly removesHost: boolean;
@@ -17,30 +17,31 @@ export interface AuthToLocalSettings {
 }
 
 /**
- * Returns the short name of a principal, or null if the rule does not fit. `parts` are realm, service, host.
+ * Returns the short name of a principal, or null if the rule does not match. `parts` is realm, service and
+ * host.
  */
 type Rule = (parts: readonly string[], defaultRealm: string) => string | null;
 
 const ruleSyntax = /^(?:(DEFAULT)|RULE:\[(\d*):([^\]]*)\](?:\(([^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?)/;
 
-/** Makes ids of principals as KerberosName and SaslServerCallbackHandler do. */
+/** Maps principals to IDs like KerberosName and SaslServerCallbackHandler. */
 export class AuthToLocal {
   readonly #settings: AuthToLocalSettings;
   readonly #rules: readonly Rule[];
 
-  /** Throws an Error that names the first rule that cannot be read. */
+  /** Throws an Error that names the first rule that cannot be parsed. */
   constructor(settings: AuthToLocalSettings) {
     this.#settings = settings;
     this.#rules = readRules(settings.authToLocal);
   }
 
   /**
-   * Returns the id of a client that has proved to be `principal`, or null for a name that Apache's handler
-   * cannot read. The short name comes from the rules; host and realm are appended unless they are removed. If
-   * no rule fits, it is the whole principal, which is also what clients ask for.
+   * Returns the ID of a client authenticated as `principal`, or null for a name that ZooKeeper's handler
+   * cannot parse. The rules determine the short name, and the host and realm are appended unless configured
+   * otherwise. If no rule matches, the ID is the full principal, which is also the ID that clients request.
    *
-   * DIFFERS: Apache then accepts any id that the client asks for. Somebody of another realm could be anybody,
-   * also a super user.
+   * DIFFERS: if no rule matches, ZooKeeper accepts any ID that the client requests. A user from another realm
+   * could then impersonate anyone, including a super user.
    */
   authorize(principal: string): string | null {
     const { defaultRealm, removesHost, removesRealm } = this.#settings;
@@ -54,7 +55,7 @@ export class AuthToLocal {
     try {
       short = this.#shortName(parts, defaultRealm);
     } catch {
-      // A pattern needs more stack for this long name than there is.
+      // A pattern overflowed the stack on a long name.
       return null;
     }
     if (short === null) return principal;
@@ -64,7 +65,7 @@ export class AuthToLocal {
   #shortName(parts: readonly string[], defaultRealm: string): string | null {
     for (const rule of this.#rules) {
       const found = rule(parts, defaultRealm);
-      // With a short name that is not simple, Apache gives up and asks no further rule.
+      // If the short name is not a simple name, ZooKeeper gives up without trying further rules.
       if (found !== null) return /[/@]/.test(found) ? null : found;
     }
     return null;
@@ -91,7 +92,7 @@ function whyNoRule(rest: string): string {
     : `no rule begins with ${JSON.stringify(rest)}; rules are DEFAULT or RULE:[…]…`;
 }
 
-/** Reads `RULE:[<parts>:<format>](<fits>)s/<from>/<to>/g`. */
+/** Parses `RULE:[<parts>:<format>](<fits>)s/<from>/<to>/g`. */
 function readRule(found: RegExpExecArray): Rule {
   const [all, , count, format = "", fits, from, to = "", repeats]: (string | undefined)[] = found;
   const parameters = [...format.matchAll(/\$(\d*)/g)].map(([, digits]) => Number(digits || NaN));

@@ -3,7 +3,7 @@ import type { HashFunctions } from "../hashFunctions.ts";
 import { digestMd5Response, type ResponseInput } from "./digestMd5Response.ts";
 import { parseDirectives } from "./digestMd5Directives.ts";
 
-/** The user who logs in, and the server to log in to. */
+/** The user to authenticate as and the server to authenticate to. */
 export interface DigestMd5ClientOptions {
   /** First part of digest-uri. The second part is `serverName`. */
   readonly protocol: string;
@@ -11,12 +11,12 @@ export interface DigestMd5ClientOptions {
   readonly user: string;
   readonly password: string;
   readonly digests: HashFunctions;
-  /** Fresh random text for this exchange. */
+  /** A fresh random string for this exchange. */
   readonly cnonce: string;
 }
 
 /**
- * The client's side of one DIGEST-MD5 exchange between servers (RFC 2831), as in the JDK's DigestMD5Client.
+ * The client side of a DIGEST-MD5 exchange between servers (RFC 2831), modeled on the JDK's DigestMD5Client.
  */
 export class DigestMd5Client {
   readonly #options: DigestMd5ClientOptions;
@@ -27,7 +27,8 @@ export class DigestMd5Client {
   }
 
   /**
-   * Returns the answer to the server's challenge, or null if that is invalid. `authzid`: the user to act for.
+   * Returns the response to the server's challenge, or null if the challenge is invalid. `authzid` is the
+   * user to act on behalf of.
    */
   respond(challenge: Uint8Array, authzid: string = this.#options.user): Uint8Array | null {
     const directives = parseDirectives(challenge);
@@ -53,7 +54,7 @@ export class DigestMd5Client {
     );
   }
 
-  /** Tells whether the server's last token proves that it knows the password, too. */
+  /** Returns true if the server's final token proves that the server also knows the password. */
   isProved(token: Uint8Array): boolean {
     const { digests } = this.#options;
     return (

@@ -1,8 +1,8 @@
 import { decodeUtf8 } from "../charsets.ts";
 
 /**
- * Directives of a DIGEST-MD5 response that the server reads. It skips all others. The JDK looks for
- * `nonce-count`, which the RFC calls `nc`. So it never checks the count that clients send.
+ * The directives of a DIGEST-MD5 response that the server reads. All others are ignored. The JDK looks for
+ * `nonce-count`, whereas the RFC calls it `nc`, so the count that clients send is never checked.
  */
 const names = [
   "username",
@@ -31,9 +31,9 @@ function isSpace(byte: number): boolean {
 }
 
 /**
- * Reads pairs `key=value` or `key="value"` between commas or white space, as the JDK does (DigestMD5Base). In
- * quotes, a backslash escapes the next byte. If the text is malformed, or a known directive occurs twice,
- * returns the reason as a string.
+ * Parses `key=value` or `key="value"` pairs separated by commas or whitespace, like the JDK (DigestMD5Base).
+ * Within quotes, a backslash escapes the next byte. Returns an error message if the input is malformed or a
+ * known directive occurs twice.
  */
 export function parseDirectives(bytes: Uint8Array): Directives | string {
   const directives: Directives = {};
@@ -76,7 +76,8 @@ function readKey(cursor: Cursor): string | null {
 }
 
 /**
- * Reads a value and leaves the cursor after it. Returns null if there is none, or if a quote is not closed.
+ * Reads a value and leaves the cursor after it. Returns null if the value is missing or has an unterminated
+ * quote.
  */
 function readValue(cursor: Cursor): Uint8Array | null {
   const { bytes } = cursor;

@@ -2,7 +2,8 @@ import { encodeLatin1, encodeUtf8 } from "../charsets.ts";
 import { hex, type HashFunctions } from "../hashFunctions.ts";
 
 /**
- * Values that both sides of a DIGEST-MD5 exchange hash (RFC 2831, 2.1.2.1), for quality of protection `auth`.
+ * The values that both sides of a DIGEST-MD5 exchange hash (RFC 2831, 2.1.2.1), for quality of protection
+ * `auth`.
  */
 export interface ResponseInput {
   readonly user: string;
@@ -11,15 +12,15 @@ export interface ResponseInput {
   readonly nonce: Uint8Array;
   readonly cnonce: Uint8Array;
   readonly digestUri: string;
-  /** Null if the client has sent none. */
+  /** Null if the client did not send one. */
   readonly authzid: Uint8Array | null;
 }
 
 const colon = Uint8Array.of(0x3a);
 
 /**
- * Returns the hash in lower-case hexadecimal. With `AUTHENTICATE` it is the client's response, and with the
- * empty method the server's answer.
+ * Returns the hash in lowercase hexadecimal. The method `AUTHENTICATE` gives the client's response, and the
+ * empty method gives the server's reply.
  */
 export function digestMd5Response(
   digests: HashFunctions,
@@ -35,7 +36,7 @@ export function digestMd5Response(
   return hex(md5(text(hex(a1)), input.nonce, text("00000001"), input.cnonce, text("auth"), text(hex(a2))));
 }
 
-/** Encodes a name in Latin-1 if that is possible, as the RFC demands even with charset=utf-8. */
+/** Encodes a name in Latin-1 if possible, as the RFC requires even with charset=utf-8. */
 function encodeName(text: string): Uint8Array {
   return encodeLatin1(text) ?? encodeUtf8(text);
 }

@@ -5,38 +5,43 @@ import { parseDirectives, type Directives } from "./digestMd5Directives.ts";
 import { authorizedName } from "./kerberosName.ts";
 import { parseNumber } from "../providers/ipAddress.ts";
 
-/** Longest response, in bytes. A longer one is refused unread (DigestMD5Base of the JDK). */
+/**
+ * Maximum response size in bytes. A larger response is rejected without being parsed (the JDK's
+ * DigestMD5Base).
+ */
 export const responseBytesMax = 4096;
 
-/** Options of an exchange. */
+/** Options for a DIGEST-MD5 exchange. */
 export interface DigestMd5Options {
   /** First part of digest-uri: `zookeeper` for clients, `zookeeper-quorum` between servers. */
   readonly protocol: string;
   /** Second part of digest-uri, and the realm. */
   readonly serverName: string;
-  /** Passwords of the users that may log in. */
+  /** Passwords of the users that may authenticate. */
   readonly passwords: ReadonlyMap<string, string>;
   readonly digests: HashFunctions;
-  /** Fresh random text for this exchange. In Java it has 40 characters, the base64 of 30 random bytes. */
+  /**
+   * A fresh random string for this exchange. Java uses 40 characters, the base64 encoding of 30 random bytes.
+   */
   readonly nonce: string;
   /**
-   * Returns the id of a user who has proved `user` and asks to be `requested`. If the user asked for nothing,
-   * both are equal. Null refuses the user with a failure. The default is `authorizedName`, which has the
-   * rules for clients.
+   * Returns the ID for a client that authenticated as `user` and requested the authorization ID `requested`.
+   * The two are equal if the client did not request an ID. Return null to fail the exchange. Defaults to
+   * `authorizedName`, which implements the rules for clients.
    */
   readonly authorize?: (user: string, requested: string) => string | null;
 }
 
 /**
- * Result of a response. `user` is the id to give the client. A failure is a SaslException in Apache, which
- * answers it. If it is `unchecked`, it is a runtime exception, and Apache closes the connection without an
- * answer.
+ * Result of verifying a response. `user` is the ID to assign to the client. A failure corresponds to a
+ * SaslException in ZooKeeper, which sends a reply. An `unchecked` failure corresponds to a runtime exception,
+ * on which ZooKeeper closes the connection without replying.
  */
 export type DigestMd5Result =
   | { readonly ok: true; readonly token: Uint8Array; readonly user: string }
   | { readonly ok: false; readonly reason: string; readonly unchecked?: true };
 
-/** The server's side of one DIGEST-MD5 exchange (RFC 2831), as the JDK's DigestMD5Server does it. */
+/** The server side of a DIGEST-MD5 exchange (RFC 2831), modeled on the JDK's DigestMD5Server. */
 export class DigestMd5Server {
   readonly #options: DigestMd5Options;
   #answered = false;
@@ -45,13 +50,13 @@ export class DigestMd5Server {
     this.#options = options;
   }
 
-  /** Returns the server's first token. Like the JDK, it names no qop if it offers only `auth`. */
+  /** Returns the server's first token. Like the JDK, it omits qop when only `auth` is offered. */
   challenge(): Uint8Array {
     const { serverName, nonce } = this.#options;
     return encodeUtf8(`realm="${serverName}",nonce="${nonce}",charset=utf-8,algorithm=md5-sess`);
   }
 
-  /** Checks the client's response. An exchange takes only one, and every later token fails. */
+  /** Verifies the client's response. An exchange accepts only one response, and any later token fails. */
   respond(token: Uint8Array): DigestMd5Result {
     if (token.length > responseBytesMax) return failure(`response of ${token.length} bytes is too long`);
     if (this.#answered) return failure("token after the end of the exchange");
@@ -83,7 +88,7 @@ export class DigestMd5Server {
     }
     if (directives.response === undefined) return failure("no response");
     const user = text(directives.username);
-    // The JDK cannot ask for the password of a user without a name.
+    // The JDK cannot look up the password for an empty user name.
     if (user === "") return { ok: false, unchecked: true, reason: "empty username" };
     const password = passwords.get(user);
     if (password === undefined) return failure(`no user ${JSON.stringify(user)}`);
@@ -120,8 +125,8 @@ function failure(reason: string): DigestMd5Result {
 }
 
 /**
- * Checks the count if the client has sent it. The JDK reads it as hexadecimal by Integer.parseInt, whose
- * exception is not a SaslException.
+ * Validates the nonce count if the client sent one. The JDK parses it as hexadecimal with Integer.parseInt,
+ * whose exception is not a SaslException.
  */
 function checkCount(directives: Directives): DigestMd5Result | null {
   if (directives["nonce-count"] === undefined) return null;

@@ -1,6 +1,6 @@
 /**
- * A call of the GSSAPI, which proves principals by Kerberos. The shell makes it. `accept` and `initiate` take
- * the other end's token, and `wrap` and `unwrap` sign bytes and check such a signature.
+ * A GSSAPI call for Kerberos authentication, performed by the server's I/O layer. `accept` and `initiate`
+ * consume the peer's token. `wrap` signs bytes, and `unwrap` verifies the signature.
  */
 export interface GssStep {
   readonly call: "accept" | "initiate" | "wrap" | "unwrap";
@@ -8,29 +8,33 @@ export interface GssStep {
 }
 
 /**
- * Result of a call. `bytes` is a token for the other end, or what was signed. `peer` is null until both ends
- * know each other, then the principal of who logs in; a server that logs in gets the one it asked for.
+ * Result of a GSSAPI call. `bytes` is a token for the peer, or the payload that was signed. `peer` is null
+ * until the security context is established. After that, it is the client's principal on the accepting side,
+ * and the requested target principal on the initiating side.
  */
 export type GssResult =
   | { readonly ok: true; readonly bytes: Uint8Array; readonly peer: string | null }
   | { readonly ok: false; readonly reason: string };
 
 /**
- * What an exchange does next: it makes a call, or sends a token, or has failed. The exchange is over once
- * `user` is not null. If a failure is `unchecked`, it is a runtime exception in Apache, which answers
- * nothing.
+ * The next action of an exchange: make a GSSAPI call, send a token, or fail. The exchange is complete once
+ * `user` is not null. An `unchecked` failure corresponds to a runtime exception in ZooKeeper, which sends no
+ * reply.
  */
 export type GssMove =
   | { readonly kind: "call"; readonly step: GssStep }
   | { readonly kind: "answer"; readonly token: Uint8Array | null; readonly user: string | null }
   | { readonly kind: "failure"; readonly reason: string; readonly unchecked?: true };
 
-/** Security layer `none`: after the login, the connection stays as it is. The other two sign or encrypt. */
+/**
+ * The security layer `none`, which leaves the connection unchanged after authentication. The other two layers
+ * sign or encrypt messages.
+ */
 export const noLayer = 1;
 
 /**
- * Returns the four bytes by which an end offers or takes no security layer. The longest message with a layer,
- * which the last three name, must be zero then (RFC 4752, 3.1 and 3.2).
+ * Returns the four bytes that offer or select no security layer. The last three hold the maximum message
+ * size, which must be zero in this case (RFC 4752, 3.1 and 3.2).
  */
 export function layerBytes(): Uint8Array {
   return new Uint8Array([noLayer, 0, 0, 0]);

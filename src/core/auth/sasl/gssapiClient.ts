@@ -1,26 +1,28 @@
 import { encodeUtf8 } from "../charsets.ts";
 import { layerBytes, noLayer, type GssMove, type GssResult } from "./gssStep.ts";
 
-/** The side that logs in at a server by SASL GSSAPI, as the JDK's GssKrb5Client does it. */
+/** The client side of SASL GSSAPI authentication, modeled on the JDK's GssKrb5Client. */
 export class GssapiClient {
   readonly #principal: string;
   #stage: "context" | "offer" | "choice" | "over" = "context";
 
-  /** @param principal The full name of this side, which it also asks to be called. */
+  /**
+   * @param principal The full name of the local principal, which is also requested as the authorization ID.
+   */
   constructor(principal: string) {
     this.#principal = principal;
   }
 
-  /** Takes a token of the other server; the first one is empty. */
+  /** Handles a token from the server. The first token is empty. */
   take(token: Uint8Array): GssMove {
     if (this.#stage === "context") return { kind: "call", step: { call: "initiate", bytes: token } };
     if (this.#stage !== "offer") return this.#fail("token after the end of the exchange");
-    // A server that has sent its last token of Kerberos may first ask for an empty one.
+    // After its last Kerberos token, a server may first request an empty token.
     if (token.length === 0) return { kind: "answer", token, user: null };
     return { kind: "call", step: { call: "unwrap", bytes: token } };
   }
 
-  /** Takes the result of the call that the last move has asked for. */
+  /** Handles the result of the GSSAPI call that the previous action requested. */
   done(result: GssResult): GssMove {
     if (!result.ok) return this.#fail(result.reason);
     const { bytes, peer } = result;

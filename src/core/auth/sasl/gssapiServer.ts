@@ -4,14 +4,15 @@ import { mechanismOf, otherMechanism } from "./mechanism.ts";
 import { layerBytes, noLayer, type GssMove, type GssResult } from "./gssStep.ts";
 
 /**
- * Returns the id of who has proved `principal` and asks to be `requested`, or the failure that refuses it.
+ * Returns the ID for a client that authenticated as `principal` and requested the authorization ID
+ * `requested`, or a failure if the client is rejected.
  */
 export type Authorize = (
   principal: string,
   requested: string,
 ) => { readonly user: string } | (GssMove & { readonly kind: "failure" });
 
-/** Begins the login of a client, whose id comes from `names`. */
+/** Starts authenticating a client, using `names` to map its principal to an ID. */
 export function beginClientLogin(names: AuthToLocal): GssapiServer {
   return new GssapiServer((principal) => {
     const user = names.authorize(principal);
@@ -22,12 +23,12 @@ export function beginClientLogin(names: AuthToLocal): GssapiServer {
 }
 
 /**
- * The server's side of a login by SASL GSSAPI (RFC 4752), as the JDK's GssKrb5Server does it:
+ * The server side of SASL GSSAPI authentication (RFC 4752), modeled on the JDK's GssKrb5Server:
  *
  *     first    the first token shows whether the client uses Kerberos at all
- *     context  more tokens of Kerberos, until the client is known
- *     offer    the client has the last of them and sends an empty token; the answer offers no security layer
- *     choice   the client takes the offer, and may name the id that it wants
+ *     context  more Kerberos tokens are exchanged until the client is authenticated
+ *     offer    the client acknowledges the last one with an empty token; the reply offers no security layer
+ *     choice   the client accepts the offer and may request an authorization ID
  */
 export class GssapiServer {
   readonly #authorize: Authorize;
@@ -38,7 +39,7 @@ export class GssapiServer {
     this.#authorize = authorize;
   }
 
-  /** Takes a token of the client. */
+  /** Handles a token from the client. */
   take(token: Uint8Array): GssMove {
     switch (this.#stage) {
       case "first": {
@@ -60,7 +61,7 @@ export class GssapiServer {
     }
   }
 
-  /** Takes the result of the call that the last move has asked for. */
+  /** Handles the result of the GSSAPI call that the previous action requested. */
   done(result: GssResult): GssMove {
     if (!result.ok) return this.#fail(result.reason);
     const { bytes, peer } = result;
@@ -71,7 +72,8 @@ export class GssapiServer {
         if (peer === null) return { kind: "answer", token: bytes, user: null };
         this.#principal = peer;
         this.#stage = "offer";
-        // Without a last token for the client, there is nothing for it to answer.
+        // If there is no final token for the client, it has nothing to acknowledge, so go straight to the
+        // offer.
         return bytes.length === 0 ? this.take(bytes) : { kind: "answer", token: bytes, user: null };
       case "offer":
         this.#stage = "choice";

@@ -1,16 +1,16 @@
 import { ZabraError } from "../../zabraError.ts";
-/** The control flags of a login module, in the spelling of the Java documentation. */
+/** The control flags of a login module, spelled as in the Java documentation. */
 export const jaasFlags = ["required", "requisite", "sufficient", "optional"] as const;
 export type JaasFlag = (typeof jaasFlags)[number];
 
 /** An entry `<module class> <flag> <option>=<value> ... ;`. */
 export interface JaasEntry {
   readonly moduleClass: string;
-  /** Purpose of the module: passwords for DIGEST-MD5, or a Kerberos ticket, which callers must refuse. */
+  /** The module's type: passwords for DIGEST-MD5, a Kerberos ticket, or anything else. */
   readonly kind: "digest" | "kerberos" | "other";
   readonly flag: JaasFlag;
   readonly options: ReadonlyMap<string, string>;
-  /** Line on which the entry starts, counted from 1. */
+  /** The 1-based line number on which the entry starts. */
   readonly line: number;
 }
 
@@ -21,10 +21,10 @@ export interface JaasFile {
 }
 
 /**
- * Reads a login configuration, the file that java.security.auth.login.config names for a JVM. `${name}` in
- * the value of an option is a Java property, which is looked up in `properties`. A section without entries
- * counts as missing. Throws a ZabraError, also for an unknown property. Unlike the JDK, this also accepts `#`
- * comments, single quotes, and numbers without quotes.
+ * Parses a JAAS login configuration, the file that java.security.auth.login.config points to on a JVM.
+ * `${name}` in an option value refers to a Java property and is looked up in `properties`. A section without
+ * entries is treated as missing. Throws a ZabraError on a syntax error or an unknown property. Unlike the
+ * JDK, this parser also accepts `#` comments, single quotes and unquoted numbers.
  */
 export function parseJaas(
   text: string,
@@ -47,8 +47,8 @@ export function parseJaas(
 }
 
 /**
- * Returns the passwords by user: the options `user_<name>="<password>"` of a section. As in Apache's callback
- * handler, the names of the modules do not matter. Kerberos modules have no passwords.
+ * Returns the passwords by user, from the `user_<name>="<password>"` options of a section. As in ZooKeeper's
+ * callback handler, the module names are irrelevant. Kerberos modules have no passwords.
  */
 export function digestPasswords(entries: readonly JaasEntry[]): ReadonlyMap<string, string> {
   const passwords = new Map<string, string>();
@@ -124,14 +124,15 @@ class Cursor {
   }
 
   /**
-   * Replaces properties as the JDK's PropertyExpander does. `${/}` is a slash. `${{...}}` and a `${` without
-   * an end stay unchanged.
+   * Expands properties like the JDK's PropertyExpander. `${/}` expands to a slash. `${{...}}` and an
+   * unterminated `${` are left unchanged.
    */
   expand(token: JaasToken, isSecret: boolean): string {
     return token.text.replace(/\$\{(?:\{[^]*?\}\}|([^{}][^}]*|)\})/g, (all, name: string | undefined) => {
       if (name === undefined) return all;
       const value = name === "/" ? "/" : this.#properties.get(name);
-      // The value may contain a password, which must not be in the message. A name with dots is a property's.
+      // The value may contain a password, which must not appear in the message. A dotted name is assumed to
+      // be a property name and is safe to show.
       if (value === undefined) {
         const shown = isSecret && !/^\w+(\.\w+)+$/.test(name) ? "…" : name;
         throw new ZabraError(
@@ -144,8 +145,8 @@ class Cursor {
   }
 
   /**
-   * Makes the error for a token. It does not show words: if a quote or a sign is missing, any word may be
-   * part of a password.
+   * Creates the error for an unexpected token. The message never includes words from the file: if a quote or
+   * symbol is missing, any word could be part of a password.
    */
   error(token: JaasToken, wanted: string): ZabraError {
     const found = { end: "the end of the file", word: "a word", symbol: `"${token.text}"` }[token.kind];
@@ -156,12 +157,12 @@ class Cursor {
 }
 
 /**
- * A piece of a login configuration. `line` is the line on which it starts, counted from 1. The last one has
+ * A token of a login configuration. `line` is the 1-based line number on which it starts. The last token has
  * the kind "end".
  */
 export interface JaasToken {
   readonly kind: "word" | "symbol" | "end";
-  /** A word without its quotes and escapes. */
+  /** The token's text, with quotes removed and escapes resolved. */
   readonly text: string;
   readonly line: number;
 }
@@ -183,8 +184,8 @@ const quoted = /"(?:[^"\\\n\r]|\\[^\n\r])*"|'(?:[^'\\\n\r]|\\[^\n\r])*'/y;
 const word = /(?:[^\s{};="'/#]|\/(?![/*]))+/y;
 
 /**
- * Splits a file into words, quoted texts (as words) and the symbols `{ } ; =`. Comments are `//`, `#` and the
- * long form. Throws a ZabraError for a quote or a long comment without an end.
+ * Splits a file into words, quoted strings (returned as words) and the symbols `{ } ; =`. Skips `//`, `#` and
+ * block comments. Throws a ZabraError for an unterminated quote or block comment.
  */
 export function readJaasTokens(text: string, fileName: string): JaasToken[] {
   const tokens: JaasToken[] = [];
@@ -222,8 +223,8 @@ export function readJaasTokens(text: string, fileName: string): JaasToken[] {
 }
 
 /**
- * Replaces escapes as java.io.StreamTokenizer does. Some letters give control characters, and up to three
- * octal digits give a code. Any other character stands for itself.
+ * Resolves escapes like java.io.StreamTokenizer. Certain letters produce control characters, and up to three
+ * octal digits produce a character code. Any other escaped character is taken literally.
  */
 function unescape(text: string): string {
   return text.replace(/\\([0-3][0-7]{0,2}|[4-7][0-7]?|[^])/g, (_all, code: string) =>

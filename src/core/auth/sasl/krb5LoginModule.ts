@@ -1,24 +1,24 @@
 import type { Words } from "../../zabraError.ts";
 import type { JaasEntry } from "./jaasSyntax.ts";
 
-/** What a Krb5LoginModule of a JAAS section says about how to log in. */
+/** The login options of a Krb5LoginModule entry in a JAAS section. */
 export interface Krb5Login {
-  /** Null if the ticket cache decides. */
+  /** Null if the principal comes from the ticket cache. */
   readonly principal: string | null;
-  /** True if a key tab proves the principal (useKeyTab). */
+  /** True if the principal authenticates with a keytab (useKeyTab). */
   readonly usesKeyTab: boolean;
-  /** Path of the key tab. Null for the one of the system. */
+  /** Path of the keytab, or null for the system default. */
   readonly keyTab: string | null;
-  /** True if tickets are taken from a file of kinit's (useTicketCache). */
+  /** True if tickets are read from a ticket cache created by kinit (useTicketCache). */
   readonly usesTicketCache: boolean;
-  /** Path of that file. Null for the one of the system. */
+  /** Path of the ticket cache, or null for the system default. */
   readonly ticketCache: string | null;
 }
 
 /**
- * Reads the options of a Krb5LoginModule, with the rules of Java's about what needs what. Returns
- * what is wrong and what to write if they do not fit together. The others have no effect:
- * `storeKey`, `isInitiator`, `doNotPrompt` and `refreshKrb5Config` say what is done here anyway.
+ * Reads the options of a Krb5LoginModule, enforcing Java's rules about which options depend on each other. If
+ * they are inconsistent, returns the problem and a suggested fix. Other options are ignored: `storeKey`,
+ * `isInitiator`, `doNotPrompt` and `refreshKrb5Config` request behavior that always applies here.
  */
 export function readKrb5Login({ options }: JaasEntry): Krb5Login | Words {
   const isOn = (name: string): boolean => options.get(name)?.toLowerCase() === "true";
@@ -42,7 +42,10 @@ export function readKrb5Login({ options }: JaasEntry): Krb5Login | Words {
   return login;
 }
 
-/** Like `readKrb5Login`, for a section by which others log in here. Only a key can check their tickets. */
+/**
+ * Like `readKrb5Login`, but for a section that authenticates incoming connections. Verifying their tickets
+ * requires a keytab.
+ */
 export function readKrb5Service(entry: JaasEntry): Krb5Login | Words {
   const login = readKrb5Login(entry);
   if (!("principal" in login)) return login;

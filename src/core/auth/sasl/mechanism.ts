@@ -1,17 +1,19 @@
 /**
- * Tells by the first token of a login which mechanism of SASL the client uses, or null if nothing shows it.
- * The packets name none: the login configurations of both ends must fit.
+ * Infers the client's SASL mechanism from its first token, or returns null if the token is not recognized.
+ * The packets do not name a mechanism, so the login configurations on both ends must match.
  */
 export function mechanismOf(firstToken: Uint8Array): "GSSAPI" | "DIGEST-MD5" | "PLAIN" | null {
-  // The server begins DIGEST-MD5, so that the client's first token is empty.
+  // In DIGEST-MD5, the server sends the first challenge, so the client's first token is empty.
   if (firstToken.length === 0) return "DIGEST-MD5";
-  // [APPLICATION 0], which each first token of the GSSAPI begins with (RFC 2743, 3.1).
+  // [APPLICATION 0], the tag that starts every initial GSSAPI token (RFC 2743, 3.1).
   if (firstToken[0] === 0x60) return "GSSAPI";
-  // An id, a user and a password, with a zero before the last two (RFC 4616).
+  // An authorization ID, a user name and a password, separated by NUL bytes (RFC 4616).
   return firstToken.filter((byte) => byte === 0).length === 2 ? "PLAIN" : null;
 }
 
-/** Says that a client uses another mechanism than this server takes, and what to do. */
+/**
+ * Returns an error message, with a suggested fix, for a client whose mechanism this server does not accept.
+ */
 export function otherMechanism(
   client: "GSSAPI" | "DIGEST-MD5" | "PLAIN",
   own: "Kerberos" | "DIGEST-MD5",

@@ -6,28 +6,28 @@ import type { GssapiServer } from "./gssapiServer.ts";
 import { mechanismOf, otherMechanism } from "./mechanism.ts";
 import type { GssMove } from "./gssStep.ts";
 
-/** Settings for the SASL exchanges of clients. */
+/** Settings for SASL exchanges with clients. */
 export interface SaslOptions {
-  /** Users of the JAAS section with their passwords; null on a server without SASL. */
+  /** The users in the JAAS section and their passwords. Null if the server does not use SASL. */
   readonly passwords: ReadonlyMap<string, string> | null;
-  /** Begins a client's login by Kerberos. Missing or null if they log in by passwords. */
+  /** Starts Kerberos authentication for a client. Absent or null if clients authenticate with passwords. */
   readonly beginKerberos?: (() => GssapiServer) | null;
   /** AuthSettings.saslSuperUsers */
   readonly superUsers: readonly string[];
   /** AuthSettings.allowSaslFailedClients */
   readonly allowFailedClients: boolean;
-  /** AuthEnforcement.saslRequired */
+  /** RequiredLogin.saslRequired */
   readonly required: boolean;
   readonly digests: HashFunctions;
-  /** Returns fresh random text for an exchange. In Java it has 40 characters of base64. */
+  /** Returns a fresh random string for an exchange. Java uses 40 base64 characters. */
   readonly nextNonce: () => string;
 }
 
 /**
- * Decision about one sasl packet. The caller adds the ids, keeps `state` on the connection, answers, and
- * closes the connection if told to, in this order. The answer has `err`, zxid 0 and a body with `token`, even
- * if that is null. With `silent`, there is no answer before the close. `reason` is for the log, if an
- * exchange failed.
+ * The outcome of one sasl packet. The caller must, in this order, add the IDs, store `state` on the
+ * connection, send the reply, and close the connection if `close` is set. The reply has `err`, zxid 0 and a
+ * body containing `token`, even if the token is null. If `silent` is set, the connection is closed without a
+ * reply. `reason` is the log message for a failed exchange.
  */
 export interface SaslDecision {
   readonly err: ErrorCode;
@@ -57,8 +57,8 @@ const carryOn = {
 } as const;
 
 /**
- * Handles the request sasl, opcode 102, as ZooKeeperServer.processSasl does. It keeps no connection and no
- * exchange: the caller does.
+ * Handles sasl requests (opcode 102) like ZooKeeperServer.processSasl. This class holds no per-connection
+ * state. The caller stores the exchange.
  */
 export class SaslNegotiation {
   readonly #options: SaslOptions;
@@ -67,13 +67,12 @@ export class SaslNegotiation {
     this.#options = options;
   }
 
-  /** Decides about a packet. `state` is the connection's exchange, null before its first packet. */
+  /** Processes a sasl packet. `state` is the connection's exchange, or null before its first packet. */
   decide(state: DigestMd5Server | null, token: Uint8Array | null): SaslDecision {
     const { passwords, digests } = this.#options;
-    // Apache reads the length of the token before anything else. A null token throws there, and the
-    // connection closes.
+    // ZooKeeper reads the token's length first, so a null token throws and the connection is closed.
     if (token === null) return { ...carryOn, close: true, silent: true, state, reason: "null token" };
-    // Apache continues without an error if there is no exchange to use.
+    // ZooKeeper continues without an error if no SASL exchange is available.
     const mechanism = state === null ? mechanismOf(token) : null;
     if (passwords === null)
       return { ...carryOn, state, reason: mechanism === "GSSAPI" ? noKerberos : noUsers };
@@ -103,12 +102,12 @@ export class SaslNegotiation {
     return this.#refuse(exchange, reason);
   }
 
-  /** Begins a login by Kerberos; null if clients log in by passwords, or not at all. */
+  /** Starts a Kerberos exchange. Returns null if clients authenticate with passwords or not at all. */
   beginKerberos(): GssapiServer | null {
     return this.#options.beginKerberos?.() ?? null;
   }
 
-  /** Decides about a move of a login by Kerberos that needs no call. */
+  /** Returns the outcome of a Kerberos step that needs no GSSAPI call. */
   decideKerberos(move: Exclude<GssMove, { readonly kind: "call" }>): SaslDecision {
     if (move.kind === "answer")
       return {
@@ -136,7 +135,7 @@ export class SaslNegotiation {
 }
 
 /**
- * Returns the passwords to check against. SASLAuthenticationProvider.superPassword replaces the password of
+ * Returns the passwords to check against. SASLAuthenticationProvider.superPassword overrides the password of
  * the user `super`, but does not create that user (SaslServerCallbackHandler).
  */
 export function effectivePasswords(

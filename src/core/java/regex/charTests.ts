@@ -1,4 +1,4 @@
-/** Whether a character, given as a code point, is one of a kind. */
+/** Tests whether a code point belongs to a character class. */
 export type CharTest = (code: number) => boolean;
 
 export const isLineEnd: CharTest = (code) =>
@@ -16,7 +16,7 @@ export function either(one: CharTest, other: CharTest): CharTest {
   return (code) => one(code) || other(code);
 }
 
-/** The same test without regard to the case of ASCII letters, as Java's flag `i` means it. */
+/** Makes a test case-insensitive for ASCII letters, like Java's `i` flag. */
 export function ofAnyCase(test: CharTest): CharTest {
   return (code) => {
     const other = isAsciiLetter(code) ? code ^ 0x20 : code;
@@ -26,7 +26,10 @@ export function ofAnyCase(test: CharTest): CharTest {
 
 const isAsciiLetter = oneOf("A-Za-z");
 
-/** The kinds `\d`, `\w` and so on. In Java they only know ASCII, but for the blanks of `\h` and `\v`. */
+/**
+ * The predefined classes `\d`, `\w` and so on. In Java they match only ASCII, except for the whitespace
+ * classes `\h` and `\v`.
+ */
 export const escapedKinds: Readonly<Record<string, CharTest>> = {
   d: oneOf("0-9"),
   w: oneOf("A-Za-z0-9_"),
@@ -35,7 +38,7 @@ export const escapedKinds: Readonly<Record<string, CharTest>> = {
   v: oneOf("\\n-\\r\\x85\\u2028\\u2029"),
 };
 
-/** Java's kinds of `\p{…}` that JavaScript lacks, as JavaScript's classes. */
+/** Java's `\p{…}` classes that JavaScript lacks, written as JavaScript character classes. */
 const kinds: Readonly<Record<string, string>> = {
   ASCII: "\\0-\\x7f",
   Alnum: "A-Za-z0-9",
@@ -62,13 +65,13 @@ const kinds: Readonly<Record<string, string>> = {
   javaTitleCase: "\\p{Lt}",
   javaUpperCase: "\\p{Uppercase}",
 };
-/** General categories of Unicode, which both languages have under the same names. */
+/** Unicode general categories, which have the same names in both languages. */
 const categories = /^(L[ultmo]?|M[nec]?|N[dlo]?|Z[slp]?|C[ncfos]?|P[dsecoif]?|S[mcko]?)$/;
 const isProperties = /^(Alphabetic|Ideographic|Lowercase|Uppercase|White_Space)$/;
 
-/** Returns the test for `\p{<name>}`, or null if the name is not known here. */
+/** Returns the test for `\p{<name>}`, or null if the name is not supported. */
 export function namedKind(name: string, anyCase: boolean): CharTest | null {
-  // Without regard to the case, a kind of letters of one case has those of all cases.
+  // In case-insensitive mode, a class for one letter case matches letters of every case.
   if (anyCase && /^(Lower|Upper)$/.test(name)) return oneOf("A-Za-z");
   if (anyCase && /^(Is|gc=)?L[ult]$/.test(name)) return oneOf("\\p{Lu}\\p{Ll}\\p{Lt}");
   if (anyCase && /case$/i.test(name)) return null;
@@ -82,7 +85,7 @@ export function namedKind(name: string, anyCase: boolean): CharTest | null {
     : null;
 }
 
-/** @param content What stands between the brackets of a class in JavaScript. */
+/** @param content The text between the brackets of a JavaScript character class. */
 function oneOf(content: string): CharTest {
   const pattern = new RegExp(`^[${content}]$`, "u");
   return (code) => pattern.test(String.fromCodePoint(code));

@@ -1,30 +1,30 @@
 import type { Attempt } from "./patternNodes.ts";
 import { PatternParser, type ParsedPattern } from "./patternParser.ts";
 
-/** A piece of a replacement: text, or the number of a group. */
+/** One part of a replacement: literal text or a group number. */
 type Piece = string | number;
 
 /**
- * A regular expression of Java. JavaScript's look alike, but mean something else by `\p{Alpha}`, `\A`,
- * `\Q…\E`, `[a-z&&[^b]]` or `a++`, often without an error.
+ * A Java regular expression. JavaScript's syntax is similar, but it interprets `\p{Alpha}`, `\A`, `\Q…\E`,
+ * `[a-z&&[^b]]` and `a++` differently, often without raising an error.
  */
 export class JavaPattern {
   readonly #parsed: ParsedPattern;
 
-  /** Throws an Error that names the part that is wrong or not known here, and what to write. */
+  /** Throws an Error that identifies the invalid or unsupported construct and suggests a fix. */
   constructor(pattern: string) {
     this.#parsed = new PatternParser(pattern).parse();
   }
 
-  /** Whether the whole text fits (`Matcher.matches`). */
+  /** Returns true if the entire string matches (`Matcher.matches`). */
   matches(text: string): boolean {
     return this.#parsed.node(this.#attempt(text), 0, (end) => end === text.length);
   }
 
   /**
-   * Returns a function that replaces the first match in a text, or all of them, by a replacement of Java's.
-   * In it, `$1` and `${name}` are groups, and `\` makes the next character plain. Throws an Error if it is
-   * wrong.
+   * Returns a function that replaces the first match or all matches in a string. The replacement uses Java's
+   * syntax: `$1` and `${name}` refer to groups, and `\` escapes the next character. Throws an Error if the
+   * replacement is invalid.
    */
   replacer(replacement: string, isForAll: boolean): (text: string) => string {
     const pieces = this.#pieces(replacement);
@@ -48,7 +48,7 @@ export class JavaPattern {
     return { text, groups: Array.from({ length: 2 * this.#parsed.groupCount + 2 }, () => -1) };
   }
 
-  /** Returns the places of the next match and its groups, or null. */
+  /** Returns the offsets of the next match and its groups, or null. */
   #find(text: string, from: number): readonly number[] | null {
     for (let start = from; start <= text.length; start++) {
       const attempt = this.#attempt(text);
@@ -80,7 +80,7 @@ export class JavaPattern {
     return number;
   }
 
-  /** As many digits as possible name a group. The others are text. */
+  /** Consumes as many digits as form a valid group number. The remaining digits are literal text. */
   #groupNumbered(digits: string): Piece[] {
     const { groupCount } = this.#parsed;
     let length = 1;

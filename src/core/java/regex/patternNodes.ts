@@ -1,18 +1,24 @@
 import type { CharTest } from "./charTests.ts";
 
-/** A match that is being tried. `groups` has start and end of each group, or -1; the first is the match. */
+/**
+ * The state of a match attempt. `groups` holds the start and end offsets of each group, or -1. Group 0 is the
+ * entire match.
+ */
 export interface Attempt {
   readonly text: string;
   readonly groups: number[];
 }
 
-/** Goes on behind a part of the pattern that has matched up to `at`. */
+/** The continuation to call after part of the pattern has matched up to `at`. */
 export type Next = (at: number) => boolean;
 
-/** A part of a pattern. Tries its ways to match from `at`, in Java's order, until `next` is content. */
+/** A pattern node. Tries each way to match from `at`, in Java's order, until `next` returns true. */
 export type Node = (attempt: Attempt, at: number, next: Next) => boolean;
 
-/** Whether a part comes as often as possible, as rarely as possible, or as often as it can at first. */
+/**
+ * The quantifier mode: match as often as possible, as rarely as possible, or as often as possible without
+ * backtracking.
+ */
 export type Greed = "greedy" | "reluctant" | "possessive";
 
 export interface Repetition {
@@ -40,7 +46,7 @@ export function oneOf(nodes: readonly Node[]): Node {
   return (attempt, at, next) => nodes.some((node) => node(attempt, at, next));
 }
 
-/** Remembers where a group has matched. */
+/** Captures the range that a group matched. */
 export function group(number: number, body: Node): Node {
   return (attempt, start, next) =>
     body(attempt, start, (end) => {
@@ -55,7 +61,7 @@ export function group(number: number, body: Node): Node {
     });
 }
 
-/** Matches what a group has matched, and nothing if that has no match. */
+/** A backreference. Matches the text that a group captured, and fails if the group has not matched. */
 export function reference(number: number, isSame: (one: string, other: string) => boolean): Node {
   return ({ text, groups }, at, next) => {
     const [start = -1, end = -1] = groups.slice(2 * number, 2 * number + 2);
@@ -64,12 +70,12 @@ export function reference(number: number, isSame: (one: string, other: string) =
   };
 }
 
-/** A place that a pattern asks for, such as the end of the text. */
+/** A zero-width assertion, such as the end of the input. */
 export function place(isThere: (text: string, at: number) => boolean): Node {
   return ({ text }, at, next) => isThere(text, at) && next(at);
 }
 
-/** Matches once and for all: what comes later cannot make it match in another way. */
+/** An atomic group. Once it has matched, the matcher never backtracks into it. */
 export function atomic(body: Node): Node {
   return (attempt, at, next) => {
     const end = endOf(body, attempt, at);
@@ -93,7 +99,7 @@ export function repeated(body: Node, { least, most, greed }: Repetition): Node {
   if (greed === "possessive") return possessive(body, least, most);
   return (attempt, first, next) => {
     const go = (count: number, from: number, at: number): boolean => {
-      // A round that has taken nothing could be repeated for ever.
+      // An iteration that consumed no input could repeat forever.
       if (count > 0 && at === from) return next(at);
       const again = (): boolean => body(attempt, at, (end) => go(count + 1, at, end));
       if (count < least) return again();
@@ -104,7 +110,7 @@ export function repeated(body: Node, { least, most, greed }: Repetition): Node {
   };
 }
 
-/** As `repeated` for one character, but needs no stack for a long text. */
+/** Like `repeated` for a single character, but iterative, so that long input does not overflow the stack. */
 export function repeatedCharacter(test: CharTest, { least, most, greed }: Repetition): Node {
   return ({ text }, first, next) => {
     const ends = [first];
@@ -137,7 +143,7 @@ function possessive(body: Node, least: number, most: number): Node {
   };
 }
 
-/** Returns where a part ends in the first way in which it matches, or -1. */
+/** Returns the end offset of a node's first match, or -1. */
 function endOf(body: Node, attempt: Attempt, at: number): number {
   let found = -1;
   body(attempt, at, (end) => {

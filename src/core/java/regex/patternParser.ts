@@ -11,13 +11,13 @@ import {
 import * as nodes from "./patternNodes.ts";
 import type { Greed, Node, Repetition } from "./patternNodes.ts";
 
-/** A character of a pattern. One between `\Q` and `\E` has no meaning but itself. */
+/** A character in a pattern. Characters between `\Q` and `\E` are literal. */
 interface Sign {
   readonly text: string;
   readonly isPlain: boolean;
 }
 
-/** A part of a pattern, and its test if it stands for one character. */
+/** A pattern node, with its character test if it matches a single character. */
 interface Part {
   readonly node: Node;
   readonly test?: CharTest;
@@ -30,15 +30,15 @@ export interface ParsedPattern {
 }
 
 const controls: Readonly<Record<string, number>> = { t: 9, n: 10, f: 12, r: 13, a: 7, e: 27 };
-/** Bounds the time that parsing needs. */
+/** Bounds the parsing time. */
 const patternCharsMax = 8192;
-/** Bounds the recursion of the parser. */
+/** Bounds the parser's recursion depth. */
 const depthMax = 200;
 const nobody: CharTest = () => false;
 
 /**
- * Reads a pattern of `java.util.regex.Pattern`. Throws an Error that names the part that is wrong, or that is
- * not known here, and what to write.
+ * Parses a `java.util.regex.Pattern` expression. Throws an Error that identifies the invalid or unsupported
+ * construct and suggests a fix.
  */
 export class PatternParser {
   readonly #signs: readonly Sign[];
@@ -46,10 +46,10 @@ export class PatternParser {
   #at = 0;
   #depth = 0;
   #groupCount = 0;
-  /** The flags `i` and `s`, which last to the end of their group. */
+  /** The `i` and `s` flags, which apply until the end of the enclosing group. */
   #anyCase = false;
   #dotAll = false;
-  /** Whether this is inside a look-behind, whose greatest length Java has to know. */
+  /** True inside a lookbehind, for which Java requires a bounded maximum length. */
   #isBehind = false;
 
   constructor(pattern: string) {
@@ -64,7 +64,7 @@ export class PatternParser {
     return { node, groupCount: this.#groupCount, names: this.#names };
   }
 
-  /** The next character if it has a meaning, or else an empty text. */
+  /** Returns the next character, or an empty string if it is quoted or the pattern has ended. */
   #peek(): string {
     const sign = this.#signs[this.#at];
     return sign === undefined || sign.isPlain ? "" : sign.text;
@@ -77,14 +77,14 @@ export class PatternParser {
     return isNext;
   }
 
-  /** Takes any character, which must be there. */
+  /** Consumes the next character. Throws at the end of the pattern. */
   #take(): string {
     const sign = this.#signs[this.#at++];
     if (sign === undefined) throw new Error("it ends too early");
     return sign.text;
   }
 
-  /** Takes the characters that a pattern of JavaScript finds at this place. */
+  /** Consumes characters for as long as the consumed text matches a JavaScript regular expression. */
   #takeAll(pattern: RegExp): string {
     let found = "";
     while (this.#at < this.#signs.length && pattern.test(found + this.#signs[this.#at].text))
@@ -109,7 +109,7 @@ export class PatternParser {
     return nodes.sequence(parts);
   }
 
-  /** Returns null for flags, which match nothing. */
+  /** Returns null for inline flags, which match no input. */
   #part(): Part | null {
     const sign = this.#peek();
     if (sign === "(") return this.#group();
@@ -174,7 +174,10 @@ export class PatternParser {
     return { node };
   }
 
-  /** Reads what follows `(`. Returns what makes the group of its content, or null for flags alone. */
+  /**
+   * Parses what follows `(`. Returns a function that builds the group from its body, or null for standalone
+   * flags.
+   */
   #groupKind(): ((body: Node) => Node) | null {
     if (this.#takes("?:")) return (body) => body;
     if (this.#takes("?=")) return (body) => nodes.lookAhead(body, true);
@@ -198,7 +201,7 @@ export class PatternParser {
     return (body) => nodes.lookBehind(body, isWanted);
   }
 
-  /** Reads flags such as `i` or `s-i`. Returns whether a group follows for which they are. */
+  /** Parses flags such as `i` or `s-i`. Returns true if they are followed by a group that they apply to. */
   #flags(): boolean {
     const flags = this.#takeAll(/^[a-zA-Z]*(?:-[a-zA-Z]*)?$/);
     const strange = /[^is-]/.exec(flags)?.[0];
@@ -214,7 +217,7 @@ export class PatternParser {
     return false;
   }
 
-  /** Reads what `\` begins outside of a class. */
+  /** Parses a `\` escape outside a character class. */
   #escaped(): Part {
     const [, sign] = this.#signs.slice(this.#at, this.#at + 2);
     const found = placeOf(sign?.text);
@@ -248,13 +251,13 @@ export class PatternParser {
       return number;
     }
     let number = Number(this.#take());
-    // More digits belong to it as long as there are so many groups.
+    // Consume more digits as long as a group with that number exists.
     while (/^\d$/.test(this.#peek()) && number * 10 + Number(this.#peek()) <= this.#groupCount)
       number = number * 10 + Number(this.#take());
     return number;
   }
 
-  /** Reads `\` and what belongs to it: one character, as a code point, or a kind of characters. */
+  /** Parses a `\` escape and returns either a code point or a character class. */
   #escapedCharacter(): number | CharTest {
     this.#take();
     const sign = this.#take();
@@ -288,7 +291,7 @@ export class PatternParser {
     return Number.parseInt(digits, radix);
   }
 
-  /** Reads a class with its brackets. */
+  /** Parses a character class, including its brackets. */
   #class(depth = 0): CharTest {
     this.#take();
     const isNegative = this.#takes("^");
@@ -297,7 +300,10 @@ export class PatternParser {
     return isNegative ? not(test) : test;
   }
 
-  /** Reads to the `]`, which is left. `&&` takes what both sides have; the right one goes to the end. */
+  /**
+   * Parses up to the closing `]` without consuming it. `&&` intersects both sides, and its right side extends
+   * to the end of the class.
+   */
   #classContent(depth: number): CharTest {
     if (depth > depthMax) throw new Error(`its classes are nested more than ${depthMax} deep`);
     let test: CharTest | null = null;
@@ -331,7 +337,7 @@ export class PatternParser {
   }
 }
 
-/** Splits a pattern into its characters, and takes `\Q` and `\E` away. */
+/** Splits a pattern into characters, removing `\Q` and `\E`. */
 function withoutQuotes(pattern: string): Sign[] {
   const signs: Sign[] = [];
   for (const [text, quoted] of pattern.matchAll(/\\Q([^]*?)(?:\\E|$)|\\[^]|[^]/gu)) {

@@ -13,25 +13,28 @@ import { WaitingRequests } from "./waitingRequests.ts";
 /** The phase of a connection. Frames are only accepted in "new" (the ConnectRequest) and "open". */
 export type ConnectionPhase = "new" | "connecting" | "open" | "closing" | "closed";
 
-/** A request that waits until the earlier writes of its own session are committed, or for a proof. */
+/** A request that is waiting for its session's earlier writes to commit, or for a read barrier. */
 export class HeldRequest {
   /**
-   * Distinguishes it from a write in flight. Each write checks this three times, and `instanceof` would cost
-   * a call.
+   * Distinguishes a held request from an in-flight write. This is checked three times per write, and
+   * `instanceof` would add a function call.
    */
   readonly isHeld = true;
   readonly xid: number;
   readonly type: number;
-  /** The part of the frame after the header, in [start, end) of a block that several requests share. */
+  /**
+   * The request body (the frame after its header) is at [start, end) in this block, which is shared by
+   * several requests.
+   */
   readonly #block: Uint8Array;
   readonly #start: number;
   readonly #end: number;
   readonly receivedMs: number;
-  /** Bytes of this request that count towards the limit of large requests. */
+  /** Number of bytes that this request counts toward the large request limit. */
   readonly largeBytes: number;
-  /** If not 0, the request is not carried out: this error is the reply, sent in its turn. */
+  /** If nonzero, the request is not executed and this error code is sent as its reply, in request order. */
   readonly err: number;
-  /** The ticket of `Proofs` that it waits for; 0 if it needs none. */
+  /** The read barrier ticket from `Proofs` that this request is waiting for, or 0 if it does not need one. */
   ticket = 0;
 
   constructor(
@@ -54,7 +57,7 @@ export class HeldRequest {
     this.err = err;
   }
 
-  /** A request that is not carried out and only gets an error as its reply. */
+  /** Creates a rejected request, which is not executed and only receives an error reply. */
   static refused(
     xid: number,
     type: number,
@@ -65,7 +68,7 @@ export class HeldRequest {
     return new HeldRequest(xid, type, none, 0, 0, receivedMs, largeBytes, err);
   }
 
-  /** Points the reader at the body. */
+  /** Positions the reader at the request body. */
   open(reader: JuteReader): void {
     reader.reset(this.#block, this.#start, this.#end);
   }
@@ -73,80 +76,95 @@ export class HeldRequest {
 
 const none = new Uint8Array(0);
 
-/** A write in flight, as the queue of its connection sees it. */
+/** The entry for an in-flight write in its connection's queue. */
 export interface WriteUnderWay {
   readonly isHeld: false;
-  /** The write was sent to the leader, which has not decided on it yet. */
+  /** Whether the write was forwarded to the leader and is awaiting the result. */
   readonly isForwarded: boolean;
   readonly requestType: number;
   readonly receivedMs: number;
   readonly largeBytes: number;
 }
 
-/** What the shell knows about a client when it accepts the connection. */
+/** Client information that the I/O layer has when it accepts a connection. */
 export interface ConnectionOrigin {
-  /** Peer address as text. An IPv4-mapped IPv6 address is given as IPv4. */
+  /** The remote address as a string. An IPv4-mapped IPv6 address is converted to IPv4. */
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly secure: boolean;
   /**
-   * Whether the client came in by secureClientPort, which has limits of its own. A unified port counts as a
-   * plain one.
+   * Whether the client connected through secureClientPort, which has separate connection limits. A unified
+   * port counts as a plaintext port.
    */
   readonly onSecurePort?: boolean;
   /**
-   * Identities that the transport has proved, such as a client certificate. The address is not among them.
+   * Identities verified by the transport, for example from a client certificate. Does not include the IP
+   * address.
    */
   readonly authIds: readonly AuthId[];
 }
 
-/** A client's connection as the core sees it. The shell keeps its socket in `transport`. */
+/** The core's representation of a client connection. The I/O layer stores its socket in `transport`. */
 export class ClientConnection implements Watcher, Expiring {
   readonly origin: ConnectionOrigin;
   readonly stats = new ConnectionStats();
-  /** Replies and events that are not written yet. The shell writes them out and empties it. */
+  /**
+   * Replies and events that have not been sent yet. The I/O layer writes this buffer to the socket and clears
+   * it.
+   */
   readonly out = new JuteWriter(0);
-  /** Belongs to the shell; the core never reads it. */
+  /** Owned by the I/O layer; the core never reads it. */
   transport: object | null = null;
   phase: ConnectionPhase = "new";
-  /** The client has disconnected. Requests that it had already sent may still come in and are carried out. */
+  /** Whether the client has disconnected. Requests that it already sent may still arrive and are executed. */
   hasLeft = false;
   session: Session<ClientConnection> | null = null;
   /** 0 before the handshake. */
   sessionId = 0n;
   sessionTimeoutMs = 0;
-  /** Whether the client sent the read-only byte. If so, the response has one, too. */
+  /** Whether the client sent the read-only byte. If so, the response includes it as well. */
   sentReadOnlyByte = false;
-  /** Replaced, never changed in place, so that requests in flight keep the identities they came with. */
+  /**
+   * Always replaced rather than mutated, so that in-flight requests keep the identities they arrived with.
+   */
   authIds: readonly AuthId[];
-  /** True from the call of `Effects.flush` until the shell has written `out`. */
+  /** True from the call to `Effects.flush` until the I/O layer has written `out`. */
   flushing = false;
-  /** Requests that were read and not answered yet. */
+  /** Number of requests that have been read but not yet replied to. */
   outstandingCount = 0;
   readonly establishedMs: number;
-  /** When the connection was accepted, in ms of the monotonic clock. */
+  /** Time at which the connection was accepted, in ms on the monotonic clock. */
   acceptedMs = 0;
   lastTriggerNumber = 0;
-  /** Used by the expiry queue for silent connections. */
+  /** Used by the expiry queue for idle connections. */
   expiryMs: number = notQueued;
   /** The SASL exchange in progress, if any. */
   sasl: DigestMd5Server | null = null;
-  /** Its login by Kerberos, if any. */
+  /** The Kerberos authentication exchange, if any. */
   kerberos: GssapiServer | null = null;
-  /** The sasl request whose call of the GSSAPI is under way. Nothing more is read until it has its answer. */
+  /**
+   * The xid of the SASL request whose GSSAPI call is in progress. Reading is paused until its reply is sent.
+   */
   loginXid: number | null = null;
-  /** Set when the request throttle drops a request: all later requests of the connection are dropped, too. */
+  /**
+   * Set when the request throttler drops a request. All later requests on the connection are dropped as well.
+   */
   invalid = false;
   /**
-   * The shell was told to stop reading: the server has too many requests, or this connection has
-   * (`holdsTooMuch`).
+   * Whether the I/O layer was told to stop reading because there are too many outstanding requests, either on
+   * the server or on this connection (`holdsTooMuch`).
    */
   paused = false;
-  /** The connection itself has too many requests that wait or are in flight. */
+  /** Whether this connection has too many queued or in-flight requests. */
   holdsTooMuch = false;
-  /** Guessed passwords make the connection wait, whatever else is answered (`SuperPasswordGuesses`). */
+  /**
+   * Whether the connection is paused after failed password attempts (`SuperPasswordGuesses`). Sending a reply
+   * does not resume it.
+   */
   isHeldBack = false;
-  /** `out` waits for the session's lease, and is discarded if the connection closes first. */
+  /**
+   * Whether `out` is held until the session lease is renewed. It is discarded if the connection closes first.
+   */
   isOutputHeld = false;
   readonly #queue = new Fifo<HeldRequest | WriteUnderWay>();
   #heldCount = 0;
@@ -164,12 +182,12 @@ export class ClientConnection implements Watcher, Expiring {
     return this.phase === "closed";
   }
 
-  /** Number of writes in flight and of requests held after them. */
+  /** Number of in-flight writes plus the requests held behind them. */
   get waitingCount(): number {
     return this.#queue.length;
   }
 
-  /** Number of held requests among them. */
+  /** Number of held requests in the queue. */
   get heldCount(): number {
     return this.#heldCount;
   }

@@ -20,8 +20,8 @@ export class ConnectAnswers {
   }
 
   /**
-   * Confirms the session and begins to take requests. Also answers a createSession that a client has sent as
-   * a request.
+   * Confirms the session and starts accepting requests. Also used to reply to a createSession that a client
+   * sent as a regular request.
    */
   accept(connection: ClientConnection): void {
     const password = sessionPassword(connection.sessionId);
@@ -36,7 +36,7 @@ export class ConnectAnswers {
     this.#state.effects.resume(connection);
   }
 
-  /** Refuses a session that is unknown or has expired, or whose password is wrong. */
+  /** Rejects a connection whose session is unknown or expired, or whose password is wrong. */
   refuse(connection: ClientConnection): void {
     writeConnectResponse(connection.out, 0, 0n, noPassword, connection.sentReadOnlyByte, this.#isReadOnly);
     this.#state.stats.sent(connection.stats);

@@ -10,8 +10,8 @@ export interface Handshake {
 }
 
 /**
- * Returns null if the bytes are no ConnectRequest; the caller then closes the connection. Bytes after the
- * record are ignored.
+ * Decodes a ConnectRequest, ignoring any trailing bytes. Returns null if it is malformed, in which case the
+ * caller closes the connection.
  */
 export function readHandshake(reader: JuteReader): Handshake | null {
   try {
@@ -24,8 +24,8 @@ export function readHandshake(reader: JuteReader): Handshake | null {
 }
 
 /**
- * Writes a ConnectResponse frame. A refusal has timeout 0, session id 0 and a password of 16 zero bytes. The
- * read-only byte is written only to clients that sent one. A server in read-only mode sets it
+ * Writes a ConnectResponse frame. A rejection has timeout 0, session ID 0 and a password of 16 zero bytes.
+ * The read-only byte is written only if the client sent one, and is set if the server is in read-only mode
  * (spec/client.md#connect-request).
  */
 export function writeConnectResponse(
@@ -47,7 +47,7 @@ export function writeConnectResponse(
 
 export const noPassword: Uint8Array = new Uint8Array(16);
 
-/** Whether the two passwords are equal. A null password never fits. */
+/** Returns whether the two passwords are equal. A null password never matches. */
 export function passwordFits(given: Uint8Array | null, expected: Uint8Array): boolean {
   if (given === null || given.length !== expected.length) return false;
   let difference = 0;

@@ -1,25 +1,25 @@
 import { assert } from "../../assert.ts";
 import type { ConnectionOrigin } from "./clientConnection.ts";
 
-/** The reason why a connection is over a limit. */
+/** Describes which limit a rejected connection exceeded. */
 export interface ConnectionRefusal {
   /**
-   * The address that has too many connections, or the configuration key whose limit all clients of the port
-   * share.
+   * The address that has too many connections, or the name of the setting whose limit is shared by all
+   * clients on the port.
    */
   readonly subject: string;
   readonly message: string;
 }
 
-/** Number of connections of one client port. */
+/** Connection counts for one client port. */
 interface PortCount {
   total: number;
   readonly byAddress: Map<string, number>;
 }
 
 /**
- * Counts open connections in total and by address (maxCnxns, maxClientCnxns). A limit of 0 means no limit.
- * The plain and the TLS port are counted separately, because Apache has a connection factory for each.
+ * Counts open connections in total and per address (maxCnxns, maxClientCnxns). A limit of 0 means unlimited.
+ * The plaintext and TLS ports are counted separately, because ZooKeeper has a connection factory for each.
  */
 export class ConnectionLimits {
   readonly #perAddressMax: number;
@@ -32,12 +32,15 @@ export class ConnectionLimits {
     this.#totalMax = totalMax;
   }
 
-  /** Number of connections of both ports. */
+  /** Total number of connections on both ports. */
   get count(): number {
     return this.#plain.total + this.#secure.total;
   }
 
-  /** Counts the connection and returns null, or returns the reason if it is over a limit. */
+  /**
+   * Counts the connection and returns null, or returns the reason for rejecting it if it would exceed a
+   * limit.
+   */
   admit(origin: ConnectionOrigin): ConnectionRefusal | null {
     const { remoteAddress } = origin;
     const port = this.#portOf(origin);

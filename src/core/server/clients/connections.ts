@@ -7,15 +7,18 @@ import type { RequestAccount } from "../telemetry/requestAccount.ts";
 import type { RefusalReports } from "../telemetry/refusalReports.ts";
 import type { ServerState } from "../serverState.ts";
 
-/** Maximum number of silent connections that one tick closes. */
+/** Maximum number of idle connections closed per tick. */
 export const closedAtOnceMax = 500;
 
-/** All open connections: accepts them, closes silent ones, pauses and closes them. */
+/** Manages all open connections: accepts, pauses and closes them, and expires idle ones. */
 export class Connections {
-  /** Counts forwarded writes that no connection here waits for: it has closed, or is on an observer. */
+  /**
+   * Number of forwarded writes that no local connection is waiting for, because the client's connection has
+   * closed or is on an observer.
+   */
   orphanedWrites = 0;
   readonly limits: ConnectionLimits;
-  /** The time by which each connection has to send something. */
+  /** Tracks the idle deadline of each connection. */
   readonly expiry: ExpiryQueue<ClientConnection>;
   readonly #state: ServerState;
   readonly #memory: MemoryRoom;
@@ -23,7 +26,10 @@ export class Connections {
   readonly #account: RequestAccount;
   readonly #deadWatchers: DeadWatchers;
   readonly #all = new Set<ClientConnection>();
-  /** Connections that were silent for too long and are not closed yet. The next one to close is the last. */
+  /**
+   * Connections that have timed out but are not closed yet. They are closed starting from the end of the
+   * array.
+   */
   #silent: ClientConnection[] = [];
 
   constructor(
@@ -51,7 +57,7 @@ export class Connections {
     return this.#all.values();
   }
 
-  /** Returns null if the connection is refused. The shell then closes it without writing a byte. */
+  /** Returns null if the connection is rejected. The I/O layer then closes it without writing anything. */
   accept(origin: ConnectionOrigin): ClientConnection | null {
     const { metrics, stats, clock, options, stopped, waiting } = this.#state;
     const isShut = stopped || !this.#memory.admitsConnection();
@@ -72,19 +78,19 @@ export class Connections {
     return connection;
   }
 
-  /** Restarts the timeout of a connection that has sent something. */
+  /** Resets a connection's idle timeout after it sends data. */
   heard(connection: ClientConnection): void {
     this.expiry.update(connection, connection.sessionTimeoutMs, this.#state.clock.monotonicMs);
   }
 
-  /** When `closeSilent` has work again; 0 if it has some left. */
+  /** Time at which `closeSilent` must next be called, or 0 if it still has connections to close. */
   get nextDueMs(): number {
     return this.#silent.length > 0 ? 0 : this.expiry.nextDueMs;
   }
 
   /**
-   * Closes connections that were silent for too long. There may be thousands, so one call closes only some of
-   * them and lets other clients be served in between.
+   * Closes connections that have been idle for too long. There may be thousands, so each call closes a
+   * limited batch to let other clients be served in between.
    */
   closeSilent(now: number): void {
     for (let count = 0; count < closedAtOnceMax;) {
@@ -95,7 +101,7 @@ export class Connections {
         this.#silent = [...due].reverse();
         continue;
       }
-      // The connection may have sent something or closed since it was found to be silent.
+      // The connection may have sent data or closed since it was found to be idle.
       if (connection.phase === "closed" || connection.expiryMs > now) continue;
       count++;
       if (connection.session === null) this.#state.metrics.counters.sessionlessConnectionsExpired.add(1);
@@ -116,7 +122,7 @@ export class Connections {
   }
 
   /**
-   * Writes out what is in the outbox and closes the connection. Its watches are removed; its session stays.
+   * Flushes pending output and closes the connection. Its watches are removed, but its session remains open.
    */
   close(connection: ClientConnection, reason: string): void {
     if (connection.phase === "closed") return;
@@ -127,7 +133,7 @@ export class Connections {
     this.#state.effects.close(connection, reason);
   }
 
-  /** Forgets a connection that the client has closed or that has broken. */
+  /** Removes a connection that failed or was closed by the client. */
   gone(connection: ClientConnection): void {
     if (connection.phase === "closed") return;
     this.#state.metrics.counters.connectionDropCount.add(1);
@@ -153,8 +159,8 @@ export class Connections {
   dropQueued(connection: ClientConnection): void {
     for (let next = connection.peek(); next !== null; next = connection.peek()) {
       connection.dequeue();
-      // A proposal of this server leaves the pipeline when it is applied. A forwarded write is dropped here:
-      // the leader's decision comes back as a transaction that no client waits for.
+      // A write proposed by this server leaves the pipeline when it is applied. A forwarded write is dropped
+      // here, and the leader's result later arrives as a transaction with no client waiting for it.
       if (next.isHeld) this.#drop(next.type, next.err !== 0, false, next);
       else if (next.isForwarded) {
         this.orphanedWrites++;
@@ -163,7 +169,7 @@ export class Connections {
     }
   }
 
-  /** Finishes the accounts of a request that gets no reply. */
+  /** Completes the accounting for a request that is dropped without a reply. */
   #drop(
     type: number,
     isRefused: boolean,
@@ -176,7 +182,8 @@ export class Connections {
 }
 
 /**
- * Whether an address is this machine's loopback. IPv6 has eight groups, see `ConnectionView.remoteAddress`.
+ * Returns whether an address is a loopback address. IPv6 addresses are written with all eight groups; see
+ * `ConnectionView.remoteAddress`.
  */
 function isLoopback(address: string): boolean {
   return address.startsWith("127.") || address === "0:0:0:0:0:0:0:1";

@@ -3,48 +3,50 @@ import type { WatchManager } from "../../watches/watchManager.ts";
 import type { RefusalReports } from "../telemetry/refusalReports.ts";
 
 /**
- * How close the process is to its memory limit. "short": watches and writes that make the tree grow are
- * refused. "full": new sessions and everything else that grows are refused, too.
+ * How close the process is to its memory limit. At "short", new watches and writes that grow the tree are
+ * rejected. At "full", new sessions and everything else that increases memory usage are rejected as well.
  */
 export type MemoryLevel = "enough" | "short" | "full";
 
-/** What the shell finds when it checks the memory of the process. */
+/** The result of a process memory check by the I/O layer. */
 export interface MemoryState {
   readonly level: MemoryLevel;
-  /** The number of bytes by which the heap may still grow in one step. */
+  /** Number of bytes by which the heap can still grow in a single step. */
   readonly spareBytes: number;
-  /** The number of bytes by which the process may grow before the system ends it. Infinity if absent. */
+  /**
+   * Number of bytes by which the process can grow before the operating system kills it. Defaults to Infinity.
+   */
   readonly growthBytes?: number;
 }
 
 /**
- * Heap bytes that a table needs while it grows, for each entry that fits into it before. A Map is copied into
- * one of twice the size. The Set with the paths of a connection grows in the same way.
+ * Heap bytes needed to resize a table, per entry of its current capacity. A Map grows by being copied into a
+ * table of twice the size. The Set of a connection's watched paths grows in the same way.
  */
 const tableGrowthBytes = 72;
 /**
- * Heap bytes that a watch may need for each byte of its path in setWatches. The factor is high because a path
- * may be one slash.
+ * Worst-case heap bytes that a watch needs per byte of its path in a setWatches request. The factor is high
+ * because a path can be a single slash.
  */
 const heapBytesPerWatchByte = 32;
-/** While memory is short: maximum size, in bytes, of the setWatches of a client that has reconnected. */
+/** Maximum size, in bytes, of a reconnecting client's setWatches request while memory is low. */
 const returningBytesMax = 64 * 1024;
-/** Eight setWatches requests of the size at which the Java and Go clients split their watches. */
+/** Enough for eight setWatches requests of the batch size that the Java and Go clients use. */
 const watchHeadroomBytes = 8 * 128 * 1024;
 /**
- * While memory is short: maximum length of all identities of one connection. Clients need less, and this much
- * cannot fill the heap.
+ * Maximum combined length of one connection's identities while memory is low. This is more than clients need,
+ * but too little to exhaust the heap.
  */
 const authUnitsMax = 16 * 1024;
 /**
- * While memory is full: maximum number of connections accepted between two memory checks. Operators must be
- * able to connect and find the cause.
+ * Maximum number of connections accepted between two memory checks while memory is full. Operators must still
+ * be able to connect and diagnose the problem.
  */
 const acceptedMax = 10;
 
 /**
- * Decides what clients may add, by the result of the last memory check. Reads, deletes and the end of a
- * session are always allowed.
+ * Admission control based on the most recent memory check. Reads, deletes and closing a session are always
+ * allowed.
  */
 export class MemoryRoom {
   readonly #reports: RefusalReports;
@@ -66,7 +68,7 @@ export class MemoryRoom {
     this.#accepted = 0;
   }
 
-  /** Whether a client may watch the path. A watch that is already set is always allowed. */
+  /** Returns whether a client may watch the path. A watch that is already set is always allowed. */
   admitsWatch<W extends Watcher>(
     table: WatchManager<W>,
     path: WatchPath,
@@ -88,9 +90,10 @@ export class MemoryRoom {
   }
 
   /**
-   * Whether a client that has reconnected may set its watches again. The request that lists them has `bytes`
-   * bytes. `hasAdvanced`: the connection has already received a later zxid than the one in the request. A
-   * rejection would have to take that zxid back, so the request is admitted unless memory is full.
+   * Returns whether a reconnecting client may restore its watches.
+   * @param bytes Size of the setWatches request.
+   * @param hasAdvanced Whether the connection has already been sent a later zxid than the one in the request.
+   *   A rejection would need to roll that zxid back, so the request is admitted unless memory is full.
    */
   admitsReturning(bytes: number, pathCount: number, hasAdvanced: boolean): boolean {
     const isAllowed =
@@ -101,7 +104,7 @@ export class MemoryRoom {
     return false;
   }
 
-  /** Whether memory is so plentiful that the next few setWatches requests will be admitted. */
+  /** Returns whether there is enough free memory to admit the next few setWatches requests. */
   hasWatchHeadroom(pathCount: number): boolean {
     return this.#level === "enough" && this.#fitsWatches(watchHeadroomBytes, 2 * pathCount);
   }
@@ -122,7 +125,7 @@ export class MemoryRoom {
     return false;
   }
 
-  /** Whether a connection may have identities whose texts have `units` UTF-16 units in total. */
+  /** Returns whether a connection may have identities with a combined length of `units` UTF-16 code units. */
   admitsIdentities(units: number): boolean {
     if (this.#level === "enough" || units <= authUnitsMax) return true;
     this.#reports.report("auth", "memory is short: a client that adds many identities is disconnected");
@@ -130,7 +133,7 @@ export class MemoryRoom {
   }
 }
 
-/** Number of entries for which a Map with `count` entries has room: a power of two. */
+/** Returns the capacity of a Map with `count` entries, which is a power of two. */
 function tableSize(count: number): number {
   return count < 2 ? count : 2 ** (32 - Math.clz32(count - 1));
 }

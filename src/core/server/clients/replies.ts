@@ -10,8 +10,8 @@ import type { ThrottledRequests } from "./throttledRequests.ts";
 import type { ServerState } from "../serverState.ts";
 
 /**
- * Sends what is in the outbox of a connection, at the end of the turn. After each reply it updates the
- * statistics, resumes a paused connection and lets in throttled requests.
+ * Schedules a connection's output to be flushed at the end of the event-loop iteration. After each reply,
+ * updates the statistics, resumes the connection if it was paused, and admits throttled requests.
  */
 export class Replies {
   readonly #state: ServerState;
@@ -34,7 +34,7 @@ export class Replies {
     this.#queue = queue;
   }
 
-  /** Records a complete reply, which begins at `mark` in the outbox. */
+  /** Records a completed reply that starts at offset `mark` in the output buffer. */
   sent(
     connection: ClientConnection,
     mark: number,
@@ -48,22 +48,28 @@ export class Replies {
     this.written(connection, mark, xid, type);
   }
 
-  /** Does the same without latency and last request: Apache has one reply that bypasses these statistics. */
+  /**
+   * Like `sent`, but does not record the latency or the last operation. One reply in ZooKeeper bypasses these
+   * statistics.
+   */
   written(connection: ClientConnection, mark: number, xid: number, type: number): void {
     const { stats, metrics, outstanding } = this.#state;
     const bytes = connection.out.length - mark - frameLengthBytes;
     stats.sentRecord(connection.stats, bytes);
     if (type !== OpCode.ping) metrics.counters.responseBytes.add(bytes);
     const hasRoom = outstanding.answered(connection, type === OpCode.ping ? Xid.PING : xid);
-    // If the connection has nothing in flight, no further reply would resume it, whatever its count says. The
-    // count may stay above 0: see `OutstandingRequests.answered`.
+    // If the connection has nothing in flight, no later reply would resume it, so resume it regardless of its
+    // outstanding count. That count can stay above 0; see `OutstandingRequests.answered`.
     const mayGoOn = hasRoom || connection.waitingCount === 0;
     if (mayGoOn && connection.paused && !connection.holdsTooMuch) this.#connections.unpause(connection);
     this.wrote(connection);
     this.#queue.requestDone();
   }
 
-  /** Tells the shell, once per turn, that there is something to write, if the session's lease allows it. */
+  /**
+   * Notifies the I/O layer that there is output to flush, at most once per event-loop iteration and only if
+   * the session lease allows it.
+   */
   wrote(connection: ClientConnection): void {
     if (connection.flushing || connection.phase === "closed") return;
     if (!this.#leases.mayFlush(connection)) return;

@@ -1,14 +1,14 @@
 import type { JuteWriter } from "../../../../protocol/jute/writer.ts";
 
-/** Length of the length field of a frame. Statistics of sizes leave it out. */
+/** Size of a frame's length prefix. Size statistics exclude it. */
 export const frameLengthBytes = 4;
 
-/** Length of a ReplyHeader, including the length field of the frame. */
+/** Size of a ReplyHeader, including the frame's length prefix. */
 export const replyHeaderBytes = 20;
 
 /**
- * Begins a reply: a length to be filled in later, xid, zxid and err. Returns the mark for `endReply` and
- * `failReply`.
+ * Starts a reply by writing a length placeholder, xid, zxid and err. Returns the offset to pass to `endReply`
+ * or `failReply`.
  */
 export function beginReply(out: JuteWriter, xid: number, zxid: bigint, err: number): number {
   const mark = out.beginFrame();
@@ -22,7 +22,7 @@ export function endReply(out: JuteWriter, mark: number): void {
   out.endFrame(mark);
 }
 
-/** Turns a reply in progress into an error without a body. */
+/** Converts a partially written reply into an error reply with no body. */
 export function failReply(out: JuteWriter, mark: number, err: number): void {
   out.truncate(mark + replyHeaderBytes);
   out.patchInt(mark + 16, err);

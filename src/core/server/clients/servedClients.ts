@@ -14,8 +14,8 @@ import { ThrottledRequests } from "./throttledRequests.ts";
 import { ServerState } from "../serverState.ts";
 
 /**
- * The state of a server, with the parts that deal with clients and with what is sent to them. Every path that
- * a request can take uses them.
+ * Extends the server state with the components that manage client connections and their output. These
+ * components are shared by all request paths.
  */
 export class ServedClients extends ServerState {
   readonly prep: Prep;

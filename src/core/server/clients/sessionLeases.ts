@@ -3,58 +3,71 @@ import type { ServerState } from "../serverState.ts";
 import type { ClientConnection } from "./clientConnection.ts";
 import type { Connections } from "./connections.ts";
 
-// The following are fractions of a session timeout.
+// The following values are fractions of the session timeout.
 /** The age at which a lease is renewed in the background. */
 const renewAge = 0.15;
-/** The age at which output waits for the renewal. */
+/** The age at which output is held until the lease is renewed. */
 const holdAge = 0.3;
-/** How long a client trusts a silent connection: two thirds, plus a margin for clock drift and delivery. */
+/**
+ * How long a client trusts a connection without receiving data: two thirds, plus a margin for clock drift and
+ * network delay.
+ */
 const clientTrust = 1 - holdAge;
-/** How long before the end of its lease a connection is closed. */
+/** Safety margin: a connection is closed this long before its lease expires. */
 const closeMargin = 0.1;
-/** How long held output waits for a renewal at least, if the client may hold a lock. */
+/** Minimum time that held output waits for a renewal if the client may hold a lock. */
 const holderWait = 0.05;
-/** The same for a client that cannot know of its ephemeral znodes yet. It has had no lease to renew. */
+/**
+ * The same minimum for a client that cannot know about its ephemeral znodes yet, and so has had no lease to
+ * renew.
+ */
 const newOwnerWait = 0.6;
 
-/** Minimum time between two renewals, so that many sessions share each one. */
+/** Minimum time between renewals, so that each renewal covers many sessions. */
 const renewalIntervalMs = 5;
-/** A connection with more held output than this is not read until the output is released. */
+/** If a connection has more held output than this, reading from it is paused until the output is released. */
 const heldBytesMax = 64 * 1024;
 
-/** A connection whose output is held, or whose client might trust it beyond the end of its lease. */
+/** A connection whose output is held, or whose client might still trust it after its lease expires. */
 interface AtRisk {
   readonly session: Session<ClientConnection>;
-  /** When output was last released; -Infinity if none has been since the connection became at risk. */
+  /**
+   * Time at which output was last released, or -Infinity if none has been released since the connection
+   * became at risk.
+   */
   writtenMs: number;
-  /** Since when output has been held; null if it is not. */
+  /** Time at which output started being held, or null if it is not held. */
   heldSinceMs: number | null;
   isPaused: boolean;
-  /** When the connection has to be reviewed again. */
+  /** Time at which the connection must be checked again. */
   dueMs: number;
 }
 
 /**
- * Makes sure that a client is disconnected before its ephemeral znodes can be deleted, so that a lock never
- * has two holders. A session's lease is the time until which no leader, present or future, can expire it.
- * Output to a session with ephemeral znodes is held while the lease is in need of renewal, and its connection
- * is closed before the lease ends. See docs/design/ensemble.md#session-leases for the timing argument.
+ * Ensures that a client is disconnected before its ephemeral znodes can be deleted, so that a lock never has
+ * two holders. A session's lease is the period during which no current or future leader can expire the
+ * session. Output to a session with ephemeral znodes is held while its lease needs renewal, and its
+ * connection is closed before the lease expires. See docs/design/ensemble.md#session-leases for the timing
+ * argument.
  *
- * The role renews the leases: `beginRenewal` at `renewalDueMs`, then `endRenewal`. All times are ms of this
- * server's monotonic clock.
+ * The current role renews the leases by calling `beginRenewal` at `renewalDueMs` and then `endRenewal`. All
+ * times are in ms on this server's monotonic clock.
  * DIFFERS: an Apache ZooKeeper server without a quorum keeps serving its sessions until syncLimit has passed.
  */
 export class SessionLeases {
-  /** Whether a renewal can report touches. If not, a learner reports them only in its replies to PINGs. */
+  /**
+   * Whether a renewal can report session touches. If not, a learner reports them only in its replies to
+   * PINGs.
+   */
   canReportTouches = false;
   readonly #state: ServerState;
   readonly #connections: Connections;
   readonly #isLearner: boolean;
   readonly #atRisk = new Map<ClientConnection, AtRisk>();
-  /** The sessions whose touches the next renewal reports. */
+  /** Sessions whose touches will be reported in the next renewal. */
   readonly #toRenew = new Set<Session<ClientConnection>>();
   #isEnabled = false;
-  /** No later leader was established before this time. */
+  /** No newer leader had been established as of this time. */
   #provenMs: number;
   #needsRenewal = false;
   #isRenewing = false;
@@ -74,12 +87,12 @@ export class SessionLeases {
     this.#isEnabled = this.#state.options.sessionLeases !== false;
   }
 
-  /** When `tick` is due. */
+  /** Time at which `tick` must next be called. */
   get nextDueMs(): number {
     return this.#nextDueMs;
   }
 
-  /** When the role has to call `beginRenewal`. */
+  /** Time at which the role must call `beginRenewal`. */
   get renewalDueMs(): number {
     return this.#needsRenewal && !this.#isRenewing ? this.#nextRenewalMs : Infinity;
   }
@@ -108,7 +121,7 @@ export class SessionLeases {
     return mayFlush;
   }
 
-  /** Returns the sessions whose newest touches the renewal has to report. */
+  /** Starts a renewal. Returns the sessions whose latest touches it must report. */
   beginRenewal(): readonly Session[] {
     const sessions = [...this.#toRenew];
     this.#toRenew.clear();
@@ -118,19 +131,25 @@ export class SessionLeases {
     return sessions;
   }
 
-  /** The renewal that began at `beganMs` has succeeded. `Session.confirmedMs` must be up to date. */
+  /**
+   * Records that the renewal started at `beganMs` succeeded. `Session.confirmedMs` must already be up to
+   * date.
+   */
   endRenewal(beganMs: number): void {
     this.#isRenewing = false;
     this.onProof(beganMs);
   }
 
-  /** The leader was still leading at `provenMs`. */
+  /** Records that the current leader was still the leader at `provenMs`. */
   onProof(provenMs: number): void {
     this.#provenMs = Math.max(this.#provenMs, provenMs);
     for (const [connection, risk] of this.#atRisk) this.#review(connection, risk);
   }
 
-  /** Whether a learner knows that the session cannot have expired yet, or has no need to know. */
+  /**
+   * Returns whether a learner knows that the session cannot have expired yet. Always true for a session that
+   * does not need a lease.
+   */
   isSessionSafe(session: Session<ClientConnection>): boolean {
     const { tree, clock } = this.#state;
     const { connection } = session;
@@ -138,7 +157,7 @@ export class SessionLeases {
     return clock.monotonicMs < this.#closeMs(connection, session);
   }
 
-  /** Closes the connections whose lease is about to end. */
+  /** Closes connections whose lease is about to expire. */
   tick(): void {
     const { clock, options } = this.#state;
     const now = clock.monotonicMs;
@@ -164,11 +183,11 @@ export class SessionLeases {
     return this.#state.tree.ephemeralCountOf(session.id) > 0;
   }
 
-  // ---- the lease of a connection ------------------------------------------------------------------------
+  // ---- lease calculations -------------------------------------------------------------------------------
 
   /**
-   * The time of the newest touch that a learner knows its leader has counted. Creating or resuming the
-   * session was a touch, and needed a quorum.
+   * Returns the time of the latest touch that a learner knows the leader has recorded. Creating or resuming
+   * the session counts as a touch and required a quorum.
    */
   #confirmedMs(connection: ClientConnection, session: Session): number {
     return Math.max(session.confirmedMs, connection.acceptedMs);
@@ -179,13 +198,13 @@ export class SessionLeases {
     return Math.max(this.#provenMs, this.#confirmedMs(connection, session));
   }
 
-  /** A new leader uses the logged timeout, which may be shorter than the one that this connection has. */
+  /** A new leader uses the logged timeout, which may be shorter than this connection's timeout. */
   #timeoutMs({ sessionTimeoutMs, sessionId }: ClientConnection): number {
     if (this.#provenMs === Infinity) return sessionTimeoutMs;
     return Math.min(sessionTimeoutMs, this.#state.timeouts.get(sessionId) ?? Infinity);
   }
 
-  /** The earliest time at which the present leader or a later one can expire the session. */
+  /** Returns the earliest time at which the current leader or a future leader can expire the session. */
   #endMs(connection: ClientConnection, session: Session): number {
     const presentMs = this.#isLearner
       ? this.#confirmedMs(connection, session) + connection.sessionTimeoutMs
@@ -197,14 +216,14 @@ export class SessionLeases {
     return this.#endMs(connection, session) - closeMargin * this.#timeoutMs(connection);
   }
 
-  /** Whether a client that last hears from this server at `writtenMs` gives up before the lease ends. */
+  /** Returns whether a client that last receives data at `writtenMs` times out before the lease expires. */
   #outlastsTrust(connection: ClientConnection, session: Session, writtenMs: number): boolean {
     return writtenMs + clientTrust * connection.sessionTimeoutMs <= this.#endMs(connection, session);
   }
 
   /**
-   * Returns whether the lease allows output now, and requests a renewal if the lease is aging. Only this
-   * server's own lag holds output back: a client that is silent still gets its watch events.
+   * Returns whether the lease currently allows output, and requests a renewal if the lease is aging. Output
+   * is held only when this server is lagging: an idle client still receives its watch events.
    */
   #isFresh(connection: ClientConnection, session: Session<ClientConnection>): boolean {
     const now = this.#state.clock.monotonicMs;
@@ -260,7 +279,7 @@ export class SessionLeases {
     this.#atRisk.delete(connection);
   }
 
-  /** Sets the time of the next review, which is in the past if the connection has to be closed. */
+  /** Schedules the next check. The scheduled time is in the past if the connection must be closed. */
   #schedule(connection: ClientConnection, risk: AtRisk): void {
     const { session, writtenMs, heldSinceMs } = risk;
     const isSafe = this.#outlastsTrust(connection, session, writtenMs);

@@ -3,20 +3,21 @@ import { Fifo } from "../../fifo.ts";
 import type { ClientConnection } from "./clientConnection.ts";
 import type { Connections } from "./connections.ts";
 
-/** Wrong passwords for the super user that a connection may send without a pause. */
+/** Number of wrong superuser passwords that a connection may send before it is throttled. */
 const freeMax = 3;
-/** Pause after each further one. It is far shorter than the usual session timeouts. */
+/** Delay after each additional wrong password. It is much shorter than typical session timeouts. */
 const pauseMs = 1000;
 
 /**
- * Slows down connections that guess the super user's password: after each wrong one, the server reads nothing
- * more from them for a while. Their answers stay as they are. DIFFERS: in Apache, guesses are free.
+ * Throttles connections that try to guess the superuser password by pausing reads after each failed attempt.
+ * The replies are unchanged.
+ * DIFFERS: ZooKeeper does not throttle failed attempts.
  */
 export class SuperPasswordGuesses {
   readonly #connections: Connections;
   readonly #clock: Clock;
   readonly #wrong = new WeakMap<ClientConnection, number>();
-  /** In the order of their due times, since all pauses are equally long. */
+  /** Paused connections. The queue is ordered by due time because all pauses have the same length. */
   readonly #heldBack = new Fifo<{ readonly connection: ClientConnection; readonly dueMs: number }>();
 
   constructor(connections: Connections, clock: Clock) {
@@ -24,12 +25,12 @@ export class SuperPasswordGuesses {
     this.#clock = clock;
   }
 
-  /** When `tick` has work again. */
+  /** Time at which `tick` must next be called. */
   get nextDueMs(): number {
     return this.#heldBack.first()?.dueMs ?? Infinity;
   }
 
-  /** The connection has named the super user with a wrong password. */
+  /** Records an attempt to authenticate as the superuser with a wrong password. */
   guessed(connection: ClientConnection): void {
     const wrong = (this.#wrong.get(connection) ?? 0) + 1;
     this.#wrong.set(connection, wrong);
@@ -44,7 +45,7 @@ export class SuperPasswordGuesses {
       const connection = this.#heldBack.shift()?.connection;
       if (connection === undefined) return;
       connection.isHeldBack = false;
-      // With too many requests in flight, the last of their answers resumes it.
+      // If the connection has too many requests in flight, the last of their replies resumes it instead.
       if (!connection.holdsTooMuch) this.#connections.unpause(connection);
     }
   }

@@ -8,22 +8,22 @@ interface Queued {
   readonly connection: ClientConnection;
   readonly held: HeldRequest;
   readonly queueTimeMs: number;
-  /** The identities of the connection when the request arrived. Auth packets bypass the queue. */
+  /** The connection's identities at the time the request arrived. Auth packets bypass the queue. */
   readonly authIds: ClientConnection["authIds"];
 }
 
-/** Lets a request into the pipeline. `throttled`: the reply is to be THROTTLEDOP. */
+/** Submits a request to the pipeline. If `throttled` is true, the request is answered with THROTTLEDOP. */
 type SubmitQueued = (connection: ClientConnection, held: HeldRequest, throttled: boolean) => void;
 
 /**
- * The requests that wait, in order of arrival, because request_throttle_max_requests are in the pipeline
- * already (RequestThrottler). If that key is not set, no request waits and throttled_op_wait_time has no
- * effect.
+ * A FIFO queue of requests that are waiting because the pipeline already holds request_throttle_max_requests
+ * requests (RequestThrottler). If that setting is unset, no requests are queued and throttled_op_wait_time
+ * has no effect.
  */
 export class ThrottledRequests {
-  /** Whether requests have to pass through this queue at all. */
+  /** Whether throttling is enabled, so that requests must go through this queue. */
   readonly active: boolean;
-  /** Set by the dispatch, which is built later. */
+  /** Set by the request dispatcher, which is constructed later. */
   submit: SubmitQueued = () => undefined;
   readonly #state: ServerState;
   readonly #connections: Connections;
@@ -53,7 +53,7 @@ export class ThrottledRequests {
     this.run();
   }
 
-  /** Discards the queued requests of a session, all of whose connections must be closed. */
+  /** Discards a session's queued requests. All of the session's connections must be closed. */
   discardSession(sessionId: bigint): void {
     for (const { connection } of this.#queue)
       if (connection.sessionId === sessionId) connection.invalid = true;
@@ -63,12 +63,15 @@ export class ThrottledRequests {
     if (this.#queue.length > 0) this.run();
   }
 
-  /** A request has left the pipeline, so a waiting one may enter. */
+  /** Called when a request leaves the pipeline, which may allow a queued request to enter. */
   requestDone(): void {
     if (this.active) this.tick();
   }
 
-  /** Lets in the requests that may enter. Called for every arrival, every tick and every finished request. */
+  /**
+   * Submits as many queued requests as the throttler allows. Called on every arrival, tick and completed
+   * request.
+   */
   run(): void {
     if (this.#running) return;
     this.#running = true;
@@ -101,7 +104,9 @@ export class ThrottledRequests {
     if (done > 0) this.#queue = this.#queue.slice(done);
   }
 
-  /** Counts a request that leaves the queue, also if its reply is only THROTTLEDOP. */
+  /**
+   * Updates the metrics for a request that leaves the queue, even if it only receives a THROTTLEDOP reply.
+   */
   #count(request: ThrottledRequest, now: number): void {
     const { counters, percentiles } = this.#state.metrics;
     if (this.#throttle.isStale(request, now)) counters.staleRequests.add(1);

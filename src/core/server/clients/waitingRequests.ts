@@ -1,21 +1,25 @@
 /**
- * Maximum number of requests that one connection may have waiting for its own writes. At this number the
- * server stops reading from it. They are all answered in one turn, and each reply may have a megabyte.
+ * Maximum number of requests that a connection may have waiting behind its own writes. At this limit the
+ * server stops reading from the connection. The held requests are all answered in one event-loop iteration,
+ * and each reply can be a megabyte in size.
  */
 export const heldRequestsMax = 50;
 
 /**
- * Maximum number of requests in flight or waiting for one connection, unless globalOutstandingLimit is
- * larger. At this number the server stops reading from it. globalOutstandingLimit does not count requests
- * whose xid is 0 or less, which could fill the memory while the disk is slow.
+ * Maximum number of in-flight or queued requests per connection, unless globalOutstandingLimit is larger. At
+ * this limit the server stops reading from the connection. globalOutstandingLimit does not count requests
+ * with an xid of 0 or less, so they could otherwise exhaust memory while the disk is slow.
  */
 const waitingRequestsMin = 1000;
 
-/** Requests in the queues of all connections of a server: writes in flight, and reads that wait for them. */
+/**
+ * Counts the requests queued across all of a server's connections: in-flight writes and the reads waiting for
+ * them.
+ */
 export class WaitingRequests {
   reads = 0;
   writes = 0;
-  /** Number of connections that have any. */
+  /** Number of connections with at least one queued request. */
   sessions = 0;
   readonly #max: number;
 
@@ -23,7 +27,7 @@ export class WaitingRequests {
     this.#max = Math.max(waitingRequestsMin, globalOutstandingLimit);
   }
 
-  /** Whether a connection may have another one. If not, the server reads nothing from it meanwhile. */
+  /** Returns whether a connection may queue another request. If not, the server pauses reading from it. */
   mayWait(connection: { readonly heldCount: number; readonly waitingCount: number }): boolean {
     return connection.heldCount < heldRequestsMax && connection.waitingCount < this.#max;
   }

@@ -16,8 +16,8 @@ import type { ClientConnection } from "./clientConnection.ts";
 import type { Replies } from "./replies.ts";
 
 /**
- * Turns changes of the tree into watch events in the outboxes of the connections. An event is encoded once
- * and copied for each receiver, because there may be thousands.
+ * Converts tree changes into watch events and writes them to the connections' output buffers. Each event is
+ * encoded once and copied to every watcher, because there may be thousands of watchers.
  */
 export class WatchEvents implements TreeListener, WatchSink<ClientConnection, readonly ACL[]> {
   readonly #triggers: WatchTriggers<ClientConnection, readonly ACL[]>;
@@ -76,14 +76,14 @@ export class WatchEvents implements TreeListener, WatchSink<ClientConnection, re
     this.#written.add(path, path.length + bytes);
   }
 
-  /** Whether a client may learn of a znode with this ACL (ServerCnxn.process). */
+  /** Returns whether a client may be notified about a znode with this ACL (ServerCnxn.process). */
   mayHear(watcher: ClientConnection, acl: readonly ACL[]): boolean {
     return this.#access.allows(acl, Perms.READ, watcher.authIds);
   }
 
   /**
-   * Sends an event to one watcher. A client that may not read the znode gets no event, but its watch is
-   * removed all the same.
+   * Sends an event to one watcher. A client without read permission on the znode receives no event, but its
+   * watch is still removed.
    */
   notify(watcher: ClientConnection, type: EventType, path: string, acl: readonly ACL[]): void {
     if (!this.mayHear(watcher, acl)) return;
@@ -99,7 +99,10 @@ export class WatchEvents implements TreeListener, WatchSink<ClientConnection, re
     this.#replies.wrote(watcher);
   }
 
-  /** Counts an event frame that was written for a connection. `frameBytes` includes the length field. */
+  /**
+   * Updates the statistics for an event frame written to a connection. `frameBytes` includes the length
+   * prefix.
+   */
   count(connection: ClientConnection, frameBytes: number): void {
     const bytes = frameBytes - frameLengthBytes;
     this.#stats.sentRecord(connection.stats, bytes);
@@ -122,8 +125,8 @@ export class WatchEvents implements TreeListener, WatchSink<ClientConnection, re
 }
 
 /**
- * Writes a whole event frame. `zxid` is that of the transaction, or -1 for an event that setWatches catches
- * up on.
+ * Writes a complete event frame. `zxid` is the transaction's zxid, or -1 for a missed event that is delivered
+ * by setWatches.
  */
 export function writeEvent(out: JuteWriter, zxid: bigint, type: EventType, path: string): void {
   const mark = out.beginFrame();

@@ -11,8 +11,8 @@ import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
 
 /**
- * Handles auth and sasl. They are answered at once with zxid 0, outside the order of the other requests. Also
- * refuses connections that have to authenticate first (spec/client.md#auth, #sasl and
+ * Handles auth and sasl requests. They are answered immediately with zxid 0 and are not ordered with other
+ * requests. Also rejects connections that must authenticate first (spec/client.md#auth, #sasl and
  * #enforced-auth).
  */
 export class AuthRequests {
@@ -63,15 +63,15 @@ export class AuthRequests {
   }
 
   /**
-   * Takes the result of a call for a login by Kerberos. As in Apache, the connection's later requests have
-   * waited for it.
+   * Handles the result of a GSSAPI call for Kerberos authentication. As in ZooKeeper, later requests on the
+   * connection wait for this result.
    */
   loginStep(connection: ClientConnection, result: GssResult): void {
     const { kerberos, loginXid: xid } = connection;
     if (kerberos === null || xid === null || connection.phase !== "open") return;
     connection.loginXid = null;
     this.#kerberos(connection, xid, kerberos.done(result));
-    // With too many requests in flight, the last of their answers resumes it.
+    // If the connection has too many requests in flight, the last of their replies resumes it instead.
     if (!connection.holdsTooMuch) this.#server.connections.unpause(connection);
   }
 
@@ -95,21 +95,24 @@ export class AuthRequests {
     if (decision.close) this.#server.connections.close(connection, "SASL authentication failed");
   }
 
-  /** Refuses a request because authentication is required and the connection has none. */
+  /** Rejects a request because authentication is required and the connection is not authenticated. */
   refuse(connection: ClientConnection, xid: number): void {
     this.#reply(connection, xid, ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH);
     this.#server.connections.close(connection, "authentication is required");
   }
 
-  /** Any name is accepted with any password, so the client gets no other answer. */
+  /**
+   * Logs and throttles a wrong superuser password. The reply is unchanged, because digest authentication
+   * accepts any user name with any password.
+   */
   #wrongSuper(connection: ClientConnection): void {
     this.#report(connection, "the super user is named with a wrong password, which may be a guess");
     this.#server.guessers.guessed(connection);
   }
 
   /**
-   * Whether the identities still fit into memory with `bytes` bytes more. If not, the caller closes the
-   * connection and the session lives on. AUTHFAILED would make the client give up its session.
+   * Returns whether there is enough memory for `bytes` more bytes of identities. If not, the caller closes
+   * the connection but keeps the session. Replying with AUTHFAILED would make the client abandon its session.
    */
   #fitsMemory({ authIds }: ClientConnection, bytes: number): boolean {
     const { memory } = this.#server;
@@ -118,8 +121,8 @@ export class AuthRequests {
   }
 
   /**
-   * Adds identities. If the connection then has too many, it returns false and logs a line. DIFFERS: Apache
-   * sets no limit.
+   * Adds identities to the connection. Logs a warning and returns false if that would exceed the limit.
+   * DIFFERS: ZooKeeper has no limit.
    */
   #add(connection: ClientConnection, add: readonly AuthId[]): boolean {
     const ids = withAuthIds(connection.authIds, add);
@@ -142,14 +145,14 @@ export class AuthRequests {
     this.#server.replies.wrote(connection);
   }
 
-  /** Explains how an administrator enables a scheme that this server does not have. */
+  /** Returns a hint for the administrator on how to enable a scheme that this server does not support. */
   #schemeHint(scheme: string | null): string {
     if (scheme === null || this.#server.options.access.hasScheme(scheme)) return "";
     if (scheme === "digest") return ": DigestAuthenticationProvider.enabled=false has turned it off";
     return `: there is no such scheme here; a line authProvider.N names the class of one`;
   }
 
-  /** Logs a failure. The number of lines is limited for a client that tries again and again. */
+  /** Logs a failure. Logging is rate-limited in case a client keeps retrying. */
   #report({ sessionId, origin: { remoteAddress } }: ClientConnection, message: string): void {
     const details = { session: formatHex(sessionId), address: remoteAddress };
     this.#server.refusals.report(`${remoteAddress} ${message}`, message, details);

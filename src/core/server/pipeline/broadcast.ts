@@ -8,37 +8,38 @@ export interface Proposed {
 }
 
 /**
- * Maximum number of proposals committed in one call, some 20 ms of work. More are only in flight if thousands
- * of clients write at once.
+ * Maximum number of proposals committed per call, which is about 20 ms of work. More than this are in flight
+ * only when thousands of clients write concurrently.
  */
 export const commitsAtOnceMax = 2000;
 
-/** The quorum that decides on the proposals from a zxid on. */
+/** The quorum that applies to proposals starting at `fromZxid`. */
 interface QuorumSpan {
   readonly fromZxid: bigint;
   readonly quorum: QuorumVerifier;
 }
 
 /**
- * The leader's part of ZAB's broadcast: takes proposals and acks, and commits in zxid order. A proposal is
- * committed when a quorum has it on disk and all earlier ones are committed. The acks of a server come in
- * order, so only its last one is kept. On a standalone server its own ack is a quorum.
+ * The leader side of the ZAB broadcast phase. Tracks proposals and acks, and commits in zxid order. A
+ * proposal is committed once a quorum has it on disk and all earlier proposals are committed. Each server's
+ * acks arrive in order, so only its latest ack is stored. On a standalone server, the server's own ack forms
+ * a quorum.
  *
  *     propose(7) propose(8) propose(9)      ack(sid, 8): sid has 7 and 8 on disk      commit(7) commit(8)
  *
- * A reconfiguration changes the quorum. While it is in flight, proposals need a quorum of both
- * configurations. Once it is committed, all later ones only need a quorum of the new one.
+ * A reconfiguration changes the quorum. While it is in flight, proposals need a quorum in both
+ * configurations. Once it is committed, later proposals only need a quorum in the new configuration.
  */
 export class LeaderBroadcast<P extends Proposed> {
   readonly #commit: (proposal: P) => void;
   readonly #ackedZxidBySid = new Map<bigint, bigint>();
-  /** Oldest first. The first span is that of the oldest uncommitted proposal. */
+  /** Ordered oldest first. The first span contains the oldest uncommitted proposal. */
   readonly #spans: QuorumSpan[];
-  /** Kept between calls, so that an ack allocates nothing. */
+  /** Reused across calls so that handling an ack does not allocate. */
   readonly #ackers = new Set<bigint>();
   readonly #outstanding = new Fifo<P>();
   #isStopped = false;
-  /** Number of commits that the present call may still make. */
+  /** Remaining commit budget for the current call. */
   #room = 0;
   #isBehind = false;
 
@@ -61,7 +62,7 @@ export class LeaderBroadcast<P extends Proposed> {
     return this.#ackedZxidBySid.get(sid) ?? null;
   }
 
-  /** Sets the quorum for the proposals from `fromZxid` on. */
+  /** Sets the quorum for proposals starting at `fromZxid`. */
   useQuorum(quorum: QuorumVerifier, fromZxid: bigint): void {
     const last = this.#spans[this.#spans.length - 1];
     assert(fromZxid >= last.fromZxid, "a quorum was changed for proposals that an earlier one decides on");
@@ -81,37 +82,45 @@ export class LeaderBroadcast<P extends Proposed> {
     this.#outstanding.push(proposal);
   }
 
-  /** Server `sid` has every proposal up to `zxid` on disk. Commits, in order, what now has a quorum. */
+  /**
+   * Records that server `sid` has all proposals up to `zxid` on disk. Commits, in order, any proposals that
+   * reach a quorum as a result.
+   */
   ack(sid: bigint, zxid: bigint): void {
     const before = this.#ackedZxidBySid.get(sid);
     if (before !== undefined && before >= zxid) return;
     this.#ackedZxidBySid.set(sid, zxid);
-    // If a quorum was complete before this ack, the proposal is already committed.
+    // A proposal that had a quorum before this ack is already committed.
     const oldest = this.#outstanding.first();
     if (oldest !== null && zxid >= oldest.zxid) this.decideAnew();
   }
 
-  /** Server `sid` truncates its log after `zxid`, so it has to acknowledge later proposals again. */
+  /**
+   * Records that server `sid` is truncating its log to `zxid`, so it must acknowledge later proposals again.
+   */
   cut(sid: bigint, zxid: bigint): void {
     const acked = this.#ackedZxidBySid.get(sid);
     if (acked !== undefined && acked > zxid) this.#ackedZxidBySid.set(sid, zxid);
   }
 
-  /** Commits, in order, what has a quorum. The quorum may have changed since the last ack. */
+  /** Commits, in order, the proposals that have a quorum. The quorum may have changed since the last ack. */
   decideAnew(): void {
     this.#room = commitsAtOnceMax;
     this.#isBehind = false;
     while (this.#commitDecided());
   }
 
-  /** Whether `decideAnew` has more to commit. A slow disk may release more at once than one call commits. */
+  /**
+   * Whether `decideAnew` has proposals left to commit. A slow disk can acknowledge more proposals in one
+   * batch than a single call commits.
+   */
   get isBehind(): boolean {
     return this.#isBehind;
   }
 
   /**
-   * Commits what the quorum of the present span has acknowledged. Returns whether the next span may have
-   * more.
+   * Commits the proposals that the current span's quorum has acknowledged. Returns whether the next span may
+   * have more to commit.
    */
   #commitDecided(): boolean {
     const oldest = this.#outstanding.first();
@@ -134,12 +143,14 @@ export class LeaderBroadcast<P extends Proposed> {
     return false;
   }
 
-  /** Drops spans whose proposals are all committed. `zxid` is that of the oldest uncommitted proposal. */
+  /** Drops spans whose proposals are all committed. `zxid` identifies the oldest uncommitted proposal. */
   #enterTerm(zxid: bigint): void {
     while (this.#spans.length > 1 && this.#spans[1].fromZxid <= zxid) this.#spans.shift();
   }
 
-  /** Returns the newest zxid, from `fromZxid` on, that a quorum has acknowledged; null if there is none. */
+  /**
+   * Returns the highest zxid at or after `fromZxid` that a quorum has acknowledged, or null if there is none.
+   */
   #decidedZxid(quorum: QuorumVerifier, fromZxid: bigint): bigint | null {
     let decided: bigint | null = null;
     const sids = this.#ackers;

@@ -40,7 +40,7 @@ export class Commits {
     this.#ends = ends;
   }
 
-  /** Applies a committed proposal. Proposals come in zxid order. */
+  /** Applies a committed proposal. Must be called in zxid order. */
   commit(proposal: Proposal): void {
     const { op, zxid, connection } = proposal;
     assert(!proposal.isForwarded, "a forwarded write was applied before the leader had decided on it");
@@ -64,7 +64,10 @@ export class Commits {
     if (proposal.endCost > 0) this.#ends.applied(proposal.endCost);
   }
 
-  /** Returns the connection of the session that the transaction has closed, if any. */
+  /**
+   * Applies the transaction to the session state. If it closes a session, returns that session's connection,
+   * if any.
+   */
   #applyToSessions(proposal: Proposal): ClientConnection | null {
     const { sessions, timeouts } = this.#server;
     const { op, clientId } = proposal;
@@ -87,7 +90,7 @@ export class Commits {
     if (connection.stale) {
       const refused = proposal.op.type === OpCode.error;
       account.dropped(proposal.requestType, refused, proposal.receivedMs, true);
-      // Requests that left the throttle's queue after the connection was closed wait for their writes, too.
+      // Requests that left the throttler queue after the connection closed are also held behind their writes.
       if (connection.peek() === proposal) {
         connection.dequeue();
         this.#reads.drain(connection);
@@ -115,8 +118,8 @@ export class Commits {
       return answers.accept(connection);
     }
     const err = errorFor(proposal);
-    // SESSIONMOVED closes the connection instead of answering: the client has already connected to another
-    // server.
+    // On SESSIONMOVED, close the connection instead of replying, because the client has already connected to
+    // another server.
     if (err === ErrorCode.SESSIONMOVED || hasFailedWith(op, ErrorCode.SESSIONMOVED))
       return this.#server.connections.close(connection, "session has moved");
     // DIFFERS: Apache ZooKeeper sends this error even if the closeSession is not committed and may never be.
@@ -132,22 +135,23 @@ export class Commits {
 }
 
 /**
- * Returns the error for the client. In a multi each operation has its own error, as the leader has decided.
+ * Returns the error code for the reply. In a multi, each operation carries its own error, as determined by
+ * the leader.
  */
 function errorFor({ op, requestType, refusal }: Proposal): number {
   if (refusal !== 0 && (op.type === OpCode.error || requestType !== OpCode.multi)) return refusal;
   return op.type === OpCode.error ? op.record.err : ErrorCode.OK;
 }
 
-/** Whether an operation of a multi has failed with this error. */
+/** Returns whether any operation in a multi failed with this error. */
 function hasFailedWith(op: TxnOp, err: ErrorCode): boolean {
   if (op.type !== OpCode.multi) return false;
   return op.record.some((sub) => sub.type === OpCode.error && sub.record.err === err);
 }
 
 /**
- * Writes the body of the reply to a write. Called directly after the write was applied, so that a Stat shows
- * exactly that state. `results` holds the body for a multi.
+ * Writes the reply body for a write. Must be called immediately after the write is applied, so that the Stat
+ * reflects exactly that state. For a multi, `results` contains the body.
  */
 function writeReplyBody(
   out: JuteWriter,

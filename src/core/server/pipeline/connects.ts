@@ -21,7 +21,8 @@ import type { Writes } from "./writes.ts";
 const globalSessionOnReadOnly = "a session of the ensemble, and the server is read-only";
 
 /**
- * Handles ConnectRequests: new sessions, reconnects and refusals (spec/client.md#connect-checks).
+ * Handles ConnectRequests by creating a session, resuming a session or rejecting the client
+ * (spec/client.md#connect-checks).
  */
 export class Connects {
   readonly throttle: ConnectionThrottle;
@@ -101,8 +102,8 @@ export class Connects {
 
   #create(connection: ClientConnection): void {
     let id = this.#sessionIds.next();
-    // After a reboot the monotonic clock starts over, so an id may belong to a session that is still alive.
-    // Such ids are skipped.
+    // The monotonic clock resets on reboot, so a generated ID may belong to a session that is still alive.
+    // Skip those IDs.
     while (this.#server.sessions.get(id) !== undefined) id = this.#sessionIds.next();
     if (this.#localRequests !== null) return this.#createLocal(connection, id, this.#localRequests);
     if (this.#server.role.kind === "readOnly") return this.#refuseGlobal(connection, id);
@@ -118,7 +119,7 @@ export class Connects {
     this.#writes.propose(OpCode.createSession, id, body.view(), connection);
   }
 
-  /** Creates a local session. It needs no transaction and exists at once. */
+  /** Creates a local session. This takes effect immediately and needs no transaction. */
   #createLocal(connection: ClientConnection, id: bigint, local: LocalSessionRequests): void {
     const { clock } = this.#server;
     const session = local.sessions.createLocal(id, connection.sessionTimeoutMs, clock.monotonicMs);
@@ -129,9 +130,9 @@ export class Connects {
   }
 
   /**
-   * Refuses to create a global session in read-only mode, because that takes an ensemble. As with Apache, the
-   * client gets the reply to a createSession instead of a ConnectResponse. After that it gets nothing until
-   * its connection times out.
+   * Rejects the creation of a global session in read-only mode, because that requires a quorum. As in
+   * ZooKeeper, the client receives a createSession reply instead of a ConnectResponse, and then nothing more
+   * until its connection times out.
    */
   #refuseGlobal(connection: ClientConnection, id: bigint): void {
     const { lastProcessedZxid, replies } = this.#server;
@@ -142,13 +143,13 @@ export class Connects {
   }
 
   /**
-   * Attaches a reconnecting client to its session. As in Apache, the old connection of the session is closed
+   * Attaches a reconnecting client to its session. As in ZooKeeper, the session's old connection is closed
    * before the password is checked.
    */
   #reopen(connection: ClientConnection, sessionId: bigint, password: Uint8Array | null): void {
     const { role, options, timeouts, sessions, connections, answers } = this.#server;
     const isGuest = options.isGuest === true;
-    // A guest may not have heard of a session yet, and must not call it expired.
+    // An unlisted observer may not know about a session yet, so it must not report the session as expired.
     const isOfOthers = isGuest && Number(BigInt.asUintN(8, sessionId >> 56n)) !== options.sessionServerId;
     if (isOfOthers || (role.kind === "readOnly" && timeouts.has(sessionId)))
       return connections.close(connection, globalSessionOnReadOnly);
@@ -176,7 +177,7 @@ export class Connects {
   }
 
   /**
-   * Closes the session's connections to this server because its client has connected again. Their throttled
+   * Closes the session's connections to this server because its client has reconnected. Their throttled
    * requests are discarded, since they could otherwise take effect after newer ones.
    */
   disconnectSession(sessionId: bigint, reason: string): void {

@@ -31,7 +31,7 @@ export class Cxids {
   }
 }
 
-/** Whether `Cxids` generated the cxid, which means that a Zabra learner forwarded the request. */
+/** Returns whether `Cxids` generated the cxid, which means that a Zabra learner forwarded the request. */
 export function isGeneratedCxid(cxid: number): boolean {
   return cxid < 0;
 }

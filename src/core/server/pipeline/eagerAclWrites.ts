@@ -18,22 +18,24 @@ import type { LocalSessionRequests } from "./localSessionRequests.ts";
 import type { ReadRequests } from "./readRequests.ts";
 import type { Writes } from "./writes.ts";
 
-/** What a write needs: `perms` on the znode at `path`, and a valid list if it brings one. */
+/**
+ * The requirements for a write: `perms` on the znode at `path`, and a valid ACL if the request includes one.
+ */
 interface Need {
   readonly path: string | null | ErrorCode;
   readonly perms: number;
-  /** Undefined if the request has none. */
+  /** Undefined if the request has no ACL. */
   readonly acl?: readonly ACL[] | null;
 }
 
 /**
- * Refuses writes of clients that the ACLs do not allow before a leader sees them, so that they take no zxid
- * (enableEagerACLCheck, ZooKeeperServer.authWriteRequest). It stands in front of the other `Writes` of a
- * leader or a learner, so a server without the key has no part of it. The leader checks again what is passed
- * on.
+ * Rejects client writes that fail the ACL check before they reach the leader, so that they do not consume a
+ * zxid (enableEagerACLCheck, ZooKeeperServer.authWriteRequest). This class wraps the regular `Writes` of a
+ * leader or learner and is not used unless the setting is enabled. The leader checks the writes that pass
+ * again.
  *
- * DIFFERS: the refusal waits for the replies to earlier requests of the connection. Apache sends it at once,
- * and a client that gets replies out of order gives up the connection.
+ * DIFFERS: the rejection is sent after the replies to the connection's earlier requests. ZooKeeper sends it
+ * immediately, and a client that receives replies out of order drops the connection.
  */
 export class EagerAclWrites implements Writes {
   readonly #state: ServerState;
@@ -66,7 +68,8 @@ export class EagerAclWrites implements Writes {
     reader.position = start;
     if (err === ErrorCode.OK)
       return this.#writes.write(connection, xid, type, reader, receivedMs, largeBytes);
-    // A learner makes a local session global before it looks at the ACLs, and a leader afterwards.
+    // A learner upgrades a local session to a global session before checking ACLs; a leader does so
+    // afterward.
     if (this.#state.role.kind === "learner")
       this.#localRequests?.beforeWrite(this.#writes, connection, type, reader.readBytes(reader.remaining));
     connection.enqueue(HeldRequest.refused(xid, type, receivedMs, largeBytes, err));
@@ -92,7 +95,9 @@ export class EagerAclWrites implements Writes {
   }
 }
 
-/** Returns what a request needs. Null for types that only the leader checks, and if it cannot be decoded. */
+/**
+ * Returns the requirements for a request, or null if it cannot be decoded or only the leader checks its type.
+ */
 function readNeed(type: number, reader: JuteReader): Need | null {
   try {
     switch (type) {

@@ -6,15 +6,16 @@ import type { ServedClients } from "../clients/servedClients.ts";
 import type { ReadRequests } from "./readRequests.ts";
 
 /**
- * Holds the requests that must show every write acknowledged before them, until that is proven: a sync on a
- * leader, and with `linearizableReads` each read of the tree on a leader or a learner.
+ * Holds requests that must observe all previously acknowledged writes until a read barrier completes. This
+ * applies to a sync on the leader and, with `linearizableReads`, to every read of the tree on a leader or
+ * learner.
  */
 export class FreshReads {
   readonly #server: ServedClients;
   readonly #reads: ReadRequests;
   readonly #proofs: Proofs;
   readonly #coversReads: boolean;
-  /** In the order of their tickets. */
+  /** Ordered by ticket. */
   readonly #waiting = new Fifo<{ readonly ticket: number; readonly connection: ClientConnection }>();
 
   constructor(server: ServedClients, reads: ReadRequests, proofs: Proofs) {
@@ -24,12 +25,15 @@ export class FreshReads {
     this.#coversReads = server.options.linearizableReads === true;
   }
 
-  /** Whether a request of this type waits for a proof. A learner passes a sync on, and does not ask. */
+  /**
+   * Returns whether this request type waits for a read barrier. A learner forwards a sync to the leader
+   * without calling this method.
+   */
   covers(type: number): boolean {
     return type === OpCode.sync || (this.#coversReads && readsTree(type));
   }
 
-  /** Queues the request. It is answered in its turn, once its ticket is proven. */
+  /** Queues the request. It is answered in request order once its read barrier completes. */
   hold(connection: ClientConnection, held: HeldRequest): void {
     const ticket = this.#proofs.ask();
     held.ticket = ticket;
@@ -40,7 +44,7 @@ export class FreshReads {
     else this.#waiting.push({ ticket, connection });
   }
 
-  /** `Proofs.proven` has grown: answers the requests that have waited for it. */
+  /** Answers the requests whose read barrier has completed. Called when `Proofs.proven` advances. */
   proved(): void {
     const { proven } = this.#proofs;
     this.#reads.provenTicket = proven;
@@ -52,8 +56,9 @@ export class FreshReads {
   }
 
   /**
-   * Long reads beyond the limit of a turn wait for the next one, unless a write of their connection waits, or
-   * may come out of the request throttle: it must not overtake them.
+   * Answers the connection's held requests. Expensive reads that exceed the budget for this event-loop
+   * iteration are deferred to the next one. They are not deferred if the connection has a pending write, or
+   * if the request throttler might release one, because that write must not overtake them.
    */
   #answer(connection: ClientConnection): void {
     const { long } = this.#reads;

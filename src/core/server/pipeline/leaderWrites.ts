@@ -23,8 +23,8 @@ import type { LocalSessionRequests } from "./localSessionRequests.ts";
 import type { ReadRequests } from "./readRequests.ts";
 
 /**
- * Submits writes on a leader or a standalone server: those of clients, those of learners, and the server's
- * own.
+ * Submits writes on a leader or standalone server. Handles writes from clients, writes forwarded by learners,
+ * and internal writes.
  */
 export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   readonly #server: ServedClients;
@@ -52,8 +52,8 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     this.#localRequests = localRequests;
     this.#ends = ends;
     this.#writes = writes;
-    // Writes of local clients are bounded by their frame. Those of a learner are bounded by the learner's own
-    // jute.maxbuffer.
+    // Writes from local clients are already limited by the frame size. Forwarded writes are limited by the
+    // learner's jute.maxbuffer instead.
     this.#reader.lengthMax = readableBytesMax(this.#server.options.juteLengthMax);
   }
 
@@ -79,7 +79,7 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
       reader = this.#reader;
       reader.reset(body, 0, body.length);
     }
-    // Checked only here, because an upgrade in `beforeWrite` may have taken the last zxid.
+    // Check this after `beforeWrite`, because a session upgrade may have used the last zxid.
     if (this.#writes.isExhausted) return this.#drop(connection, largeBytes, "the epoch is exhausted");
     const submission = this.#begin(type, sessionId, authIds, true);
     submission.isLasting = true;
@@ -98,7 +98,10 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     this.#reads.drain(connection);
   }
 
-  /** Closes the connection in place of an answer. The write leaves the pipeline, and another may come in. */
+  /**
+   * Closes the connection instead of replying. The write leaves the pipeline, which frees a slot for another
+   * request.
+   */
   #drop(connection: ClientConnection, largeBytes: number, reason: string): void {
     this.#server.account.finished(largeBytes);
     this.#server.connections.close(connection, reason);
@@ -106,8 +109,8 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   }
 
   /**
-   * Closes the session at the client's request; no further requests are read. If requests pass the throttle's
-   * queue, the connection may be closed already.
+   * Closes the session at the client's request and stops reading further requests. If the request came
+   * through the throttler queue, the connection may already be closed.
    */
   #close(connection: ClientConnection, xid: number, receivedMs: number, largeBytes: number): void {
     const { sessions } = this.#server;
@@ -129,7 +132,7 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     });
   }
 
-  /** Closes a session when no client of this server waits for the reply. */
+  /** Closes a session without a local client waiting for the reply. */
   #closeUnheard(sessionId: bigint, cxid: number, authIds: readonly AuthId[], fromClient: boolean): void {
     this.#end(() => {
       if (this.#writes.isExhausted) return null;
@@ -141,7 +144,7 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
 
   /** Submits a closeSession through `SessionEnds`, which calls `propose` when there is capacity. */
   #end(propose: () => Proposal | null): void {
-    // A stopped server adds nothing to its log. The session lives on until it times out.
+    // A stopped server must not append to its log. The session stays alive until it times out.
     this.#ends.add(() => (this.#server.stopped ? null : propose()));
   }
 
@@ -159,8 +162,8 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   }
 
   /**
-   * Returns the wall clock as a bigint. Most requests come in the same millisecond as the one before, so the
-   * last value is kept.
+   * Returns the wall-clock time as a bigint. The value is cached because most requests arrive in the same
+   * millisecond as the previous one.
    */
   #time(): bigint {
     const { wallMs } = this.#server.clock;
@@ -172,8 +175,8 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   }
 
   /**
-   * Tells prep about the session, by the result of the owner check. `refusal` is the result of
-   * `LocalSessionRequests.beforeWrite`.
+   * Sets the session errors that prep sees, based on the result of the owner check. `refusal` is the result
+   * of `LocalSessionRequests.beforeWrite`.
    */
   #judgeSession(
     session: Session<ClientConnection> | undefined,
@@ -197,9 +200,9 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   }
 
   /**
-   * Returns what the session is for a leader, which does not know the local sessions of other servers. It
-   * accepts the writes of local sessions, but an ephemeral node needs a global one
-   * (LeaderSessionTracker.checkSession and checkGlobalSession).
+   * Classifies the session from the point of view of the leader, which does not know other servers' local
+   * sessions. The leader accepts writes from local sessions, but creating an ephemeral node requires a global
+   * session (LeaderSessionTracker.checkSession and checkGlobalSession).
    */
   #sessionCase(
     session: Session<ClientConnection> | undefined,
@@ -215,7 +218,7 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   }
 
   /**
-   * Submits a write that a learner has sent, for one of its clients or for itself.
+   * Submits a write received from a learner, either on behalf of one of its clients or of the learner itself.
    *
    * @param confirmedTicket See `SessionValidator.isLateUpgrade`.
    */
@@ -229,35 +232,36 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     const { sessionId, cxid, type, body } = request;
     if (this.#writes.isExhausted) return;
     this.#server.account.received(true);
-    // Only Zabra learners report that a client has returned to its local session, so only their upgrades can
-    // be recognized as late.
+    // Only Zabra learners report when a client resumes its local session, so late upgrades can only be
+    // detected for those learners.
     const isCreate = type === OpCode.createSession;
     const isLateUpgrade =
       isCreate && isGeneratedCxid(cxid) && this.#validator.isLateUpgrade(sessionId, confirmedTicket);
     if (isCreate && !isLateUpgrade) this.#trackSession(learner, request);
     const session = sessions.get(sessionId);
     const ownerError = sessions.checkOwner(session, learner);
-    // An Apache ZooKeeper learner removes the session even if its closeSession fails, so that one must
-    // succeed.
+    // An Apache ZooKeeper learner removes the session even if its closeSession fails, so a closeSession from
+    // such a learner must always succeed.
     if (type === OpCode.closeSession && !(ownerError === ErrorCode.SESSIONMOVED && isGeneratedCxid(cxid))) {
       if (session !== undefined) session.closing = true;
       return this.#closeUnheard(sessionId, cxid, authIds, true);
     }
     const submission = this.#begin(type, sessionId, authIds, true);
-    // The closeSession may not be proposed yet. SESSIONMOVED makes every learner disconnect the client,
-    // whereas Apache ZooKeeper would pass SESSIONEXPIRED on.
+    // The closeSession may not have been proposed yet. SESSIONMOVED makes any learner disconnect the client,
+    // whereas an Apache ZooKeeper learner would relay SESSIONEXPIRED to the client.
     this.#judgeSession(session, session?.closing === true ? ErrorCode.SESSIONMOVED : ownerError, 0);
     if (isLateUpgrade) submission.sessionError = ErrorCode.SESSIONEXPIRED;
     this.#reader.resetWithin(body);
     if (this.#writes.submit(submission, this.#reader, cxid, null, clock.monotonicMs, 0) !== null) return;
-    // DIFFERS: Apache ZooKeeper drops a request that cannot be decoded, so its client waits until it times
-    // out. An empty multi becomes an error transaction, from which the learner makes its reply.
+    // DIFFERS: Apache ZooKeeper drops a request that cannot be decoded, so the client waits until it times
+    // out. Instead, submit an empty multi, which becomes an error transaction that the learner turns into a
+    // reply.
     submission.type = OpCode.multi;
     this.#reader.reset(none, 0, 0);
     this.#writes.submit(submission, this.#reader, cxid, null, clock.monotonicMs, 0);
   }
 
-  /** Starts to track the session of a learner's createSession. */
+  /** Starts tracking the session in a createSession request from a learner. */
   #trackSession(learner: object, { sessionId, cxid, body }: LearnerRequest): void {
     const { sessions, clock } = this.#server;
     if (body.length < 4) return;
@@ -286,10 +290,11 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   }
 
   /**
-   * Deletes a container that has lost its children, or a TTL node whose time is over. Does nothing if the
-   * znode has been modified or replaced since it had `mzxid`, even by a write that is not committed yet.
+   * Deletes a container whose children have all been deleted, or an expired TTL node. Does nothing if the
+   * znode has been modified or replaced since `mzxid`, even by an uncommitted write.
    *
-   * DIFFERS: Apache deletes it then too, even if it is now a persistent znode.
+   * DIFFERS: ZooKeeper deletes the znode in that case too, even if it has been replaced by a persistent
+   * znode.
    */
   deleteContainer(path: string, mzxid: bigint): void {
     const node = this.#writes.prep.changes.find(path);
@@ -316,7 +321,7 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     this.closeSession(session.id);
   }
 
-  /** Closes a session on the server's own account; no client gets a reply. */
+  /** Closes a session on the server's initiative. No reply is sent. */
   closeSession(sessionId: bigint): void {
     this.#server.account.received(false);
     this.#closeUnheard(sessionId, 0, [], false);

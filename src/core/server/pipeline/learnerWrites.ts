@@ -15,10 +15,10 @@ import type { LocalSessionRequests } from "./localSessionRequests.ts";
 import type { ReadRequests } from "./readRequests.ts";
 
 /**
- * Writes on a follower or an observer. Each write is sent to the leader and comes back as a committed
- * transaction with the same session and cxid, which `Cxids` makes unique (FollowerRequestProcessor and
- * CommitProcessor of Apache). Until then it stays in the queue of its connection, and later requests of the
- * client wait for it. A sync waits in the same way.
+ * Handles writes on a follower or observer. Each write is forwarded to the leader and comes back as a
+ * committed transaction with the same session ID and cxid, which `Cxids` keeps unique
+ * (FollowerRequestProcessor and CommitProcessor in ZooKeeper). Until then, the write stays in its
+ * connection's queue and blocks the client's later requests. A sync is queued in the same way.
  */
 export class LearnerWrites implements Writes {
   readonly syncs: SharedSyncs;
@@ -76,7 +76,7 @@ export class LearnerWrites implements Writes {
       const kept = copyOf(body);
       this.syncs.await(() => this.#answerSync(connection, waiting, kept));
     }
-    // A request may leave the request throttle's queue after its connection has closed.
+    // A request may leave the throttler queue after its connection has closed.
     if (connection.stale) this.#server.connections.dropQueued(connection);
     else if (type === OpCode.closeSession) {
       connection.phase = "closing";
@@ -86,8 +86,8 @@ export class LearnerWrites implements Writes {
   }
 
   /**
-   * Sends a createSession. For a new session it has cxid 0, because no other transaction of the session can
-   * precede it. An upgrade, for which no connection waits, gets a generated cxid.
+   * Forwards a createSession. A new session uses cxid 0, because no other transaction in that session can
+   * precede it. A session upgrade has no waiting connection and uses a generated cxid.
    */
   propose(type: number, sessionId: bigint, body: Uint8Array, connection: ClientConnection | null): void {
     const { clock, outstanding, account } = this.#server;
@@ -102,7 +102,7 @@ export class LearnerWrites implements Writes {
     this.#leader.request(sessionId, connection === null ? this.#cxids.next() : 0, type, body, null);
   }
 
-  /** Applies a committed transaction. Transactions come in zxid order. */
+  /** Applies a committed transaction. Must be called in zxid order. */
   committed({ header, op }: DecodedTxn): void {
     const { zxid, time, clientId, cxid } = header;
     const connection = this.#server.sessions.get(clientId)?.connection ?? null;

@@ -17,9 +17,9 @@ import type { ServedClients } from "../clients/servedClients.ts";
 import type { Writes } from "./writes.ts";
 
 /**
- * Handles the requests that are special for local sessions. Their beginning and end stay on this server,
- * without a transaction. The first ephemeral node makes the session global (QuorumZooKeeperServer of Apache
- * 3.9.6).
+ * Handles the requests that behave differently for local sessions. A local session is created and closed on
+ * this server only, without a transaction. Creating its first ephemeral node upgrades it to a global session
+ * (QuorumZooKeeperServer in ZooKeeper 3.9.6).
  */
 export class LocalSessionRequests implements ExpirySink<ClientConnection> {
   readonly sessions: UpgradeableSessions<ClientConnection>;
@@ -33,9 +33,9 @@ export class LocalSessionRequests implements ExpirySink<ClientConnection> {
   }
 
   /**
-   * Whether `answer` is to handle the request, in its turn. With local sessions enabled, that is so for every
-   * createSession that a client sends, and for the closeSession of a local session. In the latter case no
-   * more requests are read.
+   * Returns whether the request must be handled by `answer`, in request order. With local sessions enabled,
+   * this applies to any createSession sent by a client and to the closeSession of a local session. After such
+   * a closeSession, no more requests are read.
    */
   takes(connection: ClientConnection, type: number): boolean {
     if (type === OpCode.createSession) return true;
@@ -73,9 +73,9 @@ export class LocalSessionRequests implements ExpirySink<ClientConnection> {
   }
 
   /**
-   * Prepares a local session for a write. If the write creates an ephemeral node, the session becomes global
-   * by a createSession that `writes` proposes first. If upgrading is disabled, returns the error for the
-   * client, EPHEMERALONLOCALSESSION; otherwise 0.
+   * Prepares a local session for a write. If the write creates an ephemeral node, first upgrades the session
+   * to a global session by proposing a createSession through `writes`. Returns EPHEMERALONLOCALSESSION if an
+   * upgrade is needed but disabled, and 0 otherwise.
    */
   beforeWrite(writes: Writes, connection: ClientConnection, type: number, body: Uint8Array): number {
     const { session } = connection;
@@ -95,8 +95,8 @@ export class LocalSessionRequests implements ExpirySink<ClientConnection> {
   }
 
   /**
-   * Whether the request creates an ephemeral node. Only create, create2 and multi are checked, as in Apache.
-   * A body that cannot be decoded is left for prep to refuse.
+   * Returns whether the request creates an ephemeral node. As in ZooKeeper, only create, create2 and multi
+   * are checked. A body that cannot be decoded is left for prep to reject.
    */
   #createsEphemeral(type: number, body: Uint8Array): boolean {
     if (type !== OpCode.create && type !== OpCode.create2 && type !== OpCode.multi) return false;

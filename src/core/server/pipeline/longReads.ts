@@ -2,32 +2,32 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 
 /**
- * Maximum cost of long reads in one turn, which is some 20 ms of work. A reply costs its bytes, and a
- * setWatches eight times its bytes.
+ * Budget for expensive reads per event-loop iteration, which is about 20 ms of work. A reply costs its size
+ * in bytes, and a setWatches costs eight times its size.
  */
 const costMax = 1 << 20;
-/** A shorter reply or setWatches counts as an ordinary read, at no cost. */
+/** A reply or setWatches smaller than this is an ordinary read and does not count against the budget. */
 const longBytesMin = 1 << 14;
-/** Maximum number of paths that one setWatches handles in one turn. */
+/** Maximum number of paths processed per setWatches request in one event-loop iteration. */
 export const watchesAtOnceMax = 2000;
-/** Assumed length of a path in a setWatches. It bounds the cost of a part of the request. */
+/** Assumed path length in a setWatches. Used to cap the cost of one batch of the request. */
 const pathBytes = 32;
 /**
- * Cost of a byte in a setWatches. Setting a watch takes up to eight times as long as listing a child, if many
- * clients watch the path.
+ * Cost per byte of a setWatches. When many clients watch a path, setting a watch takes up to eight times as
+ * long as listing a child.
  */
 const watchFactor = 8;
 
 /**
- * Reads whose work grows with the data: lists of children, and watches that are set again. After a change or
- * a reconnect, all clients may send them at the same moment. Beyond a limit they wait for the next tick.
- * Until then the server does not read from their connections and serves the others.
+ * Rate-limits expensive reads, whose cost grows with the data: listing children and restoring watches. After
+ * a change or a reconnect, all clients may send these requests at the same time. Requests over the budget are
+ * deferred to the next tick. Until then, the server pauses their connections and serves other clients.
  */
 export class LongReads {
   readonly #waiting = new Set<ClientConnection>();
   #cost = 0;
 
-  /** Whether a request of this type has to wait for the next tick. */
+  /** Returns whether a request of this type must wait for the next tick. */
   mustWait(type: number): boolean {
     return this.#cost >= costMax && isLong(type);
   }
@@ -37,26 +37,27 @@ export class LongReads {
   }
 
   /**
-   * Queues a connection. The next entry in its own queue is a long read, or one of its long reads is
-   * unfinished.
+   * Queues a connection that has an expensive read partially processed or at the head of its request queue.
    */
   wait(connection: ClientConnection): void {
     this.#waiting.add(connection);
   }
 
-  /** Counts a list of `bytes` bytes that was written. Returns whether it was long. */
+  /** Charges a list reply of `bytes` bytes to the budget. Returns whether it was large enough to count. */
   listed(bytes: number): boolean {
     if (bytes < longBytesMin) return false;
     this.#cost += bytes;
     return true;
   }
 
-  /** Counts at most `count` watches that were set for a setWatches of `requestBytes` bytes. */
+  /** Charges the budget for setting up to `count` watches from a setWatches of `requestBytes` bytes. */
   watchesSet(requestBytes: number, count: number): void {
     if (requestBytes >= longBytesMin) this.#cost += Math.min(requestBytes, count * pathBytes) * watchFactor;
   }
 
-  /** Begins a new turn: hands waiting connections to `answer`, oldest first, until the limit is reached. */
+  /**
+   * Resets the budget and passes waiting connections to `answer`, oldest first, until the budget is used up.
+   */
   tick(answer: (connection: ClientConnection) => void): void {
     this.#cost = 0;
     for (const connection of this.#waiting) {

@@ -5,41 +5,47 @@ import type { ClientConnection, WriteUnderWay } from "../clients/clientConnectio
 
 const undecided = errorOp(0);
 
-/** A write in flight: its transaction, its zxid, and the connection that waits for the reply. */
+/** An in-flight write: its transaction, its zxid and the connection waiting for the reply. */
 export class Proposal implements TxnPlace, WriteUnderWay {
-  /** Distinguishes it from a HeldRequest. */
+  /** Distinguishes a proposal from a HeldRequest. */
   readonly isHeld = false;
   zxid: bigint;
-  /** Wall clock, ms. */
+  /** Wall-clock time in ms. */
   time: bigint;
-  /** Session that sent the request; 0 for the server's own requests. */
+  /** ID of the session that sent the request, or 0 for internal requests. */
   readonly clientId: bigint;
   readonly cxid: number;
-  /** The xid for the reply. It differs from `cxid` if this server has forwarded the write (`Cxids`). */
+  /** The xid to use in the reply. Differs from `cxid` if this server forwarded the write (see `Cxids`). */
   xid: number;
   op: TxnOp;
-  /** Type of the request. `op.type` is `error` if the request was refused. */
+  /** The original request type. `op.type` is `error` if the request was rejected. */
   readonly requestType: number;
-  /** Null if no client waits: the request comes from expiry, container cleaning or a learner. */
+  /**
+   * Null if no local client is waiting, that is, for session expiry, container cleanup and requests from
+   * learners.
+   */
   connection: ClientConnection | null;
   readonly receivedMs: number;
-  /** When it was submitted, in ticks (`ticksOf`). Only set if latencies are measured. */
+  /** Submission time, in ticks (`ticksOf`). Only set if latencies are measured. */
   startTicks = 0;
-  /** Bytes of this request that count towards the limit of large requests. */
+  /** Number of bytes that this request counts toward the large request limit. */
   readonly largeBytes: number;
-  /** Number of entries in `OutstandingChanges` that this write has made. */
+  /** Number of entries that this write added to `OutstandingChanges`. */
   changeCount = 0;
-  /** The bytes that PROPOSAL carries. Null on a standalone server. */
+  /** The payload of the PROPOSAL packet. Null on a standalone server. */
   data: Uint8Array | null = null;
-  /** The write was sent to the leader, which has not decided on it yet: zxid, time and op have no meaning. */
+  /**
+   * Whether the write was forwarded to the leader and is awaiting the result. While true, `zxid`, `time` and
+   * `op` are placeholders.
+   */
   isForwarded = false;
   /**
-   * An error that the client gets whatever the transaction says, or 0. This server found it before it asked
-   * the leader.
+   * An error that this server detected before submitting the write to the leader, or 0. The client receives
+   * it regardless of the transaction's result.
    */
   refusal = 0;
 
-  /** Cost of this write if it ends a session (`SessionEnds`); 0 for any other write. */
+  /** Cost of this write if it closes a session (see `SessionEnds`), otherwise 0. */
   endCost = 0;
 
   constructor(
@@ -65,7 +71,7 @@ export class Proposal implements TxnPlace, WriteUnderWay {
     this.largeBytes = largeBytes;
   }
 
-  /** A client's write that is sent to the leader. */
+  /** Creates a placeholder for a client write that is forwarded to the leader. */
   static forwarded(
     clientId: bigint,
     cxid: number,
@@ -89,7 +95,7 @@ export class Proposal implements TxnPlace, WriteUnderWay {
     return proposal;
   }
 
-  /** Takes over what the leader has decided. */
+  /** Fills in the transaction that the leader committed for a forwarded write. */
   decide(zxid: bigint, time: bigint, op: TxnOp): void {
     assert(this.isForwarded, "a forwarded write was decided twice");
     this.zxid = zxid;

@@ -6,8 +6,8 @@ import type { Writes } from "./writes.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
 
 /**
- * Refuses all writes with NOTREADONLY while the server only serves reads (ReadOnlyRequestProcessor of Apache
- * 3.9.6). Nothing is logged here, so nothing can get into the next leader's history (ZOOKEEPER-3526).
+ * Rejects all writes with NOTREADONLY while the server is in read-only mode (ReadOnlyRequestProcessor in
+ * ZooKeeper 3.9.6). Nothing is logged, so nothing can end up in the next leader's history (ZOOKEEPER-3526).
  */
 export class ReadOnlyWrites implements Writes {
   readonly #server: ServedClients;
@@ -30,6 +30,9 @@ export class ReadOnlyWrites implements Writes {
     this.#server.replies.written(connection, mark, xid, type);
   }
 
-  /** Does nothing: the server has no writes of its own here, because only local sessions begin and end. */
+  /**
+   * Does nothing. A read-only server has no internal writes, because it only creates and closes local
+   * sessions.
+   */
   propose(): void {}
 }

@@ -22,7 +22,7 @@ import { AclList } from "../../../../protocol/records/client.ts";
 import { isRead, readMultiOps } from "../../writes/multi.ts";
 
 /**
- * Bytes added for each read to those of path and data, with or without a Stat in the reply
+ * Overhead added to the path and data size of each read, whether or not the reply contains a Stat
  * (DataTree.STAT_OVERHEAD_BYTES).
  */
 const statOverheadBytes = 68;
@@ -33,11 +33,11 @@ export class ReadReplies {
   readonly #tree: Tree;
   readonly #tables: WatchTables<ClientConnection>;
   readonly #access: AccessControl;
-  /** One small frame can ask for the same megabyte thousands of times. */
+  /** Limits the reply size, because one small request can read the same megabyte thousands of times. */
   readonly #multiReadBytesMax: number;
   readonly #long: LongReads;
   readonly #readBytes: NamespaceCounter;
-  /** Total length of the names in the last list of children. */
+  /** Total length of the names in the most recently written child list. */
   #namesLength = 0;
 
   constructor(server: ServedClients, long: LongReads) {
@@ -50,7 +50,7 @@ export class ReadReplies {
     this.#readBytes = new NamespaceCounter(server.metrics.sets.readPerNamespace);
   }
 
-  /** Counts the bytes of a list of names. Its length depends on the data, not on the request. */
+  /** Accounts for the size of a list of names, which depends on the data rather than on the request. */
   #countList(bytes: number, connection: ClientConnection, type: number, path: string): void {
     if (this.#long.listed(bytes)) this.#server.account.slow.listed(connection, type, path);
   }
@@ -61,11 +61,11 @@ export class ReadReplies {
   }
 
   /**
-   * Answers a read. Appends the body of the reply to `out` and returns 0, or returns an error code. After an
-   * error the caller drops the body; `multiRead` has one exception.
+   * Executes a read. Appends the reply body to `out` and returns 0, or returns an error code. On error, the
+   * caller discards the body, except in one `multiRead` case.
    *
-   * Paths are not validated. An invalid path is a missing node, an empty one is the root, and null gives
-   * MARSHALLINGERROR. Throws JuteError if the request cannot be decoded.
+   * Paths are not validated. An invalid path is treated as a missing node, an empty path as the root, and a
+   * null path results in MARSHALLINGERROR. Throws JuteError if the request cannot be decoded.
    */
   answer(connection: ClientConnection, type: number, reader: JuteReader, out: JuteWriter): ErrorCode {
     switch (type) {
@@ -80,8 +80,8 @@ export class ReadReplies {
       case OpCode.getACL:
         return this.#getAcl(connection, reader.readString(), out);
       case OpCode.sync:
-        // All earlier transactions are already applied, because this server leads or is standalone. The path
-        // is echoed without a check.
+        // All earlier transactions have already been applied, because this server is the leader or
+        // standalone. The path is echoed back without validation.
         out.writeString(reader.readString());
         return ErrorCode.OK;
       case OpCode.getEphemerals:
@@ -102,8 +102,8 @@ export class ReadReplies {
   }
 
   /**
-   * Answers exists. If the node is missing, a requested watch is set all the same: it reports the creation of
-   * the node.
+   * Handles exists. A requested watch is set even if the node does not exist, and fires when the node is
+   * created.
    */
   #exists(connection: ClientConnection, path: string | null, watch: boolean, out: JuteWriter): ErrorCode {
     if (path === null) return ErrorCode.MARSHALLINGERROR;
@@ -122,8 +122,8 @@ export class ReadReplies {
   /**
    * Sets a one-time watch.
    *
-   * DIFFERS: returns false while memory is short, where Apache runs out of heap. The reply has the same error
-   * as a write for which there is no memory. The client then does not register the watch.
+   * DIFFERS: returns false while memory is low, whereas ZooKeeper would run out of heap. The reply carries
+   * the same error as a write that is rejected for lack of memory, so the client does not register the watch.
    */
   #watches(table: WatchManager<ClientConnection>, path: string, connection: ClientConnection): boolean {
     if (!this.#server.memory.admitsWatch(table, path, connection)) return false;
@@ -171,7 +171,10 @@ export class ReadReplies {
     return ErrorCode.OK;
   }
 
-  /** Answers getACL, which needs READ or ADMIN. Without ADMIN, the hashes of digest entries are masked. */
+  /**
+   * Handles getACL, which requires READ or ADMIN permission. Without ADMIN, the hashes in digest entries are
+   * masked.
+   */
   #getAcl(connection: ClientConnection, path: string | null, out: JuteWriter): ErrorCode {
     const ref = this.#readable(connection, path, Perms.READ | Perms.ADMIN);
     if (ref < 0) return ref as ErrorCode;
@@ -182,7 +185,10 @@ export class ReadReplies {
     return ErrorCode.OK;
   }
 
-  /** Lists the client's own ephemerals whose path begins with the prefix, which may end within a name. */
+  /**
+   * Lists the session's ephemeral nodes whose path starts with the prefix. The prefix may end in the middle
+   * of a node name.
+   */
   #getEphemerals(connection: ClientConnection, prefix: string | null, out: JuteWriter): ErrorCode {
     const all = prefix === null || javaTrim(prefix) === "" || javaTrim(prefix) === "/";
     const owned = this.#tree.ephemeralsAsShown(connection.sessionId);
@@ -213,12 +219,12 @@ export class ReadReplies {
   }
 
   /**
-   * Answers getData and getChildren operations one by one. An error in one is its result and does not stop
-   * the others. Watch flags are ignored.
+   * Executes getData and getChildren operations one at a time. If an operation fails, the error becomes its
+   * result and the remaining operations still run. Watch flags are ignored.
    *
-   * A write among them or a null path gives MARSHALLINGERROR. This is the only error with a body: the results
-   * so far stay in `out` (spec/client.md#multi-read). Exceeding `multiRead.maxOps` or
-   * `multiRead.maxResponseBytes` gives BADARGUMENTS.
+   * A write operation or a null path results in MARSHALLINGERROR. This is the only error reply with a body:
+   * the results so far remain in `out` (spec/client.md#multi-read). Exceeding `multiRead.maxOps` or
+   * `multiRead.maxResponseBytes` results in BADARGUMENTS.
    */
   #multiRead(connection: ClientConnection, reader: JuteReader, out: JuteWriter): ErrorCode {
     const ops = readMultiOps(reader);
@@ -228,7 +234,7 @@ export class ReadReplies {
     let responseBytes = 0;
     const endMax = out.length + this.#multiReadBytesMax;
     for (const op of ops) {
-      // DIFFERS: Apache builds a reply of any length, which may exhaust its heap.
+      // DIFFERS: ZooKeeper does not limit the reply size, which can exhaust its heap.
       if (out.length > endMax) return ErrorCode.MARSHALLINGERROR;
       if (!isRead(op) || op.record.path === null) {
         writeMultiHeader(out, -1, true, -1);
@@ -246,7 +252,7 @@ export class ReadReplies {
         out.writeInt(err);
       } else if (multiReadMaxResponseBytes > 0) {
         const ref = this.#tree.find(op.record.path);
-        // ZooKeeper estimates a list of children as 4 bytes plus the characters of each name.
+        // ZooKeeper estimates the size of a child list as 4 bytes plus the name length for each child.
         responseBytes +=
           op.type === OpCode.getData
             ? this.#tree.dataLength(ref)
@@ -259,7 +265,10 @@ export class ReadReplies {
   }
 }
 
-/** A multiRead that is answered with MARSHALLINGERROR and keeps the body in `out`. */
+/**
+ * Thrown when a multiRead must be answered with MARSHALLINGERROR while keeping the body already written to
+ * `out`.
+ */
 export class MultiReadRefused extends JuteError {
   constructor() {
     super("VALUE", 0, "a write or a null path inside multiRead");

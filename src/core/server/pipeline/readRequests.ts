@@ -13,7 +13,7 @@ import type { WatchSteps } from "../../watches/setWatches.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
 import type { LocalSessionRequests } from "./localSessionRequests.ts";
 
-/** A setWatches that is being handled. */
+/** A setWatches request in progress. */
 interface Setting {
   readonly xid: number;
   readonly type: number;
@@ -25,17 +25,20 @@ interface Setting {
   readonly replyZxid: bigint | null;
 }
 
-/** Answers reads from the applied tree: at once, or after the earlier writes of the same connection. */
+/** Serves reads from the applied tree, either immediately or after the connection's earlier writes. */
 export class ReadRequests {
   readonly long = new LongReads();
-  /** Held requests with a later ticket wait. `FreshReads` sets it. */
+  /**
+   * The latest completed read barrier ticket. Held requests with a later ticket keep waiting. Set by
+   * `FreshReads`.
+   */
   provenTicket = 0;
   readonly #server: ServedClients;
   readonly #localRequests: LocalSessionRequests | null;
   readonly #replies: ReadReplies;
   readonly #catchUp: WatchCatchUp;
   readonly #ops: AnsweredOps;
-  /** The unfinished setWatches of each connection. A long one takes several turns. */
+  /** The setWatches in progress on each connection. A large request spans several event-loop iterations. */
   readonly #settings = new Map<ClientConnection, Setting>();
   readonly #heldReader = new JuteReader(new Uint8Array(0));
 
@@ -49,7 +52,7 @@ export class ReadRequests {
     this.#replies = new ReadReplies(server, this.long);
   }
 
-  /** Answers a read. `reader` is at the start of the body. */
+  /** Handles a read. `reader` is positioned at the start of the body. */
   read(
     connection: ClientConnection,
     xid: number,
@@ -60,8 +63,8 @@ export class ReadRequests {
   ): void {
     const { lastProcessedZxid, isSuperseded, replies } = this.#server;
     this.#server.account.finished(largeBytes);
-    // Another server leads and may have committed writes that are not here. Only the new leader can answer a
-    // sync.
+    // Another server is the leader and may have committed writes that this server lacks. Only the new leader
+    // can answer a sync.
     if (type === OpCode.sync && isSuperseded)
       return this.#server.connections.close(connection, "another server leads now");
     if (type === OpCode.closeSession || type === OpCode.createSession)
@@ -89,12 +92,12 @@ export class ReadRequests {
   }
 
   /**
-   * Handles setWatches. If no other request of the connection waits, this may take several turns, in which
-   * nothing is read from it.
+   * Handles setWatches. If the connection has no other queued requests, the work may span several event-loop
+   * iterations, during which reading from the connection is paused.
    *
-   * A client may split its watches over several requests. The Java and Go clients store the zxid of every
-   * reply, errors included, and ask only for later events after their next reconnect. So no reply may move
-   * that zxid past the events of a request that is then rejected.
+   * A client may split its watches across several requests. The Java and Go clients store the zxid of every
+   * reply, including error replies, and only request later events on their next reconnect. A reply must
+   * therefore never advance that zxid past the events of a subsequent request that is rejected.
    */
   #setWatches(
     connection: ClientConnection,
@@ -114,12 +117,15 @@ export class ReadRequests {
     const replyZxid = hasOneTimeWatches && !hasAdvanced && this.#mayRejectNextWatches() ? seenZxid : null;
     const steps = this.#catchUp.begin(connection, type, reader);
     this.#settings.set(connection, { xid, type, steps, bytes, receivedMs, replyZxid });
-    // Pausing the connection does not stop requests that are already in the request throttle's queue.
+    // Pausing the connection does not stop requests that are already in the throttler queue.
     const isLast = connection.waitingCount === 0 && this.#server.options.requestThrottle.maxRequests <= 0;
     this.#setSome(connection, isLast ? watchesAtOnceMax : Infinity);
   }
 
-  /** Whether memory or a configured limit may close a connection before its next setWatches is handled. */
+  /**
+   * Returns whether memory pressure or a configured limit could close a connection before its next setWatches
+   * is handled.
+   */
   #mayRejectNextWatches(): boolean {
     const { memory, watches, options, queue } = this.#server;
     const hasLimit = options.largeRequestThresholdBytes > 0 || queue.active;
@@ -127,9 +133,9 @@ export class ReadRequests {
   }
 
   /**
-   * Refuses a setWatches and closes the connection. Clients ignore the error of setWatches and would wait for
-   * events that never come. The reply carries `seenZxid`, so that the next attempt starts there even if an
-   * earlier reply carried a later zxid.
+   * Rejects a setWatches and closes the connection, because clients ignore setWatches errors and would wait
+   * for events that never arrive. The reply carries `seenZxid`, so that the next attempt starts from there
+   * even if an earlier reply carried a later zxid.
    */
   #refuseWatches(
     connection: ClientConnection,
@@ -141,13 +147,15 @@ export class ReadRequests {
     const { replies, connections } = this.#server;
     const mark = beginReply(connection.out, xid, seenZxid, ErrorCode.QUOTAEXCEEDED);
     endReply(connection.out, mark);
-    // Drops the requests that wait in the throttle's queue. Their replies would carry the latest zxid.
+    // Drop the requests in the throttler queue, because their replies would carry the latest zxid.
     connection.invalid = true;
     replies.sent(connection, mark, xid, type, this.#ops.of(type), receivedMs, false);
     connections.close(connection, "memory is short");
   }
 
-  /** Continues the setWatches of the connection, if there is one. Returns false if it is still unfinished. */
+  /**
+   * Continues the connection's setWatches, if one is in progress. Returns false if it is still unfinished.
+   */
   #setSome(connection: ClientConnection, countMax: number): boolean {
     const setting = this.#settings.get(connection);
     if (setting === undefined) return true;
@@ -165,18 +173,18 @@ export class ReadRequests {
     }
     this.#settings.delete(connection);
     if (connection.stale) return true;
-    // The missed events are already in the outbox, before the reply.
+    // The missed events are already in the output buffer, ahead of the reply.
     const mark = beginReply(out, xid, replyZxid ?? lastProcessedZxid, err);
     endReply(out, mark);
     const { stats } = connection;
     const { packetsSent } = stats;
     replies.sent(connection, mark, xid, type, this.#ops.of(type), receivedMs, false);
-    // `sent` records the latest zxid, and may also answer requests that waited in the throttle's queue.
+    // `sent` records the latest zxid and may also answer requests from the throttler queue.
     if (replyZxid !== null && stats.packetsSent === packetsSent + 1) stats.lastZxid = replyZxid;
     return true;
   }
 
-  /** Continues long reads that had to wait for another turn. */
+  /** Continues the expensive reads that were deferred to a later event-loop iteration. */
   tick(): void {
     if (!this.long.isWaiting) return;
     this.long.tick((connection) => {
@@ -184,7 +192,10 @@ export class ReadRequests {
     });
   }
 
-  /** Answers the held requests of this connection up to its next write, or to one without its proof. */
+  /**
+   * Answers the connection's held requests, stopping at its next write or at a request whose read barrier has
+   * not completed.
+   */
   drain(connection: ClientConnection): void {
     for (let next = connection.peek(); next?.isHeld === true; next = connection.peek()) {
       if (next.ticket > this.provenTicket) break;
@@ -203,8 +214,9 @@ export class ReadRequests {
   }
 
   /**
-   * Sends a held error in its turn. The reply has the last zxid, because nothing was logged for the request.
-   * After the eager check of ACLs it has 0 instead, and no latency is recorded, as in Apache.
+   * Sends a held error reply in request order. The reply carries the last processed zxid, because nothing was
+   * logged for the request. As in ZooKeeper, an error from the eager ACL check carries zxid 0 instead and
+   * records no latency.
    */
   #refuse(connection: ClientConnection, held: HeldRequest): void {
     const { lastProcessedZxid, replies } = this.#server;
@@ -213,8 +225,8 @@ export class ReadRequests {
     endReply(connection.out, mark);
     this.#server.account.finished(held.largeBytes);
     if (isEager) return replies.written(connection, mark, held.xid, held.type);
-    // A request that cannot be decoded counts as a write, because Apache logs an error transaction for it. A
-    // throttled request never reaches that stage.
+    // A request that cannot be decoded counts as a write, because ZooKeeper logs an error transaction for it.
+    // A throttled request never reaches that stage.
     const write = held.err === ErrorCode.MARSHALLINGERROR;
     replies.sent(connection, mark, held.xid, held.type, this.#ops.refused, held.receivedMs, write);
   }

@@ -22,11 +22,11 @@ export function requestKind(type: number): RequestKind {
   return kinds.get(type);
 }
 
-/** Checks each request and passes it on: to reads, to writes, or to authentication. */
+/** Validates each request and routes it to the read, write or authentication handler. */
 export class RequestDispatch {
   readonly #server: ServedClients;
   readonly #reads: ReadRequests;
-  /** Null unless this server leads or learns. */
+  /** Null unless this server is a leader or a learner. */
   readonly #fresh: FreshReads | null;
   readonly #writes: Writes;
   readonly #localRequests: LocalSessionRequests | null;
@@ -51,7 +51,10 @@ export class RequestDispatch {
     this.#heldReader.lengthMax = server.options.juteLengthMax;
   }
 
-  /** Handles a frame. `reader` is at the header, and the frame ends at `end` of `bytes`. */
+  /**
+   * Handles a request frame. `reader` is positioned at the header, and the frame ends at offset `end` in
+   * `bytes`.
+   */
   request(connection: ClientConnection, reader: JuteReader, bytes: Uint8Array, end: number): void {
     const { options, largeRequests, outstanding, waiting, clock, connections, account, queue } = this.#server;
     const writes = this.#writes;
@@ -71,7 +74,8 @@ export class RequestDispatch {
     if (largeBytes === null) return this.tooManyLarge(connection);
     if (outstanding.received(connection, xid, reader.remaining)) connections.pause(connection);
     if (queue.active) {
-      // Queued reads may all be answered in one turn. Each reply resumes the connection.
+      // All queued reads may be answered in one event-loop iteration, so limit their number. Each reply
+      // resumes the connection.
       if (connection.outstandingCount >= heldRequestsMax) connections.pause(connection);
       return queue.add(connection, this.#hold(xid, type, reader, bytes, end, largeBytes));
     }
@@ -95,7 +99,7 @@ export class RequestDispatch {
     }
   }
 
-  /** Takes the result of a call for a login by Kerberos. */
+  /** Handles the result of a GSSAPI call for Kerberos authentication. */
   loginStep(connection: ClientConnection, result: GssResult): void {
     this.#auth.loginStep(connection, result);
   }
@@ -123,7 +127,7 @@ export class RequestDispatch {
     );
   }
 
-  /** Handles a request that leaves the request throttle's queue. */
+  /** Handles a request released from the throttler queue. */
   #submitHeld(connection: ClientConnection, held: HeldRequest, throttled: boolean): void {
     const { outstanding, metrics } = this.#server;
     const reads = this.#reads;
@@ -146,8 +150,8 @@ export class RequestDispatch {
   }
 
   /**
-   * Whether the request goes to `writes`. A learner has to ask its leader for a sync, which a leader answers
-   * itself. createSession and closeSession of local sessions are answered like reads.
+   * Returns whether the request is routed to `writes`. A learner must forward a sync to its leader, whereas a
+   * leader answers it directly. For local sessions, createSession and closeSession are handled like reads.
    */
   #goesToWrites(connection: ClientConnection, type: number): boolean {
     if (type === OpCode.sync) return this.#server.learnerSessions !== null;
@@ -155,17 +159,17 @@ export class RequestDispatch {
   }
 
   /**
-   * Keeps the session alive; returns false if the request must be dropped. The connection of an expiring
-   * session is closed by the closeSession in flight (ZooKeeperServer.submitRequestNow). If the session is
-   * gone, the connection is closed here.
+   * Touches the session, and returns false if the request must be dropped. If the session is expiring, the
+   * in-flight closeSession closes the connection (ZooKeeperServer.submitRequestNow). If the session no longer
+   * exists, this method closes it.
    */
   #touch(connection: ClientConnection): boolean {
     const { sessions, clock, connections } = this.#server;
     const { session } = connection;
     if (session !== null && sessions.touch(session, clock.monotonicMs)) {
       if (session.owner === null || session.owner === this.#server) return true;
-      // The client has reconnected to a learner, which the leader knows. Its old connection is refused reads
-      // as well as writes.
+      // The leader knows that the client has reconnected to a learner. Reject both reads and writes on the
+      // old connection.
       connections.close(connection, "session has moved");
       return false;
     }
@@ -174,8 +178,8 @@ export class RequestDispatch {
   }
 
   /**
-   * Refuses deleteContainer, which only servers may send. Apache 3.9.6 does not read its body and sends no
-   * reply either.
+   * Rejects deleteContainer, which only servers may send. Like ZooKeeper 3.9.6, this neither reads the body
+   * nor sends a reply.
    */
   #serversOwn(connection: ClientConnection): void {
     const { refusals, connections } = this.#server;

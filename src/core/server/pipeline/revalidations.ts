@@ -5,24 +5,25 @@ import type { SharedSyncs } from "./sharedSyncs.ts";
 type OnResponse = (isValid: boolean) => void;
 
 /**
- * Asks the leader whether clients may resume their sessions on this learner or on one of its observers.
+ * Checks with the leader whether clients may resume their sessions on this learner or on one of its
+ * observers.
  *
  *     [sync, if orphaned writes may be in flight] -> REVALIDATE + sync -> both responses -> result
  *
- * The syncs are for leaders that respond to REVALIDATE immediately, as Apache ZooKeeper does, even ahead of
- * requests that they received earlier. The first sync keeps a session's old write from being accepted because
- * the session has returned here. After the second sync, this server has applied all of the session's earlier
- * writes, and a closeSession if one was proposed.
+ * The syncs are needed for leaders that respond to REVALIDATE immediately, even ahead of requests received
+ * earlier, as Apache ZooKeeper does. The first sync prevents a stale write from being accepted because its
+ * session has moved back to this server. After the second sync, this server has applied all of the session's
+ * earlier writes, and its closeSession if one was proposed.
  */
 export class Revalidations {
-  /** Called when a client starts to resume its session on this server. An observer master sets it. */
+  /** Called when a client starts resuming its session on this server. Set by the observer master. */
   onResume: (sessionId: bigint) => void = () => undefined;
   readonly #server: ServedClients;
   readonly #leader: LeaderLink;
   readonly #syncs: SharedSyncs;
   /** The handlers for each session's REVALIDATE responses, in request order. */
   readonly #handlers = new Map<bigint, OnResponse[]>();
-  /** How many of `Connections.orphanedWrites` were followed by a sync that has completed. */
+  /** The value of `Connections.orphanedWrites` that is covered by a completed sync. */
   #settledOrphans = 0;
 
   constructor(server: ServedClients, leader: LeaderLink, syncs: SharedSyncs) {
@@ -32,7 +33,8 @@ export class Revalidations {
   }
 
   /**
-   * Calls `onResult` with the leader's response, or with false if the attempt is abandoned before it is sent.
+   * Calls `onResult` with the leader's response, or with false if the attempt is abandoned before the request
+   * is sent.
    */
   validate(
     sessionId: bigint,
@@ -41,7 +43,8 @@ export class Revalidations {
     isAbandoned = (): boolean => false,
   ): void {
     this.#afterOrphanedWrites(() => {
-      // An abandoned attempt would take the session away from the server that the client has moved on to.
+      // An abandoned attempt would take session ownership from the server that the client has since connected
+      // to.
       if (isAbandoned()) return onResult(false);
       let isValid = false;
       let remaining = 2;
@@ -57,14 +60,17 @@ export class Revalidations {
   }
 
   /**
-   * Calls `next` once the earlier writes of a local session have been applied. The sync has the session's id
-   * and cxid 0, which tells a Zabra leader that the client has returned (`SessionValidator.onLocalResume`).
+   * Calls `next` once the earlier writes of a local session have been applied. The sync carries the session
+   * ID and cxid 0, which signals to a Zabra leader that the client has resumed the session
+   * (`SessionValidator.onLocalResume`).
    */
   syncLocalSession(sessionId: bigint, next: () => void): void {
     this.#syncs.send(next, sessionId);
   }
 
-  /** Calls `next` once all forwarded writes that no connection waits for have been applied. */
+  /**
+   * Calls `next` once all orphaned writes (forwarded writes with no waiting connection) have been applied.
+   */
   #afterOrphanedWrites(next: () => void): void {
     const { orphanedWrites } = this.#server.connections;
     if (orphanedWrites === this.#settledOrphans) return next();

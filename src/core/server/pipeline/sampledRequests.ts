@@ -8,8 +8,8 @@ import type { ServerState } from "../serverState.ts";
 import { requestKind, type RequestDispatch } from "./requestDispatch.ts";
 
 /**
- * Passes on the requests that `Traffic` has chosen, and counts them for the statistics of hot paths and
- * clients. While requests are traced, every request is chosen, and each one has a line in the log.
+ * Dispatches the requests that `Traffic` has sampled and records them in the statistics for hot paths and
+ * clients. While request tracing is enabled, every request is sampled and logged.
  */
 export class SampledRequests {
   readonly #state: ServerState;
@@ -21,8 +21,8 @@ export class SampledRequests {
   }
 
   /**
-   * Handles a frame, like `RequestDispatch.request`. The bytes of a reply that has to wait for an earlier
-   * write are not counted.
+   * Handles a frame, like `RequestDispatch.request`. The reply size is not counted if the reply must wait for
+   * an earlier write.
    */
   request(connection: ClientConnection, reader: JuteReader, bytes: Uint8Array, end: number): void {
     const { traffic, clock, options } = this.#state;
@@ -40,7 +40,7 @@ export class SampledRequests {
     const kind = requestKind(type);
     const isWrite = kind === "write";
     const moved = isWrite ? bodyBytes : Math.max(0, connection.out.length - outBefore);
-    // A guest refuses writes, and counts those of the ensemble.
+    // An unlisted observer rejects client writes and counts the ensemble's writes instead.
     if (type !== OpCode.ping && (isWrite ? options.isGuest !== true : kind === "read"))
       traffic.add(connection, paths, isWrite, stoodFor, moved, clock.monotonicMs);
     traffic.end(clock.monotonicMs, traceMask !== 0n);

@@ -3,34 +3,35 @@ import { Fifo } from "../../fifo.ts";
 import type { Proposal } from "./proposal.ts";
 
 /**
- * Maximum cost of the session ends in flight. One unit is a changed znode, some 10 microseconds of work, and
- * clients wait meanwhile.
+ * Maximum total cost of in-flight session closes. One unit is one changed znode, which takes about 10
+ * microseconds and blocks other clients for that time.
  */
 export const endCostMax = 1200;
 /**
- * Cost of ending a session without ephemeral nodes: its transaction, the reply, and closing its connection.
+ * Cost of closing a session that has no ephemeral nodes: the transaction, the reply and closing the
+ * connection.
  */
 const sessionCost = 8;
 
-/** Proposes the end of a session. Returns null if there is nothing to propose. */
+/** Proposes a closeSession. Returns null if there is nothing to propose. */
 type ProposeEnd = () => Proposal | null;
 
 /**
- * Limits how many session ends are in flight. Thousands of sessions may end at once: clients close them, they
- * expire, or their servers have failed. Every end passes through here, whatever its cause. The next ones are
- * proposed when earlier ones are committed, and requests of other clients are served in between.
+ * Limits the number of in-flight session closes. Thousands of sessions can end at the same time, because
+ * clients close them, they expire, or their servers fail. Every close goes through this class, regardless of
+ * its cause. Queued closes are proposed as earlier ones commit, so that other clients are served in between.
  */
 export class SessionEnds {
   readonly #waiting = new Fifo<{ readonly propose: ProposeEnd }>();
   #costUnderWay = 0;
 
-  /** Ends a session: at once if there is room, otherwise after those that were added before. */
+  /** Closes a session immediately if there is capacity, otherwise queues it behind earlier closes. */
   add(propose: ProposeEnd): void {
     this.#waiting.push({ propose });
     this.#proposeNext();
   }
 
-  /** A proposal with this cost has been applied. */
+  /** Called when a proposal with this cost has been applied. */
   applied(cost: number): void {
     assert(this.#costUnderWay >= cost, "a session end was applied twice, or never counted");
     this.#costUnderWay -= cost;

@@ -6,26 +6,26 @@ import type { Proposal } from "./proposal.ts";
 /** Default for `ServerOptions.endedSessionsMax`. */
 const endedSessionsMax = 100_000;
 
-/** Marks a closed global session. It is later than every ticket. */
+/** Sentinel for a closed global session. Compares greater than any ticket. */
 const closed = Infinity;
 
 interface Validation {
   readonly sessionId: bigint;
   /** False if the session was unknown or closing when the request arrived. */
   readonly wasLive: boolean;
-  /** The session's last proposal when the request arrived; 0 if it had none in flight. */
+  /** The zxid of the session's last in-flight proposal when the request arrived, or 0 if it had none. */
   readonly zxid: bigint;
-  /** The ticket of `Proofs` to wait for; 0 if none is needed. */
+  /** The read barrier ticket from `Proofs` to wait for, or 0 if none is needed. */
   readonly ticket: number;
   readonly onResult: (isValid: boolean) => void;
 }
 
 /**
- * Decides whether a client may resume its session, on a leader or a standalone server. The new server owns
- * the session immediately, so writes that arrive later through the previous one are rejected. The result is
- * delayed until:
+ * Decides whether a client may resume its session. Used on a leader or standalone server. Ownership moves to
+ * the new server immediately, so writes that arrive later through the previous server are rejected. The
+ * result is delayed until:
  *
- * - a quorum has confirmed the leader. Its successor may have created or ended the session.
+ * - a quorum has confirmed the leader, because a newer leader may have created or closed the session.
  * - the session's earlier writes are committed, so that the new connection observes all of them.
  * - a closing session's closeSession is committed. Until then, a restart or an election revives the session.
  *
@@ -40,9 +40,10 @@ export class SessionValidator {
   readonly #pending = new Fifo<Validation>();
   readonly #awaitingClose = new Map<bigint, Validation[]>();
   /**
-   * Sessions that the tracker cannot distinguish from the local sessions of other servers, oldest first. The
-   * value is the ticket with which an unknown session was reported as expired, or `closed`. A new leader can
-   * start without entries because an election ends all local sessions and discards all forwarded requests.
+   * Ended sessions that the tracker cannot distinguish from other servers' local sessions, oldest first. The
+   * value is either the ticket at which an unknown session was reported as expired, or `closed`. A new leader
+   * can start with an empty map because an election ends all local sessions and discards all forwarded
+   * requests.
    */
   readonly #ended = new Map<bigint, number>();
 
@@ -53,8 +54,8 @@ export class SessionValidator {
   }
 
   /**
-   * Transfers the session to `owner`, which is this server or the connection of a learner. `onResult` is
-   * called once, possibly during this call, unless the role ends first.
+   * Transfers the session to `owner`, which is either this server or a learner's connection. `onResult` is
+   * called once, possibly synchronously, unless the role ends first.
    */
   validate(sessionId: bigint, timeoutMs: number, owner: object, onResult: (isValid: boolean) => void): void {
     const { sessions, clock } = this.#server;
@@ -77,27 +78,27 @@ export class SessionValidator {
   }
 
   /**
-   * Called when a client resumes a local session on its own server. As in Apache ZooKeeper, the session may
-   * then be upgraded even if another server has rejected it before.
+   * Called when a client resumes a local session on the server that owns it. As in Apache ZooKeeper, the
+   * session may then be upgraded even if another server previously rejected it.
    */
   onLocalResume(sessionId: bigint): void {
     if (!this.isClosed(sessionId)) this.#ended.delete(sessionId);
   }
 
   /**
-   * Whether a learner may have sent the session's upgrade before the session was reported as expired.
-   * `confirmedTicket` is the newest ticket whose PING that learner had answered when it sent the upgrade.
+   * Returns whether a learner may have sent the session upgrade before the session was reported as expired.
+   * `confirmedTicket` is the latest ticket whose PING the learner had answered when it sent the upgrade.
    */
   isLateUpgrade(sessionId: bigint, confirmedTicket: number): boolean {
     return confirmedTicket < (this.#ended.get(sessionId) ?? 0);
   }
 
-  /** Whether this leader has closed the session. Only tracked if local sessions are enabled. */
+  /** Returns whether this leader has closed the session. Only tracked if local sessions are enabled. */
   isClosed(sessionId: bigint): boolean {
     return this.#ended.get(sessionId) === closed;
   }
 
-  /** Finishes the validations that are ready. Called after each commit and each proof. */
+  /** Completes the validations that are ready. Called after each commit and each completed read barrier. */
   advance(): void {
     for (let next = this.#pending.first(); next !== null; next = this.#pending.first()) {
       if (!this.#isReady(next)) return;

@@ -6,19 +6,20 @@ import type { LeaderLink, Proofs } from "../role.ts";
 const rootSync = SyncRequest.encode({ path: "/" });
 
 /**
- * The syncs that a learner has sent to its leader, which answers them in order. Its own syncs prove tickets:
- * one is under way at a time, and the reads that come meanwhile share the next one.
+ * Tracks the syncs that a learner has sent to its leader, which answers them in order. The learner's own
+ * syncs act as read barriers: one is in flight at a time, and all reads that arrive in the meantime share the
+ * next one.
  */
 export class SharedSyncs implements Proofs {
   readonly #leader: LeaderLink;
   readonly #proved: () => void;
-  /** What to do for each sync that the leader has not answered yet, oldest first. */
+  /** Callbacks for the syncs that the leader has not answered yet, oldest first. */
   readonly #answers = new Fifo<() => void>();
   #asked = 0;
   #sent = 0;
   #proven = 0;
 
-  /** @param proved Called when `proven` has grown. */
+  /** @param proved Called when `proven` advances. */
   constructor(leader: LeaderLink, proved: () => void) {
     this.#leader = leader;
     this.#proved = proved;
@@ -34,7 +35,10 @@ export class SharedSyncs implements Proofs {
     return this.#asked;
   }
 
-  /** Sends the sync that tickets wait for, if any. A later write of their sessions must not overtake it. */
+  /**
+   * Sends the sync for any pending tickets immediately, so that a later write from the same session cannot
+   * overtake it.
+   */
   sendNow(): void {
     const ticket = this.#asked;
     if (ticket === this.#sent) return;
@@ -46,18 +50,21 @@ export class SharedSyncs implements Proofs {
     });
   }
 
-  /** Sends a sync of the learner's own. */
+  /** Sends a sync on behalf of the learner itself. */
   send(answer: () => void, sessionId = 0n): void {
     this.await(answer);
     this.#leader.request(sessionId, 0, OpCode.sync, rootSync, null);
   }
 
-  /** Registers a sync that is about to be sent: that of a client, or of an observer through this follower. */
+  /**
+   * Registers a sync that is about to be forwarded for a client, or for an observer attached to this
+   * follower.
+   */
   await(answer: () => void): void {
     this.#answers.push(answer);
   }
 
-  /** The leader has answered the oldest sync: everything proposed before it is committed. */
+  /** Handles the leader's response to the oldest sync. Everything proposed before that sync is committed. */
   answered(): void {
     this.#answers.shift()?.();
   }

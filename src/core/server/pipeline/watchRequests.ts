@@ -15,7 +15,8 @@ import type { ServedClients } from "../clients/servedClients.ts";
 import { writeEvent, type WatchEvents } from "../clients/watchEvents.ts";
 
 /**
- * Answers addWatch, checkWatches and removeWatches. They look for no node, so a path may be null or invalid.
+ * Handles addWatch, checkWatches and removeWatches. These requests do not look up a node, so the path may be
+ * null or invalid.
  */
 export function answerWatchRequest(
   { watches, memory }: ServedClients,
@@ -44,7 +45,7 @@ interface SetWatchesPrefix {
   readonly hasOneTimeWatches: boolean;
 }
 
-/** Reads the start of a setWatches without decoding its paths or moving the reader. */
+/** Reads the start of a setWatches without decoding its paths or advancing the reader. */
 export function peekSetWatches(reader: JuteReader): SetWatchesPrefix {
   if (reader.remaining < 20) return { relativeZxid: 0n, hasOneTimeWatches: false };
   const { position } = reader;
@@ -55,14 +56,12 @@ export function peekSetWatches(reader: JuteReader): SetWatchesPrefix {
   return { relativeZxid, hasOneTimeWatches };
 }
 
-/**
- * Handles setWatches: sets the watches of a client that has reconnected, and sends the events it has missed.
- */
+/** Handles setWatches by restoring a reconnected client's watches and sending the events it missed. */
 export class WatchCatchUp implements CatchUp {
   readonly #tree: Tree;
   readonly #watches: WatchTables<ClientConnection>;
   readonly #events: WatchEvents;
-  /** The connection that is being handled; null between calls. */
+  /** The connection currently being processed, or null between calls. */
   #connection: ClientConnection | null = null;
 
   constructor(tree: Tree, watches: WatchTables<ClientConnection>, events: WatchEvents) {
@@ -71,7 +70,7 @@ export class WatchCatchUp implements CatchUp {
     this.#events = events;
   }
 
-  /** Decodes the request. `goOn` carries it out. */
+  /** Decodes the request. Call `goOn` to execute it. */
   begin(connection: ClientConnection, type: number, reader: JuteReader): WatchSteps {
     try {
       const lists = type === OpCode.setWatches ? SetWatches.read(reader) : SetWatches2.read(reader);
@@ -83,8 +82,8 @@ export class WatchCatchUp implements CatchUp {
   }
 
   /**
-   * Handles at most `countMax` paths: sets the watch or writes the missed event. Returns null if some paths
-   * are left.
+   * Processes up to `countMax` paths, either setting the watch or writing the missed event for each. Returns
+   * null if paths remain.
    */
   goOn(connection: ClientConnection, steps: WatchSteps, countMax: number): ErrorCode | null {
     this.#connection = connection;
@@ -104,7 +103,8 @@ export class WatchCatchUp implements CatchUp {
   }
 
   /**
-   * Writes a missed event. As with other events, a client only hears of an existing znode that it may read.
+   * Writes a missed event. As with regular events, a client is notified about an existing znode only if it
+   * has read permission.
    */
   event(type: EventType, path: string): void {
     const connection = this.#connection;
@@ -117,5 +117,5 @@ export class WatchCatchUp implements CatchUp {
   }
 }
 
-/** For a request that cannot be decoded: ends at its first step with an error. */
+/** Used for a request that cannot be decoded. Fails on the first step. */
 const unreadable: WatchSteps = { next: () => ({ done: true, value: ErrorCode.MARSHALLINGERROR }) };

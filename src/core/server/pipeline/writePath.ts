@@ -17,13 +17,13 @@ import type { ServedClients } from "../clients/servedClients.ts";
 
 const counterMax = 0xffffffff;
 
-/** Server id of a standalone server in its ensemble of one. */
+/** Server ID of a standalone server, which is treated as an ensemble of one. */
 const loneSid = 0n;
 
 /**
- * The path of a write from request to commit. Prep makes the transaction, whose bytes go to the log and to
- * the learners. When they are on disk, that counts as this server's ack. A quorum of acks decides (on a
- * standalone server its own ack alone), and commits come out in order.
+ * The write pipeline, from request to commit. Prep creates the transaction, which is appended to the log and
+ * sent to the learners. Syncing it to disk counts as this server's ack. A proposal commits once a quorum has
+ * acked it (on a standalone server, its own ack is enough), and commits are delivered in order.
  *
  *     submit -> Prep -> propose -> append (log), PROPOSAL ... logged(zxid) = ack, ACK -> commit -> COMMIT
  */
@@ -56,9 +56,9 @@ export class WritePath {
   }
 
   /**
-   * Whether no more writes can be submitted, because the leader's epoch has no zxid left. If so, the leader
-   * is told. The last value of the counter is never used, so that no zxid can overflow into the next epoch
-   * (ZOOKEEPER-1277). A standalone server has no epochs.
+   * Whether no more writes can be submitted because the leader's epoch has run out of zxids. If so, also
+   * notifies the leader. The last counter value is never used, so that a zxid cannot overflow into the next
+   * epoch (ZOOKEEPER-1277). A standalone server has no epochs.
    */
   get isExhausted(): boolean {
     if (this.#isClosed) return true;
@@ -68,15 +68,16 @@ export class WritePath {
   }
 
   /**
-   * Ends the history of this role. Writes in flight are finished. The clients of further ones are
-   * disconnected, as in an exhausted epoch. Every caller of `submit` checks that first.
+   * Stops accepting writes for this role. In-flight writes complete. Clients that send further writes are
+   * disconnected, as if the epoch were exhausted. Every caller of `submit` checks `isExhausted` first.
    */
   close(): void {
     this.#isClosed = true;
   }
 
   /**
-   * Makes a proposal of the request. Returns null if the body cannot be decoded; no zxid is used then.
+   * Creates a proposal from the request. Returns null, without consuming a zxid, if the body cannot be
+   * decoded.
    */
   submit(
     submission: Submission,
@@ -118,12 +119,12 @@ export class WritePath {
     return this.#broadcast.outstanding();
   }
 
-  /** Sets the quorum that decides on the proposals from `fromZxid` on, none of which is committed. */
+  /** Sets the quorum for proposals starting at `fromZxid`. None of those proposals may be committed yet. */
   useQuorum(quorum: QuorumVerifier, fromZxid: bigint): void {
     this.#broadcast.useQuorum(quorum, fromZxid);
   }
 
-  /** Stops committing because another server leads. */
+  /** Stops committing because another server has become the leader. */
   stopCommitting(): void {
     this.#broadcast.stop();
     this.#server.isSuperseded = true;
@@ -134,44 +135,47 @@ export class WritePath {
   }
 
   /**
-   * Commits what has a quorum. Called when the set of voters has changed since the last ack, or when commits
-   * were left over.
+   * Commits the proposals that have a quorum. Called when the set of voters has changed since the last ack,
+   * or when the previous call left a backlog.
    */
   decideAnew(): void {
     this.#broadcast.decideAnew();
   }
 
-  /** Whether proposals that have a quorum wait for the next `decideAnew`. */
+  /** Whether any proposals have a quorum but are waiting for the next `decideAnew` call. */
   get isBehind(): boolean {
     return this.#broadcast.isBehind;
   }
 
-  /** The newest zxid that server `sid` has acknowledged; null if none. */
+  /** Returns the highest zxid that server `sid` has acknowledged, or null if there is none. */
   ackedZxidOf(sid: bigint): bigint | null {
     return this.#broadcast.ackedZxidOf(sid);
   }
 
-  /** Server `sid` has truncated its log to `zxid`. It will log and acknowledge later transactions again. */
+  /**
+   * Records that server `sid` truncated its log to `zxid`. It will log and acknowledge later transactions
+   * again.
+   */
   broughtBack(sid: bigint, zxid: bigint): void {
     this.#broadcast.cut(sid, zxid);
   }
 
-  /** Everything up to `zxid` is on this server's disk. */
+  /** Records that all transactions up to `zxid` are on this server's disk. */
   logged(zxid: bigint): void {
     assert(zxid <= this.prep.lastZxid, "the disk has confirmed a transaction that was never proposed");
     this.#server.account.logged(zxid);
     this.acked(this.#sid, zxid);
   }
 
-  /** Everything up to `zxid` is on the disk of server `sid`. */
+  /** Records that server `sid` has all transactions up to `zxid` on disk. */
   acked(sid: bigint, zxid: bigint): void {
     this.#server.account.acked(sid, zxid);
     this.#broadcast.ack(sid, zxid);
   }
 
   /**
-   * Writes the transaction to the log: TxnHeader, record and, except for errors, the digest of the tree after
-   * it (spec/disk.md#txn-records).
+   * Appends the transaction to the log: the TxnHeader, the record and, except for error transactions, the
+   * digest of the resulting tree (spec/disk.md#txn-records).
    */
   #write(proposal: Proposal, op: TxnOp): void {
     const out = this.#server.log.begin();

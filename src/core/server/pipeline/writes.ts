@@ -2,11 +2,11 @@ import type { JuteReader } from "../../../../protocol/jute/reader.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 
 /**
- * Takes writes. A leader or a standalone server prepares them (`LeaderWrites`); a learner sends them to its
- * leader (`LearnerWrites`); a read-only server refuses them (`ReadOnlyWrites`).
+ * Handles writes. A leader or standalone server prepares them (`LeaderWrites`), a learner forwards them to
+ * its leader (`LearnerWrites`), and a read-only server rejects them (`ReadOnlyWrites`).
  */
 export interface Writes {
-  /** Handles a client's write. `reader` is at the start of the body. */
+  /** Handles a client write. `reader` is positioned at the start of the body. */
   write(
     connection: ClientConnection,
     xid: number,
@@ -15,6 +15,6 @@ export interface Writes {
     receivedMs: number,
     largeBytes: number,
   ): void;
-  /** Submits a write of the server itself. If a connection is given, its client gets the reply. */
+  /** Submits an internal write. If a connection is given, its client receives the reply. */
   propose(type: number, sessionId: bigint, body: Uint8Array, connection: ClientConnection | null): void;
 }

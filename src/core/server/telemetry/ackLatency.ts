@@ -2,7 +2,7 @@ import { Fifo } from "../../fifo.ts";
 import type { Clock } from "../../clock.ts";
 import type { ServerMetrics } from "../../stats/serverMetrics.ts";
 
-/** Most proposals that are watched at a time. */
+/** Maximum number of proposals tracked at a time. */
 const samplesMax = 100;
 
 interface Sample {
@@ -12,16 +12,16 @@ interface Sample {
 }
 
 /**
- * Measures how long each server takes to acknowledge a proposal, for every n-th zxid
- * (`zookeeper.leader.ackLoggingFrequency`; Leader.processAck). ACKs that come after the commit do not count.
+ * Measures how long each server takes to acknowledge a proposal, sampling every nth zxid
+ * (`zookeeper.leader.ackLoggingFrequency`; Leader.processAck). ACKs that arrive after the commit are ignored.
  */
 export class AckLatency {
   readonly #metrics: ServerMetrics;
   readonly #clock: Clock;
-  /** 0 turns the samples off. */
+  /** 0 disables sampling. */
   readonly #frequency: number;
   readonly #samples = new Fifo<Sample>();
-  /** Number of proposals up to the next sample. */
+  /** Number of proposals until the next sample. */
   #left: number;
 
   /** @param lastZxid The zxid before the first proposal. */
@@ -39,7 +39,7 @@ export class AckLatency {
       this.#samples.push({ zxid, time: this.#clock.monotonicMs, ackedBy: new Set() });
   }
 
-  /** Server `sid` has everything up to `zxid` on disk. */
+  /** Records that server `sid` has all transactions up to `zxid` on disk. */
   acked(sid: bigint, zxid: bigint): void {
     if (this.#samples.length === 0) return;
     for (const { zxid: sampled, time, ackedBy } of this.#samples) {

@@ -1,15 +1,15 @@
 import { visibleText } from "../../visibleText.ts";
 
-/** Where the lines of the audit log go, and the name of the server's own user in them. */
+/** The destination for audit log entries, and the user name recorded for the server's own operations. */
 export interface AuditLog {
   readonly serverUser: string;
-  /** @param isFailure Apache logs failures at the level error, and everything else at info. */
+  /** @param isFailure ZooKeeper logs failures at error level and everything else at info level. */
   write(line: string, isFailure: boolean): void;
 }
 
-/** The fields of a line. Those that are null or missing do not appear. */
+/** The fields of an audit log entry. Null and undefined fields are omitted. */
 export interface AuditFields {
-  /** With `0x`. */
+  /** Includes the `0x` prefix. */
   readonly session?: string | null | undefined;
   readonly user?: string | null | undefined;
   readonly ip?: string | null | undefined;
@@ -21,14 +21,15 @@ export interface AuditFields {
 }
 
 /**
- * Maximum length of a value in UTF-16 units. A refused request may have a path of a megabyte, which Apache
- * logs as a whole.
+ * Maximum length of a value in UTF-16 code units. A rejected request can have a path of up to a megabyte,
+ * which ZooKeeper logs in full.
  */
 const valueUnitsMax = 16_384;
 
 /**
- * Returns a line of the audit log without its line end: pairs `key=value`, joined by tabs, in Apache's order
- * (AuditEvent.toString). DIFFERS: Apache writes values as they are, so a client can forge fields and lines.
+ * Formats an audit log entry, without a trailing newline, as tab-separated `key=value` pairs in the same
+ * order as ZooKeeper (AuditEvent.toString).
+ * DIFFERS: ZooKeeper does not escape values, so a client can forge fields and entries.
  */
 export function auditLine(fields: AuditFields): string {
   const { session, user, ip, operation, znode, znodeType, acl, result } = fields;

@@ -26,16 +26,16 @@ interface AuditedRequest {
 const ephemeralDeletion = "ephemeralZNodeDeletionOnSessionCloseOrExpire";
 
 /**
- * Writes the audit log: the writes of this server's clients, and the ephemeral nodes that the end of a
- * session deletes (AuditHelper, DataTree.deleteNodes). A write waits here from its request to its
- * transaction, also if its client has left meanwhile.
+ * Writes audit log entries for writes from this server's clients and for ephemeral nodes deleted when a
+ * session ends (AuditHelper, DataTree.deleteNodes). Each write is tracked from its request until its
+ * transaction commits, even if the client disconnects in the meantime.
  */
 export class AuditTrail {
   readonly #log: AuditLog;
   readonly #access: AccessControl;
   readonly #tree: Tree;
   readonly #isLearner: boolean;
-  /** The writes in flight of each session, oldest first. */
+  /** In-flight writes by session, oldest first. */
   readonly #waiting = new Map<bigint, AuditedRequest[]>();
 
   constructor(log: AuditLog, { options, tree, role }: ServerState) {
@@ -46,8 +46,9 @@ export class AuditTrail {
   }
 
   /**
-   * Notes a client's write until its transaction comes. Without a transaction, because the leader cannot
-   * decode the request, its line is written at once. `reader` is at the start of the body and stays there.
+   * Tracks a client write until its transaction commits. If the leader cannot decode the request, there is no
+   * transaction and the entry is written immediately. `reader` must be positioned at the start of the body
+   * and is not advanced.
    */
   asked(
     connection: ClientConnection,
@@ -62,24 +63,27 @@ export class AuditTrail {
     const client = { session: formatHex(sessionId), user: this.#users(connection), ip: origin.remoteAddress };
     const request = { cxid, client, body };
     if (!isDecodable) {
-      // Apache fails on such a multi before it writes a line.
+      // ZooKeeper fails on an undecodable multi before it writes an entry.
       if (type !== OpCode.multi && !connection.stale) this.#failed(request);
       return;
     }
-    // A leader does not answer a learner's request that it cannot decode.
+    // A leader does not respond to a forwarded request that it cannot decode.
     if (this.#isLearner && !body.isWhole) return;
     const others = this.#waiting.get(sessionId);
     if (others === undefined) this.#waiting.set(sessionId, [request]);
     else others.push(request);
   }
 
-  /** Writes the lines of a transaction. Called directly before it is applied to the tree. */
+  /**
+   * Writes the entries for a transaction. Called immediately before the transaction is applied to the tree.
+   */
   commits({ op, clientId, cxid, requestType, refusal, connection }: Proposal): void {
     if (op.type === OpCode.closeSession) {
       this.#waiting.delete(clientId);
       return this.#sessionEnds(clientId, op.record?.paths2Delete ?? []);
     }
-    // A leader of an earlier Zabra release deletes a long list of ephemerals in several multis of session 0.
+    // A leader running an earlier Zabra release deletes a long list of ephemerals in several multis with
+    // session ID 0.
     if (op.type === OpCode.multi && clientId === 0n) return this.#endBegins(op.record);
     if (op.type === OpCode.createSession) return;
     // On a leader, a write from a learner may have the same session and cxid as a write from a local client.
@@ -87,18 +91,22 @@ export class AuditTrail {
     const request = this.#take(clientId, cxid);
     if (request === null) return;
     if (op.type === OpCode.error) return this.#failed(request);
-    // The client is told of another error than the log has. Apache writes no line then.
+    // The client receives a different error from the one in the transaction log. ZooKeeper writes no entry in
+    // this case.
     if (refusal !== 0 && requestType !== OpCode.multi) return;
     if (op.type === OpCode.multi) return this.#multi(request, op.record);
     this.#line(request, txnPaths(op)[0] ?? null, true);
   }
 
-  /** Returns the write of this transaction, if a client of this server has sent it. */
+  /**
+   * Removes and returns the request for this transaction, or null if it did not come from a client of this
+   * server.
+   */
   #take(sessionId: bigint, cxid: number): AuditedRequest | null {
     const waiting = this.#waiting.get(sessionId);
     const index = waiting?.findIndex((request) => request.cxid === cxid) ?? -1;
     if (waiting === undefined || index < 0) return null;
-    // Transactions come in the order of their requests: the earlier ones will not come any more.
+    // Transactions arrive in request order, so any earlier requests will never get one and can be dropped.
     const request = waiting.splice(0, index + 1)[index];
     if (waiting.length === 0) this.#waiting.delete(sessionId);
     return request;
@@ -110,20 +118,23 @@ export class AuditTrail {
 
   #line({ client, body }: AuditedRequest, znode: string | null, isSuccess: boolean): void {
     const { operation, mode, acl } = body;
-    // Apache fails to write a line for an unknown create mode, and for a missing ACL.
+    // ZooKeeper fails to write an entry if the create mode is unknown or the ACL is missing.
     if (mode === undefined || acl === null) return;
     this.#write({
       ...client,
       operation,
       znode,
       znodeType: mode,
-      // DIFFERS: Apache also writes the hashes of passwords, from which a password can be guessed.
+      // DIFFERS: ZooKeeper also logs password hashes, which can be used to guess the passwords.
       acl: acl && aclText(this.#access.mask(acl)),
       result: isSuccess ? "success" : "failure",
     });
   }
 
-  /** Writes a line for each operation that changes something, or one for all if one of them has failed. */
+  /**
+   * Writes an entry for each mutating operation, or a single entry for the whole multi if any operation
+   * failed.
+   */
   #multi(request: AuditedRequest, ops: readonly TxnOp[]): void {
     if (ops.some(({ type }) => type === OpCode.error)) return this.#failed(request);
     const { client, body } = request;
@@ -136,7 +147,10 @@ export class AuditTrail {
     }
   }
 
-  /** Each member logs the deletions at the end of a session, because none of them has to do with a client. */
+  /**
+   * Every peer logs the deletions caused by closing a session, because they are not tied to any client
+   * connection.
+   */
   #sessionEnds(sessionId: bigint, named: readonly (string | null)[]): void {
     const paths = new Set([...named, ...this.#tree.ephemeralsOf(sessionId)]);
     for (const path of paths) this.#deleted(sessionId, path);
@@ -167,14 +181,14 @@ export class AuditTrail {
     this.#log.write(auditLine(fields), fields.result === "failure");
   }
 
-  /** Returns the names of the client's identities, its address included (AuthUtil.getUsers). */
+  /** Returns the user names of the client's identities, including its IP address (AuthUtil.getUsers). */
   #users({ authIds }: ClientConnection): string | null {
     const names = withoutAliases(authIds).flatMap((id) => this.#access.userName(id) ?? []);
     return names.filter((name) => javaTrim(name) !== "").join(",") || null;
   }
 }
 
-/** Returns null if the audit log is off, and for a read-only server, which has no transactions. */
+/** Returns null if audit logging is disabled or the server is read-only and therefore has no transactions. */
 export function makeAuditTrail(state: ServerState): AuditTrail | null {
   const { auditLog = null } = state.options;
   return auditLog === null || state.role.kind === "readOnly" ? null : new AuditTrail(auditLog, state);

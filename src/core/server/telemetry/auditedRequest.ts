@@ -12,17 +12,19 @@ export interface AuditedBody {
   /** Name of the operation in the audit log. */
   readonly operation: string;
   path: string | null;
-  /** Name of the create mode, or null for another request. Undefined for flags that are no mode. */
+  /**
+   * Name of the create mode. Null for other request types, and undefined if the flags are not a valid mode.
+   */
   mode: string | null | undefined;
-  /** Undefined if the request has none. */
+  /** Undefined if the request has no ACL. */
   acl: readonly ACL[] | null | undefined;
   /** Create modes by path, for a multi. */
   readonly modes: Map<string, string>;
-  /** Whether the body could be decoded to its end. */
+  /** Whether the entire body was decoded. */
   isWhole: boolean;
 }
 
-/** Names of the create modes, as Apache's enum has them in lower case. */
+/** Create mode names: ZooKeeper's enum constants in lowercase. */
 const modeNames: Readonly<Record<number, string>> = {
   [CreateMode.PERSISTENT]: "persistent",
   [CreateMode.EPHEMERAL]: "ephemeral",
@@ -37,9 +39,9 @@ const modeNames: Readonly<Record<number, string>> = {
 export const auditedOperations = new OpCodeTable<string | null>(({ audited }) => audited, null);
 
 /**
- * Reads what the audit log needs of a write, or returns null if such a request is not audited. `reader` is at
- * the start of the body and stays there. If the body ends early, the fields before its end are there, as in
- * Apache.
+ * Decodes the audited fields of a write, or returns null if the request type is not audited. `reader` must be
+ * positioned at the start of the body and is not advanced. As in ZooKeeper, a truncated body yields the
+ * fields decoded so far.
  */
 export function readAuditedBody(type: number, reader: JuteReader): AuditedBody | null {
   const operation = auditedOperations.get(type);
@@ -99,7 +101,10 @@ function readInto(body: AuditedBody, reader: JuteReader): void {
   }
 }
 
-/** Apache leaves out the type of TTL nodes here, and that of sequential ones, whose final path differs. */
+/**
+ * In a multi, ZooKeeper omits the type for TTL nodes and for sequential nodes, whose final path differs from
+ * the requested path.
+ */
 function readModes(modes: Map<string, string>, reader: JuteReader): void {
   for (const { type, record } of readMultiOps(reader) ?? [])
     if (type === OpCode.create || type === OpCode.create2 || type === OpCode.createContainer)

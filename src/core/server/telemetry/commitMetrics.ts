@@ -4,16 +4,16 @@ import type { ServerMetrics } from "../../stats/serverMetrics.ts";
 import type { WaitingRequests } from "../clients/waitingRequests.ts";
 
 /**
- * The metrics of a member's commits (CommitProcessor). Apache passes each request of a member through a stage
- * with a queue and threads, where it waits for the writes before it. Here the same waiting happens in the
- * queues of the connections. A round is all commits of one moment.
+ * Commit metrics for an ensemble member (CommitProcessor). ZooKeeper passes each request through a stage with
+ * a queue and worker threads, where it waits for earlier writes. In Zabra, requests wait in their
+ * connection's queue instead. A round consists of all commits with the same timestamp.
  */
 export class CommitMetrics {
   readonly #metrics: ServerMetrics;
   readonly #clock: Clock;
   readonly #waiting: WaitingRequests;
   readonly #counts: StageCounts;
-  /** The round that is being counted: its time, and what had waited when it began. */
+  /** The current round: its timestamp and the queue sizes when it started. */
   #roundMs = -1;
   #readsWaiting = 0;
   #writesWaiting = 0;
@@ -30,8 +30,9 @@ export class CommitMetrics {
   }
 
   /**
-   * Counts a commit. `isLocal`: the write came through this server, so that a leader has no others.
-   * `writesWaiting` is the number of such writes that are not committed yet.
+   * Records a commit.
+   * @param isLocal Whether the write came through this server. Always true on a leader.
+   * @param writesWaiting Number of local writes that are not committed yet.
    */
   committed(isLocal: boolean, writesWaiting: number): void {
     const { monotonicMs } = this.#clock;
@@ -48,8 +49,8 @@ export class CommitMetrics {
   }
 
   /**
-   * Counts a write that was answered, and the reads of its session that had waited for it. `queueLength` is
-   * the number of requests in that session's queue before.
+   * Records a completed write and the reads from the same session that were waiting for it. `queueLength` is
+   * the length of the session's queue before the write completed.
    */
   answered(queueLength: number, readCount: number): void {
     const { summaries } = this.#metrics;
@@ -74,7 +75,9 @@ export class CommitMetrics {
     this.#commitCount = this.#drainedCount = this.#readCount = 0;
   }
 
-  /** Passes what was only counted to the metrics. `readCount` reads were answered without waiting. */
+  /**
+   * Flushes the accumulated counts to the metrics. `readCount` is the number of reads served without waiting.
+   */
   settle(readCount: number): void {
     this.#endRound();
     this.#roundMs = -1;

@@ -4,14 +4,14 @@ import type { WatchTables } from "../../watches/watchTables.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 
 /**
- * Removes the watches of closed connections, and counts those connections that need more than one turn for
- * that (WatcherCleaner of Apache's WatchManagerOptimized).
+ * Removes the watches of closed connections, and counts the connections whose cleanup takes more than one
+ * event-loop iteration (WatcherCleaner in ZooKeeper's WatchManagerOptimized).
  */
 export class DeadWatchers {
   readonly #watches: WatchTables<ClientConnection>;
   readonly #metrics: ServerMetrics;
   readonly #clock: Clock;
-  /** When the removal began that is under way. */
+  /** Start time of the cleanup in progress. */
   #startMs = 0;
 
   constructor(watches: WatchTables<ClientConnection>, metrics: ServerMetrics, clock: Clock) {
@@ -20,7 +20,9 @@ export class DeadWatchers {
     this.#clock = clock;
   }
 
-  /** Forgets the watches of a closed connection, at once or in the next calls of `removeSome`. */
+  /**
+   * Removes the watches of a closed connection, either immediately or over subsequent calls to `removeSome`.
+   */
   remove(connection: ClientConnection): void {
     const before = this.#watches.leavingCount;
     if (before === 0) this.#startMs = this.#clock.monotonicMs;

@@ -3,35 +3,35 @@ import { Fifo } from "../../fifo.ts";
 import type { StageCounts } from "../../stats/constantMetrics.ts";
 import type { ServerMetrics } from "../../stats/serverMetrics.ts";
 
-/** Transactions in a row that were appended to the log at the same moment. */
+/** Consecutive transactions that were appended to the log at the same time. */
 interface Run {
   firstZxid: bigint;
   count: number;
   readonly appendedMs: number;
-  /** Time of the transactions, by the leader's wall clock. */
+  /** The transactions' timestamp, from the leader's wall clock. */
   readonly time: bigint;
-  /** Time since then when they were appended, in ms. Negative if the clocks differ. */
+  /** Age of the transactions when they were appended, in ms. Can be negative because of clock skew. */
   readonly ageMs: number;
 }
 
 /**
- * The metrics of transactions on their way to the disk (SyncRequestProcessor), in every role. Most
- * transactions share their times with the one before and are counted together.
+ * Metrics for writing transactions to disk (SyncRequestProcessor), in any role. Most transactions have the
+ * same timestamps as the previous one, so they are counted in runs.
  */
 export class LogMetrics {
   /** Whether this server acknowledges transactions to a leader, possibly itself. */
   acknowledges = false;
-  /** Whether the transactions are proposals of another server. */
+  /** Whether the transactions are proposals received from another server. */
   follows = false;
   readonly #metrics: ServerMetrics;
   readonly #clock: Clock;
   readonly #counts: StageCounts;
   readonly #runs = new Fifo<Run>();
-  /** The run that was begun last, unless it is on disk. */
+  /** The most recently started run, or null if it is already on disk. */
   #newest: Run | null = null;
   /**
-   * Range [start, end) of queue lengths: each transaction in a row found one more waiting than the last. The
-   * end is also the number of transactions that are not on disk.
+   * The range [start, end) of queue lengths still to be recorded. Each consecutive transaction sees a queue
+   * that is one entry longer. The end is also the number of transactions not yet on disk.
    */
   #waitingStart = 0;
   #waitingEnd = 0;
@@ -65,8 +65,8 @@ export class LogMetrics {
   }
 
   /**
-   * Everything up to `zxid` is on disk. A transaction first waits for the flush of the previous batch, then
-   * for its own.
+   * Records that all transactions up to `zxid` are on disk. A transaction first waits for the previous batch
+   * to be flushed, then for its own flush.
    */
   logged(zxid: bigint): void {
     const { monotonicMs } = this.#clock;
@@ -103,7 +103,7 @@ export class LogMetrics {
     if (this.follows && ageMs >= 0) proposalLatency.addMany(ageMs, count);
   }
 
-  /** Passes what was only counted to the metrics. */
+  /** Flushes the accumulated counts to the metrics. */
   settle(): void {
     this.#countWaiting();
     const { syncProcessorRequestQueued, learnerProposalReceivedCount } = this.#metrics.counters;

@@ -2,13 +2,13 @@ import { topNamespace } from "../../paths/paths.ts";
 import type { AvgMinMaxCounter } from "../../stats/avgMinMaxCounter.ts";
 import type { MetricSet } from "../../stats/metricSet.ts";
 
-/** Entries of the cache of recently seen paths, and the length of the longest path in it. */
+/** Number of entries in the recent-path cache, and maximum length of a cached path. */
 const pathsMax = 256;
 const lengthMax = 128;
 
 /**
- * Counts sizes by the top-level znode of each path. A cache remembers the counter of recently seen paths.
- * Other paths are mostly below the same top-level znode as the path before.
+ * Records sizes per top-level znode. The counters for recently seen paths are cached. On a cache miss, the
+ * path is usually under the same top-level znode as the previous path.
  */
 export class NamespaceCounter {
   readonly #set: MetricSet<AvgMinMaxCounter>;

@@ -3,7 +3,10 @@ import type { Clock } from "../../clock.ts";
 import { LineLimit } from "../../logLineLimit.ts";
 import type { Effects } from "../effects.ts";
 
-/** Logs which clients are refused, and why: a few lines in ten seconds, however many clients try. */
+/**
+ * Logs which clients are rejected and why. Output is limited to a few lines every ten seconds, regardless of
+ * the number of clients.
+ */
 export class RefusalReports {
   readonly #effects: Effects;
   readonly #clock: Clock;
@@ -15,8 +18,8 @@ export class RefusalReports {
   }
 
   /**
-   * @param subject What the line is about: an address, or a limit that all clients share. Each subject has
-   * its own line.
+   * @param subject The rate-limiting key: an address, or a limit shared by all clients. Each subject is
+   *   logged separately.
    */
   report(subject: string, message: string, details: Report["details"] = {}): void {
     const omitted = this.#lines.take(subject, this.#clock.monotonicMs);

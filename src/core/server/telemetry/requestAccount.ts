@@ -17,17 +17,18 @@ import { LogMetrics } from "./logMetrics.ts";
 import { SlowRequests } from "./slowRequests.ts";
 
 /**
- * Hears of each request on its way, and tells the metrics, the audit log, the log of slow requests and the
+ * Observes each stage of a request and reports it to the metrics, the audit log, the slow request log and the
  * console:
  *
  *     read:  received ............................................................ answered or dropped
  *     write: received, proposed or forwarded, logged, acked, committed, applied, answered or dropped
  *
- * In Apache each request passes the stages of the server's role, each with a queue and a thread
- * (RequestThrottler, PrepRequestProcessor, SyncRequestProcessor, CommitProcessor, FinalRequestProcessor).
- * Here only writes wait, for the disk and the quorum, and reads for the writes before them. Every other stage
- * ends in the turn in which the request came. Such requests are only counted, and `settle` adds them to the
- * metrics when somebody reads these. Times come from `clock`; no system clock is read for them.
+ * In ZooKeeper, each request passes through the processors for the server's role, each with its own queue and
+ * thread (RequestThrottler, PrepRequestProcessor, SyncRequestProcessor, CommitProcessor,
+ * FinalRequestProcessor). In Zabra, writes wait only for the disk and the quorum, and reads wait only for
+ * earlier writes. Every other stage completes in the event-loop iteration in which the request arrived. For
+ * those stages, requests are only counted, and `settle` flushes the counts when the metrics are read. Times
+ * come from `clock`; the system clock is never queried for them.
  */
 export class RequestAccount {
   readonly log: LogMetrics;
@@ -39,20 +40,24 @@ export class RequestAccount {
   readonly #changes: OutstandingChanges;
   /** Null unless the metrics are exported. */
   readonly #latencies: Latencies | null;
-  /** Null on a standalone server, which has no such stage in Apache. */
+  /** Null on a standalone server, for which ZooKeeper has no commit processor. */
   readonly #commits: CommitMetrics | null;
   /** Null unless this server is a leader. */
   readonly #acks: AckLatency | null;
   readonly #trail: AuditTrail | null;
-  /** Requests since the last `settle`: all of them, those that wait in the request throttle, and writes. */
+  /**
+   * Request counts since the last `settle`: all requests, requests that waited in the throttler, and writes.
+   */
   #requestCount = 0;
   #throttledCount = 0;
   #writeCount = 0;
   /** Reads that had to wait for a write. */
   #waitedCount = 0;
-  /** Number of this server's own proposals that are not committed. */
+  /** Number of uncommitted proposals made by this server. */
   #proposedCount = 0;
-  /** Number of writes committed in a row that share the times below, and of those that came through here. */
+  /**
+   * Number of consecutive committed writes that share the timestamps below, and how many of them were local.
+   */
   #committedCount = 0;
   #localCount = 0;
   #time = 0n;
@@ -76,14 +81,15 @@ export class RequestAccount {
       role.kind === "leader" ? new AckLatency(metrics, clock, ackLoggingFrequency, lastProcessedZxid) : null;
     this.#trail = makeAuditTrail(state);
     this.slow = new SlowRequests(state);
-    // Passes on what the last role of this server has counted.
+    // Flush the counts accumulated by this server's previous role.
     metrics.beforeLook?.();
     metrics.beforeLook = () => this.settle();
   }
 
   /**
-   * A request enters the pipeline. `queued`: its wait in the request throttle is measured there, or it does
-   * not pass the throttle.
+   * Records a request entering the pipeline.
+   * @param queued Whether the request's queue time is measured by the throttler, or the request bypasses the
+   *   throttler.
    */
   received(queued: boolean): void {
     this.#requestCount++;
@@ -91,8 +97,8 @@ export class RequestAccount {
   }
 
   /**
-   * A client's write is proposed or sent to the leader, unless this server is the leader and cannot decode
-   * it. `reader` is at the start of the body.
+   * Records a client write that is being proposed or forwarded to the leader. `isDecodable` is false if this
+   * server is the leader and cannot decode it. `reader` is positioned at the start of the body.
    */
   asked(
     connection: ClientConnection,
@@ -104,7 +110,7 @@ export class RequestAccount {
     if (this.#trail !== null) this.#trail.asked(connection, xid, type, reader, isDecodable);
   }
 
-  /** This server proposes a write, which takes `bytes` bytes in the log. */
+  /** Records a proposal made by this server, which occupies `bytes` bytes in the log. */
   proposed(proposal: Proposal, bytes: number): void {
     const { requestType, zxid, time } = proposal;
     if (this.#latencies !== null) proposal.startTicks = ticksOf(this.#state.clock);
@@ -115,40 +121,40 @@ export class RequestAccount {
     this.appended(zxid, time, bytes);
   }
 
-  /** A transaction is appended to the log: a proposal of this server or of its leader. */
+  /** Records a transaction appended to the log, whether it was proposed by this server or by its leader. */
   appended(zxid: bigint, time: bigint, bytes: number): void {
     this.log.appended(zxid, time);
     const { txns } = this.#state.taps;
     if (txns !== null) txns.proposed(zxid, bytes);
   }
 
-  /** A write is sent to the leader. */
+  /** Records a write forwarded to the leader. */
   forwarded(write: Proposal): void {
     if (this.#latencies !== null) write.startTicks = ticksOf(this.#state.clock);
     this.#writeCount++;
   }
 
-  /** Everything up to `zxid` is on this server's disk. */
+  /** Records that all transactions up to `zxid` are on this server's disk. */
   logged(zxid: bigint): void {
     this.slow.logged(zxid);
     this.log.logged(zxid);
   }
 
-  /** Everything up to `zxid` is on the disk of server `sid`; see `TxnTap.acked`. */
+  /** Records that server `sid` has all transactions up to `zxid` on disk. See `TxnTap.acked`. */
   acked(sid: bigint | null, zxid: bigint): void {
     if (this.#acks !== null && sid !== null) this.#acks.acked(sid, zxid);
     const { txns } = this.#state.taps;
     if (txns !== null) txns.acked(sid, zxid);
   }
 
-  /** A transaction is committed. The tree does not show it yet. */
+  /** Records a committed transaction before it is applied to the tree. */
   committed(proposal: Proposal): void {
     if (this.#trail !== null) this.#trail.commits(proposal);
   }
 
   /**
-   * A committed transaction is applied to the tree, and about to be answered. Most writes have the same times
-   * as the one before; they are counted together.
+   * Records a transaction that has been applied to the tree and is about to be answered. Most writes have the
+   * same timestamps as the previous write, so they are counted in batches.
    */
   applied(proposal: Proposal): void {
     const { receivedMs, time, connection, zxid } = proposal;
@@ -197,7 +203,7 @@ export class RequestAccount {
     this.#committedMs = -1;
   }
 
-  /** A request is answered. Its latency and its kind count (FinalRequestProcessor.updateStats). */
+  /** Records the latency and type of an answered request (FinalRequestProcessor.updateStats). */
   answered(
     connection: ClientConnection,
     xid: number,
@@ -213,7 +219,7 @@ export class RequestAccount {
     connection.stats.updateForResponse(xid, lastProcessedZxid, op.lastOp, receivedMs, now);
   }
 
-  /** Most reads are answered in the input in which they come. The others had to wait for a write. */
+  /** Records a read's latency. Most reads are answered immediately; the rest had to wait for a write. */
   #read(latencyMs: number): void {
     const latencies = this.#latencies;
     if (latencyMs <= 0) {
@@ -225,13 +231,14 @@ export class RequestAccount {
     if (this.#commits !== null) this.#metrics.percentiles.readCommitprocTimeMs.add(latencyMs);
   }
 
-  /** A write and the reads behind it are answered; see `CommitMetrics.answered`. */
+  /** Records that a write and the reads queued behind it were answered. See `CommitMetrics.answered`. */
   drained(queueLength: number, readCount: number): void {
     if (this.#commits !== null) this.#commits.answered(queueLength, readCount);
   }
 
   /**
-   * A request gets no reply, because its connection has closed. `refused`: the result was an error.
+   * Records a request that receives no reply because its connection has closed.
+   * @param refused Whether the result was an error.
    */
   dropped(type: number, refused: boolean, receivedMs: number, write: boolean): void {
     const { stats, clock, options } = this.#state;
@@ -241,7 +248,10 @@ export class RequestAccount {
     this.#metrics.counters.staleReplies.add(1);
   }
 
-  /** A request has left the pipeline, answered or not: the limits count it no more. */
+  /**
+   * Removes a request from the outstanding request limits when it leaves the pipeline, with or without a
+   * reply.
+   */
   finished(largeBytes: number): void {
     const { outstanding, largeRequests } = this.#state;
     assert(outstanding.inProcess > 0, "more requests have left the pipeline than entered it");
@@ -249,7 +259,7 @@ export class RequestAccount {
     largeRequests.finish(largeBytes);
   }
 
-  /** Adds the requests that were only counted to the metrics. */
+  /** Flushes the accumulated request counts to the metrics. */
   settle(): void {
     const { counts } = this;
     const { counters, summaries, percentiles } = this.#metrics;

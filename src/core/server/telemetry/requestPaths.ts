@@ -4,7 +4,9 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import { OpCodeTable } from "../../opCodeTable.ts";
 import { readMultiOps } from "../../writes/multi.ts";
 
-/** Paths of a multi that are returned. The others would say nothing new about a client's habits. */
+/**
+ * Maximum number of paths returned for a multi. More would add no insight into the client's access pattern.
+ */
 const pathsMax = 100;
 
 /** Whether a request's body begins with a path. */
@@ -14,14 +16,14 @@ const beginsWithPath = new OpCodeTable(
 );
 
 /**
- * Returns the paths that a request names, at most 100 of a multi, for statistics and the log. A request
- * without a path, or one that cannot be decoded, has none. `reader` is at the start of the body and stays
- * there.
+ * Returns the paths in a request, for statistics and logging. A multi yields at most 100 paths. A request
+ * that has no path or cannot be decoded yields none. `reader` must be positioned at the start of the body and
+ * is not advanced.
  */
 export function requestPaths(type: number, reader: JuteReader): readonly string[] {
   const start = reader.position;
   try {
-    // Apache does not read the body of a deleteContainer, which only servers may send.
+    // ZooKeeper does not read the body of a deleteContainer, which only servers may send.
     if (type === OpCode.deleteContainer) return [];
     if (beginsWithPath.get(type)) {
       const path = reader.readString();

@@ -9,11 +9,11 @@ import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { Proposal } from "../pipeline/proposal.ts";
 import type { ServerState } from "../serverState.ts";
 
-/** Flushes of the log that end within this time count as one. Older ones than the last 1000 are forgotten. */
+/** Log flushes that complete within this interval are merged. Only the last 1000 flushes are retained. */
 const flushMs = 10;
 const flushesMax = 1000;
 
-/** Where a request has spent most of its time. */
+/** The phase in which a request spent most of its time. */
 type Phase = "queue" | "disk" | "quorum" | "reply";
 
 const phaseTexts: Readonly<Record<Phase, string>> = {
@@ -24,17 +24,17 @@ const phaseTexts: Readonly<Record<Phase, string>> = {
 };
 
 /**
- * Logs requests that take long, with the phase that took the time. Each phase has at most one line in ten
- * seconds. A request that is quick enough costs one comparison:
+ * Logs slow requests along with the phase that took the longest. Logs at most one line per phase every ten
+ * seconds. A request below the threshold costs a single comparison:
  *
  *     if (now - receivedMs >= slow.thresholdMs) ...
  */
 export class SlowRequests {
-  /** Infinity if the log of slow requests is off. */
+  /** Infinity if slow request logging is disabled. */
   readonly thresholdMs: number;
   readonly #state: ServerState;
   readonly #lines = new LineLimit();
-  /** When this server's disk had all transactions up to a zxid, oldest first. */
+  /** Recent log flushes with their last zxid and completion time, oldest first. */
   readonly #flushes = new Fifo<{ zxid: bigint; endMs: number; readonly firstEndMs: number }>();
 
   constructor(state: ServerState) {
@@ -42,7 +42,7 @@ export class SlowRequests {
     this.thresholdMs = state.options.slowRequestMs ?? Infinity;
   }
 
-  /** Everything up to `zxid` is on this server's disk. */
+  /** Records that all transactions up to `zxid` are on this server's disk. */
   logged(zxid: bigint): void {
     const now = this.#state.clock.monotonicMs;
     const last = this.#flushes.last();
@@ -53,7 +53,7 @@ export class SlowRequests {
     if (this.#flushes.length > flushesMax) this.#flushes.shift();
   }
 
-  /** A slow write is being answered. */
+  /** Logs a slow write that is being answered. */
   write(connection: ClientConnection, proposal: Proposal): void {
     const { clock } = this.#state;
     const { receivedMs, requestType, op, zxid } = proposal;
@@ -70,7 +70,10 @@ export class SlowRequests {
     this.#report(connection, requestType, txnPaths(op), now - receivedMs, phase, { zxid: formatHex(zxid) });
   }
 
-  /** A request that may have waited is answered. `reader` is at the start of its body and stays there. */
+  /**
+   * Logs a previously queued request if it was slow. `reader` must be positioned at the start of the body and
+   * is not advanced.
+   */
   waited(
     connection: ClientConnection,
     type: number,
@@ -82,18 +85,21 @@ export class SlowRequests {
     if (tookMs >= this.thresholdMs) this.#report(connection, type, requestPaths(type, reader), tookMs, phase);
   }
 
-  /** A long list was written. The core's clock stands still meanwhile, so the time since then tells. */
+  /**
+   * Logs a large list reply if writing it was slow. The core's clock does not advance during an input, so
+   * this uses the time elapsed since the clock was set.
+   */
   listed(connection: ClientConnection, type: number, path: string): void {
     const tookMs = this.#state.clock.elapsedMs?.() ?? 0;
     if (tookMs >= this.thresholdMs) this.#report(connection, type, [path], tookMs, "reply");
   }
 
-  /** A client has read replies of over a megabyte that had waited for it. */
+  /** Logs a client that was slow to read more than a megabyte of buffered replies. */
   unread(connection: ClientConnection, waitedMs: number): void {
     if (waitedMs >= this.thresholdMs) this.#report(connection, null, [], waitedMs, "reply");
   }
 
-  /** Returns when this server's disk had the transaction. Infinity if it has not got it yet. */
+  /** Returns the time at which the transaction reached this server's disk, or Infinity if it has not yet. */
   #loggedMs(zxid: bigint): number {
     for (const flush of this.#flushes) if (flush.zxid >= zxid) return flush.endMs;
     return Infinity;
@@ -128,7 +134,7 @@ export class SlowRequests {
   }
 }
 
-/** A longer path is cut in the log. */
+/** Longer paths are truncated in the log. */
 const pathUnitsMax = 1000;
 
 function within(value: number, min: number, max: number): number {

@@ -3,35 +3,38 @@ import type { TxnOp } from "../../writes/txnOp.ts";
 import type { WatchPath } from "../../watches/watcher.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 
-/** A committed transaction, as a tap sees it. It is valid during the call only. */
+/** A committed transaction as passed to a tap. Only valid for the duration of the call. */
 export interface CommittedTxn {
   readonly zxid: bigint;
-  /** Session that has sent the request; 0 for the server's own. */
+  /** ID of the session that sent the request, or 0 for internal requests. */
   readonly clientId: bigint;
   readonly op: TxnOp;
-  /** The client that waits for the reply. Null if there is none here. */
+  /** The connection waiting for the reply, or null if there is none on this server. */
   readonly connection: ClientConnection | null;
-  /** When its request came, in ms of the monotonic clock. */
+  /** Arrival time of the request, in ms on the monotonic clock. */
   readonly receivedMs: number;
 }
 
-/** Hears how each transaction becomes durable. The calls must not call back. */
+/** Observes each transaction as it becomes durable. Implementations must not call back into the server. */
 export interface TxnTap {
-  /** The transaction goes to the log of this server, and from a leader to the others. */
+  /** Called when the transaction is appended to this server's log and, on a leader, sent to the learners. */
   proposed(zxid: bigint, bytes: number): void;
-  /** Server `sid` has everything up to `zxid` on disk. Null and, for a lone server, 0 stand for this one. */
+  /**
+   * Called when server `sid` has all transactions up to `zxid` on disk. A `sid` of null, or 0 on a standalone
+   * server, means this server.
+   */
   acked(sid: bigint | null, zxid: bigint): void;
-  /** It is being applied, and deletes a znode with this ACL. */
+  /** Called when the transaction being applied deletes a znode with this ACL. */
   deleted(path: string, acl: readonly ACL[]): void;
-  /** It has just been applied to the tree. */
+  /** Called immediately after the transaction is applied to the tree. */
   committed(txn: CommittedTxn): void;
 }
 
-/** Hears what happens to the sessions of this server's clients. The calls must not call back. */
+/** Observes session events for this server's clients. Implementations must not call back into the server. */
 export interface SessionTap {
   connected(connection: ClientConnection): void;
   disconnected(connection: ClientConnection, reason: string): void;
-  /** Only a leader or a lone server expires sessions. `closed` follows. */
+  /** Only called on a leader or standalone server, and followed by `closed`. */
   expired(sessionId: bigint): void;
   closed(sessionId: bigint): void;
   watchSet(connection: ClientConnection, path: WatchPath): void;
@@ -39,8 +42,8 @@ export interface SessionTap {
 }
 
 /**
- * Who listens to a server in all its roles. While nobody does, each place where something happens costs one
- * comparison.
+ * The listeners attached to a server, retained across roles. With no listener attached, each instrumentation
+ * point costs a single comparison.
  */
 export class Taps {
   txns: TxnTap | null = null;

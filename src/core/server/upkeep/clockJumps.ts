@@ -1,20 +1,20 @@
 import type { Clock } from "../../clock.ts";
 
-/** Smaller ones are no jumps: clocks are corrected by some milliseconds all the time. */
+/** Minimum change that counts as a jump. Clocks are routinely adjusted by a few milliseconds. */
 const jumpMsMin = 5000;
-/** More jumps count together, so that the list stays short. */
+/** Maximum number of jumps tracked. Further jumps are merged into the last one to keep the list short. */
 const jumpsMax = 16;
 
-/** The time of day was set forward by `ms`. What was written earlier has a time up to `before`. */
+/** A forward jump of the wall clock by `ms`. Timestamps taken before the jump are at most `before`. */
 interface Jump {
   before: number;
   ms: number;
 }
 
 /**
- * Tells the age of what has a time of the wall clock, although that clock was set forward meanwhile. Call
- * `look` now and then. If the clock is set back, the jumps before that are forgotten, because nobody knows
- * which of the two times was right.
+ * Computes the age of a wall-clock timestamp, ignoring forward clock jumps. Call `look` periodically. If the
+ * clock jumps backward, all earlier jumps are discarded, because there is no way to know which time was
+ * correct.
  */
 export class ClockJumps {
   readonly #clock: Clock;
@@ -28,7 +28,10 @@ export class ClockJumps {
     this.#monotonicMs = clock.monotonicMs;
   }
 
-  /** Compares the two clocks since the last call. */
+  /**
+   * Detects a jump by comparing how far the wall clock and the monotonic clock have advanced since the last
+   * call.
+   */
   look(): void {
     const { wallMs, monotonicMs } = this.#clock;
     const ms = wallMs - this.#wallMs - (monotonicMs - this.#monotonicMs);
@@ -44,7 +47,7 @@ export class ClockJumps {
     }
   }
 
-  /** Returns the milliseconds since a time of the wall clock. */
+  /** Returns the time elapsed since a wall-clock timestamp, in ms. */
   ageMs(timeMs: number): number {
     let ageMs = this.#clock.wallMs - timeMs;
     for (const { before, ms } of this.#jumps) if (timeMs <= before) ageMs -= ms;

@@ -11,12 +11,12 @@ interface ContainerOptions {
   readonly containerMaxNeverUsedMs: number;
 }
 
-/** Deletes a znode that had this mzxid when the scan found it expired. */
+/** Deletes an expired znode. `mzxid` is the value that the znode had when the scan found it. */
 type Remove = (path: string, mzxid: bigint) => void;
 
 /**
- * Maximum number of containers and TTL nodes that one tick examines, and that it removes. Each takes some
- * milliseconds of work.
+ * Maximum number of containers and TTL nodes examined per tick, and removed per tick. Each limit corresponds
+ * to a few milliseconds of work.
  */
 export const lookedAtPerTick = 5000;
 const removedPerTick = 500;
@@ -24,26 +24,26 @@ const removedPerTick = 500;
 const dueMax = 10_000;
 
 /**
- * Removes containers that have lost their last child, and TTL nodes whose time is over (ContainerManager). It
- * scans all of them at each interval and removes at most containersPerMinuteMax per minute. With 0 it removes
- * none; Apache fails there with a division by zero. With a negative value there is no limit. There may be a
- * million nodes, so clients are served between the parts of a scan.
+ * Removes containers whose last child has been deleted, and expired TTL nodes (ContainerManager). Scans all
+ * of them once per interval and removes at most containersPerMinuteMax per minute. A value of 0 disables
+ * removal (ZooKeeper fails with a division by zero), and a negative value means no limit. There may be a
+ * million nodes, so the scan runs in batches and clients are served in between.
  */
 export class ContainerCleaner {
   readonly #tree: Tree;
   readonly #options: ContainerOptions;
   readonly #clock: Clock;
-  /** DIFFERS: Apache deletes all TTL nodes when somebody sets the clock forward. */
+  /** DIFFERS: ZooKeeper deletes all TTL nodes when the clock jumps forward. */
   readonly #jumps: ClockJumps;
   readonly #remove: Remove;
   readonly #minIntervalMs: number;
-  /** The scan in progress; null between two scans. */
+  /** The scan in progress, or null between scans. */
   #look: TimedLook | null = null;
-  /** The expired nodes that the scan has found, in the order in which Apache removes them. */
+  /** Expired nodes found by the scan, in the order in which ZooKeeper removes them. */
   #found = new JavaHashSet(16);
-  /** The nodes to remove. The next one is the last. */
+  /** Nodes to remove, starting from the end of the array. */
   #due: string[] = [];
-  /** The mzxid of each node that is found or due. */
+  /** The mzxid of each node in `#found` or `#due`. */
   readonly #mzxidByPath = new Map<string, bigint>();
   #nextCheckMs: number;
   #nextRemovalMs = 0;
@@ -76,7 +76,7 @@ export class ContainerCleaner {
     }
   }
 
-  /** Continues the scan, and begins a new one when it is time. */
+  /** Continues the current scan, or starts a new one if it is due. */
   #lookOn(now: number): void {
     if (this.#look === null) {
       if (now < this.#nextCheckMs) return;

@@ -2,15 +2,15 @@ import type { ServedClients } from "../clients/servedClients.ts";
 import { digestReport } from "./treeLoader.ts";
 
 /**
- * A million nodes take ten seconds, with the processor busy for a tenth of that. A client's request waits at
- * most 0.1 ms.
+ * At this rate, checking a million nodes takes ten seconds and uses a tenth of the CPU time. A client request
+ * is delayed by at most 0.1 ms.
  */
 const nodesAtOnce = 200;
 const pauseMs = 2;
 
 /**
- * Checks a few nodes at a time whether the tree has the digest of its snapshot. Used if the start did not
- * wait for that check.
+ * Verifies the tree against its snapshot's digest in the background, a few nodes at a time. Used when startup
+ * did not wait for this check.
  */
 export class DigestCheck {
   readonly #server: ServedClients;

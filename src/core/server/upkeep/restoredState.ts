@@ -9,26 +9,33 @@ import type { Tree } from "../../tree/tree.ts";
 import { mayBeSession } from "../../znode/ephemeralOwner.ts";
 import { TreeLoader } from "./treeLoader.ts";
 
-/** A state that an operator restores. It is loaded beside the present one, and on disk under its zxid. */
+/**
+ * The state that an operator is restoring. It is loaded alongside the current state and stored on disk under
+ * its own zxid.
+ */
 export interface RestoredState {
   readonly tree: Tree;
   readonly timeouts: SessionTimeouts;
-  /** Has loaded the two. */
+  /** The loader that populated `tree` and `timeouts`. */
   readonly loader: TreeLoader;
   readonly zxid: bigint;
 }
 
-/** The last counter of an epoch. No transaction ever has it (`WritePath.isExhausted`). */
+/** The highest counter value in an epoch. No transaction ever uses it (`WritePath.isExhausted`). */
 const lastCounter = 0xffffffff;
-/** A standalone server has no epochs. From this counter on, its restored state gets the next epoch. */
+/**
+ * A standalone server has no epochs. Once its counter reaches this value, a restored state uses the next
+ * epoch.
+ */
 const lateCounter = 0xf0000000;
-/** Ephemeral nodes that are deleted before other work has its turn. */
+/** Number of ephemeral nodes deleted before yielding to other work. */
 const deletionsAtOnce = 200;
 
 /**
- * Returns the zxid of a state that replaces the present one. It exceeds that of every transaction of the
- * epoch, also of those that are logged meanwhile, and is below the next epoch. No transaction has it, so a
- * member that restarts with this state is never taken for one with the same history.
+ * Returns the zxid for a state that replaces the current state. It is higher than every transaction in the
+ * epoch, including those logged during the restore, and lower than the next epoch. No transaction has this
+ * zxid, so a peer that restarts with the restored state is never assumed to share a history with a peer that
+ * lacks it.
  */
 export function restoredZxid(lastZxid: bigint, isStandalone: boolean): bigint {
   const isLate = isStandalone && counterOf(lastZxid) >= lateCounter;
@@ -36,27 +43,27 @@ export function restoredZxid(lastZxid: bigint, isStandalone: boolean): bigint {
 }
 
 export interface RestoreOptions {
-  /** Empty. The snapshot is loaded into it, while the present tree stays as it is. */
+  /** An empty tree to load the snapshot into. The current tree is not modified. */
   readonly tree: Tree;
   readonly digestEnabled: boolean;
   readonly juteLengthMax: number;
   /** Expected length of the stream, or 0 if unknown. */
   readonly bytes: number;
   readonly inflater: () => Inflater;
-  /** Resolves when other work has had its turn. Rejects to end the restore. */
+  /** Yields to other pending work, then resolves. Rejects to abort the restore. */
   readonly nextSlice: () => Promise<void>;
-  /** Returns the zxid for the restored state. Called when the snapshot is loaded and checked. */
+  /** Returns the zxid for the restored state. Called after the snapshot is loaded and verified. */
   readonly zxid: () => bigint;
   readonly report: (report: Report) => void;
 }
 
 /**
- * Loads a snapshot that an operator restores, and checks all of it. `next` returns the pieces of the stream,
- * then null. Throws SnapshotError.
+ * Loads and fully verifies a snapshot for a restore. `next` returns successive chunks of the stream, then
+ * null. Throws SnapshotError if the snapshot is invalid.
  *
- * All sessions end with a restore. A client that came back with its old session would keep what it knows,
- * since a restored node looks older to it than its own copy, and no watch would fire. DIFFERS: Apache keeps
- * the sessions in the snapshot.
+ * A restore ends all sessions. A client that resumed its old session would keep its cached data, because a
+ * restored node appears older than the client's copy and no watch would fire.
+ * DIFFERS: ZooKeeper keeps the sessions in the snapshot.
  */
 export async function loadRestoredState(
   next: () => Promise<Uint8Array | null>,
@@ -88,7 +95,7 @@ async function deleteEphemerals(tree: Tree, zxid: bigint, nextSlice: () => Promi
     }
 }
 
-/** Passes a snapshot on to the loader, without its sessions. */
+/** Forwards a snapshot to the loader, dropping its sessions. */
 class RestoreSink implements SnapshotSink {
   readonly #loader: TreeLoader;
   nodeCount = 0;
@@ -104,7 +111,7 @@ class RestoreSink implements SnapshotSink {
   }
 
   session(): void {
-    // It ends with the restore.
+    // Ignored, because a restore ends all sessions.
   }
 
   acl(...parameters: Parameters<SnapshotSink["acl"]>): void {
@@ -126,10 +133,10 @@ class RestoreSink implements SnapshotSink {
   }
 
   lastProcessedZxid(): void {
-    // The restored state gets a zxid of its own.
+    // Ignored, because the restored state is assigned a new zxid.
   }
 
   snapshotLoaded(): void {
-    // The caller goes on when the whole stream is read.
+    // Ignored, because the caller finishes the load after the entire stream has been read.
   }
 }

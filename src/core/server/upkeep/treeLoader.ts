@@ -16,7 +16,7 @@ import { charsetHint } from "../../java/jvmCharset.ts";
 import { applyTxn } from "../../writes/applyTxn.ts";
 import { readTxn } from "../../writes/txnOp.ts";
 
-/** A snapshot whose nodes do not fit together. Recovery tries the next older one. */
+/** Thrown when a snapshot's nodes are inconsistent. Recovery then tries the next older snapshot. */
 export class SnapshotContentError extends SnapshotError {
   constructor(message: string) {
     super(message);
@@ -24,7 +24,7 @@ export class SnapshotContentError extends SnapshotError {
   }
 }
 
-/** Returns the log line for a digest on disk that differs from that of the tree. */
+/** Returns the log message for a mismatch between a digest on disk and the tree's digest. */
 export function digestReport({ zxid, expected, actual }: DigestMismatch): Report {
   return {
     level: "warn",
@@ -39,26 +39,30 @@ export function digestReport({ zxid, expected, actual }: DigestMismatch): Report
 }
 
 /**
- * Builds the state of a server from a snapshot and the transactions after it. Digests in the log are compared
- * once replay has passed the zxid of the snapshot's own digest. As in Apache, a mismatch is reported and not
+ * Builds the server state from a snapshot and the transactions after it. Digests in the log are checked once
+ * replay has passed the zxid of the snapshot's digest. As in ZooKeeper, a mismatch is logged but is not
  * fatal.
  */
 export class TreeLoader implements SnapshotSink, TxnSink {
   lastZxid: bigint;
   txnCount = 0;
   /**
-   * Whether the tree has fitted the last digest that was compared. Earlier mismatches are harmless: a fuzzy
-   * snapshot has them, and so has a digest that Apache computed wrongly in advance
+   * Whether the tree matched the most recently checked digest. Earlier mismatches are harmless: they can be
+   * caused by a fuzzy snapshot or by a digest that ZooKeeper precomputed incorrectly
    * (spec/client.md#known-defects).
    */
   fitsDigest = true;
-  /** Whether the logs may lack transactions, and no digest has matched the tree since that point. */
+  /**
+   * Whether transactions may be missing from the logs and no digest has matched the tree since that point.
+   */
   hasPossibleGap = false;
-  /** False while the tree is fuzzy: it already contains some of the transactions that are applied to it. */
+  /**
+   * False while the tree is fuzzy, that is, while it already contains some of the transactions being applied.
+   */
   comparesDigests = true;
   /**
-   * Whether the digests of a snapshot's nodes may be computed after the start. The check can wait as long as
-   * the snapshot's own digest and those in the log agree.
+   * Whether computing the digests of the snapshot's nodes may be deferred until after startup. The check can
+   * be deferred as long as the snapshot's digest is consistent with the digests in the log.
    */
   sumsLate = false;
   readonly #tree: Tree;
@@ -69,18 +73,21 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   #snapshotDigest: { readonly zxid: bigint; readonly digest: bigint } | null = null;
   #mismatchCount = 0;
   /**
-   * A mismatch of the snapshot's own digest that is not reported yet. Apache may write a snapshot while it
-   * applies a transaction. The nodes are then one transaction ahead of the digest, and the next digest in the
-   * log fits them.
+   * A snapshot digest mismatch that has not been reported yet. ZooKeeper may write a snapshot while applying
+   * a transaction. In that case the nodes are one transaction ahead of the digest and match the next digest
+   * in the log.
    */
   #snapshotDoubt: Report | null = null;
   #loading = false;
-  /** If true, the snapshot's digest may be in another charset, and cannot stand in for the tree's. */
+  /**
+   * If true, the snapshot's digest may have been computed with a different charset and cannot be used as the
+   * tree's digest.
+   */
   #hasNonAsciiPaths = false;
   #expectedNodes = 0;
   /** Called when the snapshot is loaded, or when there is none. The logs are replayed next. */
   onSnapshotLoaded: (() => void) | null = null;
-  /** Called for each transaction. `bytes` is valid during the call only. */
+  /** Called for each transaction. `bytes` is only valid for the duration of the call. */
   onTxn: ((zxid: bigint, bytes: Uint8Array, start: number, end: number) => void) | null = null;
 
   constructor(
@@ -98,12 +105,12 @@ export class TreeLoader implements SnapshotSink, TxnSink {
     this.lastZxid = 0n;
   }
 
-  /** Number of digests that did not fit since this loader was made. */
+  /** Number of digest mismatches since this loader was created. */
   get mismatchCount(): number {
     return this.#mismatchCount + (this.#snapshotDoubt === null ? 0 : 1);
   }
 
-  /** How far the snapshot and the logs are loaded. */
+  /** Progress of loading the snapshot and replaying the logs. */
   get progress(): LoadProgress {
     return {
       nodes: this.#tree.nodeCount,
@@ -140,8 +147,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
 
   expect(nodes: number): void {
     this.#expectedNodes = nodes;
-    // Reserves room for half as many nodes again, which the logs may create. An unused entry takes four
-    // bytes.
+    // Reserve 50% extra capacity for nodes that log replay may create. An unused entry takes four bytes.
     this.#tree.expect(Math.floor(nodes * 1.5));
   }
 
@@ -151,10 +157,14 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   }
 
   lastProcessedZxid(): void {
-    // Not needed: the zxid in the name of the file counts. Only a restore command would use this field.
+    // Ignored, because the zxid in the file name is authoritative. Only a restore command would use this
+    // field.
   }
 
-  /** The snapshot is complete. `zxid` is the one in its name, or 0 if there is no snapshot. */
+  /**
+   * Called when the snapshot is fully loaded. `zxid` is the zxid in its file name, or 0 if there is no
+   * snapshot.
+   */
   snapshotLoaded(zxid: bigint): void {
     if (this.#loading) this.#tree.finishLoad();
     this.#loading = false;
@@ -188,7 +198,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
     this.hasPossibleGap = true;
   }
 
-  /** Compares the nodes of the snapshot with its digest, if that was put off. */
+  /** Verifies the snapshot's nodes against its digest, if that check was deferred. */
   sumLate(): void {
     if (!this.#tree.owesDigests) return;
     const mismatch = this.#tree.sumLate();
@@ -197,7 +207,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   }
 
   /**
-   * The logs are replayed. If no later digest has fitted the tree, the mismatch of the snapshot is reported.
+   * Called after log replay. Reports the snapshot's digest mismatch, unless a later digest matched the tree.
    */
   logsReplayed(): void {
     const doubt = this.#snapshotDoubt;
@@ -223,10 +233,10 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   }
 
   /**
-   * Compares the tree with a digest in the log.
-   * @param isOfError The digest belongs to an error transaction, which changes nothing. Only Apache writes
-   * one, after a multi that failed. A mismatch is reported, as by Apache, but does not make this tree
-   * doubtful.
+   * Checks the tree against a digest from the log.
+   * @param isOfError Whether the digest belongs to an error transaction, which does not change the tree. Only
+   *   ZooKeeper writes these digests, after a failed multi. As in ZooKeeper, a mismatch is logged, but it
+   *   does not mark the tree as diverged.
    */
   #judge(zxid: bigint, expected: bigint, isOfError: boolean): void {
     if (!this.#digestEnabled) return;

@@ -3,15 +3,16 @@ import { mayBeSession } from "../../znode/ephemeralOwner.ts";
 import type { ServerState } from "../serverState.ts";
 
 /**
- * Unknown sessions that own ephemeral nodes. An older server may leave such nodes after an unclean end. A
- * standalone server deletes the nodes at once.
+ * Cleans up unknown sessions that still own ephemeral nodes. An older server may leave these nodes behind
+ * after an unclean shutdown. A standalone server deletes them immediately.
  *
- * A leader closes the sessions by transactions, so that all members delete the nodes. DIFFERS: Apache's
- * leader deletes them from its own tree only, which then differs from that of its followers.
+ * A leader closes the sessions through transactions, so that every peer deletes the nodes.
+ * DIFFERS: a ZooKeeper leader deletes them only from its own tree, which then diverges from its followers'
+ * trees.
  */
 export class UnknownSessions {
   readonly #state: ServerState;
-  /** On a leader: those that are still to be closed. */
+  /** IDs of the sessions that still need to be closed. Only used on a leader. */
   readonly #owners: bigint[] = [];
 
   constructor(state: ServerState) {

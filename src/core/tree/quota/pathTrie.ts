@@ -6,7 +6,7 @@ interface TrieNode {
 
 const emptyNode = (): TrieNode => ({ children: new Map(), registered: false });
 
-/** Registered paths. Finds the longest one that is another path or above it (PathTrie). */
+/** A set of registered paths that supports longest-prefix lookup (PathTrie). */
 export class PathTrie {
   #root = emptyNode();
   #size = 0;
@@ -48,7 +48,7 @@ export class PathTrie {
     }
   }
 
-  /** Returns the longest registered path that is `path` or above it; "/" if there is none. */
+  /** Returns the longest registered path that is `path` or one of its ancestors, or "/" if there is none. */
   findMaxPrefix(path: string): string {
     let node = this.#root;
     let prefix = "";
@@ -70,8 +70,8 @@ export class PathTrie {
 }
 
 /**
- * Splits a path as Apache's trie does, without blank names. A znode whose name is only spaces counts as its
- * parent.
+ * Splits a path as ZooKeeper's trie does, skipping blank names. A znode whose name consists only of spaces is
+ * treated as its parent.
  */
 function components(path: string): string[] {
   return path.split("/").filter((name) => /[^\0- ]/.test(name));

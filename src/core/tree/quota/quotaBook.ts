@@ -12,9 +12,9 @@ import { noNode } from "../nodeRef.ts";
 import type { NodeTable } from "../nodeTable.ts";
 
 /**
- * The subtrees with a quota, and the running counts in their zookeeper_stats nodes. Each server counts for
- * itself. The counts are not logged, have no version or watch event, and are not part of the digest
- * (spec/client.md#quota).
+ * Tracks the subtrees that have a quota and maintains the usage counters in their zookeeper_stats nodes. Each
+ * server computes usage locally. Usage updates are not logged, do not change the version or trigger watches,
+ * and are not part of the digest (spec/client.md#quota).
  */
 export class QuotaBook {
   readonly #nodes: NodeTable;
@@ -30,19 +30,21 @@ export class QuotaBook {
     this.#textPaths.clear();
   }
 
-  /** Paths of all znodes below /zookeeper/quota whose names are those of limits or counts. */
+  /** Paths of all zookeeper_limits and zookeeper_stats znodes under /zookeeper/quota. */
   get textPaths(): ReadonlySet<string> {
     return this.#textPaths;
   }
 
-  /** Returns the longest registered path that is `path` or above it; null if there is no quota. */
+  /**
+   * Returns the nearest path with a quota, either `path` or one of its ancestors, or null if there is none.
+   */
   prefixOf(path: string): string | null {
     if (this.#trie.size === 0) return null;
     const prefix = this.#trie.findMaxPrefix(path);
     return prefix === "/" || prefix === "" ? null : prefix;
   }
 
-  /** Counts a new znode. `slash` is the position of the last slash in its path. */
+  /** Accounts for a new znode. `slash` is the index of the last slash in its path. */
   created(path: string, slash: number, size: number): void {
     if (slash >= quotaRoot.length && path.startsWith(quotaRoot)) {
       const name = path.slice(slash + 1);
@@ -66,10 +68,10 @@ export class QuotaBook {
     this.#update(path, growth, 0);
   }
 
-  /** Registers all limits nodes and counts their subtrees, after a snapshot was loaded. */
+  /** Registers all limits nodes and recomputes the usage of their subtrees after a snapshot is loaded. */
   rebuild(): void {
     this.clear();
-    // Without recursion, because clients decide how deep the quotas are.
+    // Avoid recursion, because clients control the depth of the quota tree.
     const open = [this.#nodes.find(quotaRoot)];
     for (let node = open.pop(); node !== undefined; node = open.pop()) {
       if (node === noNode) continue;
@@ -79,7 +81,7 @@ export class QuotaBook {
     }
   }
 
-  /** Registers the subtree of a limits node. Does nothing if the path is that of another node. */
+  /** Registers the subtree that a limits node applies to. Does nothing if `path` is not a limits node. */
   #register(path: string): void {
     const end = `/${limitNodeName}`;
     if (!path.endsWith(end)) return;
@@ -119,8 +121,8 @@ export class QuotaBook {
   }
 
   /**
-   * Returns limits and counts of a quota. The result is null without limits, and `stats` is null without
-   * counts.
+   * Returns a quota's limits and usage, or null if it has no limits node. `stats` is null if it has no stats
+   * node.
    */
   limitsAndStats(prefix: string): { limits: StatsTrack; stats: StatsTrack | null } | null {
     const limits = this.#nodes.find(limitsPath(prefix));

@@ -5,13 +5,13 @@ import type { Tree } from "../tree.ts";
 import { limitNodeName, trimQuotaPath } from "./quotaPaths.ts";
 import { StatsTrack } from "./statsTrack.ts";
 
-/** Number of nodes that are read between two pauses. */
+/** Number of nodes to read between yields. */
 const textsPerStep = 32;
 
 /**
- * Sums up limits and use of all quotas by top-level name, with pauses. The sums, which are Java longs, come
- * last. Only nodes without children count. An empty node reads as -1, and a hard limit replaces a soft one
- * (QuotaMetricsUtils).
+ * Sums the limits and usage of all quotas by top-level namespace, yielding periodically. The final yielded
+ * value holds the sums, which are Java longs. Only leaf nodes are included. An empty node reads as -1, and a
+ * hard limit takes precedence over a soft limit (QuotaMetricsUtils).
  */
 export function* quotaGauges(tree: Tree): Generator<QuotaGauges | undefined> {
   const gauges = {
@@ -23,7 +23,7 @@ export function* quotaGauges(tree: Tree): Generator<QuotaGauges | undefined> {
   const { quotaTextPaths } = tree;
   let left = quotaTextPaths.size;
   for (const path of quotaTextPaths) {
-    // Quotas that were created meanwhile are at the end and are left out.
+    // Skip quotas created during the scan, which appear at the end of the set.
     if (left-- === 0) break;
     if (left % textsPerStep === 0) yield undefined;
     const slot = tree.find(path);

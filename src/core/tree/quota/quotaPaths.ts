@@ -1,19 +1,19 @@
-/** Names of the znodes that hold quotas (Quotas). */
+/** Names of the quota znodes (ZooKeeper's Quotas class). */
 export const quotaRoot = "/zookeeper/quota";
 export const limitNodeName = "zookeeper_limits";
 export const statNodeName = "zookeeper_stats";
 
-/** Returns the path of the znode with the limits of the quota on `path`. */
+/** Returns the path of the znode that stores the quota limits for `path`. */
 export function limitsPath(path: string): string {
   return `${quotaRoot}${path}/${limitNodeName}`;
 }
 
-/** Returns the path of the znode with the running counts of the quota on `path`. */
+/** Returns the path of the znode that stores the quota usage for `path`. */
 export function statsPath(path: string): string {
   return `${quotaRoot}${path}/${statNodeName}`;
 }
 
-/** Returns the path whose quota is at `quotaPath`, which begins with `quotaRoot`. */
+/** Returns the path that a quota applies to. `quotaPath` must start with `quotaRoot`. */
 export function trimQuotaPath(quotaPath: string): string {
   return quotaPath.slice(quotaRoot.length);
 }

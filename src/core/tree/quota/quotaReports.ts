@@ -3,12 +3,10 @@ import { topNamespace } from "../../paths/paths.ts";
 import type { ServerMetrics } from "../../stats/serverMetrics.ts";
 import type { Report } from "../../report.ts";
 
-/**
- * Minimum time in ms between two log lines about quotas. A client that keeps trying must not fill the log.
- */
+/** Minimum interval in ms between quota log messages, so that a retrying client cannot flood the log. */
 const reportIntervalMs = 1000;
 
-/** Reports writes that have exceeded a quota, or would have: by a metric and by log lines. */
+/** Reports writes that exceed or would exceed a quota, through a metric and log messages. */
 export class QuotaReports {
   readonly #metrics: ServerMetrics;
   readonly #log: { report(report: Report): void };
@@ -23,8 +21,8 @@ export class QuotaReports {
   }
 
   /**
-   * Reports one write. `hard`: it was refused; otherwise it was carried out. `prefix` is the path with the
-   * quota.
+   * Reports one quota violation. `hard` is true if the write was rejected and false if it was applied.
+   * `prefix` is the path that has the quota.
    */
   exceeded(path: string, prefix: string, message: string, hard: boolean): void {
     const namespace = topNamespace(path);

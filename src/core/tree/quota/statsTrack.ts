@@ -1,19 +1,21 @@
 import { decodeUtf8, encodeUtf8 } from "../../auth/charsets.ts";
 
-/** The value that stands for "no limit" or "no count". */
+/** Sentinel for "no limit" or "no count". */
 const none = -1n;
 
 /**
- * Limits or counts of a quota. Their text is `count=N,bytes=N`, then `=;key=value` for other keys in order
- * (StatsTrack). A missing key reads as -1, which means no limit. Values are Java longs and wrap around.
+ * The limits or usage of a quota. The text format is `count=N,bytes=N`, followed by `=;key=value` for any
+ * other keys in sorted order (StatsTrack). A missing key reads as -1, which means no limit. Values are Java
+ * longs and wrap on overflow.
  */
 export class StatsTrack {
   readonly #values = new Map<string, bigint>();
   #wellFormed = true;
 
   /**
-   * Decodes the text that a client has stored. Parts that are not `key=number` are ignored, where Apache
-   * throws; `wellFormed` is then false. The same holds for null. An empty text has no values.
+   * Parses the text stored by a client. ZooKeeper throws on parts that are not `key=number`, whereas this
+   * method ignores them and sets `wellFormed` to false. Null data is also malformed. Empty text has no
+   * values.
    */
   static parse(bytes: Uint8Array | null): StatsTrack {
     const stats = new StatsTrack();
@@ -22,7 +24,7 @@ export class StatsTrack {
     return stats;
   }
 
-  /** Whether Apache could decode the text, too. */
+  /** Whether ZooKeeper would also be able to parse the text. */
   get wellFormed(): boolean {
     return this.#wellFormed;
   }
@@ -63,13 +65,13 @@ export class StatsTrack {
 
   #read(text: string): void {
     const pairs = text.split(/[,;]+/);
-    // Java's split drops empty parts at the end. An empty part at the start has no key and no value.
+    // Java's split drops trailing empty strings. A leading empty string has neither a key nor a value.
     while (pairs.at(-1) === "") pairs.pop();
     for (const pair of pairs) {
       const parts = pair.split("=");
       const [key, value] = parts;
-      // Here, too, Java drops empty parts at the end: `count=` has no value at all. The value of `count==5`
-      // is empty, which means no limit.
+      // Java also drops trailing empty strings here, so `count=` has no value at all. `count==5` has an empty
+      // value, which means no limit.
       const hasValue = parts.slice(1).some((part) => part !== "");
       const number = value === "" ? none : parseLong(value);
       if (number !== null) this.#values.set(key, number);
@@ -78,7 +80,7 @@ export class StatsTrack {
   }
 }
 
-/** Parses ASCII digits like Long.parseLong. Returns null if the text is no number or exceeds a long. */
+/** Parses ASCII digits like Long.parseLong. Returns null if the text is not a number or overflows a long. */
 function parseLong(text: string | undefined): bigint | null {
   if (text === undefined || !/^[+-]?\d+$/.test(text)) return null;
   const value = BigInt(text.startsWith("+") ? text.slice(1) : text);

@@ -1,78 +1,76 @@
 import { zxidOf } from "../../../../protocol/longs.ts";
 import { assert } from "../../assert.ts";
 
-/** The state of a server's history. It decides which servers may lead which. */
+/** Summarizes a server's history. It determines whether one server is eligible to lead another. */
 export interface StateSummary {
   readonly currentEpoch: number;
   readonly lastZxid: bigint;
 }
 
-/** Whether `one` has a newer history than `other`. */
+/** Returns whether `one` has a more recent history than `other`. */
 export function isMoreRecent(one: StateSummary, other: StateSummary): boolean {
   if (one.currentEpoch !== other.currentEpoch) return one.currentEpoch > other.currentEpoch;
   return one.lastZxid > other.lastZxid;
 }
 
-/** The largest epoch, because a signed zxid has it in its upper half. */
+/** The maximum epoch, limited by having to fit in the upper 32 bits of a signed zxid. */
 const epochMax = 0x7fffffff;
 
 /**
- * Each epoch takes an election, so no ensemble reaches this number in practice. A learner that reports a
- * higher epoch is only believed if the leader's own epoch is close to it. Otherwise one false report could
- * use up all epochs, which no disk forgets.
+ * Plausibility limit for epochs. Each epoch requires an election, so no real ensemble reaches this value. A
+ * higher epoch reported by a learner is accepted only if it is close to the leader's epoch. Otherwise, a
+ * single bogus report could exhaust all epochs permanently, because epochs are persisted.
  */
 const epochUnheardOf = 2 ** 30;
-/** Number of epochs by which such a learner may be ahead of its leader. */
+/** Maximum number of epochs by which a learner above `epochUnheardOf` may be ahead of the leader. */
 const epochStepMax = 2 ** 16;
 
-/** The interface of the agreement to the outside world. These calls must not call back. */
+/** Side effects requested by the epoch agreement. Implementations must not call back synchronously. */
 export interface AgreementEffects {
-  /** Writes the epoch to disk. `acceptedEpochWritten` follows. */
+  /** Persists the accepted epoch. `acceptedEpochWritten` is called on completion. */
   writeAcceptedEpoch(epoch: number): void;
-  /** Sends the new epoch to the learner, which answers with ACKEPOCH. */
+  /** Sends the new epoch to the learner, which responds with ACKEPOCH. */
   sendLeaderInfo(sid: bigint, epoch: number): void;
-  /** Writes the epoch to disk. `currentEpochWritten` follows. */
+  /** Persists the current epoch. `currentEpochWritten` is called on completion. */
   writeCurrentEpoch(epoch: number): void;
-  /** Brings the learner up to date and sends it NEWLEADER. */
+  /** Synchronizes the learner and sends it NEWLEADER. */
   synchronise(sid: bigint): void;
   /**
-   * A quorum is in sync and has the epoch on disk. Serve clients, and send UPTODATE to the learners that have
-   * acknowledged.
+   * Called when a quorum is in sync and has persisted the epoch. The leader should start serving clients and
+   * send UPTODATE to the learners that have acknowledged NEWLEADER.
    */
   established(epoch: number): void;
   drop(sid: bigint, reason: string): void;
-  /** This server does not become the leader and looks for one again. */
+  /** Abandons the attempt to lead and returns to leader election. */
   giveUp(reason: string): void;
 }
 
 /**
- * The connection of a learner, as the agreement sees it. A new connection of the same server replaces the old
- * one.
+ * The state of a learner's connection during epoch agreement. A new connection from the same server replaces
+ * the old one.
  */
 interface Caller {
   readonly isParticipant: boolean;
   hasLeaderInfo: boolean;
   isSynchronising: boolean;
   /**
-   * The learner has logged more than the leader. It waits until the other learners have shown whether that
-   * was committed.
+   * Whether the learner's log is ahead of the leader's. The learner waits until the other learners' responses
+   * show whether its extra transactions could have been committed.
    */
   isAhead: boolean;
 }
 
-/**
- * What the agreement needs to know about the committed configuration and, if it is newer, the last seen one.
- */
+/** Quorum queries for the committed configuration and, if it is newer, the last seen configuration. */
 export interface AgreementQuorums {
-  /** Whether a configuration contains this server, as a voter or an observer. */
+  /** Returns whether either configuration includes this server as a voter or an observer. */
   isMember(sid: bigint): boolean;
-  /** Whether the servers are a quorum of both configurations. */
+  /** Returns whether the servers form a quorum in both configurations. */
   isQuorum(sids: ReadonlySet<bigint>): boolean;
-  /** Whether the server has a vote in the committed configuration. */
+  /** Returns whether the server is a voter in the committed configuration. */
   votesNow(sid: bigint): boolean;
   /**
-   * Whether the transactions that this server has beyond the leader's log may have been committed.
-   * `summaries` has the state of the leader and of the learners.
+   * Returns whether the server's transactions beyond the end of the leader's log could have been committed.
+   * `summaries` contains the state of the leader and the learners.
    */
   mayHaveMore(sid: bigint, summaries: ReadonlyMap<bigint, StateSummary>): boolean;
 }
@@ -80,7 +78,7 @@ export interface AgreementQuorums {
 type Phase =
   "calling" | "acceptedOnDisk" | "following" | "currentOnDisk" | "synchronising" | "established" | "over";
 
-/** The reason for giving up, for each phase that depends on other servers. */
+/** The timeout message for each phase that waits for other servers. */
 const waitedFor: Partial<Record<Phase, string>> = {
   calling: "no quorum has called in time",
   following: "no quorum has taken the new epoch over in time",
@@ -88,13 +86,14 @@ const waitedFor: Partial<Record<Phase, string>> = {
 };
 
 /**
- * The leader's part of the discovery phase. First a quorum connects. The leader then chooses an epoch newer
- * than any that they have accepted. A quorum accepts it, is brought up to date, and acknowledges that. From
- * then on no older leader can get a quorum, and the new leader has everything that was committed.
+ * The leader's side of the discovery phase. Once a quorum has connected, the leader chooses an epoch higher
+ * than any that those servers have accepted. A quorum then accepts the epoch, synchronizes with the leader,
+ * and acknowledges. From that point on, no earlier leader can obtain a quorum, and the new leader has every
+ * committed transaction.
  *
- * Each epoch is on the leader's disk before a learner hears of it. Apache announces the current epoch while
- * it is still being written. Source: Leader.getEpochToPropose, waitForEpochAck and waitForNewLeaderAck of
- * Apache 3.9.6; spec/peer.md#discovery.
+ * The leader persists each epoch before sending it to any learner. ZooKeeper announces the current epoch
+ * while it is still being written. Source: Leader.getEpochToPropose, waitForEpochAck, and waitForNewLeaderAck
+ * in ZooKeeper 3.9.6; spec/peer.md#discovery.
  */
 export class EpochAgreement {
   readonly #ownSid: bigint;
@@ -105,8 +104,7 @@ export class EpochAgreement {
   readonly #beginMs: number;
   readonly #callsMsMin: number;
   /**
-   * Voters that look for a leader and have not connected, although followers of this leader should have done
-   * so by now.
+   * Voters that are still in the LOOKING state after this leader's followers should already have connected.
    */
   readonly #looking = new Set<bigint>();
   readonly #callers = new Map<bigint, Caller>();
@@ -114,19 +112,19 @@ export class EpochAgreement {
   readonly #epochAcks = new Set<bigint>();
   readonly #synchronised = new Set<bigint>();
   readonly #summaries = new Map<bigint, StateSummary>();
-  /** Maximum epoch that is believed when a learner reports it. */
+  /** The highest accepted epoch that a learner may report without being rejected. */
   readonly #acceptedEpochMax: number;
   #phase: Phase = "calling";
   #isDeserted = false;
   #epoch: number;
   #deadlineMs: number;
-  /** Until then, learners that are ahead of the leader may wait. */
+  /** Deadline until which learners that are ahead of the leader can wait. */
   #aheadMs = Number.POSITIVE_INFINITY;
 
   /**
-   * @param patienceMs Time limit for each phase: initLimit times tickTime.
-   * @param callsMsMin Minimum time that the leader waits for a quorum to connect, even if voters look for
-   * another leader.
+   * @param patienceMs Timeout for each phase: initLimit * tickTime.
+   * @param callsMsMin Minimum time to wait for a quorum to connect, even if voters have started another
+   *   election.
    */
   constructor(
     own: StateSummary & { readonly sid: bigint; readonly acceptedEpoch: number },
@@ -152,7 +150,7 @@ export class EpochAgreement {
     this.#checkCalls();
   }
 
-  /** The new epoch. It may still rise until a quorum has connected. */
+  /** The new epoch. It can still increase until a quorum has connected. */
   get epoch(): number {
     return this.#epoch;
   }
@@ -161,14 +159,14 @@ export class EpochAgreement {
     return this.#phase === "established";
   }
 
-  /** When `tick` is due; Infinity for never. */
+  /** The time at which `tick` must next be called, or Infinity if there is no deadline. */
   get deadlineMs(): number {
     return Math.min(this.#deadlineMs, this.#aheadMs);
   }
 
   /**
-   * Takes the FOLLOWERINFO or OBSERVERINFO of a learner. An observer may raise the epoch but does not count
-   * towards the quorum. DIFFERS: with Apache any server can raise the epoch, by any amount.
+   * Handles a learner's FOLLOWERINFO or OBSERVERINFO. An observer can advance the epoch but does not count
+   * toward the quorum. DIFFERS: ZooKeeper lets any server advance the epoch by any amount.
    */
   calls(sid: bigint, acceptedEpoch: number, isParticipant: boolean): void {
     if (this.#phase === "over") return;
@@ -189,10 +187,10 @@ export class EpochAgreement {
   }
 
   /**
-   * A voter looks for a leader. The voters that have elected this one connect at once. If some time has
-   * passed, the others may need the connected servers for a quorum. They will then elect another leader
-   * before this one gets its quorum, so this one gives up (ZOOKEEPER-3109). If it already has a quorum, the
-   * others can join it.
+   * Handles a notification from a voter in the LOOKING state. Voters that elected this leader connect
+   * immediately. After a grace period, if the connected servers can form a quorum only together with the
+   * LOOKING voters, another leader will be elected before this one obtains a quorum, so this leader steps
+   * down (ZOOKEEPER-3109). If this leader already has a quorum, the LOOKING voters can simply join it.
    */
   looks(sid: bigint, nowMs: number): void {
     if (waitedFor[this.#phase] === undefined || nowMs < this.#beginMs + this.#callsMsMin) return;
@@ -205,7 +203,7 @@ export class EpochAgreement {
     this.#deadlineMs = nowMs;
   }
 
-  /** Whether the leader gives up because its voters look for another one. */
+  /** Whether the leader is stepping down because its voters have started another election. */
   get isDeserted(): boolean {
     return this.#isDeserted;
   }
@@ -218,8 +216,8 @@ export class EpochAgreement {
   }
 
   /**
-   * Takes an ACKEPOCH. `currentEpoch` is -1 if the learner had accepted the epoch before; it is not counted
-   * then.
+   * Handles an ACKEPOCH. `currentEpoch` is -1 if the learner had already accepted the epoch, in which case
+   * the learner does not count toward the quorum.
    */
   ackEpoch(sid: bigint, summary: StateSummary, nowMs: number): void {
     const caller = this.#callers.get(sid);
@@ -246,7 +244,7 @@ export class EpochAgreement {
   }
 
   /**
-   * Lets learners that are ahead follow as soon as it is clear that their extra transactions were never
+   * Admits learners that are ahead of the leader once it is certain that their extra transactions were never
    * committed.
    */
   #judgeAhead(nowMs: number): void {
@@ -265,7 +263,7 @@ export class EpochAgreement {
     else if (this.#aheadMs === Number.POSITIVE_INFINITY) this.#aheadMs = nowMs + this.#callsMsMin;
   }
 
-  /** Disconnects learners that have waited in vain. They may stand for leader themselves. */
+  /** Disconnects learners that are still ahead when their wait times out, so that they can run for leader. */
   #dropAllAhead(): void {
     this.#aheadMs = Number.POSITIVE_INFINITY;
     for (const [sid, { isAhead }] of Array.from(this.#callers)) if (isAhead) this.#dropAhead(sid);
@@ -277,21 +275,21 @@ export class EpochAgreement {
     this.#judgeAhead(nowMs);
     for (const [sid, { isSynchronising }] of this.#callers)
       if (isSynchronising) this.#effects.synchronise(sid);
-    // The leader is in sync by definition: the others are brought to its history.
+    // The leader is in sync by definition, because the learners adopt its history.
     this.#synchronised.add(this.#ownSid);
     this.#checkSynchronised();
   }
 
   /**
-   * A voter is still receiving what it lacks. Giving up would mean to start that again, so the time limit is
-   * extended.
+   * Extends the timeout while a voter is still receiving data, because stepping down would restart the
+   * transfer.
    */
   progressed(nowMs: number): void {
     if (this.#phase === "synchronising" && nowMs < this.#deadlineMs)
       this.#deadlineMs = nowMs + this.#patienceMs;
   }
 
-  /** Takes a learner's ACK of NEWLEADER. Returns false if the zxid is wrong; the ACK does not count then. */
+  /** Handles a learner's ACK of NEWLEADER. Returns false and ignores the ACK if the zxid is wrong. */
   newLeaderAck(sid: bigint, zxid: bigint): boolean {
     if (zxid !== zxidOf(this.#epoch, 0)) return false;
     if (this.#phase === "established") return true;
@@ -307,8 +305,8 @@ export class EpochAgreement {
   }
 
   /**
-   * A learner's connection is gone. As in Apache, its earlier messages still count, because the server has
-   * those promises on disk.
+   * Handles a learner disconnect. As in ZooKeeper, the learner's earlier messages still count, because it has
+   * persisted the promises they represent.
    */
   left(sid: bigint): void {
     this.#callers.delete(sid);

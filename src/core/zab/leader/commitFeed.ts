@@ -11,13 +11,12 @@ import type { LearnersOptions } from "./learnersOptions.ts";
 import type { Reconfigurations } from "./reconfigurations.ts";
 
 /**
- * Sends a leader's proposals and commits to the learners, and counts their ACKs
- * (spec/peer.md#broadcast).
+ * Sends the leader's proposals and commits to the learners and processes their ACKs (spec/peer.md#broadcast).
  *
  *     WritePath -> proposed -> PROPOSAL ... ACK -> acked -> WritePath -> committed -> COMMIT, INFORM
  */
 export class CommitFeed {
-  /** Sizes of the proposals, for srvr and mntr. */
+  /** Proposal size statistics for srvr and mntr. */
   readonly proposalStats = new BufferStats();
   readonly #sid: bigint;
   readonly #committedLog: CommittedLog;
@@ -29,7 +28,7 @@ export class CommitFeed {
   #lastProposed = 0n;
   #lastCommitted = 0n;
 
-  /** @param server Null until the ensemble is established. */
+  /** @param server Returns null until the quorum is established. */
   constructor(
     { sid, committedLog, metrics }: Pick<LearnersOptions, "sid" | "committedLog" | "metrics">,
     learners: LearnerConnections,
@@ -46,23 +45,23 @@ export class CommitFeed {
     this.#nowMs = nowMs;
   }
 
-  /** The zxid of the newest proposal, or the beginning of the epoch before the first one. */
+  /** The zxid of the latest proposal, or the start of the epoch if nothing has been proposed yet. */
   get lastProposed(): bigint {
     return this.#lastProposed;
   }
 
-  /** The zxid of the newest commit that the learners were told, or the beginning of the epoch. */
+  /** The zxid of the latest commit sent to the learners, or the start of the epoch. */
   get lastCommitted(): bigint {
     return this.#lastCommitted;
   }
 
-  /** The ensemble is established. The first proposal follows `epochZxid`. */
+  /** Called when the quorum is established. The first proposal follows `epochZxid`. */
   begin(epochZxid: bigint): void {
     this.#lastProposed = epochZxid;
     this.#lastCommitted = epochZxid;
   }
 
-  /** The next proposal changes the configuration to the given text. */
+  /** Called before proposing a reconfig that changes the configuration to `configText`. */
   reconfiguring(zxid: bigint, configText: Uint8Array): void {
     const quorum = this.#reconfigurations.begin(zxid, configText);
     this.#server()?.writePath.useQuorum(quorum, zxid);
@@ -81,8 +80,9 @@ export class CommitFeed {
   }
 
   /**
-   * Begins to send the learner all proposals, first those in flight. TRUNC or SNAP removes those that it has
-   * already, so only its new ACKs count. DIFFERS: Apache also counts its earlier ACKs.
+   * Starts forwarding proposals to the learner, beginning with those in flight. TRUNC or SNAP removes any of
+   * these that the learner had already logged, so only its new ACKs count. DIFFERS: ZooKeeper also counts the
+   * learner's earlier ACKs.
    */
   forwarding(learner: ConnectedLearner, reachedZxid: bigint): void {
     const server = this.#server();
@@ -122,9 +122,9 @@ export class CommitFeed {
 
   /** Records that the learner has everything up to `zxid` on disk. */
   acked(learner: ConnectedLearner, zxid: bigint): void {
-    // The ACK of NEWLEADER, which each learner sends again after UPTODATE, is for no proposal.
+    // The ACK of NEWLEADER, which each learner repeats after UPTODATE, does not refer to a proposal.
     if (counterOf(zxid) === 0) return this.#learners.answered(learner);
-    // A faulty learner must not vote for proposals that nobody has sent it (Leader.processAck).
+    // A faulty learner must not acknowledge proposals that were never sent (Leader.processAck).
     if (zxid > this.#lastProposed) return;
     learner.acked(zxid, this.#nowMs());
     this.#server()?.writePath.acked(learner.sid, zxid);
@@ -145,8 +145,8 @@ export class CommitFeed {
   }
 
   /**
-   * Puts the new configuration in force. It may have another leader. All members then join that one without
-   * an election, and this server stops committing.
+   * Activates the new configuration. If it designates a different leader, this server stops committing, and
+   * all members join the new leader without an election.
    */
   #activate(zxid: bigint, data: Uint8Array): void {
     const designatedLeader = this.#reconfigurations.finish();
@@ -157,8 +157,8 @@ export class CommitFeed {
       this.#proposeOutstanding(learner, zxid);
     }
     const writePath = this.#server()?.writePath;
-    // The proposals in flight must not wait for the old quorum, whose voters may leave now. No later leader
-    // can be elected without the new quorum.
+    // In-flight proposals must not wait for the old quorum, whose voters can now leave. No later leader can
+    // be elected without the new quorum.
     writePath?.useQuorum(this.#reconfigurations.quorum, zxid + 1n);
     if (designatedLeader !== this.#sid) writePath?.stopCommitting();
     const toParticipants = ActivateInfo.encode({ designatedLeader });
@@ -166,7 +166,7 @@ export class CommitFeed {
     this.#tell(PacketType.COMMITANDACTIVATE, toParticipants, PacketType.INFORMANDACTIVATE, toObservers, zxid);
   }
 
-  /** Sends one packet to each participant and another one to each observer. */
+  /** Sends one packet type to all participants and another to all observers. */
   #tell(
     toParticipants: PacketType,
     participantData: Uint8Array | null,

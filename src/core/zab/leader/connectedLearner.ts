@@ -6,59 +6,59 @@ import { LearnerQueue } from "./learnerQueue.ts";
 export type LearnerPhase =
   "new" | "waiting" | "called" | "informed" | "acked" | "syncing" | "told" | "synced" | "serving" | "closed";
 
-/** The phases of a learner's connection in their order, each with the phases that may follow. */
+/** The phases of a learner connection, in order, each mapped to its valid next phases. */
 const phasesAfter: Readonly<Record<LearnerPhase, readonly LearnerPhase[]>> = {
-  // It is connected and has not introduced itself.
+  // The learner has connected but has not identified itself.
   new: ["waiting", "called", "closed"],
-  // It has the id of a learner that is connected. Its first packet is handled again when the old connection
-  // is gone.
+  // A learner with the same ID is already connected. The first packet is processed again once the old
+  // connection closes.
   waiting: ["new", "closed"],
-  // FOLLOWERINFO or OBSERVERINFO has arrived.
+  // FOLLOWERINFO or OBSERVERINFO has been received.
   called: ["informed", "closed"],
-  // LEADERINFO is sent.
+  // LEADERINFO has been sent.
   informed: ["acked", "closed"],
-  // ACKEPOCH has arrived.
+  // ACKEPOCH has been received.
   acked: ["syncing", "closed"],
-  // It is brought up to date: the disk is being read, or the missing transactions are being sent.
+  // The leader is reading the missing transactions from disk or sending them.
   syncing: ["told", "closed"],
-  // NEWLEADER is sent.
+  // NEWLEADER has been sent.
   told: ["synced", "closed"],
-  // The ACK of NEWLEADER has arrived.
+  // The ACK of NEWLEADER has been received.
   synced: ["serving", "closed"],
-  // UPTODATE is sent.
+  // UPTODATE has been sent.
   serving: ["closed"],
   closed: [],
 };
 
-/** How a learner is brought up to date, for the metrics. TRUNC counts as DIFF. */
+/** The method used to sync a learner, for metrics. TRUNC is counted as DIFF. */
 export type SyncKind = "SNAP" | "DIFF";
 
-/** Counts of one learner's packets, which the AdminServer's command `observers` shows. */
+/** Per-learner packet counters, reported by the AdminServer `observers` command. */
 export class LearnerTraffic {
-  /** When the learner connected, in ms of the monotonic clock. */
+  /** Monotonic time at which the learner connected, in ms. */
   connectedMs = 0;
   packetsReceived = 0;
   packetsSent = 0;
-  /** Requests of its clients that it has passed on. */
+  /** Number of client requests that the learner has forwarded. */
   requests = 0;
-  /** The last valid zxid that it was sent; -1 if there is none. */
+  /** The last valid zxid sent to the learner, or -1 if there is none. */
   lastZxid = -1n;
-  /** Value of `packetsSent` when the first of the packets was sent that are not written yet. */
+  /** Value of `packetsSent` when the oldest unflushed packet was queued. */
   #writtenPackets = 0;
 
-  /** @param isFirst Whether everything before this packet is written. */
+  /** @param isFirst Whether all earlier packets have been flushed. */
   sent(zxid: bigint, isFirst: boolean): void {
     if (isFirst) this.#writtenPackets = this.packetsSent;
     this.packetsSent++;
     if (zxid > 0n) this.lastZxid = zxid;
   }
 
-  /** Packets that are not written yet. They only count while the learner is `flushing`. */
+  /** Number of unflushed packets. Meaningful only while the learner is `flushing`. */
   get unwrittenPackets(): number {
     return this.packetsSent - this.#writtenPackets;
   }
 
-  /** Does what `observer_connection_stat_reset` does (LearnerHandler.resetObserverConnectionStats). */
+  /** Implements `observer_connection_stat_reset` (LearnerHandler.resetObserverConnectionStats). */
   reset(): void {
     this.packetsReceived = 0;
     this.packetsSent = 0;
@@ -68,12 +68,12 @@ export class LearnerTraffic {
   }
 }
 
-/** Pairs the PINGs that a learner gets after UPTODATE with its answers, which come in the same order. */
+/** Matches the PINGs sent to a learner after UPTODATE with its responses, which arrive in the same order. */
 export class LearnerPings {
-  /** The newest ticket of `QuorumPings` after which it has answered a PING. */
+  /** The latest `QuorumPings` ticket that this learner has confirmed by responding to a subsequent PING. */
   provenTicket = 0;
   #unanswered = 0;
-  /** Number of answers that must come until that of the awaited PING is there; 0 if none is awaited. */
+  /** Number of responses remaining up to and including the awaited one, or 0 if none is awaited. */
   #untilAwaited = 0;
   #awaitedTicket = 0;
 
@@ -85,13 +85,13 @@ export class LearnerPings {
     this.#unanswered++;
   }
 
-  /** The answer to the last PING will prove `ticket`. */
+  /** Marks the response to the last PING as confirmation of `ticket`. */
   awaitLast(ticket: number): void {
     this.#untilAwaited = this.#unanswered;
     this.#awaitedTicket = ticket;
   }
 
-  /** Counts an answer. Returns whether it is the awaited one. */
+  /** Records a response. Returns whether it is the awaited one. */
   answered(): boolean {
     if (this.#unanswered > 0) this.#unanswered--;
     if (this.#untilAwaited === 0 || --this.#untilAwaited > 0) return false;
@@ -100,44 +100,47 @@ export class LearnerPings {
   }
 }
 
-/** A learner's connection to this server, which leads or is an observer master. */
+/** A learner's connection to this server, which is either the leader or an observer master. */
 export class ConnectedLearner {
-  /** The remote address, for messages. */
+  /** The remote address, for log messages. */
   readonly remote: string;
   /**
-   * Packets that are not written yet. The shell writes them out and empties it, except while a DIFF or a
-   * snapshot is being sent.
+   * Buffer of outgoing packets. The I/O layer flushes and clears it, except while a DIFF or a snapshot is
+   * being sent.
    */
   readonly out = new JuteWriter(4096);
   readonly queue = new LearnerQueue();
   readonly pings = new LearnerPings();
-  /** Number of bytes that were taken from `out` and are being sent in pieces. */
+  /** Number of bytes detached from `out` that are being sent in chunks. */
   streamedBytes = 0;
-  /** Belongs to the shell; the core never reads it. */
+  /** Owned by the I/O layer. The core never reads it. */
   transport: object | null = null;
   sid = -1n;
   isParticipant = false;
-  /** Whether it serves clients: it has acknowledged UPTODATE. */
+  /** Whether the learner has acknowledged UPTODATE and is serving clients. */
   servesClients = false;
-  /** Whether it disconnects its clients before their sessions can expire: it has sent a LEASE request. */
+  /**
+   * Whether the learner has sent a LEASE request, which means that it disconnects its clients before their
+   * sessions can expire.
+   */
   keepsLeases = false;
-  /** How it is being brought up to date; null before and after that. */
+  /** The sync method in use, or null if no sync is in progress. */
   syncKind: SyncKind | null = null;
-  /** The last zxid in its log, from ACKEPOCH. */
+  /** The last zxid in the learner's log, from ACKEPOCH. */
   peerZxid = 0n;
-  /** Whether it gets proposals and commits. */
+  /** Whether proposals and commits are being forwarded to the learner. */
   isForwarding = false;
-  /** True from the call of `LearnersEffects.flush` until the shell has written `out`. */
+  /** True from the call to `LearnersNetwork.flushToLearner` until the I/O layer has written `out`. */
   flushing = false;
-  /** When its last packet arrived, in ms of the monotonic clock. */
+  /** Monotonic time at which the last packet was received, in ms. */
   heardMs = 0;
-  /** By when it has to send something, in ms of the monotonic clock. */
+  /** Monotonic time by which the next packet must be received, in ms. */
   deadlineMs: number;
-  /** Size of its newest packet that exceeds the default of jute.maxbuffer; 0 if there was none. */
+  /** Size of the last packet sent to the learner that exceeded the default jute.maxbuffer, or 0 if none. */
   largeBytes = 0;
-  /** When that packet was sent, in ms of the monotonic clock. */
+  /** Monotonic time at which that packet was sent, in ms. */
   largeMs = 0;
-  /** Counts for operators. */
+  /** Traffic counters for monitoring. */
   readonly traffic = new LearnerTraffic();
   #phase: LearnerPhase = "new";
   #phaseSinceMs = 0;
@@ -154,7 +157,7 @@ export class ConnectedLearner {
     return this.#phase;
   }
 
-  /** When its phase began, in ms of the monotonic clock. */
+  /** Monotonic time at which the current phase began, in ms. */
   get phaseSinceMs(): number {
     return this.#phaseSinceMs;
   }
@@ -164,21 +167,19 @@ export class ConnectedLearner {
   }
 
   /**
-   * Whether it must answer: with ACKEPOCH, or to each PING. In other phases a learner may be silent for good
-   * reasons.
+   * Whether the learner is expected to respond, either with ACKEPOCH or to each PING. In other phases, a
+   * healthy learner may send nothing.
    */
   get owesAnswer(): boolean {
     return this.#phase === "informed" || this.#phase === "serving";
   }
 
-  /**
-   * When its oldest unacknowledged proposal was sent, in ms of the monotonic clock; null if there is none.
-   */
+  /** Monotonic time in ms at which the oldest unacknowledged proposal was sent, or null if there is none. */
   get unackedSinceMs(): number | null {
     return this.#unackedSinceMs;
   }
 
-  /** The newest proposal that it had been sent at `unackedSinceMs`. */
+  /** The latest proposal that had been sent to the learner as of `unackedSinceMs`. */
   get unackedZxid(): bigint {
     return this.#unackedZxid;
   }
@@ -189,11 +190,11 @@ export class ConnectedLearner {
     this.#phase = phase;
     this.#phaseSinceMs = nowMs;
     if (phase === "closed") this.isForwarding = false;
-    // It acknowledges proposals only after UPTODATE, also those that were sent earlier.
+    // The learner does not acknowledge proposals until UPTODATE, including proposals sent before then.
     if (phase === "serving" && this.#unackedSinceMs !== null) this.#unackedSinceMs = nowMs;
   }
 
-  /** Records a proposal that is sent to it. */
+  /** Records that a proposal was sent to the learner. */
   proposed(zxid: bigint, nowMs: number): void {
     if (zxid <= this.#lastSentZxid)
       assert(false, `server ${this.sid} is sent ${formatHex(zxid)} after ${formatHex(this.#lastSentZxid)}`);
@@ -203,7 +204,7 @@ export class ConnectedLearner {
     this.#unackedZxid = zxid;
   }
 
-  /** Records that it has everything up to `zxid` on disk. */
+  /** Records that the learner has persisted everything up to `zxid`. */
   acked(zxid: bigint, nowMs: number): void {
     if (this.#unackedSinceMs === null || zxid < this.#unackedZxid) return;
     this.#unackedSinceMs = zxid < this.#lastSentZxid ? nowMs : null;

@@ -28,36 +28,36 @@ export interface LeaderSetup extends LearnersOptions {
   readonly acceptedEpoch: number;
   readonly currentEpoch: number;
   /**
-   * The last zxid of log and tree. They are equal, because everything logged is applied before a server
-   * leads.
+   * The last zxid in both the log and the tree. The two are equal because a server applies all logged
+   * transactions before it leads.
    */
   readonly lastZxid: bigint;
-  /** The present configurations. They may change while this server leads. */
+  /** The current configurations, which can change while this server is the leader. */
   readonly configs: LeaderConfigs;
   /**
-   * Minimum time that the leader waits for a quorum to connect, even if voters look for another leader. If
-   * absent, it is initLimit.
+   * Minimum time to wait for a quorum to connect, even if voters have started another election. Defaults to
+   * initLimit.
    */
   readonly callsMsMin?: number;
   /** Minimum number of voters in a new configuration. */
   readonly votersMin: number;
 }
 
-/** The port for learners, and their connections. */
+/** The quorum port listener and the learner connections. */
 export interface LeaderNetwork extends LearnersNetwork {
-  /** Closes the port. */
+  /** Stops listening on the quorum port. */
   unlisten(): void;
 }
 
 /**
- * An elected server, from its election to the end of its role. It agrees on an epoch with a quorum, lets the
- * server serve clients, and gives up when it loses the quorum (Leader of Apache 3.9.6;
- * spec/peer.md, #discovery to #liveness). Packets of the learners come in through `learners`, and
- * the parts do the rest:
+ * The leader role, from election until the server steps down. The leader agrees on an epoch with a quorum,
+ * starts serving clients, and steps down when it loses the quorum (Leader in ZooKeeper 3.9.6; spec/peer.md,
+ * #discovery through #liveness). Learner packets arrive through `learners` and are dispatched to the other
+ * components:
  *
  *     learners -> agreement, catchUp (until a learner is in sync) -> feed (proposals, ACKs, commits)
- *                                                                 -> requests (of the learners' clients)
- *                                                                 -> pings (whether it still leads)
+ *                                                                 -> requests (forwarded from clients)
+ *                                                                 -> pings (leadership confirmation)
  */
 export class Leader {
   readonly learners: LearnerConnections;
@@ -73,7 +73,7 @@ export class Leader {
   readonly #catchUp: LearnerCatchUp;
   readonly #agreement: EpochAgreement;
   #server: ZooKeeperServer | null = null;
-  /** Null until the ensemble is established. */
+  /** Null until the quorum is established. */
   #leases: LeaseGrants | null = null;
   #nextPingMs: number;
   #isWholeTick = false;
@@ -123,17 +123,17 @@ export class Leader {
     );
   }
 
-  /** Null until the ensemble is established. */
+  /** Null until the quorum is established. */
   get server(): ZooKeeperServer | null {
     return this.#server;
   }
 
-  /** Sizes of the proposals, for srvr and mntr. */
+  /** Proposal size statistics for srvr and mntr. */
   get proposalStats(): BufferStats {
     return this.#feed.proposalStats;
   }
 
-  /** The number of learners of each kind, for mntr. */
+  /** Learner counts by type, for mntr. */
   get gauges(): LeaderGauges & { readonly syncedObservers: number } {
     return {
       ...this.learners.counts((sid) => this.#reconfigurations.votesNow(sid)),
@@ -155,14 +155,14 @@ export class Leader {
     );
   }
 
-  /** When `tick` is due. */
+  /** The time at which `tick` must next be called. */
   get nextDueMs(): number {
     return Math.min(this.#nextPingMs, this.#agreement.deadlineMs, this.#leases?.nextDueMs ?? Infinity);
   }
 
   // ---- inputs -----------------------------------------------------------------------------------
 
-  /** A voter looks for a leader. */
+  /** Handles a notification from a voter in the LOOKING state. */
   looks(sid: bigint): void {
     this.#agreement.looks(sid, this.#nowMs());
   }
@@ -180,7 +180,7 @@ export class Leader {
     if (this.#isWholeTick && !this.#reconfigurations.isQuorum(inTouch) && !this.#goesOnAlone())
       return this.giveUp("too few followers are in touch", true);
     this.#isWholeTick = !this.#isWholeTick;
-    // The oracle may allow this server to commit proposals that have waited for it.
+    // The oracle may now allow this server to commit proposals that were waiting for its approval.
     if (this.#setup.configs.oracle?.isNeeded === true) this.#server.writePath.decideAnew();
     this.#leases?.protectUnresponsive();
     this.#pings.pingAll(true);
@@ -195,7 +195,7 @@ export class Leader {
     this.#owner.roleOver({ server: this.#server, uncommitted, reason, isDirty: false, hasLostQuorum });
   }
 
-  /** Ends the role without a word to its owner. All learners have to look for a leader again. */
+  /** Ends the role without notifying the owner. All learners must return to leader election. */
   end(reason: string): void {
     this.#isOver = true;
     this.#needsOracle(true);
@@ -203,9 +203,12 @@ export class Leader {
     this.#network.unlisten();
   }
 
-  // ---- the oracle -------------------------------------------------------------------------------
+  // ---- oracle -----------------------------------------------------------------------------------
 
-  /** Whether the leader may continue without a quorum: no follower is connected, and the oracle allows it. */
+  /**
+   * Returns whether the leader can continue without a quorum, which requires that no follower is connected
+   * and that the oracle approves.
+   */
   #goesOnAlone(): boolean {
     for (const { isParticipant, isForwarding } of this.learners)
       if (isParticipant && isForwarding) return false;
@@ -220,9 +223,12 @@ export class Leader {
     if (oracle !== null) oracle.isNeeded = isNeeded;
   }
 
-  // ---- the learners -----------------------------------------------------------------------------
+  // ---- learners ---------------------------------------------------------------------------------
 
-  /** The agreement decides when a learner may go on, until it is in sync. */
+  /**
+   * Dispatches a packet by the learner's phase. Until the learner is in sync, the epoch agreement controls
+   * when it advances.
+   */
   #take(learner: ConnectedLearner, packet: QuorumPacket): void {
     const { type, zxid, data } = packet;
     switch (learner.phase) {
@@ -251,7 +257,7 @@ export class Leader {
     const acceptedEpoch = this.learners.introduce(learner, packet, ensemble.committed);
     if (acceptedEpoch === null) return;
     const { sid, remote, isParticipant } = learner;
-    // If configurations can change, such a server may be one that is about to join.
+    // With reconfig enabled, an unknown server may simply be about to join, so there is no warning.
     if (!ensemble.isChangeable && !ensemble.isMember(sid))
       this.learners.warnOnce(
         `stranger ${sid}`,
@@ -269,8 +275,8 @@ export class Leader {
   }
 
   #onNewLeaderAck(learner: ConnectedLearner, zxid: bigint): void {
-    // From 3.6.3 to 3.9.2, Apache's followers log proposals before they acknowledge NEWLEADER, so that the
-    // ACK of a proposal may come first (ZOOKEEPER-3911, 4685). It comes only once.
+    // In ZooKeeper 3.6.3 through 3.9.2, followers log proposals before they acknowledge NEWLEADER, so a
+    // proposal's ACK can arrive first (ZOOKEEPER-3911, ZOOKEEPER-4685). That ACK is not sent again.
     if (counterOf(zxid) !== 0) return this.#feed.acked(learner, zxid);
     if (!this.#agreement.newLeaderAck(learner.sid, zxid) || learner.isClosed) return;
     this.#catchUp.synced(learner);
@@ -283,7 +289,7 @@ export class Leader {
     if (this.learners.of(learner.sid) === undefined) this.#agreement.left(learner.sid);
   }
 
-  // ---- the agreement on an epoch, and service ---------------------------------------------------
+  // ---- epoch agreement and serving --------------------------------------------------------------
 
   #agreementEffects(): AgreementEffects {
     const withLearner = (sid: bigint, run: (learner: ConnectedLearner) => void): void => {
@@ -316,7 +322,7 @@ export class Leader {
     return {
       epoch: () => this.#agreement.epoch,
       lastProcessedZxid: () => this.#server?.lastProcessedZxid ?? this.#setup.lastZxid,
-      // A new leader commits the configuration that it has inherited before it sends UPTODATE. DIFFERS: an
+      // A new leader commits the configuration that it inherited before it sends UPTODATE. DIFFERS: an
       // established ZooKeeper leader also sends its last seen configuration, which may never be committed.
       newLeaderConfig: () =>
         this.#server === null ? this.#reconfigurations.lastSeen : this.#reconfigurations.committed,
@@ -353,7 +359,7 @@ export class Leader {
   #broadcastListener(): BroadcastListener {
     return {
       reconfiguring: (zxid, configText) => this.#feed.reconfiguring(zxid, configText),
-      // The leader's own transactions are part of its history before a learner gets them.
+      // Record the transaction in the leader's history before sending it to any learner.
       proposed: (zxid, data) => {
         this.#history.proposed(zxid);
         this.#feed.proposed(zxid, data);
@@ -386,7 +392,7 @@ export class Leader {
     };
   }
 
-  /** Returns this server and the participants that `counts` is true for. */
+  /** Returns the IDs of this server and of the participants that satisfy `counts`. */
   #participants(counts: (learner: ConnectedLearner) => boolean): ReadonlySet<bigint> {
     const sids = new Set([this.#setup.sid]);
     for (const learner of this.learners) if (learner.isParticipant && counts(learner)) sids.add(learner.sid);

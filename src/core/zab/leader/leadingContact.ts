@@ -11,8 +11,8 @@ interface LeaderFacts {
 }
 
 /**
- * Returns how a leader is in touch with its followers. They answer a PING in each half of a tick, so their
- * silence shows long before syncLimit ends the role.
+ * Returns the leader's connectivity to its followers. Followers respond to a PING every half tick, so an
+ * unresponsive follower is detected long before syncLimit forces the leader to step down.
  */
 export function leadingContact(
   leader: LeaderFacts,
@@ -34,7 +34,7 @@ export function leadingContact(
   };
 }
 
-/** @param followers The follower that has answered last comes first. */
+/** @param followers Sorted by the time of their last response, most recent first. */
 function quorumSilentMs(
   { sid, isQuorum }: LeaderFacts,
   followers: readonly ConnectedLearner[],
@@ -45,6 +45,6 @@ function quorumSilentMs(
     sids.add(follower.sid);
     if (isQuorum(sids)) return nowMs - follower.heardMs;
   }
-  // A single voter is a quorum, and an oracle may let one of two voters go on alone.
+  // A sole voter is its own quorum, and an oracle can allow one of two voters to continue alone.
   return isQuorum(new Set([sid])) ? 0 : Infinity;
 }

@@ -12,24 +12,27 @@ import type { LearnerConnections } from "./learnerConnections.ts";
 import { LearnerSyncThrottler } from "./learnerSyncThrottler.ts";
 import type { LearnersOptions } from "./learnersOptions.ts";
 
-/** The server whose history the learners receive. */
+/** The server that learners sync from. */
 export interface CatchUpSource {
-  /** The epoch that its learners follow. */
+  /** The epoch that the learners follow. */
   epoch(): number;
-  /** The last zxid that is applied to its tree. */
+  /** The last zxid applied to the server's tree. */
   lastProcessedZxid(): bigint;
   /** The configuration for NEWLEADER. Learners activate it on UPTODATE, so it must be committed by then. */
   newLeaderConfig(): QuorumConfig;
   /** NEWLEADER has been queued for the learner. */
   newLeaderSent?(learner: ConnectedLearner): void;
-  /** The learner gets all proposals and commits from now on. It already has those up to `reachedZxid`. */
+  /**
+   * Called when the learner starts receiving all proposals and commits. It already has everything up to
+   * `reachedZxid`.
+   */
   forwarding?(learner: ConnectedLearner, reachedZxid: bigint): void;
-  /** The learner has received a piece of what it lacks. */
+  /** Called when the learner has received a chunk of sync data. */
   taking?(learner: ConnectedLearner): void;
 }
 
 /**
- * Brings learners up to date, from LEADERINFO to UPTODATE (LearnerHandler of Apache 3.9.6;
+ * Synchronizes learners, from LEADERINFO to UPTODATE (LearnerHandler in ZooKeeper 3.9.6;
  * spec/peer.md#sync-choice).
  *
  *     inform: LEADERINFO -> begin: DIFF, TRUNC or SNAP, then NEWLEADER -> synced: its ACK -> finish: UPTODATE
@@ -61,14 +64,14 @@ export class LearnerCatchUp {
     this.#throttler = new LearnerSyncThrottler(setup.concurrentSyncsMax, setup.metrics);
   }
 
-  /** Sends the epoch to the learner, which answers with ACKEPOCH. */
+  /** Sends the epoch to the learner, which responds with ACKEPOCH. */
   inform(learner: ConnectedLearner, epoch: number): void {
     learner.become("informed", this.#nowMs());
     const data = LeaderInfo.encode({ protocolVersion: learnerProtocolVersion });
     this.#learners.send(learner, PacketType.LEADERINFO, zxidOf(epoch, 0), data);
   }
 
-  /** Sends what the learner lacks after `learner.peerZxid`, then NEWLEADER. */
+  /** Sends everything that the learner is missing after `learner.peerZxid`, followed by NEWLEADER. */
   begin(learner: ConnectedLearner): void {
     learner.become("syncing", this.#nowMs());
     const { committedLog, forceSnapshot } = this.#setup;
@@ -78,8 +81,8 @@ export class LearnerCatchUp {
     this.#histories.ask(
       learner,
       (bytesMax, done) => {
-        // The committed log changes while the disk is read and may lose the transactions that follow the
-        // history. So a copy is made before the read.
+        // Copy the committed log first. It keeps changing during the disk read and could evict the
+        // transactions that follow the on-disk history.
         recent = Array.from(committedLog);
         this.#history.readHistory(learner.peerZxid, recent.at(0)?.zxid ?? min, bytesMax, done);
       },
@@ -87,20 +90,20 @@ export class LearnerCatchUp {
     );
   }
 
-  /** The learner has acknowledged NEWLEADER. */
+  /** Called when the learner has acknowledged NEWLEADER. */
   synced(learner: ConnectedLearner): void {
     learner.become("synced", this.#nowMs());
     this.#throttler.synced(learner);
   }
 
-  /** Tells the learner that it may serve its clients. */
+  /** Sends UPTODATE, which allows the learner to serve clients. */
   finish(learner: ConnectedLearner): void {
     learner.become("serving", this.#nowMs());
     this.#learners.renewDeadline(learner);
     this.#learners.send(learner, PacketType.UPTODATE, -1n, null);
   }
 
-  /** The learner is disconnected. `phase` is its last one. */
+  /** Called when the learner has disconnected. `phase` is the phase it was in at the time. */
   gone(learner: ConnectedLearner, phase: LearnerPhase): void {
     if (phase === "syncing") this.#throttler.sent(learner);
     this.#throttler.lost(learner);
@@ -131,8 +134,8 @@ export class LearnerCatchUp {
   }
 
   /**
-   * A method of its own, because callbacks made in `#synchronise` would keep its `history` in memory until
-   * everything is sent.
+   * This is a separate method because closures created in `#synchronise` would keep its `history` argument in
+   * memory until the transfer completes.
    */
   #stream(learner: ConnectedLearner, pieces: Iterable<Uint8Array> | null): void {
     this.#history.stream(
@@ -143,16 +146,14 @@ export class LearnerCatchUp {
     );
   }
 
-  /**
-   * A learner that is being brought up to date sends nothing. That it receives data counts as a sign of life.
-   */
+  /** A learner sends nothing while it is syncing, so treat progress in receiving data as a heartbeat. */
   #taken(learner: ConnectedLearner): void {
     if (learner.isClosed) return;
     this.#learners.renewDeadline(learner);
     this.#source.taking?.(learner);
   }
 
-  /** Packets that have gathered meanwhile are also sent in pieces, until few are left. */
+  /** Sends the packets that were queued during the transfer, also in chunks, until the backlog is small. */
   #streamed(learner: ConnectedLearner): void {
     if (learner.isClosed) return;
     learner.streamedBytes = 0;

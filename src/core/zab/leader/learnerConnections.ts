@@ -15,27 +15,29 @@ import { ConnectedLearner, type LearnerPhase } from "./connectedLearner.ts";
 import type { RoleOwner } from "../roleOwner.ts";
 import type { LearnersOptions } from "./learnersOptions.ts";
 
-/** The connections of the learners. */
+/** Network operations on learner connections. */
 export interface LearnersNetwork {
-  /** `learner.out` is not empty any more: write it out before the turn ends. */
+  /**
+   * Requests that `learner.out`, which has become nonempty, be flushed before the event-loop iteration ends.
+   */
   flushToLearner(learner: ConnectedLearner): void;
-  /** Writes out `learner.out`, then closes the connection. */
+  /** Flushes `learner.out`, then closes the connection. */
   closeLearner(learner: ConnectedLearner): void;
-  /** Checks whether the other end of a silent connection still knows it. If not, `lost` follows. */
+  /** Probes an idle connection to detect whether it is half-open. If so, `lost` is called. */
   probeLearner(learner: ConnectedLearner): void;
 }
 
 /** The owner of the connections: a leader or an observer master. */
 export interface LearnersListener {
-  /** Takes a packet of a connected learner. Throws JuteError if the packet cannot be decoded. */
+  /** Handles a packet from a connected learner. Throws JuteError if the packet cannot be decoded. */
   take(learner: ConnectedLearner, packet: QuorumPacket): void;
-  /** The learner is disconnected. `phase` is its last one. */
+  /** Called when the learner has disconnected. `phase` is the phase it was in at the time. */
   gone(learner: ConnectedLearner, phase: LearnerPhase): void;
-  /** The learner is up to date and serves clients. If absent, nobody waits for that. */
+  /** Called when the learner is up to date and serving clients. Omit it if this event is not needed. */
   serves?(learner: ConnectedLearner): void;
 }
 
-/** Numbers of learners. Those in sync get proposals or commits. */
+/** Learner counts. A learner counts as synced if it receives proposals or commits. */
 interface LearnerCounts {
   readonly learners: number;
   readonly syncedFollowers: number;
@@ -43,7 +45,7 @@ interface LearnerCounts {
   readonly syncedObservers: number;
 }
 
-/** A new connection with the id of a learner that is already connected. */
+/** A new connection with the same ID as a learner that is already connected. */
 interface WaitingCall {
   readonly learner: ConnectedLearner;
   readonly packet: QuorumPacket;
@@ -52,19 +54,19 @@ interface WaitingCall {
 }
 
 /**
- * Time, in ticks, in which a learner must answer after another server has connected with its id. Two PINGs
- * are sent per tick.
+ * Number of ticks within which a learner must respond after a new connection claims its ID. Two PINGs are
+ * sent per tick.
  */
 const answerTicks = 2;
-/** Maximum number of warnings about servers. Each one is logged once. */
+/** Maximum number of distinct warnings about servers. Each warning is logged once. */
 const warningsMax = 64;
 
-/** Size that every server accepts, because it is below the default of jute.maxbuffer. */
+/** A packet size that every server accepts because it is within the default jute.maxbuffer. */
 const usualBytesMax = 0xfffff;
 
 /**
- * The learners that are connected to this server: their ids, their deadlines, and the packets that wait for
- * them (LearnerHandler of Apache 3.9.6; spec/peer.md#discovery).
+ * Manages the learners connected to this server: their IDs, deadlines, and outgoing packets (LearnerHandler
+ * in ZooKeeper 3.9.6; spec/peer.md#discovery).
  */
 export class LearnerConnections {
   readonly #setup: LearnersOptions;
@@ -74,7 +76,7 @@ export class LearnerConnections {
   readonly #listener: LearnersListener;
   readonly #learners = new Set<ConnectedLearner>();
   readonly #learnerBySid = new Map<bigint, ConnectedLearner>();
-  /** At most as many as there are connections. */
+  /** Connections waiting on a duplicate ID. Bounded by the number of connections. */
   #calls: WaitingCall[] = [];
   readonly #warnings = new Set<string>();
   #isOver = false;
@@ -101,12 +103,12 @@ export class LearnerConnections {
     return this.#learners[Symbol.iterator]();
   }
 
-  /** Returns the learner that has introduced itself with this id. */
+  /** Returns the learner that identified itself with this ID. */
   of(sid: bigint): ConnectedLearner | undefined {
     return this.#learnerBySid.get(sid);
   }
 
-  /** Returns the number of learners of each kind. `votes`: whether a server has a vote. */
+  /** Returns learner counts by type. `votes` reports whether a server is a voter. */
   counts(votes: (sid: bigint) => boolean): LearnerCounts {
     let syncedFollowers = 0;
     let syncedNonVotingFollowers = 0;
@@ -124,7 +126,7 @@ export class LearnerConnections {
 
   // ---- inputs -----------------------------------------------------------------------------------
 
-  /** A learner has connected. */
+  /** Registers a new learner connection. */
   accept(remote: string): ConnectedLearner {
     const { initLimit, syncLimit, tickTimeMs } = this.#setup;
     const learner = new ConnectedLearner(remote, this.#nowMs() + (initLimit + syncLimit) * tickTimeMs);
@@ -147,14 +149,14 @@ export class LearnerConnections {
     }
   }
 
-  /** A learner in sync has sent the ACK that follows UPTODATE. It serves clients from now on. */
+  /** Handles the ACK that a synced learner sends after UPTODATE, which signals that it is serving clients. */
   answered(learner: ConnectedLearner): void {
     if (learner.phase !== "serving" || learner.servesClients) return;
     learner.servesClients = true;
     this.#listener.serves?.(learner);
   }
 
-  /** The connection is gone. */
+  /** Handles a lost connection. */
   lost(learner: ConnectedLearner, reason: string): void {
     if (learner.isClosed) return;
     this.#forget(learner);
@@ -165,8 +167,8 @@ export class LearnerConnections {
   }
 
   /**
-   * Explains why a learner may have left. One with a smaller jute.maxbuffer disconnects at once and only says
-   * so in its own log.
+   * Returns a hint about why a learner may have disconnected. A learner with a smaller jute.maxbuffer
+   * disconnects immediately on a large packet and reports the reason only in its own log.
    */
   #sizeHint({ largeBytes, largeMs }: ConnectedLearner): string {
     if (largeBytes === 0 || this.#nowMs() - largeMs > this.#setup.tickTimeMs) return "";
@@ -185,7 +187,7 @@ export class LearnerConnections {
     this.#judgeCalls(now);
     for (const learner of Array.from(this.#learners)) {
       const { sid, phase, unackedSinceMs, deadlineMs } = learner;
-      // It waits for UPTODATE, which needs a quorum, and sends nothing before that.
+      // The learner sends nothing while it waits for UPTODATE, which requires a quorum.
       if (phase === "synced") continue;
       if (deadlineMs < now) this.drop(learner, `server ${sid} is silent`);
       else if (unackedSinceMs !== null && phase === "serving" && unackedSinceMs + syncMs < now)
@@ -199,11 +201,11 @@ export class LearnerConnections {
     for (const learner of Array.from(this.#learners)) this.drop(learner, reason);
   }
 
-  // ---- introduction -----------------------------------------------------------------------------
+  // ---- handshake --------------------------------------------------------------------------------
 
   /**
-   * Takes a learner's first packet, with its id. Returns the epoch that it has accepted, or null if it is
-   * refused or has to wait.
+   * Handles a learner's first packet, which contains its ID. Returns the learner's accepted epoch, or null if
+   * the learner is rejected or must wait.
    */
   introduce(learner: ConnectedLearner, packet: QuorumPacket, config: QuorumConfig): number | null {
     const { type, zxid, data } = packet;
@@ -237,12 +239,12 @@ export class LearnerConnections {
   }
 
   /**
-   * Decides on new connections that have the id of a connected learner. Mostly it is the same server after a
-   * restart. Its machine then rejects the probe of the old connection.
+   * Resolves new connections that have the same ID as a connected learner. Usually, the same server has
+   * restarted, in which case its host rejects the probe on the old connection.
    *
-   * The new connection replaces the old one when that is gone or has owed an answer for too long. It is
-   * refused as soon as the old one sends something. DIFFERS: Apache accepts both, and counts the ACKs of one
-   * for the other.
+   * The new connection replaces the old one if the old one closes or fails to respond in time. The new
+   * connection is rejected as soon as the old one sends a packet. DIFFERS: ZooKeeper accepts both connections
+   * and attributes the ACKs from one to the other.
    */
   #judgeCalls(now: number): void {
     const calls = this.#calls;
@@ -276,18 +278,18 @@ export class LearnerConnections {
     this.drop(learner, null);
   }
 
-  /** Logs a warning about a server, once for each `about`. */
+  /** Logs a warning about a server, at most once per `about` key. */
   warnOnce(about: string, text: string): void {
     if (this.#warnings.has(about) || this.#warnings.size >= warningsMax) return;
     this.#warnings.add(about);
     this.#log.report("warn", text);
   }
 
-  // ---- each connection --------------------------------------------------------------------------
+  // ---- per-connection operations ----------------------------------------------------------------
 
   /**
-   * Renews the deadline after a sign of life. It is syncLimit, plus initLimit while the learner is brought up
-   * to date.
+   * Extends the deadline after activity from the learner. The timeout is syncLimit, plus initLimit while the
+   * learner is syncing.
    */
   renewDeadline(learner: ConnectedLearner): void {
     const { syncLimit, initLimit, tickTimeMs } = this.#setup;
@@ -295,7 +297,7 @@ export class LearnerConnections {
     learner.deadlineMs = this.#nowMs() + ticks * tickTimeMs;
   }
 
-  /** Sends a packet. Disconnects a learner that does not read if too many bytes wait for it. */
+  /** Queues a packet. Disconnects a slow learner if its outbound backlog exceeds the limit. */
   send(learner: ConnectedLearner, type: PacketType, zxid: bigint, data: Uint8Array | null): void {
     if (learner.isClosed) return;
     writePacket(learner.out, type, zxid, data);
@@ -313,7 +315,10 @@ export class LearnerConnections {
     this.#network.flushToLearner(learner);
   }
 
-  /** Closes the connection, with a warning unless the role ends. If `reason` is null, nothing is logged. */
+  /**
+   * Closes the connection and logs a warning, or an info message if the role is ending. If `reason` is null,
+   * nothing is logged.
+   */
   drop(learner: ConnectedLearner, reason: string | null): void {
     if (learner.isClosed) return;
     this.#forget(learner);
@@ -333,7 +338,7 @@ export class LearnerConnections {
   }
 }
 
-/** Returns the host of an address with a port. */
+/** Returns the host part of a host:port address. */
 function hostOf(remote: string): string {
   return remote.slice(0, remote.lastIndexOf(":"));
 }

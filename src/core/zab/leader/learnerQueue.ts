@@ -3,15 +3,17 @@ import type { AvgMinMaxPercentileCounter } from "../../stats/percentileCounter.t
 import type { ServerMetrics } from "../../stats/serverMetrics.ts";
 
 /**
- * Most bytes that may wait for one learner. Beyond that `LearnerConnections.send` drops it, and it
- * synchronises again.
+ * Maximum number of bytes queued for one learner. Beyond this limit, `LearnerConnections.send` disconnects
+ * the learner, which must then resync.
  */
 export const learnerQueueBytesMax = 256 * 1024 * 1024;
 
-/** Counts the packets that wait for a learner until they are written (LearnerHandler.sendPackets). */
+/**
+ * Tracks metrics for the packets queued for a learner until they are written (LearnerHandler.sendPackets).
+ */
 export class LearnerQueue {
   #count = 0;
-  /** When the oldest of them came. */
+  /** Time at which the oldest pending packet was queued. */
   #sinceMs = 0;
   #sizes: AvgMinMaxCounter | null = null;
   #times: AvgMinMaxPercentileCounter | null = null;
@@ -20,7 +22,10 @@ export class LearnerQueue {
     if (this.#count++ === 0) this.#sinceMs = nowMs;
   }
 
-  /** All packets are written. As in Apache, the queue has one packet less after each of them. */
+  /**
+   * Records that all packets have been written. As in ZooKeeper, the queue size is sampled after each packet,
+   * decreasing by one each time.
+   */
   sent(sid: bigint, { sets }: ServerMetrics, nowMs: number): void {
     if (this.#count === 0 || sid === -1n) return;
     this.#sizes ??= sets.learnerHandlerQpSize.of(String(sid));

@@ -20,23 +20,23 @@ import type { ConnectedLearner } from "./connectedLearner.ts";
 import type { LearnerConnections } from "./learnerConnections.ts";
 import type { QuorumPings } from "./quorumPings.ts";
 
-/** A sync that is answered when `zxid` is committed and `ticket` is proven. */
+/** A sync request that completes once `zxid` is committed and leadership is confirmed for `ticket`. */
 interface PendingSync {
   readonly zxid: bigint;
   readonly ticket: number;
   readonly learner: ConnectedLearner;
 }
 
-/** A REVALIDATE whose response is not sent yet. */
+/** A REVALIDATE whose response has not been sent yet. */
 interface PendingRevalidation {
   readonly sessionId: bigint;
-  /** Null until it is decided. */
+  /** Null until validation completes. */
   valid: boolean | null;
 }
 
 /**
- * Answers what the learners of a leader request for their clients: writes, syncs, and whether a session is
- * alive.
+ * Handles the requests that learners forward to the leader on behalf of their clients: writes, syncs, and
+ * session revalidations.
  */
 export class LearnerRequests {
   readonly #log: Pick<RoleOwner, "report">;
@@ -44,16 +44,18 @@ export class LearnerRequests {
   readonly #feed: CommitFeed;
   readonly #pings: QuorumPings;
   readonly #server: () => ZooKeeperServer | null;
-  /** In the order of their zxids and tickets. */
+  /** Ordered by zxid and ticket. */
   #syncs: PendingSync[] = [];
-  /** In request order, which an Apache ZooKeeper observer master relies on. */
+  /** Kept in request order because ZooKeeper observer masters rely on it. */
   readonly #revalidations = new Map<ConnectedLearner, Fifo<PendingRevalidation>>();
   readonly #reader = new JuteReader(new Uint8Array(0));
-  /** The identities in the last request. Most requests have the same ones as the request before. */
+  /**
+   * The auth identities of the last request, cached because consecutive requests usually have the same ones.
+   */
   #authinfo: QuorumPacket["authinfo"] = null;
   #authIds: readonly AuthId[] = [];
 
-  /** @param server Null until the ensemble is established. */
+  /** @param server Returns null until the quorum is established. */
   constructor(
     log: Pick<RoleOwner, "report">,
     learners: LearnerConnections,
@@ -90,7 +92,8 @@ export class LearnerRequests {
   }
 
   /**
-   * Answers the syncs and revalidations that wait for nothing more. Called after each commit and each proof.
+   * Responds to the syncs and revalidations that are ready. Called after each commit and each leadership
+   * confirmation.
    */
   answerSyncs(): void {
     this.#server()?.sessionValidator?.advance();
@@ -145,7 +148,7 @@ export class LearnerRequests {
   }
 
   #onSync(server: ZooKeeperServer, learner: ConnectedLearner): void {
-    // Another server leads, and this one does not know what has been committed.
+    // Another server has taken over as leader, so this server does not know what has been committed.
     if (server.writePath.isStopped) return;
     const zxid = this.#feed.lastProposed;
     const newest = this.#syncs.at(-1);
@@ -158,7 +161,7 @@ export class LearnerRequests {
   }
 }
 
-/** Keeps the sessions alive that a learner has heard from since its last answer. */
+/** Touches the sessions that have been active on a learner since its last PING response. */
 function touchSessions(
   { sessions, clock }: ZooKeeperServer,
   learner: ConnectedLearner,
@@ -168,7 +171,7 @@ function touchSessions(
   for (const { sessionId, timeout } of TouchTable.decode(touchTable)) {
     const session = sessions.get(sessionId);
     if (session === undefined) continue;
-    // A late touch from the client's previous server must not shorten the timeout that it has now.
+    // A delayed touch from the client's previous server must not shorten the session's current timeout.
     if (session.owner === null || session.owner === learner) session.timeoutMs = timeout;
     sessions.extend(session, timeout, monotonicMs);
   }

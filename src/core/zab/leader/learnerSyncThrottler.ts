@@ -2,28 +2,28 @@ import { assert } from "../../assert.ts";
 import type { ServerMetrics } from "../../stats/serverMetrics.ts";
 import type { ConnectedLearner, SyncKind } from "./connectedLearner.ts";
 
-/** Defaults of zookeeper.leader.maxConcurrentSnapSyncs and maxConcurrentDiffSyncs. */
+/** Default values of zookeeper.leader.maxConcurrentSnapSyncs and maxConcurrentDiffSyncs. */
 const usualSyncsMax = { SNAP: 10, DIFF: 100 };
 
 /**
- * Counts the learners that are being brought up to date, and refuses observers beyond a limit. A learner
- * counts from the first packet until its ACK of NEWLEADER. The metrics for `mntr` change at the same moments
- * as in Apache 3.9.6 (LearnerSyncThrottler and LearnerHandler.run).
+ * Tracks concurrent learner syncs and rejects observers above the limit. A sync lasts from its first packet
+ * until the learner acknowledges NEWLEADER. The `mntr` metrics are updated at the same points as in ZooKeeper
+ * 3.9.6 (LearnerSyncThrottler and LearnerHandler.run).
  */
 export class LearnerSyncThrottler {
   readonly #countsMax: Readonly<Record<SyncKind, number>>;
   readonly #metrics: ServerMetrics | undefined;
   readonly #counts: Record<SyncKind, number> = { SNAP: 0, DIFF: 0 };
 
-  /** @param metrics If absent, nothing is counted for `mntr`. */
+  /** @param metrics If omitted, no metrics are recorded for `mntr`. */
   constructor(countsMax: Readonly<Record<SyncKind, number>> = usualSyncsMax, metrics?: ServerMetrics) {
     this.#countsMax = countsMax;
     this.#metrics = metrics;
   }
 
   /**
-   * Returns null if the learner may be sent a `kind`, otherwise the reason why not. Followers count but are
-   * never refused, because the quorum may need them.
+   * Returns null if a sync of this `kind` can start, or otherwise the reason for rejecting it. Followers
+   * count toward the limit but are never rejected, because they may be needed for a quorum.
    */
   begin(learner: ConnectedLearner, kind: SyncKind): string | null {
     assert(learner.syncKind === null, "a learner is brought up to date twice at once");
@@ -37,19 +37,19 @@ export class LearnerSyncThrottler {
     return null;
   }
 
-  /** Everything the learner lacked was sent, or sending has failed. */
+  /** Called when all sync data has been sent or the transfer has failed. */
   sent({ syncKind }: ConnectedLearner): void {
     if (syncKind === "SNAP") this.#metrics?.counters.snapCount.add(1);
   }
 
-  /** The learner is in sync. */
+  /** Called when the learner is in sync. */
   synced(learner: ConnectedLearner): void {
     const { syncKind } = learner;
     this.lost(learner);
     if (syncKind !== null) this.#tellCount(syncKind);
   }
 
-  /** The learner is in sync or disconnected. */
+  /** Called when the learner has finished syncing or has disconnected. */
   lost(learner: ConnectedLearner): void {
     const { syncKind } = learner;
     if (syncKind === null) return;

@@ -2,7 +2,7 @@ import type { ServerMetrics } from "../../stats/serverMetrics.ts";
 import type { CommittedLog } from "../../storage/committedLog.ts";
 import type { SyncKind } from "./connectedLearner.ts";
 
-/** The settings of a server that takes learners, and what it shares with them. */
+/** Settings and shared state for a server that accepts learners. */
 export interface LearnersOptions {
   readonly sid: bigint;
   readonly committedLog: CommittedLog;
@@ -13,16 +13,16 @@ export interface LearnersOptions {
   /** zookeeper.forceSnapshotSync. */
   readonly forceSnapshot: boolean;
   /**
-   * Maximum number of bytes that may wait for a learner. Beyond it the learner is disconnected and has to
-   * synchronise again.
+   * Maximum number of bytes queued for a learner. Beyond this limit, the learner is disconnected and must
+   * resync.
    */
   readonly outboundBytesMax: number;
   /**
-   * Maximum number of learners that are brought up to date at once by each kind. Beyond it observers are
-   * refused (zookeeper.leader.maxConcurrentSnapSyncs and maxConcurrentDiffSyncs). If absent: 10 by SNAP, 100
-   * by DIFF.
+   * Maximum number of concurrent syncs of each kind (zookeeper.leader.maxConcurrentSnapSyncs and
+   * maxConcurrentDiffSyncs). Observers above the limit are rejected. Defaults to 10 for SNAP and 100 for
+   * DIFF.
    */
   readonly concurrentSyncsMax?: Readonly<Record<SyncKind, number>> | undefined;
-  /** The metrics of the server, in any role. If absent, nothing is counted. */
+  /** The server's metrics, shared across roles. If omitted, no metrics are recorded. */
   readonly metrics?: ServerMetrics | undefined;
 }

@@ -5,16 +5,18 @@ import type { ZooKeeperServer } from "../../server/zooKeeperServer.ts";
 import type { ConnectedLearner } from "./connectedLearner.ts";
 import type { LearnerConnections } from "./learnerConnections.ts";
 
-/** How long after syncLimit a learner that has lost its leader may take to close its clients, in ticks. */
+/**
+ * Number of ticks after syncLimit that a learner may need to disconnect its clients after losing its leader.
+ */
 const shutdownTicks = 2;
 
-/** The leader's part of session leases (`SessionLeases`): it renews its own and those of its learners. */
+/** The leader's side of session leases (`SessionLeases`). Renews both local leases and those of learners. */
 export class LeaseGrants {
   readonly #server: ZooKeeperServer;
   readonly #learners: LearnerConnections;
   readonly #proofs: Proofs;
   readonly #tickTimeMs: number;
-  /** The renewals that wait for a proof of leadership, oldest first. */
+  /** Renewals waiting for leadership confirmation, oldest first. */
   readonly #pending = new Fifo<{ readonly ticket: number; readonly grant: () => void }>();
   /** When the last periodic round of PINGs was sent. */
   #pingedMs = -Infinity;
@@ -31,7 +33,7 @@ export class LeaseGrants {
     return this.#server.leases.renewalDueMs;
   }
 
-  /** Renews the leases of this server's own clients if that is due. */
+  /** Renews the leases of local clients if a renewal is due. */
   tick(): void {
     const { leases, clock } = this.#server;
     const beganMs = clock.monotonicMs;
@@ -40,7 +42,7 @@ export class LeaseGrants {
     this.#afterProof(() => leases.endRenewal(beganMs));
   }
 
-  /** Handles a LEASE request. The response lists the sessions that have ended or are about to. */
+  /** Handles a LEASE request. The response lists the sessions that are closed or closing. */
   onRequest(learner: ConnectedLearner, touchTable: Uint8Array): void {
     const { sessions, clock } = this.#server;
     learner.keepsLeases = true;
@@ -51,16 +53,16 @@ export class LeaseGrants {
     this.#afterProof(() => this.#learners.send(learner, PacketType.LEASE, -1n, TouchTable.encode(rejected)));
   }
 
-  /** `Proofs.proven` has grown. */
+  /** Called when `Proofs.proven` advances. */
   onProof(): void {
     while ((this.#pending.first()?.ticket ?? Infinity) <= this.#proofs.proven) this.#pending.shift()?.grant();
   }
 
   /**
-   * A learner without leases, such as an Apache ZooKeeper server, keeps serving its clients until syncLimit
-   * after it last heard from the leader. If such a learner has missed a PING, its sessions with ephemeral
-   * znodes are kept alive for that long. Called before each periodic round of PINGs.
-   * DIFFERS: an Apache ZooKeeper leader expires them while their clients are still connected.
+   * A learner without lease support, such as a ZooKeeper server, keeps serving clients until syncLimit
+   * elapses without contact from the leader. If one of these learners misses a PING, this method keeps its
+   * sessions that own ephemeral znodes alive for that period. Called before each periodic round of PINGs.
+   * DIFFERS: a ZooKeeper leader expires these sessions while their clients are still connected.
    */
   protectUnresponsive(): void {
     const { sessions, tree, clock } = this.#server;

@@ -4,40 +4,42 @@ import type { Proofs } from "../../server/role.ts";
 import type { ConnectedLearner } from "./connectedLearner.ts";
 import type { LearnerConnections } from "./learnerConnections.ts";
 
-/** The leader that asks whether it still leads. */
+/** The leader whose leadership is being confirmed. */
 export interface PingingLeader {
   readonly sid: bigint;
   /** The zxid of the newest proposal. */
   lastProposed(): bigint;
-  /** Whether these servers are a quorum by the rule in force. */
+  /** Returns whether these servers form a quorum under the current quorum rules. */
   isQuorum(sids: ReadonlySet<bigint>): boolean;
-  /** `QuorumPings.proven` has grown. */
+  /** Called when `QuorumPings.proven` advances. */
   proved(): void;
 }
 
-/** The newest ticket that was given out while `zxid` was the newest proposal. */
+/** The latest ticket issued while `zxid` was the latest proposal. */
 interface TicketAt {
   readonly zxid: bigint;
   ticket: number;
 }
 
 /**
- * Sends a leader's PINGs, and proves by their answers that it still leads. A leader that was paused or cut
- * off does not know its successor, so it needs that proof before it answers a sync.
+ * Sends the leader's PINGs and uses the responses to confirm that it is still the leader. A paused or
+ * partitioned leader may not know that it has been replaced, so it must confirm its leadership before
+ * responding to a sync.
  *
- * A ticket is proven when a quorum has answered packets that were sent after it was given out. None of these
- * servers had accepted a later epoch by then, so no later leader had committed anything. Answers to earlier
- * packets prove nothing, because they may have waited in a socket. No clock takes part.
+ * Each confirmation request gets a ticket. A ticket is confirmed when a quorum has responded to packets sent
+ * after the ticket was issued. None of those servers had accepted a later epoch at that point, so no later
+ * leader could have committed anything. Responses to earlier packets do not count because they may have been
+ * sitting in a socket buffer. The protocol does not rely on clocks.
  *
- *     ask -> PING ... PING of a quorum -> proved        ask ... PROPOSAL ... ACK of a quorum -> proved
+ *     ask -> PING ... PING from a quorum -> proved        ask ... PROPOSAL ... ACK from a quorum -> proved
  *
- * Each follower has one such PING under way at most. Tickets that come meanwhile share the next one.
- * DIFFERS: Apache's leader answers a sync without asking.
+ * At most one confirmation PING is in flight per follower. Tickets issued in the meantime share the next one.
+ * DIFFERS: a ZooKeeper leader responds to a sync without confirming its leadership.
  */
 export class QuorumPings implements Proofs {
   readonly #leader: PingingLeader;
   readonly #learners: LearnerConnections;
-  /** Of the tickets that are not proven, oldest first. There is one entry for each proposal at most. */
+  /** Unconfirmed tickets, oldest first, with at most one entry per proposal. */
   readonly #tickets = new Fifo<TicketAt>();
   #asked = 0;
   #proven = 0;
@@ -57,15 +59,15 @@ export class QuorumPings implements Proofs {
     const newest = this.#tickets.last();
     if (newest?.zxid === zxid) newest.ticket = ticket;
     else this.#tickets.push({ zxid, ticket });
-    // If earlier tickets wait, this server is no quorum by itself, and the PINGs are under way.
+    // If earlier tickets are pending, this server is not a quorum on its own and PINGs are already in flight.
     if (ticket === this.#proven + 1) this.goOn();
     return ticket;
   }
 
   /**
-   * Asks the learners for a sign of life. Before the ensemble is established, only learners in sync are
-   * asked. They wait for the quorum, which may take as long as a voter's snapshot, and would give up this
-   * server otherwise. DIFFERS: Apache's leader gives up after initLimit.
+   * Sends a heartbeat to the learners. Before the quorum is established, only synced learners are pinged.
+   * They are waiting for the quorum, which can take as long as a voter's snapshot transfer, and would
+   * otherwise time out on this leader. DIFFERS: a ZooKeeper leader steps down after initLimit.
    */
   pingAll(isEstablished: boolean): void {
     for (const learner of this.#learners)
@@ -73,14 +75,15 @@ export class QuorumPings implements Proofs {
     this.goOn();
   }
 
-  /** The learner has answered its oldest PING. */
+  /** Handles the learner's response to its oldest outstanding PING. */
   answered({ pings }: ConnectedLearner): void {
     if (pings.answered()) this.goOn();
   }
 
   /**
-   * A quorum has acknowledged the proposal `zxid`, which proves the tickets from before it. Called before the
-   * commit is told or applied: a write must not overtake an earlier sync of its session.
+   * Confirms the tickets issued before the proposal `zxid`, which a quorum has acknowledged. Called before
+   * the commit is broadcast or applied, because a write must not overtake an earlier sync from the same
+   * session.
    */
   commits(zxid: bigint): void {
     let ticket = 0;
@@ -91,7 +94,10 @@ export class QuorumPings implements Proofs {
     this.#prove(ticket);
   }
 
-  /** Proves what the answers allow, and pings for the rest. Also called when followers or quorums change. */
+  /**
+   * Confirms as many tickets as the responses so far allow, and sends PINGs for the rest. Also called when
+   * the followers or the quorum change.
+   */
   goOn(): void {
     if (this.#proven === this.#asked) return;
     const followers: ConnectedLearner[] = [];
@@ -106,7 +112,7 @@ export class QuorumPings implements Proofs {
     }
   }
 
-  /** Returns the newest ticket for which this server and the followers that have answered are a quorum. */
+  /** Returns the latest ticket confirmed by enough followers to form a quorum with this server. */
   #ticketOfQuorum(followers: ConnectedLearner[]): number {
     const sids = new Set([this.#leader.sid]);
     if (this.#leader.isQuorum(sids)) return this.#asked;
@@ -126,7 +132,7 @@ export class QuorumPings implements Proofs {
   }
 
   #ping(learner: ConnectedLearner): void {
-    // A learner passes over the PINGs that come before UPTODATE, and answers all later ones in order.
+    // A learner ignores PINGs that arrive before UPTODATE and responds to all later ones in order.
     if (learner.phase === "serving") learner.pings.sent();
     this.#learners.send(learner, PacketType.PING, this.#leader.lastProposed(), leaseSupport);
   }

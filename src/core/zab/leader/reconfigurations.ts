@@ -7,37 +7,39 @@ import { OracleQuorum, type Oracle } from "../../quorum/oracle.ts";
 import { JointQuorum, type QuorumVerifier } from "../../quorum/quorumVerifier.ts";
 import type { StateSummary } from "../discovery/epochAgreement.ts";
 
-/** The present configurations of a leader. */
+/** The leader's current configurations. */
 export interface LeaderConfigs {
   readonly committed: QuorumConfig;
   readonly lastSeen: QuorumConfig;
-  /** Whether configurations can change (reconfigEnabled). */
+  /** Whether dynamic reconfiguration is enabled (reconfigEnabled). */
   readonly isChangeable: boolean;
-  /** May allow one of two servers to decide alone if the other one has failed. Null or absent: never. */
+  /** Can allow one of two servers to commit alone if the other has failed. Disabled if null or omitted. */
   readonly oracle?: Oracle | null;
 }
 
-/** The interface of a leader's configurations to the outside world. */
+/** Side effects requested by the leader's reconfiguration logic. */
 export interface ReconfigurationEffects {
-  /** A configuration was proposed. It must be on disk before others hear of it. */
+  /** Records a proposed configuration. It must be persisted before it is sent to other servers. */
   see(config: QuorumConfig): void;
-  /** A configuration is in force, with `designatedLeader` as its leader. */
+  /** Activates a configuration, with `designatedLeader` as its leader. */
   activate(config: QuorumConfig, designatedLeader: bigint, zxid: bigint): void;
 }
 
-/** What the leader knows about the other servers. */
+/** The leader's view of the other servers. */
 export interface ReconfigurationVoters {
   /** This server and the participants that are in sync. */
   synced(): ReadonlySet<bigint>;
-  /** The newest zxid of a proposal or NEWLEADER that a server has acknowledged; null if there is none. */
+  /**
+   * Returns the latest proposal or NEWLEADER zxid that a server has acknowledged, or null if there is none.
+   */
   ackedZxidOf(sid: bigint): bigint | null;
 }
 
 /**
- * The leader's part in reconfigurations: which quorum decides before, during and after one, and which server
- * leads in the new configuration (Leader of Apache 3.9.6; spec/peer.md#reconfiguration).
+ * The leader's side of reconfiguration. Determines which quorum applies before, during, and after a reconfig,
+ * and which server leads the new configuration (Leader in ZooKeeper 3.9.6; spec/peer.md#reconfiguration).
  *
- *     begin: proposed, both configurations decide -> activate: committed, the new one is in force
+ *     begin: proposed, both quorums required -> activate: committed, the new configuration is active
  */
 export class Reconfigurations implements Ensemble {
   readonly votersMin: number;
@@ -69,7 +71,7 @@ export class Reconfigurations implements Ensemble {
     return this.#configs.lastSeen;
   }
 
-  /** Whether configurations can change while the servers run (reconfigEnabled). */
+  /** Whether dynamic reconfiguration is enabled (reconfigEnabled). */
   get isChangeable(): boolean {
     return this.#configs.isChangeable;
   }
@@ -89,9 +91,10 @@ export class Reconfigurations implements Ensemble {
   }
 
   /**
-   * Whether these servers are a quorum of the committed configuration, and also of a newer one that may
-   * already be in force. DIFFERS: for connected and following servers, Apache only checks the committed one.
-   * A quorum of the newer one could then continue with an old leader, and its commits would be lost.
+   * Returns whether these servers form a quorum in the committed configuration and also in any newer
+   * configuration that may already be active. DIFFERS: when counting connected and following servers,
+   * ZooKeeper checks only the committed configuration. A quorum of the newer configuration could then
+   * continue under an old leader, and its commits would be lost.
    */
   isQuorum(sids: ReadonlySet<bigint>): boolean {
     const { committed, lastSeen } = this;
@@ -99,19 +102,20 @@ export class Reconfigurations implements Ensemble {
     return lastSeen.version <= committed.version || this.#quorumOf(lastSeen).containsQuorum(sids);
   }
 
-  /** Whether a configuration contains this server, as a voter or an observer. */
+  /** Returns whether either configuration includes this server as a voter or an observer. */
   isMember(sid: bigint): boolean {
     return this.committed.servers.has(sid) || this.lastSeen.servers.has(sid);
   }
 
-  /** Whether a server has a vote in the committed configuration. */
+  /** Returns whether a server is a voter in the committed configuration. */
   votesNow(sid: bigint): boolean {
     return this.committed.votingMembers.has(sid);
   }
 
   /**
-   * Whether a server votes in the proposed configuration but not in the committed one. Observers also keep
-   * their promises on disk, so its answers count in the proposed configuration before it has the new role.
+   * Returns whether a server is a voter in the proposed configuration but not in the committed one. Observers
+   * also persist their promises, so the server's responses count in the proposed configuration even before it
+   * assumes its new role.
    */
   votesLater(sid: bigint): boolean {
     const { committed, lastSeen } = this;
@@ -119,29 +123,31 @@ export class Reconfigurations implements Ensemble {
   }
 
   /**
-   * Whether the transactions that a server has beyond the end of this log may have been committed. For a
-   * server without a vote in the committed configuration, that requires the proposed one to be in force.
+   * Returns whether a server's transactions beyond the end of the local log could have been committed. If the
+   * server is not a voter in the committed configuration, that is possible only if the proposed configuration
+   * is active.
    *
-   * It can only be in force if a quorum of the committed one has logged its transaction, whose zxid is its
-   * version. If too few servers may have it, it is not in force. DIFFERS: Apache refuses every server that
-   * has more. It waits for ever if it needs that server as a new member.
+   * The proposed configuration can be active only if a quorum of the committed configuration has logged the
+   * reconfig transaction, whose zxid is the configuration version. If too few servers could have logged it,
+   * the configuration is not active. DIFFERS: ZooKeeper rejects every server that is ahead of the leader, and
+   * waits forever if it needs that server as a new member.
    */
   mayHaveMore(sid: bigint, summaries: ReadonlyMap<bigint, StateSummary>): boolean {
     const { committed, lastSeen } = this;
     const { version, votingMembers } = lastSeen;
     if (!committed.votingMembers.has(sid) && !votingMembers.has(sid)) return false;
-    // The oracle may have allowed one server to decide alone.
+    // The oracle may have allowed a single server to commit alone.
     if ((this.#configs.oracle ?? null) !== null || counterOf(version) === 0) return true;
     const mayHaveIt = new Set(committed.votingMembers);
-    // A server that reports an empty log may only distrust its tree.
+    // A server that reports an empty log may still have the transaction and merely distrust its own tree.
     for (const [voter, { currentEpoch, lastZxid }] of summaries)
       if (currentEpoch <= epochOf(version) && lastZxid < version && lastZxid !== 0n) mayHaveIt.delete(voter);
     return committed.containsQuorum(mayHaveIt);
   }
 
   /**
-   * Gives the first configuration a version. In the config file it has none, so the first leader uses its
-   * epoch. It then takes precedence over the configuration of a server that is about to join
+   * Assigns a version to the initial configuration. The config file does not specify one, so the first leader
+   * derives it from its epoch. The configuration then takes precedence over that of a joining server
    * (ZOOKEEPER-1783).
    */
   nameFirst(epoch: number): void {
@@ -150,15 +156,15 @@ export class Reconfigurations implements Ensemble {
     this.#effects.see(committed.withVersion(zxidOf(epoch, 0)));
   }
 
-  /** The ensemble is established, so the last seen configuration is in force. Returns its leader. */
+  /** Activates the last seen configuration once the quorum is established. Returns the designated leader. */
   establish(zxid: bigint): bigint {
     if (!this.#configs.isChangeable) return this.#sid;
     return this.#activate(this.lastSeen, zxid);
   }
 
   /**
-   * A new configuration is about to be proposed with `zxid`. Returns the quorum for the proposals from there
-   * on.
+   * Called before a new configuration is proposed with `zxid`. Returns the joint quorum that applies to this
+   * and all later proposals.
    */
   begin(zxid: bigint, configText: Uint8Array): QuorumVerifier {
     assert(this.#pending === null, "a configuration was proposed while another one was in flight");
@@ -180,7 +186,9 @@ export class Reconfigurations implements Ensemble {
     return this.#pending?.zxid === zxid;
   }
 
-  /** The pending reconfiguration is committed and in force. Returns the leader of the new configuration. */
+  /**
+   * Activates the pending reconfiguration once it is committed. Returns the leader of the new configuration.
+   */
   finish(): bigint {
     assert(this.#pending !== null, "a configuration was committed that was never proposed");
     const { config, zxid } = this.#pending;
@@ -195,9 +203,9 @@ export class Reconfigurations implements Ensemble {
   }
 
   /**
-   * Chooses the leader of the new configuration. It is this server if it still votes and keeps its addresses.
-   * Otherwise it is the voter that has acknowledged most proposals since `zxid`, so that the fewest have to
-   * be truncated.
+   * Chooses the leader of the new configuration. This server remains the leader if it is still a voter and
+   * its addresses are unchanged. Otherwise, the voter that has acknowledged the most proposals since `zxid`
+   * is chosen, to minimize the number of proposals that must be truncated.
    */
   #designatedLeader(config: QuorumConfig, zxid: bigint): bigint {
     const before = this.committed.servers.get(this.#sid);

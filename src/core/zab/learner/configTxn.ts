@@ -5,12 +5,15 @@ import { QuorumConfig } from "../../quorum/quorumConfig.ts";
 import { ZabraError } from "../../zabraError.ts";
 import { readTxn } from "../../writes/txnOp.ts";
 
-/** Offset of the time in a transaction's header, after client id, cxid and zxid. */
+/** Offset of the time field in a transaction header, after the client ID, cxid, and zxid. */
 const timeAt = 20;
-/** Offset of the type, which follows the time. */
+/** Offset of the type field, which follows the time. */
 const typeAt = 28;
 
-/** Returns the time of a transaction: ms since 1970 by the leader's clock. 0 if the bytes are too short. */
+/**
+ * Returns a transaction's timestamp in ms since 1970, according to the leader's clock, or 0 if the data is
+ * too short.
+ */
 export function timeOfTxn(data: Uint8Array): bigint {
   if (data.length < typeAt) return 0n;
   return new DataView(data.buffer, data.byteOffset).getBigInt64(timeAt);
@@ -18,7 +21,7 @@ export function timeOfTxn(data: Uint8Array): bigint {
 
 /** Whether the bytes are a reconfig transaction. */
 function isReconfig(data: Uint8Array): boolean {
-  // Checks bytes instead of decoding, because every proposal passes here.
+  // This runs for every proposal, so inspect the raw bytes instead of decoding.
   return (
     data.length >= typeAt + 4 &&
     data[typeAt] === 0 &&

@@ -6,19 +6,19 @@ import { DigestDoubt } from "./digestDoubt.ts";
 import type { DigestRecovery } from "./digestRecovery.ts";
 import type { RoleOwner } from "../roleOwner.ts";
 
-/** Maximum number of digest mismatches that are logged. */
+/** Maximum number of digest mismatches to log. */
 const mismatchesTold = 10;
-/** If nothing was in flight for this time, the leader has applied everything that it has prepared. */
+/** If nothing has been in flight for this long, the leader has applied every transaction that it prepared. */
 const idleMs = 100;
 
-/** Compares the digests of the leader's transactions with this tree, and reports each mismatch. */
+/** Compares the digests in the leader's transactions with the local tree and reports mismatches. */
 export class DigestComparison {
   readonly #owner: Pick<RoleOwner, "report">;
   readonly #nowMs: () => number;
   readonly #doubt = new DigestDoubt();
   readonly #recovery: DigestRecovery;
   #inFlightCount = 0;
-  /** When the last transaction in flight was applied. Infinite while the leader's load is unknown. */
+  /** When the last in-flight transaction was applied. Infinity while the leader's load is unknown. */
   #idleSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(owner: Pick<RoleOwner, "report">, recovery: DigestRecovery, nowMs: () => number) {
@@ -27,7 +27,10 @@ export class DigestComparison {
     this.#nowMs = nowMs;
   }
 
-  /** The tree is a snapshot of the leader, so the next mismatch is not the fault of this server. */
+  /**
+   * Called after the tree is loaded from the leader's snapshot, so that the next mismatch is not attributed
+   * to this server.
+   */
   trustTree(): void {
     this.#doubt.isOpen = true;
   }

@@ -1,7 +1,10 @@
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { txnPaths, type TxnOp } from "../../writes/txnOp.ts";
 
-/** ZooKeeper's leader predicts the owner from the request's flags, but the tree takes it from the opcode. */
+/**
+ * The create opcodes. A ZooKeeper leader predicts the owner from the request flags, whereas the tree derives
+ * it from the opcode.
+ */
 export const createTypes: ReadonlySet<number> = new Set([
   OpCode.create,
   OpCode.create2,
@@ -9,13 +12,13 @@ export const createTypes: ReadonlySet<number> = new Set([
   OpCode.createTTL,
 ]);
 
-/** What a learner concludes from the digest in a transaction. */
+/** The result of checking a transaction's digest on a learner. */
 export type Verdict =
   /** The digest matches, or there is none. */
   | "fits"
   /** An earlier misprediction may still affect the digest. */
   | "inherited"
-  /** The leader is known to mispredict such a transaction, by any amount. */
+  /** The leader is known to mispredict this type of transaction, by an arbitrary amount. */
   | "explained"
   /** The leader may have mispredicted a create or a multi, depending on the request. */
   | "possible"
@@ -23,32 +26,35 @@ export type Verdict =
   | "differs";
 
 /**
- * Decides whether a digest mismatch is tolerated, for members and for `zabra observe`.
+ * Decides whether to tolerate a digest mismatch. Used by ensemble members and by `zabra observe`.
  *
- * ZooKeeper's leader predicts each digest from the previous one while any write is in flight, and mispredicts
- * some transactions (spec/client.md#known-defects). All later digests are then wrong until the leader is
- * idle, which may never happen under load. The caller detects that the leader is idle.
+ * While any write is in flight, a ZooKeeper leader predicts each digest from the previous one, and it
+ * mispredicts some transactions (spec/client.md#known-defects). All later digests are then wrong until the
+ * leader becomes idle, which may never happen under load. The caller is responsible for detecting when the
+ * leader is idle.
  */
 export class DigestDoubt {
   /** Whether the next digest may inherit a misprediction. Set it after loading the leader's snapshot. */
   isOpen = false;
-  /** Whether a change of the root itself may be in flight. */
+  /** Whether a change to the root node itself may be in flight. */
   isRootSet = false;
 
-  /** The leader has applied every transaction that it has prepared. */
+  /** Called when the leader has applied every transaction that it prepared. */
   onLeaderIdle(): void {
     this.isOpen = this.isRootSet = false;
   }
 
-  /** Judges the digest of an applied transaction. `fits` is null if there was nothing to compare. */
+  /**
+   * Classifies the digest check for an applied transaction. `fits` is null if there was nothing to compare.
+   */
   applied(fits: boolean | null, op: TxnOp): Verdict {
     this.isRootSet ||= setsRoot(op);
     if (fits === true) this.isOpen = false;
     if (fits !== false) return "fits";
     if (this.isOpen) return "inherited";
     this.isOpen = true;
-    // The leader may count the first operations of a rejected multi. It also has two names for the root, so a
-    // change of the root and a change of its children miss each other.
+    // The leader may include the first operations of a failed multi in the digest. It also tracks the root
+    // under two names, so pending changes to the root and to its children are not visible to each other.
     if (op.type === OpCode.error || (this.isRootSet && isAtRoot(op))) return "explained";
     return op.type === OpCode.multi || createTypes.has(op.type) ? "possible" : "differs";
   }

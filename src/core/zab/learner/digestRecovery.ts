@@ -1,33 +1,34 @@
 import type { Tree } from "../../tree/tree.ts";
 
-/** Maximum number of snapshots that a member requests from one leader without a matching digest. */
+/** Maximum number of snapshots to request from the same leader without reaching a matching digest. */
 const snapshotsMax = 2;
 
 interface Attempts {
-  /** The gap that led to each snapshot. */
+  /** The digest difference that triggered each snapshot. */
   readonly gaps: bigint[];
-  /** Why this leader's mismatches are ignored; null if they are not. */
+  /** The reason mismatches with this leader are ignored, or null if they are not. */
   cause: "charset" | "unknown" | null;
 }
 
 /**
- * Decides whether another snapshot can repair a digest mismatch. It outlives the member's roles.
+ * Decides whether another snapshot could repair a digest mismatch. Its state persists across role changes.
  *
- * If the mismatch returns right after a snapshot, the tree is a copy of the leader's, and the leader computes
- * digests differently. More snapshots would only disconnect clients, and could cost the quorum. That leader
- * may be corrupt, so a mismatch with another leader counts again.
+ * If the mismatch recurs right after a snapshot, the tree is a copy of the leader's, so the leader must be
+ * computing digests differently. Further snapshots would only disconnect clients and could cause a loss of
+ * quorum. That leader may itself be corrupt, so mismatches with a different leader are not ignored.
  */
 export class DigestRecovery {
   readonly #byLeader = new Map<bigint, Attempts>();
 
   onMatch(tree: Tree): void {
     if (this.#byLeader.size === 0) return;
-    // A digest of ASCII paths says nothing about the charset. The next non-ASCII path would start over.
+    // A match on an all-ASCII tree reveals nothing about the charset. Clearing the entry would make the next
+    // non-ASCII path restart the attempts.
     for (const [sid, { cause }] of this.#byLeader)
       if (cause !== "charset" || tree.hasNonAsciiPaths()) this.#byLeader.delete(sid);
   }
 
-  /** Whether a mismatch is one that snapshots have already failed to repair. */
+  /** Returns whether snapshots have already failed to repair mismatches with this leader. */
   isIgnored(leader: bigint, tree: Tree): boolean {
     const cause = this.#byLeader.get(leader)?.cause ?? null;
     if (cause !== "charset" || tree.hasNonAsciiPaths()) return cause !== null;

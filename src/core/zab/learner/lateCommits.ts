@@ -1,6 +1,6 @@
 /**
- * Notices proposals that wait long for their commit. It looks at the oldest one with each PING only, so that
- * a write costs nothing.
+ * Detects proposals that are slow to commit. It samples the oldest proposal only on each PING, so it adds no
+ * per-write overhead.
  */
 export class LateCommits {
   #zxid: bigint | null = null;
@@ -13,7 +13,10 @@ export class LateCommits {
     this.#sinceMs = nowMs;
   }
 
-  /** Returns for how long the oldest proposal has been seen waiting; 0 if it is a newer one. */
+  /**
+   * Returns how long the oldest proposal has been observed waiting, or 0 if it has changed since the last
+   * sample.
+   */
   waitedMs(oldest: bigint | null, nowMs: number): number {
     return oldest === null || oldest !== this.#zxid ? 0 : nowMs - this.#sinceMs;
   }

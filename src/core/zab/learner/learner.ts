@@ -20,10 +20,10 @@ import { LeaseRenewals } from "./leaseRenewals.ts";
 import { LearnerSync } from "./learnerSync.ts";
 import type { LearnerState, SyncingLearner } from "./syncingLearner.ts";
 
-/** The port for learners: the quorum port of a leader, or the observerMasterPort of a follower. */
+/** The port that a learner connects to: a leader's quorum port or a follower's observerMasterPort. */
 export type LearnerPort = "quorum" | "observerMaster";
 
-/** The server to learn from: the leader, or a master of observers. */
+/** The server to sync from: the leader or an observer master. */
 export interface Master {
   readonly sid: bigint;
   readonly port: LearnerPort;
@@ -32,11 +32,11 @@ export interface Master {
 /** The connection to the master. */
 export interface LearnerNetwork {
   /**
-   * Connects to the given port of `sid`, at `QuorumPeer.addressesOf`. `connected` or `lost` of the learner
-   * follows.
+   * Connects to the given port of server `sid`, using `QuorumPeer.addressesOf`. The result is reported
+   * through the learner's `connected` or `lost` method.
    */
   dial(sid: bigint, learner: Learner, port: LearnerPort): void;
-  /** `learner.out` is not empty: write it out before the turn ends. */
+  /** Requests that `learner.out`, which is nonempty, be flushed before the event-loop iteration ends. */
   flushToLeader(learner: Learner): void;
 }
 
@@ -45,42 +45,42 @@ export interface LearnerTimes {
   /** In ticks. */
   readonly initLimit: number;
   readonly syncLimit: number;
-  /** Time limit for reaching the leader (connectToLearnerMasterLimit); `discoveryLimit` if absent. */
+  /** Timeout for connecting to the leader (connectToLearnerMasterLimit). Defaults to `discoveryLimit`. */
   readonly connectLimit?: number | undefined;
-  /** Time limit for the leader's silence until synchronization begins; initLimit if absent. */
+  /** Read timeout on the leader connection until synchronization begins. Defaults to initLimit. */
   readonly discoveryLimit?: number | undefined;
   /**
-   * Maximum pause between two attempts to connect, in ms (zookeeper.leaderConnectDelayDuringRetryMs); 100 if
-   * absent.
+   * Maximum delay between connection attempts, in ms (zookeeper.leaderConnectDelayDuringRetryMs). Defaults to
+   * 100.
    */
   readonly connectDelayMs?: number | undefined;
 }
 
 /**
- * The first pauses between attempts to connect, as fractions of the maximum. A leader elected at the same
- * moment opens its port within this time.
+ * Initial backoff delays between connection attempts, as fractions of the maximum delay. A newly elected
+ * leader normally opens its port within this period.
  */
 const dialPauses = [0.02, 0.04, 0.08, 0.16, 0.3, 0.6];
 
 /**
- * Maximum number of attempts to connect, which take 2 s. DIFFERS: Apache 3.9.6 gives up a leader that refuses
- * it for 0.4 s (Learner.LeaderConnector). A Java server on a busy machine may need longer to open its port.
- * If a third server is being restarted, that leader has no other follower. It would wait for initLimit, and
- * no client would be served.
+ * Maximum number of connection attempts, which take 2 s in total. DIFFERS: ZooKeeper 3.9.6 gives up after the
+ * leader refuses connections for 0.4 s (Learner.LeaderConnector), but a Java server on a busy machine can
+ * take longer to open its port. If the third server is restarting, that leader has no other follower and
+ * would wait for initLimit, during which no clients are served.
  */
 const dialsMax = 26;
 
 /**
- * A server that follows or observes, from the first attempt to connect until it loses its leader.
- * `LearnerSync` does the work until UPTODATE, and `LearnerBroadcast` after that.
+ * The follower or observer role, from the first connection attempt until the leader is lost. `LearnerSync`
+ * handles packets until UPTODATE, and `LearnerBroadcast` handles them afterward.
  */
 export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
-  /** Packets for the leader. The shell writes them out and empties it. */
+  /** Buffer of outgoing packets for the leader. The I/O layer flushes and clears it. */
   readonly out = new JuteWriter(4096);
   flushing = false;
-  /** The observers that learn from this server; null if it takes none. */
+  /** Serves the observers that sync from this server. Null if this server is not an observer master. */
   observers: ObserverMaster | null = null;
-  /** Null until this server serves clients. */
+  /** Null until this server starts serving clients. */
   leases: LeaseRenewals | null = null;
   readonly master: Master;
   readonly #history: LearnerHistory;
@@ -103,7 +103,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
   #isHeld = false;
   #isOver = false;
   #heardMs: number;
-  /** When the leader sent its epoch. */
+  /** Time at which the leader's epoch was received. */
   #answeredMs = 0;
 
   constructor(
@@ -138,12 +138,12 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     return this.#isConnected;
   }
 
-  /** Whether the leader has begun to send a snapshot. */
+  /** Whether the leader has started sending a snapshot. */
   get hasBegunSnapshot(): boolean {
     return this.#sync.isReceiving || this.#sync.hasSnapshot;
   }
 
-  /** The epoch that the leader has sent; 0 if none yet. */
+  /** The epoch sent by the leader, or 0 if it has not been received yet. */
   get epoch(): number {
     return this.#sync.epoch;
   }
@@ -158,12 +158,15 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     return this.epoch !== 0;
   }
 
-  /** Whether too many packets wait. The shell stops reading from the leader until they are handled. */
+  /**
+   * Whether too many packets are queued. The I/O layer stops reading from the leader until they are
+   * processed.
+   */
   get isFull(): boolean {
     return !this.#isOver && this.#sync.isFull;
   }
 
-  /** Time since anything has come from the leader, in ms. */
+  /** Time since data was last received from the leader, in ms. */
   get silentMs(): number {
     return Math.max(0, this.#nowMs() - this.#heardMs);
   }
@@ -198,12 +201,12 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     this.#sync.packet(packet);
   }
 
-  /** The leader has sent something, even if it is no whole packet. */
+  /** Records activity from the leader, even if only part of a packet was received. */
   heardFromLeader(): void {
     this.#heardMs = this.#nowMs();
   }
 
-  /** This server has stopped reading from the leader's connection because it is busy, or reads again. */
+  /** Called when this server pauses reading from the leader because it is busy, and again when it resumes. */
   held(isHeld: boolean): void {
     this.#isHeld = isHeld;
     this.heardFromLeader();
@@ -223,7 +226,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     else this.fail(reason, false);
   }
 
-  /** Everything appended up to `zxid` is on disk. */
+  /** Called when everything appended up to `zxid` is on disk. */
   logged(zxid: bigint): void {
     if (this.#isOver) return;
     this.#server?.account.logged(zxid);
@@ -252,7 +255,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     this.#broadcast?.end();
   }
 
-  /** When the leader counts as silent. Time that the own disk takes is not counted. */
+  /** Returns the time at which the leader times out. Time spent waiting for the local disk does not count. */
   #silentMs(): number {
     if (this.#isHeld || (this.#sync.isBusy && !this.#sync.isReceiving)) return Number.POSITIVE_INFINITY;
     const { tickTimeMs, initLimit, syncLimit, discoveryLimit = initLimit } = this.#times;
@@ -275,7 +278,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     this.#owner.roleOver({ server: this.#server, uncommitted, reason, isDirty });
   }
 
-  // ---- the two phases ---------------------------------------------------------------------------
+  // ---- sync and broadcast phases ----------------------------------------------------------------
 
   inSync(proposed: readonly Proposed[], committedCount: number): void {
     assert(this.#server === null, "a learner began to serve twice");
@@ -348,7 +351,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     this.#serving.learnerWrites?.syncs.answered();
   }
 
-  /** The server for clients. The broadcast begins when it is there. */
+  /** The client-facing server, which always exists once the broadcast phase has started. */
   get #serving(): ZooKeeperServer {
     assert(this.#server !== null, "a learner that serves no clients was given a part of the broadcast");
     return this.#server;

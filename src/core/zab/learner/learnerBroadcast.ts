@@ -17,46 +17,49 @@ import { configOfTxn } from "./configTxn.ts";
 import { follows } from "../../storage/zxidOrder.ts";
 import type { Proposed } from "../roleOwner.ts";
 
-/** The interface of a serving learner to the outside world. These calls must not call back. */
+/**
+ * Side effects requested by a learner in the broadcast phase. Implementations must not call back
+ * synchronously.
+ */
 export interface BroadcastEffects {
-  /** Appends to the log. `logged` follows when it is on disk. */
+  /** Appends a proposal to the log. `logged` is called once it is on disk. */
   append(proposed: Proposed): void;
-  /** A configuration is proposed. It must be on disk before its proposal is logged. */
+  /** Records a proposed configuration. It must be persisted before its proposal is logged. */
   see(config: QuorumConfig): void;
   /** See `RoleOwner.activate`. */
   activate(config: QuorumConfig, designatedLeader: bigint, zxid: bigint): boolean;
   /**
-   * Applies a committed transaction and answers its client. `designatedLeader` is the leader of the
-   * configuration in it, or null if it has none.
+   * Applies a committed transaction and responds to its client. `designatedLeader` is the leader of the new
+   * configuration, or null if the transaction is not a reconfig.
    */
   apply(proposed: Proposed, designatedLeader: bigint | null): void;
   /** Sends one ACK for a proposal that is on disk. */
   ack(zxid: bigint): void;
-  /** The leader asks for a sign of life, and for the sessions that the learner has heard from. */
+  /** Handles a PING, with which the leader checks liveness and collects the learner's active sessions. */
   pinged(zxid: bigint, supportsLease: boolean): void;
-  /** The response to the oldest LEASE request has arrived. */
+  /** Handles the response to the oldest LEASE request. */
   onLeaseResponse(response: Uint8Array): void;
   revalidated(sessionId: bigint, isValid: boolean): void;
-  /** The oldest pending sync can be answered. */
+  /** Completes the oldest pending sync request. */
   synced(): void;
-  /** Closes the connection. The server looks for a leader again. */
+  /** Closes the connection and returns to leader election. */
   fail(reason: string): void;
   report(level: "warn", message: string): void;
 }
 
 /**
- * The learner's part of the broadcast, from UPTODATE until it loses its leader. Proposals are logged and
- * acknowledged one by one when they are on disk. Commits are applied in the order of the proposals
- * (Follower.processPacket and Observer.processPacket of Apache 3.9.6; spec/peer.md#broadcast).
+ * The learner's side of the broadcast phase, from UPTODATE until the leader is lost. Proposals are logged,
+ * and each is acknowledged individually once it is on disk. Commits are applied in proposal order
+ * (Follower.processPacket and Observer.processPacket in ZooKeeper 3.9.6; spec/peer.md#broadcast).
  *
  *     PROPOSAL -> append ... logged -> ACK      COMMIT -> apply      INFORM -> append, apply
  */
 export class LearnerBroadcast {
   readonly #effects: BroadcastEffects;
   readonly #isParticipant: boolean;
-  /** Proposals that are not committed yet. */
+  /** Proposals that have not been committed yet. */
   readonly #pending = new Fifo<Proposed>();
-  /** The zxids that were appended and not acknowledged yet. */
+  /** Zxids that have been appended but not yet acknowledged. */
   #unacked: bigint[] = [];
   #lastZxid: bigint;
   #isOver = false;
@@ -68,19 +71,19 @@ export class LearnerBroadcast {
     this.#effects = effects;
   }
 
-  /** The zxid of the oldest proposal that is not committed; null if there is none. */
+  /** The zxid of the oldest uncommitted proposal, or null if there is none. */
   get oldestZxid(): bigint | null {
     return this.#pending.first()?.zxid ?? null;
   }
 
-  /** Transactions in the log, or on their way there, that are not committed; in order. */
+  /** Returns the uncommitted transactions that are logged or being logged, in order. */
   uncommitted(): readonly Proposed[] {
     return [...this.#pending];
   }
 
   /**
-   * Takes over what came during synchronisation and was not logged then. The first `committedCount` are
-   * committed.
+   * Processes the proposals that were received during synchronization but not yet logged. The first
+   * `committedCount` of them are already committed.
    */
   begin(proposed: readonly Proposed[], committedCount: number): void {
     for (const each of proposed) this.#append(each);
@@ -97,7 +100,7 @@ export class LearnerBroadcast {
     }
   }
 
-  /** Everything up to `zxid` is on disk. */
+  /** Called when everything up to `zxid` is on disk. */
   logged(zxid: bigint): void {
     let count = 0;
     while (count < this.#unacked.length && this.#unacked[count] <= zxid) {
@@ -107,7 +110,7 @@ export class LearnerBroadcast {
     if (count > 0) this.#unacked = this.#unacked.slice(count);
   }
 
-  /** Accepts no more packets. */
+  /** Stops accepting packets. */
   end(): void {
     this.#isOver = true;
   }
@@ -146,14 +149,15 @@ export class LearnerBroadcast {
   }
 
   /**
-   * Whether an observer is told again of the last transaction. An Apache follower applies a commit before it
-   * tells its observers, and may have brought a new one up to date in between (Follower.processPacket).
+   * Returns whether an observer has received the last transaction twice. A ZooKeeper follower applies a
+   * commit before forwarding it to its observers, and may sync a new observer between those two steps
+   * (Follower.processPacket).
    */
   #isRepeated(zxid: bigint): boolean {
     return zxid === this.#lastZxid && this.#pending.length === 0;
   }
 
-  /** DIFFERS: Apache logs a gap with a warning. This server synchronises again. */
+  /** DIFFERS: on a zxid gap, ZooKeeper warns and logs the proposal anyway. Zabra resyncs instead. */
   #propose(proposed: Proposed): void {
     const { zxid } = proposed;
     if (!follows(this.#lastZxid, zxid))
@@ -162,8 +166,8 @@ export class LearnerBroadcast {
   }
 
   /**
-   * Puts the configuration in force before its transaction is applied, because a client of this server may
-   * wait for that.
+   * Activates the configuration before applying its transaction, because a local client may be waiting for
+   * the transaction's result.
    */
   #commitAndActivate(zxid: bigint, designatedLeader: bigint): void {
     const oldest = this.#pending.first();
@@ -174,7 +178,7 @@ export class LearnerBroadcast {
   }
 
   #append(proposed: Proposed): void {
-    // An empty log begins with whatever the leader sends first.
+    // An empty log accepts any zxid as its first entry.
     const isNext = proposed.zxid > this.#lastZxid || this.#lastZxid === 0n;
     assert(isNext, "a proposal was logged out of zxid order");
     const config = configOfTxn(proposed.data);

@@ -24,23 +24,23 @@ type Phase = "new" | "called" | "accepting" | "choosing" | "syncing" | "saving" 
 const nothing = new Uint8Array(0);
 
 /**
- * Maximum size of the packets that wait for the disk. At this size the connection is not read until they are
- * handled.
+ * Maximum total size of the packets queued during a disk operation. At this limit, reading from the
+ * connection pauses until they are processed.
  */
 export const waitingBytesMax = 1024 * 1024;
-/** Bytes that each packet counts in addition to its data. */
+/** Per-packet overhead in bytes, counted in addition to the packet's data. */
 const packetBytes = 100;
 
 /**
- * The learner's part of discovery and synchronisation, until UPTODATE. It only reports what it has on disk.
- * The accepted epoch is on disk before ACKEPOCH. The truncated log or the snapshot, the missing transactions
- * and then the current epoch are on disk before the ACK of NEWLEADER (ZOOKEEPER-4643, 4785). This also holds
- * for observers.
+ * The learner's side of discovery and synchronization, up to UPTODATE. The learner acknowledges only state
+ * that it has persisted. The accepted epoch is persisted before ACKEPOCH. The log truncation or snapshot, the
+ * missing transactions, and finally the current epoch are persisted before the ACK of NEWLEADER
+ * (ZOOKEEPER-4643, ZOOKEEPER-4785). The same applies to observers.
  *
- * Inputs are `begin`, `packet`, `lost`, and the end of each change of the history. While `isBusy` is true,
- * packets are kept here. While `isFull` is true, the connection must not be read. Source:
- * Learner.registerWithLeader and syncWithLeader of Apache 3.9.6; spec/peer.md#discovery, #learner-sync and
- * #known-defects.
+ * The inputs are `begin`, `packet`, `lost`, and the completion of each history update. While `isBusy` is
+ * true, incoming packets are queued. While `isFull` is true, the caller must not read from the connection.
+ * Source: Learner.registerWithLeader and syncWithLeader in ZooKeeper 3.9.6; spec/peer.md#discovery,
+ * #learner-sync, and #known-defects.
  */
 export class LearnerSync {
   readonly #state: LearnerState;
@@ -54,11 +54,11 @@ export class LearnerSync {
   #waitingBytes = 0;
   readonly #received: ReceivedTxns;
   #lastLoggedZxid: bigint;
-  /** Whether the tree in memory differs from the one on disk. */
+  /** Whether the in-memory tree differs from the state on disk. */
   #isDirty = false;
-  /** The zxid of the snapshot that the leader has sent; null if it sent none. */
+  /** The zxid of the snapshot received from the leader, or null if none was received. */
   #snapshotZxid: bigint | null = null;
-  /** The configuration in NEWLEADER. It is in force after UPTODATE, unless it is only proposed. */
+  /** The configuration from NEWLEADER. It is activated on UPTODATE unless it is still uncommitted. */
   #leaderConfig: QuorumConfig | null = null;
 
   constructor(state: LearnerState, history: SyncHistory, learner: SyncingLearner) {
@@ -69,7 +69,7 @@ export class LearnerSync {
     this.#lastLoggedZxid = state.lastLoggedZxid;
   }
 
-  /** Whether a disk operation is running, so that packets wait. */
+  /** Whether a disk operation is in progress. Incoming packets are queued until it completes. */
   get isBusy(): boolean {
     return this.#isBusy;
   }
@@ -79,7 +79,7 @@ export class LearnerSync {
     return this.#isReceiving;
   }
 
-  /** The last transaction in log and tree. */
+  /** The zxid of the last transaction in the log and the tree. */
   get lastLoggedZxid(): bigint {
     return this.#lastLoggedZxid;
   }
@@ -94,22 +94,22 @@ export class LearnerSync {
     const version = this.#leaderConfig?.version ?? 0n;
     // The leader commits an inherited or initial configuration before UPTODATE, without a transaction.
     if (epochOf(version) !== this.#epoch || counterOf(version) === 0) return null;
-    // A configuration file can outlive the data, whose zxids then start over.
+    // A configuration file can outlive the data directory, in which case zxids start over.
     if (version === this.#state.configVersion) return null;
     return version > this.#received.committedZxid ? version : null;
   }
 
-  /** Whether the packets that wait have reached the limit. */
+  /** Whether the queued packets have reached the size limit. */
   get isFull(): boolean {
     return this.#phase !== "over" && this.#waitingBytes >= waitingBytesMax;
   }
 
-  /** The epoch of the leader, once it has sent it. */
+  /** The leader's epoch, once it has been received. */
   get epoch(): number {
     return this.#epoch;
   }
 
-  /** The connection to the leader exists: introduces this server. */
+  /** Identifies this server to the leader. Called once the connection is established. */
   begin(): void {
     const { sid, isParticipant, acceptedEpoch, configVersion } = this.#state;
     this.#phase = "called";
@@ -130,8 +130,8 @@ export class LearnerSync {
   }
 
   /**
-   * Returns the `done` for the next change of the history, after which `next` is called. Packets wait until
-   * then.
+   * Returns the `done` callback for the next history update. The callback invokes `next`, and incoming
+   * packets are queued until then.
    */
   #onDisk(next: () => void): () => void {
     assert(!this.#isBusy, "the disk was given a step before it had done the last one");
@@ -146,12 +146,12 @@ export class LearnerSync {
     };
   }
 
-  /** The connection is gone. */
+  /** Handles a lost connection. */
   lost(reason: string): void {
     if (this.#phase !== "over") this.#fail(reason);
   }
 
-  /** The role is over. Packets, and changes that are still under way, have no effect any more. */
+  /** Ends the role. Later packets and the completion of in-progress updates are ignored. */
   end(): void {
     this.#phase = "over";
     this.#waiting = [];
@@ -203,16 +203,18 @@ export class LearnerSync {
     if (this.#isAheadOfLeader()) return this.#fail("the leader has not all that this server has logged");
     if (this.#epoch === acceptedEpoch) return this.#ackEpoch(-1);
     this.#phase = "accepting";
-    // An established leader needs no quorum for its epoch, so an empty server answers it as Apache does.
+    // An established leader does not need a quorum for its epoch, so an empty server responds to it normally,
+    // as ZooKeeper does.
     const isExcluded = isDamaged || (hasAbstained && leader.currentEpoch !== this.#epoch);
     const done = this.#onDisk(() => this.#ackEpoch(isExcluded ? -1 : currentEpoch));
     this.#history.writeEpoch("accepted", this.#epoch, done);
   }
 
   /**
-   * Whether this server has logged more than the leader. A leader that needs a quorum for its epoch refuses
-   * such learners. This server reports an empty log, so it must check that itself. Otherwise its own vote
-   * could help to truncate what it has logged.
+   * Returns whether this server's log is ahead of the leader's. A leader that still needs a quorum for its
+   * epoch normally rejects learners that are ahead. A server that needs a snapshot reports an empty log, so
+   * it must perform this check itself. Otherwise, its own vote could cause its logged transactions to be
+   * truncated.
    */
   #isAheadOfLeader(): boolean {
     const { needsSnapshot, isParticipant, votesLater = false } = this.#state;
@@ -223,8 +225,9 @@ export class LearnerSync {
   }
 
   /**
-   * Sends ACKEPOCH. `currentEpoch` is -1 if the epoch was accepted before, so that it does not count twice.
-   * It is also -1 for a damaged server: a quorum without it must show that the leader lacks nothing.
+   * Sends ACKEPOCH. `currentEpoch` is -1 if the epoch was already accepted, so that this server is not
+   * counted twice. It is also -1 if this server's data is corrupt, because a quorum that excludes this server
+   * must show that the leader is not missing any transactions.
    */
   #ackEpoch(currentEpoch: number): void {
     this.#phase = "choosing";
@@ -308,7 +311,7 @@ export class LearnerSync {
     const isRepeated = this.#received.isRepeated(zxid);
     const refusal = this.#received.propose(zxid, data);
     if (refusal !== null) return this.#fail(refusal);
-    // The leader waits for an ACK of each proposal that it has sent after NEWLEADER.
+    // The leader expects an ACK for every proposal that it sends after NEWLEADER.
     if (isRepeated && this.#phase === "ready" && this.#state.isParticipant)
       this.#send(PacketType.ACK, zxid, null);
   }
@@ -334,12 +337,12 @@ export class LearnerSync {
     if (this.#phase !== "syncing" || zxid !== zxidOf(this.#epoch, 0))
       return this.#fail(`NEWLEADER of 0x${zxid.toString(16)} came out of turn`);
     this.#phase = "saving";
-    // A leader before ZooKeeper 3.5 sends no configuration.
+    // Leaders older than ZooKeeper 3.5 do not send a configuration.
     if (data !== null && data.length > 1) {
       this.#leaderConfig = readConfig(data);
-      // ZooKeeper and earlier Zabra releases send a proposed configuration in place of the committed one.
-      // This server may have missed the committed one, and must not hold the new history without it. The
-      // leader's vote carries it, so one more election is enough.
+      // ZooKeeper and earlier Zabra releases send a proposed configuration instead of the committed one. This
+      // server may have missed the committed configuration and must not store the new history without it. The
+      // leader's vote includes the committed configuration, so one more election is enough to obtain it.
       const proposed = this.proposedConfigVersion;
       if (proposed !== null && proposed !== this.#state.proposedConfigVersion)
         return this.#fail(`the leader's configuration ${proposed.toString(16)} is not committed yet`);
@@ -367,7 +370,7 @@ export class LearnerSync {
 
   #onUpToDate(): void {
     if (this.#phase !== "ready") return this.#fail("UPTODATE came before NEWLEADER");
-    // DIFFERS: ZooKeeper also activates a configuration that is only proposed, and spreads it in its votes.
+    // DIFFERS: ZooKeeper also activates an uncommitted configuration and propagates it in its votes.
     if (this.#leaderConfig !== null && this.proposedConfigVersion === null)
       this.#activate(this.#leaderConfig, null, zxidOf(this.#epoch, 0));
     if (this.#isOver()) return;

@@ -3,14 +3,14 @@ import { Fifo } from "../../fifo.ts";
 import type { ZooKeeperServer } from "../../server/zooKeeperServer.ts";
 
 /**
- * Renews the session leases of a learner (`SessionLeases`). A master that supports LEASE renews them on
- * demand, without waiting for any disk. With any other master, a sync follows each PING reply that reports
- * touches, and its response shows that the leader has received them.
+ * Renews a learner's session leases (`SessionLeases`). If the master supports LEASE, leases are renewed on
+ * demand with no disk I/O. Otherwise, each PING response that contains session touches is followed by a sync,
+ * and the sync response confirms that the leader has received the touches.
  */
 export class LeaseRenewals {
   readonly #server: ZooKeeperServer;
   readonly #send: (type: PacketType, zxid: bigint, data: Uint8Array) => void;
-  /** The handlers of the LEASE requests in flight, oldest first. */
+  /** Response handlers for in-flight LEASE requests, oldest first. */
   readonly #pending = new Fifo<(response: Uint8Array) => void>();
 
   constructor(server: ZooKeeperServer, send: (type: PacketType, zxid: bigint, data: Uint8Array) => void) {
@@ -28,14 +28,14 @@ export class LeaseRenewals {
     return this.#server.leases.renewalDueMs;
   }
 
-  /** Replies to a PING with the sessions that were active since the last one. */
+  /** Responds to a PING with the sessions that have been active since the previous PING. */
   onPing(zxid: bigint, supportsLease: boolean): void {
     const { learnerSessions, leases, options } = this.#server;
     const touches = learnerSessions?.takeTouched() ?? [];
     this.#send(PacketType.PING, zxid, TouchTable.encode(touches));
     if (supportsLease && !this.isSupported && options.isGuest !== true) {
       leases.canReportTouches = true;
-      // The first request tells the leader that this server keeps leases.
+      // The first request notifies the leader that this server uses leases.
       const sentMs = this.#server.clock.monotonicMs;
       this.request(TouchTable.encode([]), () => leases.onProof(sentMs));
     }
@@ -49,7 +49,7 @@ export class LeaseRenewals {
     const sessions = leases.beginRenewal();
     if (!this.isSupported) return learnerWrites?.syncs.send(() => leases.endRenewal(beganMs));
     const touchedMs = sessions.map((session) => session.touchedMs);
-    // Each session gets only the rest of its timeout, so that a renewal never delays an expiry.
+    // Request only the remainder of each session's timeout, so that a renewal never delays expiration.
     const touches = sessions.map(({ id, timeoutMs }, i) => ({
       sessionId: id,
       timeout: Math.max(0, Math.ceil(touchedMs[i] + timeoutMs - beganMs)),
@@ -62,7 +62,7 @@ export class LeaseRenewals {
     });
   }
 
-  /** Sends a LEASE request: this server's own, or one from its observers. */
+  /** Sends a LEASE request for this server or on behalf of one of its observers. */
   request(touchTable: Uint8Array, onResponse: (response: Uint8Array) => void): void {
     this.#pending.push(onResponse);
     this.#send(PacketType.LEASE, -1n, touchTable);

@@ -6,28 +6,30 @@ import type { Proposed } from "../roleOwner.ts";
 import { configOfTxn } from "./configTxn.ts";
 
 /**
- * The transactions that a leader sends during synchronisation and that are not in the log yet, in zxid order.
- * None may be missing.
+ * Buffers the transactions received from the leader during synchronization that have not been logged yet, in
+ * zxid order. Gaps are not allowed.
  *
- * Apache's leader also sends some that the learner has already. They change nothing here:
- * - It begins to queue proposals, commits and INFORMs before it reads the zxid of its snapshot. What it
- *   applies in between is in the snapshot and in the queue, so any transaction up to the snapshot's zxid may
- *   follow. ZooKeeper 3.4 also queues NEWLEADER before that, and some come after it.
- * - After DIFF or TRUNC, the last committed one may come twice, from ZooKeeper 3.4 or from an observer
- *   master. An older one never does: it would belong to another history.
+ * A ZooKeeper leader can also send transactions that the learner already has. These duplicates are ignored:
+ * - The leader starts queuing proposals, commits, and INFORMs before it reads the zxid of its snapshot.
+ *   Anything it applies in between is in both the snapshot and the queue, so any transaction up to the
+ *   snapshot's zxid can be repeated. ZooKeeper 3.4 also queues NEWLEADER before that point, so some
+ *   duplicates arrive after NEWLEADER.
+ * - After DIFF or TRUNC, ZooKeeper 3.4 or an observer master can send the last committed transaction twice.
+ *   An older transaction is never repeated, and would indicate a different history.
  *
- * Whatever is repeated is committed, because the leader has applied it. Sources: LearnerHandler.syncFollower
- * and run, Leader.startForwarding, Follower.processPacket of Apache 3.9.6; LearnerHandler.run of 3.4.14.
+ * Every duplicate is committed, because the leader has already applied it. Sources:
+ * LearnerHandler.syncFollower and run, Leader.startForwarding, and Follower.processPacket in ZooKeeper 3.9.6;
+ * LearnerHandler.run in 3.4.14.
  */
 export class ReceivedTxns {
   #txns: Proposed[] = [];
-  /** The first ones are committed. */
+  /** Number of leading entries in `#txns` that are committed. */
   #committedCount = 0;
   #lastZxid: bigint;
   #committedZxid: bigint;
-  /** The oldest one that the leader may repeat. */
+  /** The oldest zxid that the leader may send again. */
   #repeatedFromZxid: bigint;
-  /** The last reconfiguration that was proposed, also if it was repeated. */
+  /** The last proposed reconfiguration, even if it was a duplicate. */
   #reconfig: { readonly zxid: bigint; readonly config: QuorumConfig } | null = null;
 
   /** @param lastZxid The last zxid in the learner's log. */
@@ -37,34 +39,37 @@ export class ReceivedTxns {
     this.#repeatedFromZxid = lastZxid;
   }
 
-  /** Number of transactions that are committed and not taken yet. */
+  /** Number of committed transactions still in the buffer. */
   get committedCount(): number {
     return this.#committedCount;
   }
 
-  /** The zxid of the last transaction that the leader has sent as committed, or that the learner keeps. */
+  /**
+   * The zxid of the last transaction that the leader sent as committed, or initially the last one that the
+   * learner retains.
+   */
   get committedZxid(): bigint {
     return this.#committedZxid;
   }
 
-  /** All that are not taken yet. */
+  /** All transactions still in the buffer. */
   get all(): readonly Proposed[] {
     return this.#txns;
   }
 
-  /** The learner's history ends at `zxid`: it was cut there, or the leader has sent a snapshot. */
+  /** Resets the end of the learner's history to `zxid`, after a truncation or after receiving a snapshot. */
   continueFrom(zxid: bigint, isSnapshot: boolean): void {
     this.#lastZxid = zxid;
     this.#committedZxid = zxid;
     this.#repeatedFromZxid = isSnapshot ? 0n : zxid;
   }
 
-  /** Whether the leader repeats what the learner has. */
+  /** Returns whether `zxid` is a duplicate of a transaction that the learner already has. */
   isRepeated(zxid: bigint): boolean {
     return zxid >= this.#repeatedFromZxid && zxid <= this.#lastZxid;
   }
 
-  /** Adds a proposal, unless it is a repeated one. Returns why it is refused, or null. */
+  /** Adds a proposal unless it is a duplicate. Returns the reason if the proposal is rejected, or null. */
   propose(zxid: bigint, data: Uint8Array): string | null {
     const config = configOfTxn(data);
     if (config !== null) this.#reconfig = { zxid, config };
@@ -72,12 +77,15 @@ export class ReceivedTxns {
     if (!follows(this.#lastZxid, zxid))
       return `proposal ${formatHex(zxid)} does not follow ${formatHex(this.#lastZxid)}`;
     this.#lastZxid = zxid;
-    // The data is copied, because the packet is a view of a buffer that is reused.
+    // Copy the data, because the packet is a view of a reused buffer.
     this.#txns.push({ zxid, data: keep(data) });
     return null;
   }
 
-  /** Commits the oldest proposal. A repeated commit changes nothing. Returns why it is refused, or null. */
+  /**
+   * Commits the oldest uncommitted proposal. Duplicate commits are ignored. Returns the reason if the commit
+   * is rejected, or null.
+   */
   commit(zxid: bigint): string | null {
     if (this.isRepeated(zxid) && zxid <= this.#committedZxid) return null;
     const oldest = this.#txns.at(this.#committedCount);
@@ -88,12 +96,14 @@ export class ReceivedTxns {
     return null;
   }
 
-  /** The configuration in the given transaction, if it is the last reconfiguration. */
+  /**
+   * Returns the configuration in transaction `zxid` if that is the last reconfiguration, or null otherwise.
+   */
   configOf(zxid: bigint): QuorumConfig | null {
     return this.#reconfig?.zxid === zxid ? this.#reconfig.config : null;
   }
 
-  /** Takes out what is committed. */
+  /** Removes and returns the committed transactions. */
   takeCommitted(): readonly Proposed[] {
     const committed = this.#txns.slice(0, this.#committedCount);
     this.#txns = this.#txns.slice(this.#committedCount);

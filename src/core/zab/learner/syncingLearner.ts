@@ -6,44 +6,47 @@ import type { Proposed, RoleOwner } from "../roleOwner.ts";
 export interface LearnerState {
   readonly sid: bigint;
   readonly isParticipant: boolean;
-  /** Whether it observes but has a vote in the proposed configuration; false if absent. */
+  /** Whether this server is an observer that is a voter in the proposed configuration. Defaults to false. */
   readonly votesLater?: boolean;
   readonly acceptedEpoch: number;
   readonly currentEpoch: number;
   readonly lastLoggedZxid: bigint;
-  /** Whether its tree is in doubt. It then reports an empty log and only accepts a snapshot. */
+  /** Whether this server's tree is suspect. If so, it reports an empty log and accepts only a snapshot. */
   readonly needsSnapshot: boolean;
-  /** Whether it has lost transactions that it may have acknowledged. It then needs a snapshot, too. */
+  /** Whether this server lost transactions that it may have acknowledged. If so, it also needs a snapshot. */
   readonly isDamaged?: boolean;
-  /** Whether it is empty and did not vote for this leader, because its disk may have been replaced. */
+  /**
+   * Whether this server has no data and abstained from voting for this leader because its disk may have been
+   * replaced.
+   */
   readonly hasAbstained?: boolean;
   /**
-   * The state of the leader at its election. The leader's epoch becomes its current one when it is
-   * established.
+   * The leader's state when it was elected. The new epoch becomes the leader's currentEpoch once the leader
+   * is established.
    */
   readonly leader: StateSummary;
-  /** The version of its committed configuration. */
+  /** The version of this server's committed configuration. */
   readonly configVersion: bigint;
   /**
-   * The version of an uncommitted configuration that this server knew of before its last election, if any.
-   * The leader's vote in that election carried the configuration that it would replace.
+   * The version of an uncommitted configuration that this server knew about before its last election, if any.
+   * In that election, the leader's vote included the committed configuration that this one would replace.
    */
   readonly proposedConfigVersion?: bigint;
 }
 
-/** The learner that is brought up to date. These calls must not call back. */
+/** Callbacks to the learner being synchronized. Implementations must not call back synchronously. */
 export interface SyncingLearner extends Pick<RoleOwner, "see" | "activate"> {
   send(packet: QuorumPacket): void;
-  /** Silence of the leader counts from now on: the disk was busy until now. */
+  /** Restarts the leader timeout after a local disk operation completes. */
   heardFromLeader(): void;
   /**
-   * The learner is in sync. The first `committedCount` of `proposed` are already committed. They are handled
-   * like later ones.
+   * Called when the learner is in sync. The first `committedCount` entries of `proposed` are already
+   * committed. The entries are processed in the same way as later proposals.
    */
   inSync(proposed: readonly Proposed[], committedCount: number): void;
   /**
-   * Closes the connection; the server looks for a leader again. `isDirty`: the tree in memory differs from
-   * log and snapshots, and must be read again before anything else.
+   * Closes the connection and returns to leader election. If `isDirty` is true, the in-memory tree differs
+   * from the log and snapshots, and must be reloaded before anything else happens.
    */
   fail(reason: string, isDirty: boolean): void;
 }

@@ -21,7 +21,7 @@ import type { Proposed, RoleOwner, SourceHistory } from "../roleOwner.ts";
 import { SessionPlaces } from "./sessionPlaces.ts";
 import type { LearnersOptions } from "../leader/learnersOptions.ts";
 
-/** Maximum number of questions about sessions in flight. An observer that exceeds it is disconnected. */
+/** Maximum number of in-flight session revalidations. An observer that exceeds the limit is disconnected. */
 export const revalidationsMax = 1_000_000;
 
 export interface ObserverMasterSetup extends LearnersOptions {
@@ -29,43 +29,41 @@ export interface ObserverMasterSetup extends LearnersOptions {
   readonly epoch: number;
 }
 
-/** The follower that the observer master belongs to. These calls must not call back. */
+/** The follower that hosts the observer master. Implementations must not call back synchronously. */
 export interface MasteringFollower extends Pick<RoleOwner, "report"> {
-  /** The last zxid that is applied to the follower's tree. */
+  /** The last zxid applied to the follower's tree. */
   lastProcessedZxid(): bigint;
   committedConfig(): QuorumConfig;
-  /** Forwards a REQUEST to the leader. Its bytes are valid during the call only. */
+  /** Forwards a REQUEST to the leader. The packet's bytes are valid only for the duration of the call. */
   toLeader(packet: QuorumPacket): void;
-  /**
-   * Called before a sync is passed on. `answer` is called when the leader has answered it, in a later input.
-   */
+  /** Called before a sync is forwarded. `answer` is called asynchronously when the leader responds. */
   awaitSync(answer: () => void): void;
-  /** Sends a REVALIDATE to the leader. `onResponse` is called in a later input. */
+  /** Sends a REVALIDATE to the leader. `onResponse` is called asynchronously. */
   revalidate(sessionId: bigint, timeoutMs: number, onResponse: (valid: boolean) => void): void;
   /** Whether the leader supports LEASE. */
   supportsLease(): boolean;
-  /** Forwards a LEASE request to the leader. `onResponse` is called in a later input. */
+  /** Forwards a LEASE request to the leader. `onResponse` is called asynchronously. */
   requestLease(touchTable: Uint8Array, onResponse: (response: Uint8Array) => void): void;
   /** Reports to the leader that a session is alive. */
   touch(sessionId: bigint, timeoutMs: number): void;
   /** Whether the session is global. */
   isSession(sessionId: bigint): boolean;
-  /** The client of the session now uses an observer. Its old connection here, if any, is closed. */
+  /** Called when the session's client has moved to an observer. Closes its old local connection, if any. */
   movedAway(sessionId: bigint): void;
 }
 
 /**
- * A follower that serves observers instead of its leader, from UPTODATE to the end of its role
- * (ObserverMaster of Apache 3.9.6, on observerMasterPort). It brings them up to date from its own history,
- * sends them what is committed, and passes on the requests of their clients. The leader takes their sessions
- * for those of this follower.
+ * Serves observers on behalf of the leader, from UPTODATE until this follower's role ends (ObserverMaster in
+ * ZooKeeper 3.9.6, listening on observerMasterPort). It syncs observers from the follower's history, sends
+ * them committed transactions, and forwards their clients' requests. The leader treats the observers'
+ * sessions as belonging to this follower.
  *
- *     COMMIT of the leader -> committed -> INFORM
- *     REQUEST, REVALIDATE of an observer -> leader -> SYNC, REVALIDATE
+ *     COMMIT from the leader -> committed -> INFORM
+ *     REQUEST, REVALIDATE from an observer -> leader -> SYNC, REVALIDATE
  *
- * DIFFERS: Apache's tree lags behind the commits, so it keeps up to zookeeper.observerMaster.sizeLimit bytes
- * of them, and refuses observers that need older ones. Here each commit is applied, and in the committed log,
- * before the next packet.
+ * DIFFERS: ZooKeeper's tree lags behind the commits, so ZooKeeper buffers up to
+ * zookeeper.observerMaster.sizeLimit bytes of commits and rejects observers that need older ones. Zabra
+ * applies each commit and adds it to the committed log before handling the next packet.
  */
 export class ObserverMaster {
   readonly learners: LearnerConnections;
@@ -73,7 +71,7 @@ export class ObserverMaster {
   readonly #follower: MasteringFollower;
   readonly #nowMs: () => number;
   readonly #catchUp: LearnerCatchUp;
-  /** Number of forwarded REVALIDATE requests that await a response. */
+  /** Number of forwarded REVALIDATE requests awaiting a response. */
   #revalidationCount = 0;
   readonly #places: SessionPlaces<ConnectedLearner>;
   #lastForwarded = 0n;
@@ -103,14 +101,14 @@ export class ObserverMaster {
     this.#places = new SessionPlaces((id) => follower.isSession(id));
   }
 
-  /** Number of observers that get commits. */
+  /** Number of observers that are receiving commits. */
   get syncedObservers(): number {
     let count = 0;
     for (const { isForwarding } of this.learners) if (isForwarding) count++;
     return count;
   }
 
-  /** When `tick` is due. */
+  /** The time at which `tick` must next be called. */
   get nextDueMs(): number {
     return this.#isOver ? Number.POSITIVE_INFINITY : this.#nextPingMs;
   }
@@ -118,8 +116,8 @@ export class ObserverMaster {
   // ---- inputs -----------------------------------------------------------------------------------
 
   /**
-   * The follower has applied the next transaction. `designatedLeader` is the leader of the configuration in
-   * it, or null.
+   * Called when the follower has applied the next transaction. `designatedLeader` is the leader of the new
+   * configuration, or null if the transaction is not a reconfig.
    */
   committed({ zxid, data }: Proposed, designatedLeader: bigint | null): void {
     if (zxid <= this.#lastForwarded && this.#lastForwarded !== 0n)
@@ -132,7 +130,10 @@ export class ObserverMaster {
       if (learner.isForwarding) this.learners.send(learner, type, zxid, told);
   }
 
-  /** A client is resuming its session on this server, so the observers' requests for it are outdated. */
+  /**
+   * Called when a client resumes its session on this server, which makes any requests for that session from
+   * observers stale.
+   */
   onLocalResume(sessionId: bigint): void {
     this.#places.moveTo(sessionId, null);
   }
@@ -147,13 +148,13 @@ export class ObserverMaster {
       if (learner.isForwarding) this.learners.send(learner, PacketType.PING, this.#lastForwarded, data);
   }
 
-  /** The follower stops or has lost its leader. The observers have to find another master. */
+  /** Called when the follower stops or loses its leader. The observers must find another master. */
   end(reason: string): void {
     this.#isOver = true;
     this.learners.end(reason);
   }
 
-  // ---- what the observers say -------------------------------------------------------------------
+  // ---- packets from observers -------------------------------------------------------------------
 
   #take(learner: ConnectedLearner, packet: QuorumPacket): void {
     const { type, zxid } = packet;
@@ -180,7 +181,7 @@ export class ObserverMaster {
     this.learners.drop(learner, `${packetTypeName(type)} instead of ${packetTypeName(expected)}`);
   }
 
-  /** The leader's epoch is already decided, so the observer gets it at once. */
+  /** The leader's epoch is already established, so it is sent to the observer immediately. */
   #onInfo(learner: ConnectedLearner, packet: QuorumPacket): void {
     if (packet.type !== PacketType.OBSERVERINFO)
       return this.#refuse(learner, packet.type, PacketType.OBSERVERINFO);
@@ -192,7 +193,7 @@ export class ObserverMaster {
     const { type, zxid, data } = packet;
     switch (type) {
       case PacketType.ACK:
-        // The second ACK of NEWLEADER is ignored. An observer gets no proposals to acknowledge.
+        // Ignore the second ACK of NEWLEADER. Observers receive no proposals to acknowledge.
         if (counterOf(zxid) !== 0) this.learners.drop(learner, "an observer acknowledges nothing");
         return;
       case PacketType.PING:
@@ -215,7 +216,7 @@ export class ObserverMaster {
 
   #onLease(learner: ConnectedLearner, touchTable: Uint8Array): void {
     if (!this.#follower.supportsLease()) return this.learners.drop(learner, "LEASE was not offered");
-    // A malformed table has to fail here. The leader would disconnect this follower for it.
+    // Reject a malformed table here. If it were forwarded, the leader would disconnect this follower.
     TouchTable.decode(touchTable);
     this.#follower.requestLease(touchTable, (response) =>
       this.learners.send(learner, PacketType.LEASE, -1n, response),
@@ -227,7 +228,8 @@ export class ObserverMaster {
     if (this.#revalidationCount >= revalidationsMax)
       return this.learners.drop(learner, "too many sessions wait for the leader's word");
     this.#setup.metrics?.counters.revalidateCount.add(1);
-    // Switch before forwarding, so that none of the session's old writes can follow the REVALIDATE.
+    // Record the move before forwarding, so that none of the session's stale writes can follow the
+    // REVALIDATE.
     const hasMoved = this.#places.moveTo(sessionId, learner);
     if (hasMoved) this.#follower.movedAway(sessionId);
     this.#revalidationCount++;
@@ -249,11 +251,12 @@ export class ObserverMaster {
   #onRequest(learner: ConnectedLearner, packet: QuorumPacket): void {
     const { type, sessionId, cxid } = LearnerRequest.decode(packet.data ?? none);
     if (type === OpCode.createSession) this.#places.createAt(sessionId, learner);
-    // DIFFERS: Apache passes the request on. The leader cannot tell it from newer requests of the same
-    // client. A sync changes nothing, and the observer counts on its answer.
+    // DIFFERS: ZooKeeper forwards the stale request, and the leader cannot distinguish it from newer requests
+    // by the same client. A sync is still forwarded because it changes nothing and the observer expects a
+    // response.
     if (type !== OpCode.sync && !this.#places.maySpeak(sessionId, learner)) {
       const text = `a request of session ${formatHex(sessionId)} came late: it has left server ${learner.sid}`;
-      // An Apache ZooKeeper observer completes no further write until this one is committed.
+      // A ZooKeeper observer would block all later writes until this one is committed, so disconnect it.
       if (!isGeneratedCxid(cxid)) return this.learners.drop(learner, text);
       return this.#follower.report("info", text);
     }

@@ -1,18 +1,18 @@
 const keptMin = 1024;
 
 /**
- * Records where the client of each session has connected last: at one of the master's observers, or at the
- * master itself. The leader takes them all for one server, so each could send requests for the session. A
- * delayed write from the old observer could then undo a later write that came through another one. (Between a
- * leader and its own learners, the owner of the session prevents this.)
+ * Tracks where each session's client last connected: to one of the master's observers or to the master
+ * itself. The leader sees all of these as a single server, so any of them could send requests for the
+ * session. A delayed write from the old observer could then overwrite a later write sent through another
+ * observer. (Between a leader and its direct learners, the session ownership check prevents this.)
  */
 export class SessionPlaces<Observer extends object> {
-  /** Null stands for the master itself. A session is missing if it has not been created or resumed here. */
+  /** Null represents the master itself. Sessions that were not created or resumed here have no entry. */
   readonly #placeById = new Map<bigint, Observer | null>();
   readonly #isLive: (sessionId: bigint) => boolean;
   #keptMax = keptMin;
 
-  /** @param isLive Whether the session is global and has not ended. */
+  /** @param isLive Returns whether the session is global and still open. */
   constructor(isLive: (sessionId: bigint) => boolean) {
     this.#isLive = isLive;
   }
@@ -21,12 +21,15 @@ export class SessionPlaces<Observer extends object> {
     return this.#placeById.size;
   }
 
-  /** Records the observer that forwards a createSession, unless the session has already moved on. */
+  /** Records the observer that forwarded a createSession, unless the session has already moved. */
   createAt(sessionId: bigint, observer: Observer): void {
     if (!this.#placeById.has(sessionId)) this.#set(sessionId, observer);
   }
 
-  /** Records a reconnect. Returns false if the session is not known to be global: a local one cannot move. */
+  /**
+   * Records a reconnect. Returns false if the session is not known to be global, because local sessions
+   * cannot move.
+   */
   moveTo(sessionId: bigint, observer: Observer | null): boolean {
     if (!this.#placeById.has(sessionId) && !this.#isLive(sessionId)) return false;
     this.#set(sessionId, observer);
@@ -43,7 +46,10 @@ export class SessionPlaces<Observer extends object> {
     this.#placeById.set(sessionId, observer);
   }
 
-  /** Deletes useless entries. Up to twice the number that is left may gather until the next time. */
+  /**
+   * Prunes the entries of inactive sessions. The map can grow to twice its remaining size before the next
+   * prune.
+   */
   #forget(): void {
     for (const sessionId of this.#placeById.keys())
       if (!this.#isLive(sessionId)) this.#placeById.delete(sessionId);

@@ -3,10 +3,10 @@ import { PacketType } from "../../../../protocol/records/quorum.ts";
 import { writePacket } from "../packetWriter.ts";
 import type { CommittedProposal } from "../../storage/committedLog.ts";
 
-/** Minimum length of a piece. It ends with the transaction that reaches this length. */
+/** Minimum chunk size. A chunk ends with the transaction that reaches this size. */
 export const diffPieceBytes = 256 * 1024;
 
-/** Encodes each transaction as PROPOSAL and COMMIT, when its piece is requested. */
+/** Lazily encodes each transaction as a PROPOSAL and a COMMIT, one chunk at a time. */
 export function* diffPieces(proposals: Iterable<CommittedProposal>): Generator<Uint8Array, void> {
   const out = new JuteWriter(4096);
   for (const { zxid, data } of proposals) {
@@ -17,7 +17,7 @@ export function* diffPieces(proposals: Iterable<CommittedProposal>): Generator<U
   if (out.length > 0) yield out.detach(0);
 }
 
-/** Cuts encoded packets into pieces of equal length. */
+/** Splits encoded packets into fixed-size chunks. */
 export function* slices(packets: Uint8Array): Generator<Uint8Array, void> {
   for (let at = 0; at < packets.length; at += diffPieceBytes) yield packets.subarray(at, at + diffPieceBytes);
 }

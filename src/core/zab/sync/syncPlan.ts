@@ -3,44 +3,46 @@ import { assert } from "../../assert.ts";
 import type { CommittedLog, CommittedProposal } from "../../storage/committedLog.ts";
 
 /**
- * Maximum number of bytes, for all learners together, of transactions that were read from disk and not sent
- * yet. A learner that lacks more gets a snapshot. DIFFERS: Apache only limits them for each learner, by
+ * Maximum total size in bytes, across all learners, of transactions read from disk but not yet sent. A
+ * learner that needs more receives a snapshot. DIFFERS: ZooKeeper has only a per-learner limit, based on
  * snapshotSizeFactor.
  */
 export const historiesBytesMax = 128 * 1024 * 1024;
 
-/** The history from which a leader brings a learner up to date. */
+/** The history that a leader uses to sync a learner. */
 export interface LeaderHistory {
-  /** The last zxid that is applied to the leader's tree. */
+  /** The last zxid applied to the leader's tree. */
   readonly lastProcessedZxid: bigint;
   readonly committedLog: CommittedLog;
-  /** Whether to send a snapshot in every case (zookeeper.forceSnapshotSync). */
+  /** Whether to always send a snapshot (zookeeper.forceSnapshotSync). */
   readonly forceSnapshot: boolean;
   /**
-   * Returns transactions from the logs on disk, from the last one that is not above `zxid` on. Returns null
-   * if the logs do not reach back that far, or if a snapshot is cheaper than reading them
-   * (zookeeper.snapshotSizeFactor). It is also null if logs are not used for this.
+   * Returns transactions from the on-disk logs, starting with the last one at or below `zxid`. Returns null
+   * if the logs do not reach back that far, if sending a snapshot is cheaper (zookeeper.snapshotSizeFactor),
+   * or if syncing from the logs is disabled.
    */
   fromDisk(zxid: bigint): Iterable<CommittedProposal> | null;
 }
 
 /**
- * How a learner is brought up to date. `zxid` is the one in the packet. For DIFF it is the newest committed
- * one, or the learner's own if nothing is missing. For TRUNC it is the last one that the learner keeps, for
- * SNAP that of the tree. Each proposal is followed by its COMMIT.
+ * Describes how to sync a learner. Each proposal is followed by its COMMIT. `zxid` is the value sent in the
+ * first packet:
+ * - DIFF: the latest committed zxid, or the learner's own zxid if it is up to date
+ * - TRUNC: the last zxid that the learner retains
+ * - SNAP: the tree's last zxid
  */
 export interface SyncPlan {
   readonly kind: "DIFF" | "TRUNC" | "SNAP";
   readonly zxid: bigint;
   readonly proposals: readonly CommittedProposal[];
-  /** The last zxid that the learner has after this plan. Live proposals continue from there. */
+  /** The learner's last zxid once this plan completes. Live proposals continue from there. */
   readonly reachedZxid: bigint;
 }
 
 /** Chooses the plan for a learner whose last logged zxid is `peerZxid` (LearnerHandler.syncFollower). */
 export function planSync(peerZxid: bigint, history: LeaderHistory): SyncPlan {
   const { lastProcessedZxid, committedLog, forceSnapshot } = history;
-  // If the committed log is empty, both ends are at the zxid of the tree.
+  // If the committed log is empty, both bounds are the tree's last zxid.
   const min = committedLog.minZxid ?? lastProcessedZxid;
   const max = committedLog.maxZxid ?? lastProcessedZxid;
   const snapshot: SyncPlan = {
@@ -60,7 +62,7 @@ export function planSync(peerZxid: bigint, history: LeaderHistory): SyncPlan {
     const onDisk = history.fromDisk(peerZxid);
     if (onDisk === null) return snapshot;
     queue.take(onDisk, min);
-    // Transactions between disk and memory are missing.
+    // There is a gap between the on-disk log and the in-memory committed log.
     if (queue.reachedZxid < min) return snapshot;
     queue.take(committedLog, null);
   }
@@ -68,7 +70,8 @@ export function planSync(peerZxid: bigint, history: LeaderHistory): SyncPlan {
 }
 
 /**
- * Finds the point where the learner's history departs from the leader's, and collects what the learner lacks.
+ * Finds the point where the learner's history diverges from the leader's, and collects the transactions that
+ * the learner is missing.
  */
 class SyncQueue {
   reachedZxid: bigint;
@@ -84,7 +87,7 @@ class SyncQueue {
     this.reachedZxid = peerZxid;
   }
 
-  /** Returns null if this history does not show where the learner is. */
+  /** Returns null if the learner's position could not be found in the history. */
   plan(): SyncPlan | null {
     if (this.#start === null || this.#isOtherEpoch) return null;
     const isCommitted = this.reachedZxid <= this.#maxZxid || this.reachedZxid === this.#peerZxid;
@@ -92,7 +95,7 @@ class SyncQueue {
     return { ...this.#start, proposals: this.#proposals, reachedZxid: this.reachedZxid };
   }
 
-  /** @param untilZxid The last zxid to use; null for all. */
+  /** @param untilZxid The last zxid to include, or null for no limit. */
   take(history: Iterable<CommittedProposal>, untilZxid: bigint | null): void {
     const peerZxid = this.#peerZxid;
     // A learner whose last zxid is the start of an epoch has everything from earlier epochs.
@@ -108,8 +111,8 @@ class SyncQueue {
       if (this.#start === null && zxid === peerZxid) this.#diff();
       else if (this.#start === null && isAtEpochStart) this.#diff();
       else if (this.#start === null) {
-        // The leader does not know the learner's last transaction, so it is truncated, unless the cut would
-        // reach into another epoch.
+        // The leader does not have the learner's last transaction, so the learner's log must be truncated,
+        // unless the truncation would cross an epoch boundary.
         if (epochOf(zxid) !== epochOf(peerZxid)) this.#isOtherEpoch = true;
         else {
           assert(previous !== -1n, "a learner would lose its whole log, of which the leader knows nothing");

@@ -10,7 +10,7 @@ import type { Field, JsonArray, JsonObject } from "../json.ts";
 import { stepsInJavaMapOrder } from "../../../core/java/javaMapOrder.ts";
 
 export const clientCommands: readonly Command[] = [
-  /** Lists the connections of each client port (ServerCnxn.getConnectionInfo). */
+  /** Lists the connections on each client port (ServerCnxn.getConnectionInfo). */
   {
     names: ["connections", "cons"],
     whenServing: (view) => connectionLists(view, false),
@@ -23,7 +23,7 @@ export const clientCommands: readonly Command[] = [
       return [];
     },
   },
-  /** Shows when sessions expire, and the ephemeral nodes of each. */
+  /** Lists session expiration times and each session's ephemeral nodes. */
   {
     names: ["dump"],
     whenServing: (view) => [
@@ -52,7 +52,7 @@ export const clientCommands: readonly Command[] = [
   },
 ];
 
-/** @param isBrief Whether the lists leave out everything about sessions, as in `stats`. */
+/** @param isBrief Whether to omit session details, as `stats` does. */
 export function connectionLists(view: ServerView, isBrief: boolean): Field[] {
   const list = (onSecurePort: boolean): JsonArray => ({ elements: listed(view, onSecurePort, isBrief) });
   return [
@@ -97,8 +97,9 @@ function sessionFields({ sessionId, establishedMs, sessionTimeoutMs, stats }: Co
 }
 
 /**
- * Returns the sessions that this server expires itself. As in Apache, a learner shows none: its leader
- * expires them. Where local and global sessions expire at the same time, Apache shows the global ones only.
+ * Returns the sessions whose expiration this server manages. As in ZooKeeper, a learner reports none because
+ * the leader expires its sessions. If local and global sessions expire at the same time, ZooKeeper reports
+ * only the global sessions.
  */
 function expiryBuckets(view: ServerView): readonly ExpiryBucket<bigint>[] {
   const { local, global } = view.sessions();

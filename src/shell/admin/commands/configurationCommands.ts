@@ -8,7 +8,7 @@ import type { Field } from "../json.ts";
 import { shownValue, withoutSecrets } from "../secrets.ts";
 
 export const configurationCommands: readonly Command[] = [
-  /** Settings in effect (ZooKeeperServerConf.toMap). */
+  /** Returns the effective settings (ZooKeeperServerConf.toMap). */
   {
     names: ["configuration", "conf", "config"],
     whenServing(view) {
@@ -26,7 +26,7 @@ export const configurationCommands: readonly Command[] = [
       ];
     },
   },
-  /** Text of zoo.cfg as it was at the start. As in Apache, only a standalone server shows it. */
+  /** Returns the contents of zoo.cfg at startup. As in ZooKeeper, only a standalone server reports them. */
   {
     names: ["initial_configuration", "icfg"],
     whenServing(_, { source }) {
@@ -40,8 +40,8 @@ export const configurationCommands: readonly Command[] = [
     always: () => listEnvironment(),
   },
   /**
-   * Lists the settings that are system properties in Apache, and the properties of the machine. Those of a
-   * JVM have no counterpart.
+   * Lists the machine's properties and the settings that ZooKeeper reads from system properties. JVM-specific
+   * properties have no equivalent.
    */
   {
     names: ["system_properties", "sysp"],
@@ -52,7 +52,7 @@ export const configurationCommands: readonly Command[] = [
   },
 ];
 
-/** Names of `envi` that are system properties of Java, too. */
+/** Matches the `envi` entries that are also Java system properties. */
 const javaNames = /^(java|os|user)\.(?!memory\.)/;
 
 function machineProperties(): Field[] {
@@ -68,7 +68,10 @@ function machineProperties(): Field[] {
   ];
 }
 
-/** Returns what somebody has written down, in zoo.cfg or elsewhere, with the names that Java uses. */
+/**
+ * Returns the explicitly configured settings, from zoo.cfg or any other source, under their Java property
+ * names.
+ */
 function writtenProperties({ source }: ServerConfig): Field[] {
   const fields: Field[] = [];
   for (const [name, { value, origin }] of source.effective) {

@@ -18,7 +18,7 @@ export const ensembleCommands: readonly Command[] = [
       ];
     },
   },
-  /** Lists the observers that learn from this server. */
+  /** Lists the observers that replicate from this server. */
   {
     names: ["observers", "obsr"],
     whenServing(view) {
@@ -37,7 +37,7 @@ export const ensembleCommands: readonly Command[] = [
       return [];
     },
   },
-  /** Lists the voters of the configuration in force. */
+  /** Lists the voters in the active configuration. */
   {
     names: ["voting_view"],
     whenServing(view) {
@@ -49,7 +49,7 @@ export const ensembleCommands: readonly Command[] = [
       return [["current_config", { fields: voters ?? [] }]];
     },
   },
-  /** Shows this server's place in the ensemble. */
+  /** Reports this server's state within the ensemble. */
   {
     names: ["zabstate"],
     always(view) {
@@ -76,14 +76,14 @@ function placeFields(view: ServerView, { sid, self, clientAddress, voters }: Ens
     ["last_zxid", formatHex(zxid)],
     ["zab_epoch", epochOf(zxid)],
     ["zab_counter", counterOf(zxid)],
-    // A server without a role has no view. So this one has finished election, discovery and synchronisation.
+    // Only a server with a role has a view, so election, discovery and synchronization are complete.
     ["zabstate", "broadcast"],
   ];
 }
 
 /**
- * Shows the addresses as Jackson shows Apache's class MultipleAddresses, getter by getter. DIFFERS: Apache
- * pings its own addresses first, and lists those that answer as reachable.
+ * Formats the addresses the way Jackson serializes ZooKeeper's MultipleAddresses class, with one field per
+ * getter. DIFFERS: ZooKeeper first pings its own addresses and lists those that respond as reachable.
  */
 function addressesObject(
   server: QuorumServer | null,

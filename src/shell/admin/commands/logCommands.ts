@@ -4,12 +4,12 @@ import type { Log } from "../../log/log.ts";
 import { LOG_LEVELS, parseLogLevel, type LogLevel } from "../../log/logLevel.ts";
 
 export const logCommands: readonly Command[] = [
-  /** Shows the log level. Apache has no such command. */
+  /** Returns the log level. ZooKeeper has no equivalent command. */
   {
     names: ["log_level"],
     always: (_, { source }) => fieldsOf(logLevelCommand(source.log, null)),
   },
-  /** Sets the log level until the server ends, as in `POST log_level?level=debug`. */
+  /** Sets the log level until the server stops, for example `POST log_level?level=debug`. */
   {
     names: ["log_level"],
     method: "POST",
@@ -28,7 +28,9 @@ export const logCommands: readonly Command[] = [
     names: ["get_trace_mask", "gtmk"],
     always: (_, { source }) => [["tracemask", source.traceMask.value]],
   },
-  /** Sets the mask that the four-letter word `gtmk` shows, too. Its parameter is `traceMask`. */
+  /**
+   * Sets the trace mask from the `traceMask` parameter. The four-letter command `gtmk` reports the same mask.
+   */
   {
     names: ["set_trace_mask", "stmk"],
     changes: true,
@@ -43,15 +45,17 @@ export const logCommands: readonly Command[] = [
   },
 ];
 
-/** Body of the admin command log_level. `error` is null, or says why the level stays. */
+/**
+ * Response body of the log_level admin command. `error` is null or explains why the level was not changed.
+ */
 export interface LogLevelJson {
   readonly level: string | null;
   readonly error: string | null;
 }
 
 /**
- * Answers the admin command log_level: with a name it sets the level until the server ends, and without one
- * it only shows it. Any name that `parseLogLevel` knows will do.
+ * Implements the log_level admin command. Given a level name, sets the level until the server stops.
+ * Otherwise, only reports the current level. Accepts any name that `parseLogLevel` recognizes.
  *
  *     { "level": "debug", "error": null }
  */
@@ -65,7 +69,7 @@ export function logLevelCommand(log: Log, wanted: string | null): LogLevelJson {
     const error = `${JSON.stringify(wanted.slice(0, 20))} is no level; write one of ${LOG_LEVELS.join(", ")}`;
     return { level, error };
   }
-  // The line appears if the level before or the one after it shows warnings.
+  // The message is logged if either the old or the new level includes warnings.
   const message = `the log level is ${next} from now on; it was ${level}`;
   if (isMoreTalkative(next, level)) log.level = next;
   log.warn(message);
@@ -77,7 +81,7 @@ function isMoreTalkative(next: LogLevel, level: string): boolean {
   return LOG_LEVELS.indexOf(next) < LOG_LEVELS.findIndex((name) => name === level);
 }
 
-/** Longs as Java's Long.parseLong takes them. */
+/** The range that Java's Long.parseLong accepts. */
 const longMin = -(2n ** 63n);
 const longMax = 2n ** 63n - 1n;
 

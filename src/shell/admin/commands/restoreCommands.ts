@@ -6,17 +6,17 @@ import { delay } from "../../../node/realTime.ts";
 import { refused } from "../commandRefusals.ts";
 import { httpStatusOf } from "../../../core/zabraError.ts";
 
-/** How long the rest of a useless body is read before the answer. */
+/** Maximum time to spend draining an unneeded request body before responding. */
 const passOverMsMax = 3000;
 
 /**
- * Replaces all data by the snapshot in the body. It may be compressed. Everything is checked before anything
- * changes, and clients are served meanwhile.
+ * Replaces all data with the snapshot in the request body, which may be compressed. The snapshot is fully
+ * validated before anything changes, and clients continue to be served during validation.
  *
- * With `?ensemble=true`, any member restores the whole ensemble. Otherwise only the leader does, and a member
- * that follows it answers 202: the request is in order, and nothing has changed. DIFFERS: in Apache, each
- * member restores its own memory. So scripts send the snapshot to one after the other, and stop at a status
- * of 400 or more.
+ * With `?ensemble=true`, any member can restore the whole ensemble. Otherwise, only the leader performs the
+ * restore, and a learner responds with 202: the request is valid, but nothing changed. DIFFERS: In ZooKeeper,
+ * each member restores its own in-memory state. Scripts therefore send the snapshot to each member in turn
+ * and abort on a status of 400 or higher.
  */
 export const restore: Command = {
   names: ["restore", "rest"],
@@ -44,7 +44,7 @@ export const restore: Command = {
       const body = bodyOf(request, response, source.config.admin.idleTimeoutMs);
       if (query.get("ensemble")?.toLowerCase() !== "true" && (await isLearner(source))) {
         limits.restore.giveBack();
-        // Many clients take an answer that comes earlier for an error.
+        // Drain the body first, because many clients treat an early response as an error.
         for await (const piece of body) void piece;
         return refused(response, 202, leftToLeader(source));
       }
@@ -58,7 +58,7 @@ export const restore: Command = {
     } catch (error) {
       counters.restoreErrorCount.add(1);
       source.log.warn(`the command restore has failed: ${errorText(error)}`);
-      // DIFFERS: nothing has changed, so the operator may send the right file at once.
+      // DIFFERS: Nothing changed, so the operator can retry immediately with the correct file.
       limits.restore.giveBack();
       await passOver(request);
       return refused(response, httpStatusOf(error), error);
@@ -66,13 +66,13 @@ export const restore: Command = {
   },
 };
 
-/** Servers for whose role a request waits. */
+/** Servers on which a restore request is already waiting for a role. */
 const awaited = new WeakSet<CommandRequest["source"]>();
 
 /**
- * Waits for a leader before a restore. A script that restores each member in turn may come while the ensemble
- * still elects one after the last restore. One such request waits at a time, because its login cannot be
- * checked before.
+ * Waits for a leader before a restore. When a script restores each member in turn, a request may arrive
+ * during the election that follows the previous restore. Only one request waits at a time because its
+ * credentials cannot be checked until the server has a role.
  */
 export async function awaitRole({
   request,
@@ -90,7 +90,10 @@ export async function awaitRole({
   }
 }
 
-/** Says what is wrong with the parameters. One that is passed over would restore another set of servers. */
+/**
+ * Returns an error message if the query parameters are invalid. Ignoring an invalid parameter could restore
+ * the wrong set of servers.
+ */
 function parameterProblem(query: URLSearchParams): string | null {
   for (const [name, value] of query) {
     if (name === "ensemble" && /^(true|false)$/i.test(value)) continue;
@@ -100,7 +103,10 @@ function parameterProblem(query: URLSearchParams): string | null {
   return null;
 }
 
-/** Tells whether this server has a leader. It may just have lost it, by the restore of another member. */
+/**
+ * Returns true if this server follows a leader. Waits for a role first, because a restore on another member
+ * may have just triggered an election.
+ */
 async function isLearner({ liveData, machines }: CommandRequest["source"]): Promise<boolean> {
   await liveData.role();
   return machines.core?.role.kind === "learner";
@@ -115,9 +121,9 @@ function leftToLeader({ config, machines }: CommandRequest["source"]): string {
 }
 
 /**
- * Yields the pieces of the body. The client only has to be quick while they are read: before that, the server
- * may wait for its leader, and afterwards the client waits for the answer. The connection stays open if the
- * reader stops early, because the client has to learn why.
+ * Yields the chunks of the request body. The idle timeout applies only while the body is being read. Before
+ * that, the server may be waiting for its leader, and afterward the client is waiting for the response. If
+ * the consumer stops early, the connection stays open so that the client can receive the error.
  */
 async function* bodyOf(
   request: IncomingMessage,
@@ -130,8 +136,8 @@ async function* bodyOf(
 }
 
 /**
- * Reads the rest of a body that is of no use. Many clients send all of it before they look at the answer, and
- * see nothing but a broken connection if the server closes it earlier.
+ * Drains the rest of an unneeded request body. Many clients send the entire body before reading the response,
+ * and would see only a connection error if the server closed the connection early.
  */
 async function passOver(request: IncomingMessage): Promise<void> {
   if (request.readableEnded || request.destroyed) return;

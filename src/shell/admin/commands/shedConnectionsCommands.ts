@@ -3,15 +3,15 @@ import type { ClientConnection } from "../../../core/server/clients/clientConnec
 import { nextPieceTurn } from "../../net/sendPieces.ts";
 import type { Answer, Command, CommandRequest } from "../adminCommand.ts";
 
-/** Most bytes of a request. It has one short field. */
+/** Maximum size of the request body, which contains a single short field. */
 const bodyBytesMax = 10_000;
-/** Connections that are closed in one turn of the event loop, so that other clients are served meanwhile. */
+/** Number of connections closed per event-loop iteration, so that other clients are still served. */
 const closesPerTurn = 250;
 
 /**
- * Disconnects a part of the clients, which then look for another server. Their sessions live on. It is for
- * moving clients away before a restart, and comes from ZooKeeper 3.10. The request has a body
- * such as `{"percentage": 50}`.
+ * Disconnects a percentage of clients, which then reconnect to another server and keep their sessions. This
+ * command comes from ZooKeeper 3.10 and is used to drain clients before a restart. Example request body:
+ * `{"percentage": 50}`.
  */
 export const shedConnections: Command = {
   names: ["shed_connections", "shed"],
@@ -42,7 +42,7 @@ async function shed(percentage: number, { source }: CommandRequest): Promise<Ans
   ];
 }
 
-/** Returns the number of connections that were open until now. */
+/** Closes the connections and returns the number that were still open. */
 function closeAll(
   connections: readonly ClientConnection[],
   { clock, life, machines, turn }: CommandRequest["source"],
@@ -56,7 +56,7 @@ function closeAll(
   }, 0);
 }
 
-/** Draws `count` elements. Each has the same chance. */
+/** Selects `count` elements uniformly at random. */
 function someOf<T>(elements: readonly T[], count: number): T[] {
   const chosen: T[] = [];
   elements.forEach((element, index) => {
@@ -66,7 +66,7 @@ function someOf<T>(elements: readonly T[], count: number): T[] {
   return chosen;
 }
 
-/** Returns the percentage, or what is wrong with the request. */
+/** Returns the percentage, or an error message if the request is invalid. */
 function percentageOf(body: string | null): number | string {
   if (body === null) return `The request body is longer than ${bodyBytesMax} bytes`;
   if (body.trim() === "") return "Request body is required";

@@ -12,8 +12,8 @@ import { snapshotName, type SnapshotCompression } from "../../../core/storage/fi
 
 export const snapshotCommands: readonly Command[] = [
   /**
-   * Writes a snapshot and sends its file, which also stays in the data folder. With `streaming=false` only
-   * the headers tell its zxid and size.
+   * Takes a snapshot and streams the file, which also remains in the data directory. With `streaming=false`,
+   * the response only reports the zxid and size in its headers.
    */
   {
     names: ["snapshot", "snap"],
@@ -27,7 +27,8 @@ export const snapshotCommands: readonly Command[] = [
         counters.snapshotRateLimitedCount.add(1);
         return refused(response, 429, "the last snapshot is too recent (admin.rateLimiterIntervalInMS)");
       }
-      // The server is silent while it writes the snapshot. Afterwards the client has to read.
+      // The connection is idle while the snapshot is written, so suspend the timeout until there is data for
+      // the client to read.
       response.setTimeout(0);
       try {
         const taken = await source.liveData.snapshot();
@@ -45,8 +46,8 @@ export const snapshotCommands: readonly Command[] = [
     },
   },
   /**
-   * Shows the last snapshot that was loaded or written completely: its zxid, and when it was written, in
-   * seconds since 1970. Both are -1 if there is none.
+   * Reports the zxid and write time (in seconds since 1970) of the last snapshot that was fully loaded or
+   * written. Both values are -1 if there is no snapshot.
    */
   {
     names: ["last_snapshot", "lsnp"],
@@ -71,12 +72,12 @@ async function sent(taken: LiveSnapshot, request: CommandRequest, streaming: str
 }
 
 /**
- * Sends the file. A client that leaves early costs nothing but its own answer. If the file cannot be read to
- * its end, the answer breaks off before its Content-Length, and this rejects.
+ * Streams the snapshot file. A client that disconnects early affects only its own response. If the file
+ * cannot be read to the end, the response is aborted short of its Content-Length and the promise rejects.
  */
 async function send({ pieces, bytes }: LiveSnapshot, response: ServerResponse): Promise<void> {
   const reader = pieces[Symbol.asyncIterator]();
-  // Until here, an error still changes the status.
+  // Read the first chunk before sending the headers, so that an error can still change the status.
   const first = await reader.next();
   let fault: { readonly error: unknown } | null = null;
   async function* body(): AsyncGenerator<Uint8Array> {
@@ -100,7 +101,10 @@ async function send({ pieces, bytes }: LiveSnapshot, response: ServerResponse): 
 
 const compressions: readonly SnapshotCompression[] = ["none", "gz", "snappy"];
 
-/** Returns the time of the newest file with this zxid, in ms since 1970. Null if all were deleted. */
+/**
+ * Returns the modification time of the newest snapshot file with this zxid, in ms since 1970, or null if all
+ * such files were deleted.
+ */
 async function writtenAt(folder: string, zxid: bigint): Promise<number | null> {
   const paths = compressions.map((compression) => join(folder, snapshotName(zxid, compression)));
   const times = await Promise.all(

@@ -22,7 +22,7 @@ export const statisticsCommands: readonly Command[] = [
       return [];
     },
   },
-  /** Sizes of the snapshot folder and the log folder, in bytes. */
+  /** Reports the sizes of the snapshot and transaction log directories, in bytes. */
   {
     names: ["dirs"],
     whenServing: (view) => [
@@ -30,19 +30,19 @@ export const statisticsCommands: readonly Command[] = [
       ["logdir_size", view.logDirSize()],
     ],
   },
-  /** Shows all metrics of `mntr`. DIFFERS: without a role, Apache answers with a stack trace. */
+  /** Reports all `mntr` metrics. DIFFERS: ZooKeeper responds with a stack trace if the server has no role. */
   { names: ["monitor", "mntr"], whenServing: monitorFields },
-  /** Answers without an error while this server has a role. `/readyz` tells whether a write would succeed. */
+  /** Succeeds as long as this server has a role. Use `/readyz` to check whether a write would succeed. */
   { names: ["ruok"], whenServing: () => [] },
   {
     names: ["is_read_only", "isro"],
     whenServing: (view) => [["read_only", view.mode === "read-only"]],
   },
-  /** Lists the recent digests of the tree. */
+  /** Lists recent tree digests. */
   {
     names: ["hash"],
     whenServing(view) {
-      // A copy, because the log changes while the answer is sent.
+      // Copy the digest log because it can change while the response is being sent.
       const digests = view.digestLog.map(({ zxid, digest, digestVersion }) => ({
         fields: fieldsOf({ zxid, digest: BigInt.asIntN(64, digest), digest_version: digestVersion }),
       }));
@@ -50,8 +50,8 @@ export const statisticsCommands: readonly Command[] = [
     },
   },
   /**
-   * Shows which paths caused the load of the last minutes. Without a login, it names only what every client
-   * can list. Apache has no such command.
+   * Reports the paths that generated the most load in the last few minutes. Without authentication, only
+   * paths that any client can list are included. ZooKeeper has no equivalent command.
    */
   {
     names: ["hot_paths"],
@@ -62,7 +62,10 @@ export const statisticsCommands: readonly Command[] = [
       return fieldsOf(hotPaths(view, shown));
     },
   },
-  /** Shows which clients caused the load of the last minutes. Apache has no such command. */
+  /**
+   * Reports the clients that generated the most load in the last few minutes. ZooKeeper has no equivalent
+   * command.
+   */
   {
     names: ["top_clients"],
     whenServing: (view) => fieldsOf(topClients(view)),
@@ -97,7 +100,7 @@ function summary(view: ServerView): Field[] {
   return [...fields, ["node_count", view.nodeCount]];
 }
 
-/** Fields of Apache's ServerStats. Their order differs between runs of a JVM. */
+/** Returns the fields of ZooKeeper's ServerStats. In ZooKeeper, their order varies between JVM runs. */
 function statsFields(view: ServerView): Field[] {
   const { stats: counts } = view;
   return [

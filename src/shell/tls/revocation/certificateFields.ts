@@ -1,42 +1,47 @@
 import { DER_OCTET_STRING, DerReader, type DerValue } from "../derReader.ts";
 import { comparableName, comparableSet } from "../x500Name.ts";
 
-/** Tag of a BIT STRING. Its first byte counts the unused bits at its end. */
+/** Tag of a BIT STRING. The first content byte is the number of unused trailing bits. */
 export const DER_BIT_STRING = 0x03;
 const DER_BOOLEAN = 0x01;
 
-/** Where an issuer publishes a revocation list (RFC 5280, 4.2.1.13). */
+/** A CRL distribution point, where an issuer publishes a certificate revocation list (RFC 5280, 4.2.1.13). */
 export interface ListPlace extends PointNames {
-  /** True if the list only has certificates that were revoked for some reasons. */
+  /** True if the CRL covers only some revocation reasons. */
   readonly isPartial: boolean;
-  /** Who signs the list (`comparableName`). Null if the issuer of the certificate does. */
+  /**
+   * Names of the CRL issuers, normalized by `comparableName`. Null if the certificate's issuer signs the CRL.
+   */
   readonly signers: readonly string[] | null;
 }
 
-/** What a check of revocation needs of a certificate and Node does not show. All bytes are views of it. */
+/**
+ * Certificate fields that revocation checking needs but Node does not expose. All byte arrays are views into
+ * the certificate.
+ */
 export interface CertificateFields {
-  /** Content of the INTEGER. */
+  /** Content bytes of the serial number INTEGER. */
   readonly serial: Uint8Array;
   readonly issuer: Uint8Array;
   readonly subject: Uint8Array;
-  /** The bits of the public key, without its algorithm. */
+  /** The public key bits, without the algorithm identifier. */
   readonly publicKey: Uint8Array;
-  /** Whether it may issue certificates. */
+  /** Whether this is a CA certificate. */
   readonly isAuthority: boolean;
-  /** Whether its key may sign revocation lists. */
+  /** Whether the certificate's key may sign CRLs. */
   readonly signsLists: boolean;
   readonly listPlaces: readonly ListPlace[];
   readonly ocspUrls: readonly string[];
 }
 
-/** An extension of a certificate or a list. */
+/** An extension of a certificate or a CRL. */
 export interface DerExtension {
   readonly oid: string;
   readonly isCritical: boolean;
   readonly value: Uint8Array;
 }
 
-/** Reads `Extensions`, as certificates, lists and their entries have them. Throws DerError. */
+/** Reads the `Extensions` of a certificate, a CRL or a CRL entry. Throws DerError. */
 export function readExtensions(extensions: DerReader): DerExtension[] {
   const found: DerExtension[] = [];
   while (!extensions.done) {
@@ -52,7 +57,7 @@ export function readExtensions(extensions: DerReader): DerExtension[] {
   return found;
 }
 
-/** Reads a certificate in DER. Throws DerError. */
+/** Parses a DER-encoded certificate. Throws DerError. */
 export function readCertificate(certificate: Uint8Array): CertificateFields {
   const tbs = new DerReader(certificate).enter().enter();
   tbs.readIf(0xa0); // version
@@ -78,7 +83,7 @@ export function readCertificate(certificate: Uint8Array): CertificateFields {
     subject,
     publicKey,
     isAuthority: isTrue(valueOf("2.5.29.19")?.enter().readIf(DER_BOOLEAN)),
-    // Bit 6 is cRLSign (RFC 5280, 4.2.1.3). A key without this extension may sign everything.
+    // Bit 6 is cRLSign (RFC 5280, 4.2.1.3). Without the keyUsage extension, the key may sign anything.
     signsLists: usage === undefined || ((usage.at(1) ?? 0) & 0x02) !== 0,
     listPlaces: readPlaces(valueOf("2.5.29.31")?.enter(), issuer),
     ocspUrls: readOcspUrls(valueOf("1.3.6.1.5.5.7.1.1")?.enter()),
@@ -112,12 +117,12 @@ function readOcspUrls(descriptions: DerReader | undefined): string[] {
   return urls;
 }
 
-/** Whether a BOOLEAN is there and true. */
+/** Whether a BOOLEAN is present and true. */
 export function isTrue(value: DerValue | undefined): boolean {
   return value !== undefined && value.content[0] !== 0;
 }
 
-/** Whether two values in DER are the same. */
+/** Whether two DER values are equal. */
 export function isSame(one: Uint8Array, other: Uint8Array): boolean {
   return Buffer.compare(one, other) === 0;
 }
@@ -127,7 +132,7 @@ const HOST_NAME = 0x82;
 const DIRECTORY_NAME = 0xa4;
 const URL_NAME = 0x86;
 
-/** The names of the place where a list is, in a form that two of them can be compared by, and its URLs. */
+/** The names of a CRL distribution point, normalized for comparison, and its URLs. */
 export interface PointNames {
   readonly names: readonly string[];
   readonly urls: readonly string[];
@@ -136,7 +141,7 @@ export interface PointNames {
 /**
  * Reads a DistributionPointName (RFC 5280, 4.2.1.13). Throws DerError.
  *
- * @param issuer The Name, in DER, which a name that is relative to the issuer of the list goes on from.
+ * @param issuer The DER-encoded Name of the CRL issuer, to which a relative name is appended.
  */
 export function readPointNames(point: DerReader | undefined, issuer: Uint8Array): PointNames {
   if (point === undefined) return { names: [], urls: [] };

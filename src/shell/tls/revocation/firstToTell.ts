@@ -1,12 +1,12 @@
 import { clearTimeout, setTimeout } from "../../../node/realTime.ts";
 import type { Verdict } from "./verdict.ts";
 
-/** Asks somebody who may know whether a certificate is revoked. Never rejects. */
+/** Queries a CRL or an OCSP responder for a certificate's revocation status. Never rejects. */
 export type Source = () => Promise<Verdict>;
 
 /**
- * Asks one source after the other until one can tell. If one is silent for `silenceMs`, the next ones are
- * asked as well, and the first of them all that can tell decides.
+ * Queries the sources in order until one returns a definitive status. If a source does not respond within
+ * `silenceMs`, the following sources are queried concurrently, and the first definitive status wins.
  */
 export async function firstToTell(sources: readonly Source[], silenceMs: number): Promise<Verdict> {
   const [ask, ...others] = sources;
@@ -18,7 +18,7 @@ export async function firstToTell(sources: readonly Source[], silenceMs: number)
   return inTime === null ? eitherOf(answer, later) : both(inTime, await later);
 }
 
-/** Resolves with null if an answer takes longer. */
+/** Resolves with the result, or with null if it takes longer than `ms`. */
 function within(answer: Promise<Verdict>, ms: number): Promise<Verdict | null> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => resolve(null), ms);
@@ -34,7 +34,7 @@ async function eitherOf(one: Promise<Verdict>, other: Promise<Verdict>): Promise
   return first.is === "unknown" ? both(await one, await other) : first;
 }
 
-/** Of two answers, returns the one that tells something, or else both reasons. */
+/** Returns whichever result is definitive. If neither is, combines the reasons of both. */
 function both(one: Verdict, other: Verdict): Verdict {
   if (one.is !== "unknown") return one;
   if (other.is !== "unknown") return other;

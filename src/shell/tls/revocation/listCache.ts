@@ -2,15 +2,15 @@ import { errorText } from "../../../core/thrown.ts";
 import type { ReadUrl } from "./readUrl.ts";
 import { RevocationList } from "./revocationList.ts";
 
-/** A list is read again after this time, as in Java. So is one that could not be read. */
+/** How long a CRL is cached, as in Java. Failed fetches are cached for the same time. */
 const freshMs = 30_000;
-/** Most lists to keep. An ensemble and its clients have a handful of issuers. */
+/** Maximum number of cached CRLs. An ensemble and its clients typically have only a few issuers. */
 const listsMax = 100;
 
-/** A list, or why there is none. */
+/** A CRL, or the reason why it could not be loaded. */
 export type FoundList = RevocationList | string;
 
-/** The revocation lists that were read last, by URL. */
+/** Caches recently fetched CRLs by URL. */
 export class ListCache {
   readonly #read: ReadUrl;
   readonly #lists = new Map<string, { readonly atMs: number; readonly list: Promise<FoundList> }>();
@@ -19,7 +19,7 @@ export class ListCache {
     this.#read = read;
   }
 
-  /** Resolves with the list at a URL. Handshakes that need the same list share one request. */
+  /** Resolves with the CRL at a URL. Handshakes that need the same CRL share one request. */
   get(url: string, nowMs: number): Promise<FoundList> {
     const known = this.#lists.get(url);
     if (known !== undefined && Math.abs(nowMs - known.atMs) < freshMs) return known.list;

@@ -11,29 +11,29 @@ import { validSpan } from "../certificateUse.ts";
 import { isSignedBy } from "./signedBy.ts";
 import { outOfDate, reasonName, timeText, type Verdict } from "./verdict.ts";
 
-/** SHA-1, which every responder knows (RFC 6960, 4.3). It only names the issuer here. */
+/** SHA-1, which every responder supports (RFC 6960, 4.3). It is used only to identify the issuer. */
 const sha1Algorithm = Buffer.from("300906052b0e03021a0500", "hex");
 const basicAnswer = "1.3.6.1.5.5.7.48.1.1";
 const ocspSigning = "1.3.6.1.5.5.7.3.9";
-/** Names of OCSPResponseStatus (RFC 6960, 4.2.1), which has no 4. */
+/** Names of the OCSPResponseStatus values (RFC 6960, 4.2.1). Value 4 is unused. */
 const statusNames = ["", "malformedRequest", "internalError", "tryLater", "", "sigRequired", "unauthorized"];
 
 /**
- * Returns the CertID of a certificate (RFC 6960, 4.1.1). Responders look for the issuer's name in the form in
- * which the issuer's own certificate has it.
+ * Returns the CertID of a certificate (RFC 6960, 4.1.1). Responders expect the issuer name to be encoded
+ * exactly as in the issuer's certificate.
  */
 function certificateId({ serial }: CertificateFields, issuer: CertificateFields): Buffer {
   const hash = (bytes: Uint8Array): Buffer => der(0x04, createHash("sha1").update(bytes).digest());
   return der(DER_SEQUENCE, sha1Algorithm, hash(issuer.subject), hash(issuer.publicKey), der(0x02, serial));
 }
 
-/** Returns the question whether a certificate is revoked. */
+/** Builds an OCSP request for a certificate's revocation status. */
 export function ocspQuestion(certificate: CertificateFields, issuer: CertificateFields): Buffer {
   const request = der(DER_SEQUENCE, certificateId(certificate, issuer));
   return der(DER_SEQUENCE, der(DER_SEQUENCE, der(DER_SEQUENCE, request)));
 }
 
-/** Writes a value in DER of at most 64 KiB. */
+/** Encodes a DER value of at most 64 KiB. */
 function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
   const { length } = content;
@@ -42,9 +42,9 @@ function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
 }
 
 /**
- * Reads the answer to `ocspQuestion`. Throws DerError.
+ * Parses and verifies the OCSP response to the request built by `ocspQuestion`. Throws DerError.
  *
- * @param isRevoked Tells whether the certificate was revoked by which an issuer lets somebody else answer.
+ * @param isRevoked Checks whether the certificate of a delegated responder has been revoked.
  */
 export async function readOcspAnswer(
   answer: Uint8Array,
@@ -89,8 +89,8 @@ function readSigners(certificates: DerReader): X509Certificate[] {
 }
 
 /**
- * Returns what an answer is signed with if the issuer has not given its signer the right to answer now (RFC
- * 6960, 4.2.2.2).
+ * Describes the problem with a response's signer, or returns undefined if the issuer currently authorizes the
+ * signer as a responder (RFC 6960, 4.2.2.2).
  */
 function whyNoResponder(
   signer: X509Certificate | undefined,
@@ -104,7 +104,10 @@ function whyNoResponder(
   return nowMs < fromMs ? `a certificate that begins at ${timeText(fromMs)}` : undefined;
 }
 
-/** Whether two CertIDs name the same certificate. Some responders leave out the empty parameter of SHA-1. */
+/**
+ * Whether two CertIDs identify the same certificate. Some responders omit the NULL parameter of the SHA-1
+ * algorithm identifier.
+ */
 function isSameId(one: Uint8Array, other: Uint8Array): boolean {
   const [a, b] = [one, other].map((id) => new DerReader(id).enter());
   if (a.enter().readOid() !== b.enter().readOid()) return false;
@@ -113,8 +116,8 @@ function isSameId(one: Uint8Array, other: Uint8Array): boolean {
 }
 
 /**
- * Returns the first critical extension, in words. It may change what the answer means (RFC 5280, 4.2). Like
- * Java, this server knows none.
+ * Describes the first critical extension, if any. A critical extension may change the meaning of the response
+ * (RFC 5280, 4.2). Like Java, this server does not support any.
  */
 function criticalIn(fields: DerReader, words = ""): string | undefined {
   const extensions = fields.readIf(0xa1);
@@ -125,7 +128,7 @@ function criticalIn(fields: DerReader, words = ""): string | undefined {
   return found && `${words}the unknown extension ${found.oid}, which is critical`;
 }
 
-/** Reads ResponseData: the status of the certificate with this CertID. */
+/** Reads the status of the certificate with the given CertID from ResponseData. */
 function readStatus(data: DerReader, id: Buffer, nowMs: number): Verdict {
   data.readIf(0xa0); // version
   data.read(); // responderID

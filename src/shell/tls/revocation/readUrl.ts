@@ -3,23 +3,28 @@ import { fileURLToPath } from "node:url";
 import { errorText } from "../../../core/thrown.ts";
 import { clearTimeout, setTimeout } from "../../../node/realTime.ts";
 
-/** Longest silence of a server, as in Java. */
+/** Idle timeout of a request, as in Java. */
 const silenceMsMax = 15_000;
-/** Longest time for a whole list, and for the answer to a question. */
+/** Total timeouts for a CRL download and for an OCSP request. */
 const listMsMax = 120_000;
 const answerMsMax = 30_000;
-/** Longest list. One of a million certificates takes 40 MB. */
+/** Maximum size of a CRL. A CRL with a million entries is about 40 MB. */
 const listBytesMax = 200_000_000;
-/** Longest answer to a question, and longest text. Only a list in PEM is a text. */
+/**
+ * Maximum sizes of an OCSP response and of a text response. The only valid text response is a PEM-encoded
+ * CRL.
+ */
 const answerBytesMax = 1_000_000;
 const textBytesMax = 20_000_000;
-/** Most times that a server may send on to another place. */
+/** Maximum number of redirects to follow. */
 const redirectsMax = 5;
 
-/** Reads what is at a URL; with `question`, posts it there. Rejects with an Error in words for people. */
+/**
+ * Fetches a URL, or POSTs `question` to it if given. Rejects with an Error that has a human-readable message.
+ */
 export type ReadUrl = (url: string, question?: Uint8Array) => Promise<Uint8Array>;
 
-/** Reads http, https and file URLs. */
+/** Fetches http, https and file URLs. */
 export const readUrl: ReadUrl = async (url, question) => {
   if (/^file:/i.test(url)) return readFile(fileURLToPath(url));
   if (!/^https?:/i.test(url)) throw new Error("only http, https and file work here");
@@ -38,7 +43,7 @@ export const readUrl: ReadUrl = async (url, question) => {
       chunks.push(chunk);
       length += chunk.length;
       if (length >= headerBytes) end ??= valueLength(Buffer.concat(chunks));
-      // What follows the value may go on for ever.
+      // Stop at the end of the DER value, because the trailing data may never end.
       if (end !== undefined && length >= end) break;
       const bytesMax =
         question !== undefined ? answerBytesMax : end === Infinity ? textBytesMax : listBytesMax;
@@ -48,7 +53,7 @@ export const readUrl: ReadUrl = async (url, question) => {
     }
     return Buffer.concat(chunks);
   } catch (error) {
-    // fetch only says that it has failed; its cause says why.
+    // fetch rejects with a generic error. The actual reason is in `cause`.
     const { cause = error } = error as { cause?: unknown };
     throw new Error(errorText(cause), { cause: error });
   } finally {
@@ -57,7 +62,7 @@ export const readUrl: ReadUrl = async (url, question) => {
   }
 };
 
-/** Sends a request, and sends it again to each place that the answer names: fetch would drop the question. */
+/** Sends a request and follows redirects manually, because fetch would drop the POST body. */
 async function request(
   url: string,
   question: Uint8Array | undefined,
@@ -80,10 +85,13 @@ async function request(
   throw new Error(`sends on to another place more than ${redirectsMax} times`);
 }
 
-/** Bytes of a DER value that have its length: the tag, and up to five bytes. */
+/** Maximum size of a DER header: the tag and up to five length bytes. */
 const headerBytes = 6;
 
-/** Returns the length of the DER value that begins with these bytes, or Infinity if they begin none. */
+/**
+ * Returns the total length of the DER value that starts with these bytes, or Infinity if the length cannot be
+ * determined.
+ */
 function valueLength(start: Buffer): number {
   const [tag, first] = start;
   const lengthBytes = first < 0x80 ? 0 : first & 0x7f;

@@ -12,12 +12,15 @@ import { ocspQuestion, readOcspAnswer } from "./ocspMessages.ts";
 import { readUrl, type ReadUrl } from "./readUrl.ts";
 import { timeText, type Verdict } from "./verdict.ts";
 
-/** Longest wait of a handshake for lists and responders. What they send later serves the next handshakes. */
+/**
+ * Maximum time that a handshake waits for CRLs and OCSP responders. Late responses are still used for
+ * subsequent handshakes.
+ */
 const patienceMsDefault = 30_000;
-/** Time that a list or a responder has to itself, before the next one is asked as well. */
+/** How long to wait for a CRL or an OCSP responder before also querying the next source. */
 const silenceMsDefault = 5_000;
 
-/** How long others may take, and what tests replace. */
+/** Timeouts and test hooks. */
 export interface RevocationSeams {
   readonly read?: ReadUrl;
   readonly now?: () => number;
@@ -26,9 +29,9 @@ export interface RevocationSeams {
 }
 
 /**
- * Asks whether certificates are revoked (`ssl.crl`, `ssl.ocsp`), as Java does for Apache's server. With
- * `ocsp`, it asks the responder that a certificate names, and its lists if that fails. With `crl` alone, it
- * only asks the lists. A certificate is refused if nobody can tell.
+ * Checks whether certificates are revoked (`ssl.crl`, `ssl.ocsp`), as Java does for the ZooKeeper server.
+ * With `ocsp`, it queries the responder named in the certificate and falls back to the certificate's CRLs.
+ * With only `crl`, it checks only the CRLs. A certificate is rejected if its status cannot be determined.
  */
 export class RevocationCheck {
   readonly #settings: Pick<TlsSettings, "prefix" | "crl" | "ocsp">;
@@ -47,14 +50,14 @@ export class RevocationCheck {
     this.#lists = new ListCache(this.#read);
   }
 
-  /** Whether the settings ask for any check. */
+  /** Whether any revocation check is enabled. */
   get isOn(): boolean {
     return this.#settings.crl || this.#settings.ocsp;
   }
 
   /**
-   * Resolves if neither a peer's certificate nor one of its issuers' is revoked. Rejects with a `ZabraError`
-   * that names the certificate, and who has revoked it or cannot be asked.
+   * Resolves if no certificate in the peer's chain is revoked. Otherwise rejects with a `ZabraError` that
+   * names the certificate and gives the revocation details or the sources that could not be queried.
    */
   async check(certificate: X509Certificate, trusted: readonly X509Certificate[]): Promise<void> {
     if (!this.isOn) return;
@@ -67,7 +70,7 @@ export class RevocationCheck {
       this.#patienceMs,
     );
     try {
-      // The first one that Java looks at is the one next to the trusted certificate.
+      // Java starts with the certificate closest to the trust anchor.
       const refusals = path.reverse().map((issued) => this.#whyRefused(issued, trusted));
       for (const refusal of refusals) {
         const why = await Promise.race([refusal, late]);
@@ -78,7 +81,7 @@ export class RevocationCheck {
     }
   }
 
-  /** Resolves with why a certificate is refused, or with undefined if it is not revoked. */
+  /** Resolves with the reason for rejecting a certificate, or with undefined if it is not revoked. */
   async #whyRefused(issued: Issued, trusted: readonly X509Certificate[]): Promise<string | undefined> {
     const { raw } = issued.certificate;
     try {
@@ -126,13 +129,16 @@ export class RevocationCheck {
     });
   }
 
-  /** Whether a list has the certificate of a responder. As in Java, it counts if no list can tell. */
+  /**
+   * Whether a responder's certificate is listed in a CRL. As in Java, the responder is accepted if its status
+   * cannot be determined.
+   */
   async #isOnList(issued: Issued, trusted: readonly X509Certificate[]): Promise<boolean> {
     const sources = this.#listSources(readCertificate(issued.certificate.raw), issued, trusted);
     return (await firstToTell(sources, this.#silenceMs)).is === "revoked";
   }
 
-  /** Returns the lists in the order in which the certificate names them. */
+  /** Returns the CRL sources in the order in which the certificate lists them. */
   #listSources(
     certificate: CertificateFields,
     issued: Issued,
@@ -162,7 +168,10 @@ export class RevocationCheck {
   }
 }
 
-/** Yields the keys of those who may sign lists under a name: an issuer, and who is trusted. */
+/**
+ * Yields the public keys that may sign CRLs under the given name, taken from the issuer and the trusted
+ * certificates.
+ */
 function* keysOfSigners(
   name: string,
   { issuer, isTrusted }: Issued,
@@ -183,23 +192,23 @@ function nobody(why: string): Source {
   return () => Promise.resolve({ is: "unknown", why });
 }
 
-/** Longest way to a trusted certificate. */
+/** Maximum length of the path to a trusted certificate. */
 const stepsMax = 10;
 
-/** A certificate and the one that has signed it. */
+/** A certificate and its issuer. */
 interface Issued {
   readonly certificate: X509Certificate;
   readonly issuer: X509Certificate;
-  /** Whether the issuer is trusted by itself. */
+  /** Whether the issuer is a trust anchor. */
   readonly isTrusted: boolean;
 }
 
 /**
- * Returns the certificates between a peer and the trusted certificate that vouches for it, the peer's own
- * first. Empty if the trust store has the peer's own certificate: as in Java, nobody is asked about it then.
- * Throws if there is no such way.
+ * Returns the certification path from the peer to its trust anchor, starting with the peer's certificate. The
+ * path is empty if the trust store contains the peer's certificate, in which case revocation is not checked,
+ * as in Java. Throws if there is no path.
  *
- * @param sent What the peer has sent, in any order.
+ * @param sent The certificates that the peer sent, in any order.
  */
 function issuerPath(
   own: X509Certificate,

@@ -14,13 +14,13 @@ import {
 import { isSignedBy, type SignedBytes } from "./signedBy.ts";
 import { outOfDate, reasonName, type Verdict } from "./verdict.ts";
 
-/** What a list says of itself (RFC 5280, 5.2.5, issuingDistributionPoint). */
+/** The scope that a CRL declares (RFC 5280, 5.2.5, issuingDistributionPoint). */
 interface ListScope {
   readonly names: readonly string[];
   readonly onlyUsers: boolean;
   readonly onlyAuthorities: boolean;
   readonly isPartial: boolean;
-  /** Whether it has certificates of several issuers. */
+  /** Whether this is an indirect CRL, which covers certificates from several issuers. */
   readonly isIndirect: boolean;
   readonly onlyAttributes: boolean;
 }
@@ -35,23 +35,23 @@ const wholeScope: ListScope = {
 };
 
 /**
- * A certificate revocation list (RFC 5280, 5). Its entries stay as they came: a list of 100,000 certificates
- * takes 4 MB, and a search in it about a millisecond.
+ * A certificate revocation list (RFC 5280, 5). The entries are kept in their encoded form: a CRL with 100,000
+ * entries uses 4 MB, and a lookup takes about a millisecond.
  */
 export class RevocationList {
-  /** Who signs it, as `comparableName` gives it. */
+  /** The CRL issuer, normalized by `comparableName`. */
   readonly issuer: string;
   readonly #signature: SignedBytes;
   readonly #fromMs: number;
   readonly #untilMs: number | undefined;
   readonly #entries: Uint8Array;
   readonly #scope: ListScope;
-  /** An extension that is critical and unknown here. */
+  /** OID of an unsupported critical extension, if any. */
   readonly #strange: string | undefined;
-  /** The keys that the signature was checked with. */
+  /** Cached signature verification results, by public key. */
   readonly #checked = new Map<string, boolean>();
 
-  /** Reads a list in DER, or in PEM. Throws DerError. */
+  /** Parses a DER- or PEM-encoded CRL. Throws DerError. */
   constructor(file: Uint8Array) {
     const list = new DerReader(withoutArmour(file)).enter();
     const { content, whole } = list.read(DER_SEQUENCE);
@@ -72,10 +72,10 @@ export class RevocationList {
   }
 
   /**
-   * Says whether a certificate is on the list.
+   * Looks up a certificate's revocation status in this CRL.
    *
-   * @param signerKeys Keys of those who may sign the list.
-   * @param place Where the certificate says that the list is.
+   * @param signerKeys Public keys that are authorized to sign the CRL.
+   * @param place The certificate's distribution point for this CRL.
    */
   async find(
     certificate: CertificateFields,
@@ -95,7 +95,7 @@ export class RevocationList {
     return isPartial ? { is: "unknown", why: "only has some reasons for a revocation" } : { is: "good" };
   }
 
-  /** Returns why the list says nothing about a certificate, or undefined if it does. */
+  /** Returns the reason why this CRL does not apply to a certificate, or undefined if it applies. */
   #unfit({ issuer, isAuthority }: CertificateFields, { names, signers }: ListPlace): string | undefined {
     const scope = this.#scope;
     const mayIssue = signers ?? [comparableName(issuer)];
@@ -103,7 +103,7 @@ export class RevocationList {
     if (signers !== null && !scope.isIndirect) return "only has certificates of who signs it";
     if (scope.onlyAttributes || (isAuthority ? scope.onlyUsers : scope.onlyAuthorities))
       return "is a list for other certificates";
-    // A place without a name is that of who signs its list.
+    // An unnamed distribution point is identified by the name of its CRL issuer.
     const places = names.length > 0 ? names : (signers ?? names);
     if (scope.names.length > 0 && !scope.names.some((name) => places.includes(name)))
       return "is the list of another place";
@@ -111,7 +111,7 @@ export class RevocationList {
     return undefined;
   }
 
-  /** As in Java, a list must say when the next one comes (RFC 5280, 5.1.2.5). */
+  /** As in Java, a CRL must specify nextUpdate (RFC 5280, 5.1.2.5). */
   #outOfDate(nowMs: number): string | undefined {
     return this.#untilMs === undefined
       ? "does not say until when it holds: its authority must give it a nextUpdate"
@@ -146,7 +146,7 @@ function readScope(point: DerReader, issuer: Uint8Array): ListScope {
   return { names, onlyUsers, onlyAuthorities, isPartial, isIndirect, onlyAttributes: isSet(0x85) };
 }
 
-/** Removes the lines that PEM puts around the bytes, which some servers send in spite of RFC 5280. */
+/** Decodes PEM to DER if necessary. Some servers send PEM even though RFC 5280 requires DER. */
 function withoutArmour(file: Uint8Array): Uint8Array {
   if (file.at(0) === DER_SEQUENCE) return file;
   const text = Buffer.from(file.buffer, file.byteOffset, file.length).toString("latin1");
@@ -158,17 +158,22 @@ function withoutArmour(file: Uint8Array): Uint8Array {
 const REASON_CODE = "2.5.29.21";
 const CERTIFICATE_ISSUER = "2.5.29.29";
 
-/** The issuers in a list of several: who signs the list, and whose certificate is looked for. */
+/**
+ * The issuers involved in an indirect CRL lookup: the CRL issuer, and the issuer of the certificate being
+ * looked up.
+ */
 interface ListedIssuers {
   readonly signer: string;
   readonly wanted: string;
 }
 
 /**
- * Returns the entry of a serial number. Goes from length to length: a list may have a million entries.
+ * Returns the entry for a serial number. Skips from entry to entry using the length fields, because a CRL may
+ * have a million entries.
  *
- * @param issuers For a list of several issuers, where the same number may stand for each of them. An entry is
- * for the issuer that it names, or for that of the entry before it (RFC 5280, 5.3.3).
+ * @param issuers Set for an indirect CRL, in which the same serial number may appear once per issuer. An
+ *   entry belongs to the issuer that it names, or otherwise to the issuer of the previous entry (RFC 5280,
+ *   5.3.3).
  */
 function findEntry(
   entries: Uint8Array,
@@ -191,25 +196,25 @@ function findEntry(
   return undefined;
 }
 
-/** Returns the length of the content of the value at an offset. */
+/** Returns the content length of the DER value at an offset. */
 function lengthAt(bytes: Uint8Array, at: number): number {
   const first = bytes[at + 1];
   if (first < 0x80) return first;
   let length = 0;
   for (let i = 0; i < (first & 0x7f); i++) length = length * 256 + bytes[at + 2 + i];
-  // A length beyond the bytes is not a number, and neither is what is computed with it.
+  // Reading past the end of the buffer makes `length` NaN, which the negated comparison also catches.
   if (!(length <= bytes.length)) throw new DerError(`a value ends beyond the list, byte ${at}`);
   return length;
 }
 
-/** Returns where the content of the value at an offset begins. */
+/** Returns the content offset of the DER value at an offset. */
 function contentAt(bytes: Uint8Array, at: number): number {
   const first = bytes[at + 1];
   if (first === undefined || first === 0x80) throw new DerError(`a value without a length, byte ${at}`);
   return at + 2 + (first < 0x80 ? 0 : first & 0x7f);
 }
 
-/** Reads when and why the certificate of an entry was revoked. Throws DerError. */
+/** Reads the revocation time and reason from a CRL entry. Throws DerError. */
 function readEntry(entry: Uint8Array): { readonly atMs: number; readonly reason: string } {
   const reader = new DerReader(entry);
   reader.read(); // serial number

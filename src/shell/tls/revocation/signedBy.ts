@@ -1,7 +1,7 @@
 import { constants, verify, type KeyObject, type VerifyKeyObjectInput } from "node:crypto";
 import { DerReader } from "../derReader.ts";
 
-/** Hash functions by the algorithms of signatures that need no parameters. */
+/** Hash function for each signature algorithm that takes no parameters. */
 const hashes: Readonly<Record<string, string | null>> = {
   "1.2.840.113549.1.1.5": "sha1",
   "1.2.840.113549.1.1.14": "sha224",
@@ -19,7 +19,7 @@ const hashes: Readonly<Record<string, string | null>> = {
 
 const pssOid = "1.2.840.113549.1.1.10";
 
-/** Hash functions by their own identifiers, for RSASSA-PSS. */
+/** Hash functions by OID, for RSASSA-PSS. */
 const hashNames: Readonly<Record<string, string>> = {
   "1.3.14.3.2.26": "sha1",
   "2.16.840.1.101.3.4.2.1": "sha256",
@@ -27,15 +27,18 @@ const hashNames: Readonly<Record<string, string>> = {
   "2.16.840.1.101.3.4.2.3": "sha512",
 };
 
-/** A text that somebody has signed, as lists and answers of OCSP have it. */
+/** Signed data from a CRL or an OCSP response. */
 export interface SignedBytes {
   readonly signed: Uint8Array;
-  /** AlgorithmIdentifier: the content of its SEQUENCE. */
+  /** Content of the AlgorithmIdentifier SEQUENCE. */
   readonly algorithm: Uint8Array;
   readonly signature: Uint8Array;
 }
 
-/** Checks a signature in one of Node's threads. Resolves with false if it is wrong, or of an unknown kind. */
+/**
+ * Verifies a signature on Node's thread pool. Resolves with false if the signature is invalid or its
+ * algorithm is unsupported.
+ */
 export function isSignedBy(key: KeyObject, { signed, algorithm, signature }: SignedBytes): Promise<boolean> {
   const reader = new DerReader(algorithm);
   const oid = reader.readOid();
@@ -64,14 +67,14 @@ export function hasWeakHash(algorithm: Uint8Array): boolean {
   );
 }
 
-/** Reads RSASSA-PSS-params (RFC 4055, 3.1): SHA-1 and 20 bytes of salt unless they say something else. */
+/** Reads RSASSA-PSS-params (RFC 4055, 3.1). The defaults are SHA-1 and a 20-byte salt. */
 function readPss(parameters: DerReader): {
   hash: string | undefined;
   options: Partial<VerifyKeyObjectInput>;
 } {
   const fields = parameters.done ? parameters : parameters.enter();
   const hash = fields.readIf(0xa0);
-  fields.readIf(0xa1); // The mask's function uses the same hash in practice.
+  fields.readIf(0xa1); // In practice, the mask generation function uses the same hash.
   const salt = fields.readIf(0xa2);
   return {
     hash: hash === undefined ? "sha1" : hashNames[new DerReader(hash.content).enter().readOid()],

@@ -1,11 +1,11 @@
-/** What a list or a responder says of a certificate. */
+/** The revocation status of a certificate according to a CRL or an OCSP responder. */
 export type Verdict =
   | { readonly is: "good" }
   | { readonly is: "revoked"; readonly atMs: number; readonly reason: string }
-  /** `why` says in words for people what was in the way. */
+  /** `why` is a human-readable explanation of why the status could not be determined. */
   | { readonly is: "unknown"; readonly why: string };
 
-/** Two clocks may differ by this, as in Java: 15 minutes. */
+/** Maximum tolerated clock skew, as in Java: 15 minutes. */
 export const clockSkewMs = 900_000;
 
 const reasons = [
@@ -28,8 +28,9 @@ export function reasonName(code: number | undefined): string {
 }
 
 /**
- * Returns why an answer that holds between two times does not count now, or undefined if it does. Without an
- * end, it only holds when it is made: anybody could send an old one again.
+ * Returns the reason why a CRL or an OCSP response is not currently valid, or undefined if it is valid. A
+ * response without an end time is valid only at the time it was issued, because an attacker could otherwise
+ * replay an old response.
  */
 export function outOfDate(fromMs: number, untilMs: number | undefined, nowMs: number): string | undefined {
   if (fromMs > nowMs + clockSkewMs) return `is from a later time, ${timeText(fromMs)}: compare the clocks`;
@@ -39,7 +40,7 @@ export function outOfDate(fromMs: number, untilMs: number | undefined, nowMs: nu
     : `is out of date: it ended at ${timeText(untilMs)}`;
 }
 
-/** Returns a time for people, in UTC. */
+/** Formats a timestamp as human-readable UTC. */
 export function timeText(ms: number): string {
   return new Date(ms)
     .toISOString()

@@ -13,11 +13,14 @@ export type RequestBody<K extends RequestType> = Infer<(typeof requestBodies)[K]
 export interface Request {
   readonly type: RequestType;
   readonly body: RequestBody<RequestType>;
-  /** Number of bytes that are missing at the end of its frame. */
+  /** Number of bytes to truncate from the end of the frame. */
   readonly cutBytes?: number;
-  /** Whether the server may close the connection for it. */
+  /** Whether the server is allowed to close the connection in response to this request. */
   readonly mayDisconnect?: boolean;
-  /** Requests that go before it without waiting for their replies. Only the oracles judge those. */
+  /**
+   * Requests to send ahead of this one without waiting for their replies. Only the oracles check those
+   * replies.
+   */
   readonly pipelined?: readonly Request[];
   /** Runs as soon as the request is sent. */
   readonly whenSent?: () => void;
@@ -27,12 +30,15 @@ const replyHeaderBytes = 16;
 const writer = new JuteWriter();
 const reader = new JuteReader(new Uint8Array(0));
 
-/** The frames of one connection. It does what `coreFrames.ts` does, without memory of its own for each frame. */
+/**
+ * Encodes and decodes the frames of one connection. Equivalent to `coreFrames.ts`, but without allocating a
+ * buffer per frame.
+ */
 export class ClientFrames {
   readonly #sent: { readonly xid: number; readonly type: number }[] = [];
   #isConnected = false;
 
-  /** Returns the frame of a request without its length. */
+  /** Encodes a request frame without the length prefix. */
   request<K extends RequestType>(type: K, xid: number, body: RequestBody<K>): Uint8Array {
     this.#sent.push({ xid, type });
     writer.clear();
@@ -42,14 +48,15 @@ export class ClientFrames {
     return pooledCopy(writer.view());
   }
 
-  /** Decodes what a server has written in one turn, which is whole frames. */
+  /** Decodes the server's output from one event-loop iteration, which always consists of complete frames. */
   decode(bytes: Uint8Array): Received[] {
     const received: Received[] = [];
     for (let at = 0; at < bytes.length; at = reader.end) {
       reader.reset(bytes, at, bytes.length);
       const length = reader.readInt();
       reader.end = reader.position + length;
-      // A read-only server without local sessions answers a new client with an error reply, which libraries cannot read.
+      // A read-only server without local sessions sends a new client an error reply that client libraries
+      // cannot parse, so skip it.
       if (this.#isConnected || length > replyHeaderBytes) received.push(this.#frame());
     }
     return received;

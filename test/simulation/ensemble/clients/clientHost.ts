@@ -5,21 +5,24 @@ import type { Settings } from "../settings.ts";
 import type { SimulatedProcess } from "../simulatedProcess.ts";
 import type { VirtualTime } from "../virtualTime.ts";
 
-/** What clients need from a run. */
+/** The parts of a simulation run that clients depend on. */
 export interface ClientHost extends Verdicts {
   readonly time: VirtualTime;
   readonly settings: Settings;
   readonly sids: readonly bigint[];
   readonly history: History;
   readonly replies: ReplyOracle;
-  /** Since when no fault has been in effect; Infinity while faults may come. */
+  /** The time since which no fault has been active, or Infinity while faults may still be injected. */
   readonly quietSinceMs: number;
-  /** Whether a server has been short of memory in this run. */
+  /** Whether any server has run low on memory during this run. */
   readonly wasMemoryShort: boolean;
   process(sid: bigint): SimulatedProcess | null;
-  /** Whether this server believes that it leads, although a later epoch has a leader. */
+  /** Whether this server still considers itself the leader even though a later epoch has a leader. */
   isDeposed(process: SimulatedProcess): boolean;
-  /** Returns an excuse if one of these servers has run the last release lately, whose faults are known. */
+  /**
+   * Returns a reason to tolerate a violation if any of these servers recently ran the previous release, which
+   * has known bugs.
+   */
   lastReleaseExcuse(sids: readonly (bigint | null)[]): string | null;
   trace(sid: bigint, text: string): void;
 }

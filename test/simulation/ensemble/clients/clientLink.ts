@@ -14,7 +14,9 @@ export class ClientLink {
     return this.#blockedUntilMs > this.#time.nowMs;
   }
 
-  /** Holds everything back for so long, even what belongs to a connection that the client gives up meanwhile. */
+  /**
+   * Delays all traffic for `ms`, including traffic on connections that the client abandons during that time.
+   */
   block(ms: number): void {
     this.#blockedUntilMs = Math.max(this.#blockedUntilMs, this.#time.nowMs + ms);
     this.#time.after(ms + 0.001, () => {

@@ -20,25 +20,25 @@ import { ClientWire } from "./clientWire.ts";
 import type { Library } from "./libraries.ts";
 import { setWatchesRequests, trackWatches } from "./watchRequests.ts";
 
-/** The application above a session. */
+/** Connection callbacks for the application that uses a session. */
 export interface SessionListener {
   onConnected(isSameSession: boolean): void;
-  /** The requests in flight get no reply. */
+  /** Called on connection loss. In-flight requests receive no reply. */
   onDisconnected(): void;
 }
 
 interface Pending extends SentRequest {
   readonly xid: number;
   readonly isTruncated: boolean;
-  /** Null for a setWatches, whose error every library ignores. */
+  /** Null for setWatches, because all client libraries ignore its errors. */
   readonly onReply: ((reply: Reply) => void) | null;
 }
 
 const noPassword = new Uint8Array(16);
 
 /**
- * A client library with its sessions: it connects, pings, times out, numbers requests and restores watches the way that
- * `library` does. Everything that it receives passes the oracles.
+ * A simulated client library and its sessions. It connects, pings, times out, assigns xids and restores
+ * watches the same way as `library`. The oracles check everything that it receives.
  */
 export class ClientSession {
   readonly name: string;
@@ -49,9 +49,9 @@ export class ClientSession {
   /** The negotiated session timeout. */
   timeoutMs: number;
   state: "disconnected" | "connecting" | "connected" | "stopped" = "disconnected";
-  /** Whether the session is, or was last, on a read-only server. */
+  /** Whether the current or most recent connection is to a read-only server. */
   isReadOnly = false;
-  /** The server of the present connection, or of the last one. */
+  /** Server ID of the current or most recent connection. */
   sid: bigint | null = null;
   requestCount = 0;
   ackedCount = 0;
@@ -71,17 +71,17 @@ export class ClientSession {
   #timer: Scheduled | null = null;
   #pingDueMs = 0;
   #silenceEndsMs = 0;
-  /** When the newest frame would have arrived without a fault of the client's own link. */
+  /** The time at which the latest frame would have arrived if the client's own link had no fault. */
   #heardMs = 0;
-  /** When the newest request was sent that was answered in this session. */
+  /** Send time of the most recent request that received a reply in this session. */
   #answeredMs = 0;
   #connectedMs = 0;
   #pausedUntilMs = 0;
-  /** The application has closed the session. */
+  /** True once the application has closed the session. */
   #isClosing = false;
-  /** The application has sent something for which a server closes the connection. */
+  /** True if the application has sent something that makes the server close the connection. */
   #expectsClose = false;
-  /** Whether the newest reply to a setWatches on this connection was a success. */
+  /** Whether the most recent setWatches reply on this connection was successful. */
   #hasSetSomeWatches = false;
   /** The servers that the session has used. */
   readonly #usedSids = new Set<bigint>();
@@ -127,8 +127,9 @@ export class ClientSession {
   }
 
   /**
-   * Whether the application may rely on its ephemeral znodes, and so on a lock: the library reports a connection, and has
-   * heard from the server within its read timeout. No server can protect a paused client.
+   * Whether the application may rely on its ephemeral znodes, and therefore on a lock: the library reports
+   * that it is connected and has received data from the server within its read timeout. False for a paused
+   * client, which no server can protect.
    */
   get reliesOnSession(): boolean {
     const isOpen = this.state === "connected" && !this.isReadOnly && !this.#isClosing && !this.isPaused;
@@ -141,7 +142,7 @@ export class ClientSession {
 
   // ---- connection -------------------------------------------------------------------------------------------
 
-  /** Tries servers until one accepts, beginning with `sid`. */
+  /** Tries servers until one accepts the connection, starting with `sid`. */
   connect(delayMs: number, sid: bigint | null = null): void {
     const { time, sids } = this.#host;
     time.after(delayMs, () => {
@@ -170,7 +171,7 @@ export class ClientSession {
   #handshake(wire: ClientWire): void {
     const { library } = this;
     const { time, sids } = this.#host;
-    // A session that began on a read-only server is not resumed.
+    // A session created on a read-only server is not resumed.
     if (this.isReadOnly && this.#isReadOnlySession) this.#forgetSession();
     this.#wire = wire;
     this.sid = wire.process.sid;
@@ -196,7 +197,10 @@ export class ClientSession {
 
   #isReadOnlySession = false;
 
-  /** Gives the connection up, whatever is in flight, and connects again, by default after the library's delay. */
+  /**
+   * Drops the connection, abandoning any in-flight requests, and reconnects after `delayMs` (by default, the
+   * library's delay).
+   */
   reconnect(delayMs: number | null = null, sid: bigint | null = null): void {
     const wire = this.#wire;
     if (wire === null) return;
@@ -204,14 +208,14 @@ export class ClientSession {
     this.#onLost(delayMs, sid);
   }
 
-  /** Sends closeSession. The next connection begins a new session, whether or not a reply comes. */
+  /** Sends closeSession. The next connection starts a new session, whether or not a reply arrives. */
   close(): void {
     if (this.#isClosing) return;
     this.#isClosing = true;
     this.send({ type: OpCode.closeSession, body: {} }, () => this.reconnect());
   }
 
-  /** The client's process ends. The server learns of it only if `closesSocket`. */
+  /** Simulates the exit of the client process. The server notices only if `closesSocket` is true. */
   stop(closesSocket: boolean): void {
     if (closesSocket) this.reconnect();
     this.#timer?.cancel();
@@ -219,7 +223,7 @@ export class ClientSession {
     this.state = "stopped";
   }
 
-  /** The client's process does not run for so long. */
+  /** Suspends the client process for `ms`. */
   pause(ms: number): void {
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#host.time.nowMs + ms);
     this.downlink.block(ms);
@@ -273,14 +277,18 @@ export class ClientSession {
     this.#armTimer();
   }
 
-  /** A healthy ensemble disconnects nobody, unless a limit is set that is meant to. */
+  /**
+   * Checks that a disconnect is justified. A healthy ensemble never disconnects a client unless a configured
+   * limit requires it.
+   */
   #judgeDisconnect(how: "times out" | "is disconnected"): void {
     const { settings, quietSinceMs, time } = this.#host;
     const { largeRequestThresholdBytes, requestThrottle } = settings.server;
     const hasLimits = largeRequestThresholdBytes > 0 || requestThrottle.maxRequests > 0;
     const isQuiet = this.#connectedMs >= quietSinceMs || time.nowMs > quietSinceMs + 2 * this.timeoutMs;
-    // A leader of the last release does not answer a write that it cannot decode. The client then times out. If its
-    // connection is throttled because of that write, its pings are not read, and its session may expire first.
+    // A leader running the previous release does not reply to a write that it cannot decode, so the client
+    // times out. If that write causes the connection to be throttled, the client's pings are not read, and
+    // its session may expire first.
     const isUnanswered = how === "times out" || this.#pending.some(({ isTruncated }) => isTruncated);
     const excuse = this.#host.lastReleaseExcuse([this.#host.history.newestLeaderSid]);
     if (isQuiet && !hasLimits && !this.#isClosing && !this.#expectsClose)
@@ -292,7 +300,7 @@ export class ClientSession {
 
   // ---- requests ---------------------------------------------------------------------------------------------
 
-  /** `onReply` is not called if the connection is lost first. */
+  /** Sends a request. `onReply` is not called if the connection is lost before the reply arrives. */
   send(request: Request, onReply: ((reply: Reply) => void) | null, xid: number = this.#nextXid++): void {
     const { time, replies } = this.#host;
     const { type, body: record, cutBytes = 0 } = request;
@@ -319,7 +327,7 @@ export class ClientSession {
     this.#transmit(frame);
   }
 
-  /** Adds credentials to the present connection. Nobody waits for the reply. */
+  /** Adds credentials to the current connection without waiting for the reply. */
   authenticate(credentials: string, scheme = "digest"): void {
     this.#expectsClose ||= scheme !== "digest";
     this.#transmit(
@@ -332,9 +340,10 @@ export class ClientSession {
     this.uplink.pass(() => wire?.send(frame));
   }
 
-  // ---- what servers send ------------------------------------------------------------------------------------
+  // ---- server responses
+  // -------------------------------------------------------------------------------------
 
-  /** Whole frames have arrived, or the end of the connection if `bytes` is null. */
+  /** Handles incoming complete frames, or the close of the connection if `bytes` is null. */
   receive(connection: ClientConnection, bytes: Uint8Array | null): void {
     const arrivedMs = this.#host.time.nowMs;
     this.downlink.pass(() => {
@@ -368,7 +377,7 @@ export class ClientSession {
   }
 
   #restartReadTimeout(): void {
-    // Without a read timeout, it is the application or TCP that gives up at last.
+    // If the library has no read timeout, the application or TCP eventually gives up instead.
     const limitMs = this.library.hasReadTimeout ? this.#readTimeoutMs : this.timeoutMs * 2;
     this.#silenceEndsMs = this.#host.time.nowMs + limitMs;
   }
@@ -404,7 +413,10 @@ export class ClientSession {
     this.#listener.onConnected(isSameSession);
   }
 
-  /** "Expired" must follow a committed end. A local session is unknown to the ensemble, and may end at any time. */
+  /**
+   * Checks that a session is reported as expired only after its close was committed. A local session is
+   * unknown to the ensemble and may end at any time.
+   */
   #judgeExpiry(how: string): void {
     const { history, time, quietSinceMs } = this.#host;
     this.#host.met("clients told of an expiry");
@@ -422,7 +434,10 @@ export class ClientSession {
       this.#violated(`has lost its session ${Math.round(silentMs)} ms after a reply`);
   }
 
-  /** A local session whose upgrade is in flight is local for its client. It has no ephemeral znode that it knows of. */
+  /**
+   * Returns whether the client knows its session to be global. While an upgrade is in flight, the session
+   * still counts as local, because the client has no acknowledged ephemeral znode.
+   */
   #wasGlobal(): boolean {
     const { settings, history } = this.#host;
     const hasKnownEphemeral = (path: string): boolean =>
@@ -434,7 +449,7 @@ export class ClientSession {
 
   #onReply(reply: Reply): void {
     const { xid, zxid, err } = reply;
-    // As in ZooKeeper, an unknown request is answered at once. The connection then closes.
+    // As in ZooKeeper, an unknown request gets an immediate reply, after which the connection is closed.
     if (err === ErrorCode.UNIMPLEMENTED && zxid < 0n) return;
     const request = this.#pending.shift();
     if (request?.xid !== xid) return this.#reject(`gets the reply to xid ${xid} out of order`);
@@ -465,7 +480,10 @@ export class ClientSession {
     );
   }
 
-  /** Reports a wrong reply. If that is excused, the application continues as after a lost connection. */
+  /**
+   * Reports an incorrect reply. If the violation is tolerated, the application continues as if the connection
+   * had been lost.
+   */
   #reject(text: string): void {
     this.#violated(text);
     this.#watches.remove(() => true);

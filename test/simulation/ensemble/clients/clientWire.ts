@@ -4,12 +4,13 @@ import type { SeededRandom } from "../../random.ts";
 import type { SimulatedProcess } from "../simulatedProcess.ts";
 import type { VirtualTime } from "../virtualTime.ts";
 
-/** How soon a server notices that it may read on. */
+/** Delay before the server notices that it can resume reading. */
 const readPauseMs = 2;
 
 /**
- * A client's connection as its server sees it: everything comes late and in order, the end behind what was sent before
- * it. A server that stands still finds all of it when it goes on, even if the client has given up long ago.
+ * The server side of a client connection. Data is delayed but delivered in order, and the close arrives after
+ * all earlier data. A paused server receives everything when it resumes, even if the client gave up long
+ * before.
  */
 export class ClientWire {
   readonly connection: ClientConnection;
@@ -18,7 +19,7 @@ export class ClientWire {
   readonly #time: VirtualTime;
   readonly #random: SeededRandom;
   #lastMs = 0;
-  /** What has come while its server does not read from it, in order. */
+  /** Input that arrived while the server was not reading from the connection, in order. */
   readonly #held: (() => void)[] = [];
 
   constructor(

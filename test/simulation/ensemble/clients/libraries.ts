@@ -1,30 +1,38 @@
-/** What a client library does on the wire, as its source has it. */
+/** The wire behavior of a client library, based on its source code. */
 export interface Library {
   readonly name: string;
   readonly firstXid: number;
-  /** Whether xids start again with each connection. */
+  /** Whether xids restart on each connection. */
   readonly restartsXids: boolean;
-  /** Whether it pings at fixed intervals. Otherwise it pings only after a third of the session timeout without a request. */
+  /**
+   * Whether the library pings at fixed intervals. If false, it pings only after being idle for a third of the
+   * session timeout.
+   */
   readonly pingsWhileBusy: boolean;
-  /** Whether it gives up a connection that is silent for two thirds of the session timeout. */
+  /** Whether the library drops a connection after receiving nothing for two thirds of the session timeout. */
   readonly hasReadTimeout: boolean;
-  /** Whether it waits for a ConnectResponse much longer than its share of the session timeout. */
+  /**
+   * Whether the library waits for a ConnectResponse much longer than the per-server share of the session
+   * timeout.
+   */
   readonly hasLongConnectTimeout: boolean;
   readonly reconnectDelayMsMax: number;
-  /** Whether the replies to pings advance its last zxid. Those to ordinary requests always do. */
+  /** Whether ping replies advance the last seen zxid. Replies to ordinary requests always do. */
   readonly takesZxidOfPings: boolean;
   /**
-   * How it sets its watches on a new connection. "special": with the xid -8. "ordinary": as a normal request. "none": it
-   * forgets them when it loses a connection.
+   * How the library restores watches on a new connection:
+   * - "special": with xid -8.
+   * - "ordinary": as a normal request.
+   * - "none": it discards its watches on connection loss.
    */
   readonly setWatches: "special" | "ordinary" | "none";
-  /** Whether it splits a long list of watches into several requests. */
+  /** Whether the library splits a long list of watches into several requests. */
   readonly splitsWatches: boolean;
   readonly hasPersistentWatches: boolean;
   readonly canBeReadOnly: boolean;
 }
 
-/** ClientCnxn.java of ZooKeeper 3.9, which Curator uses. */
+/** Based on ClientCnxn.java in ZooKeeper 3.9, which Curator also uses. */
 const java: Library = {
   name: "Java",
   firstXid: 1,
@@ -40,7 +48,7 @@ const java: Library = {
   canBeReadOnly: true,
 };
 
-/** protocol/connection.py and client.py of kazoo 2.10. */
+/** Based on protocol/connection.py and client.py in kazoo 2.10. */
 const kazoo: Library = {
   ...java,
   name: "kazoo",
@@ -50,7 +58,7 @@ const kazoo: Library = {
   hasPersistentWatches: false,
 };
 
-/** conn.go of go-zookeeper 1.0. */
+/** Based on conn.go in go-zookeeper 1.0. */
 const go: Library = {
   ...java,
   name: "Go",
@@ -62,7 +70,7 @@ const go: Library = {
   canBeReadOnly: false,
 };
 
-/** zookeeper.c of ZooKeeper 3.4, which takes the zxid from every reply header. */
+/** Based on zookeeper.c in ZooKeeper 3.4, which takes the zxid from every reply header. */
 const c: Library = {
   ...java,
   name: "C",
@@ -74,7 +82,10 @@ const c: Library = {
   canBeReadOnly: false,
 };
 
-/** ConnectionManager.js of node-zookeeper-client 1.1. Its first xid is 0, like that of the server's own transactions. */
+/**
+ * Based on ConnectionManager.js in node-zookeeper-client 1.1. Its first xid is 0, the same xid that
+ * server-generated transactions use.
+ */
 const node: Library = {
   ...java,
   name: "node-zookeeper-client",
@@ -85,5 +96,5 @@ const node: Library = {
   canBeReadOnly: false,
 };
 
-/** The common ones come twice. */
+/** The most common libraries are listed twice so that they are picked more often. */
 export const libraries: readonly Library[] = [java, java, kazoo, kazoo, go, c, node];

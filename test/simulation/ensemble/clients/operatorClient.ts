@@ -20,7 +20,7 @@ const invalidRequests: readonly Partial<ReconfigRequest>[] = [
   { curConfigId: 12345n },
 ];
 
-/** The super user, who reconfigures the ensemble through any of its servers. */
+/** A superuser client that reconfigures the ensemble through any server. */
 export class OperatorClient implements SessionListener {
   readonly session: ClientSession;
   readonly #host: ClientHost;
@@ -38,7 +38,10 @@ export class OperatorClient implements SessionListener {
 
   onDisconnected(): void {}
 
-  /** Sends the request if it is connected, sometimes after an invalid one. Returns whether it has. */
+  /**
+   * Sends the request if the client is connected, sometimes preceded by an invalid request. Returns whether
+   * it was sent.
+   */
   reconfigure(request: ReconfigRequest): boolean {
     const { session } = this;
     if (session.state !== "connected" || session.isReadOnly) return false;

@@ -21,25 +21,29 @@ import { libraries } from "./libraries.ts";
 const sharedPath = "/shared";
 /** Number of requests in a small burst. */
 const pipelinedMax = 4;
-/** Share of the requests that belong to workloads. */
+/** Fraction of requests that come from workloads. */
 const workloadShare = 0.5;
-/** The session timeouts that clients ask for, in ticks: on both sides of every syncLimit. */
+/** Session timeouts that clients request, in ticks. They include values above and below every syncLimit. */
 const timeoutTicks = [1, 2, 3, 4, 6, 8, 16, 16];
-/** How often an application gives up a connection with requests in flight, and how often it closes its session. */
+/**
+ * Probabilities that an application abandons a connection with requests in flight, and that it closes its
+ * session.
+ */
 const abandonRates = [0, 0.003, 0.003, 0.03];
 const closeRates = [0, 0.001, 0.01];
 
-/** What the clients of a run do. */
+/** The behavior of the clients in a run. */
 export interface ClientPlan {
   readonly operations: readonly Operation[];
   readonly workloads: readonly Workload[];
-  /** Longest time between a reply and the next request. */
+  /** Maximum think time between a reply and the next request. */
   readonly thinkMsMax: number;
 }
 
 /**
- * An application on a client library. It writes and reads znodes of its own and one that all share, takes part in the
- * workloads, moves between servers, and closes its session now and then. Its `session` judges the replies.
+ * A simulated application on top of a client library. It reads and writes its own znodes and one shared
+ * znode, takes part in the workloads, moves between servers, and occasionally closes its session. Its
+ * `session` validates the replies.
  */
 export class SimulatedClient implements Sender, SessionListener {
   readonly name: string;
@@ -50,17 +54,17 @@ export class SimulatedClient implements Sender, SessionListener {
   readonly #workloads: UserWorkloads;
   readonly #abandonRate: number;
   readonly #closeRate: number;
-  /** Persistent znodes that it may delete. */
+  /** Persistent znodes that this client may delete. */
   readonly #created: string[] = [];
   #counter = 0;
   #hasQuota = false;
-  /** Counts connections, so that a timer of an earlier one does nothing. */
+  /** Incremented on each disconnect, so that timers from an earlier connection are ignored. */
   #generation = 0;
   #isThinking = false;
   /** False until the session has seen everything that earlier sessions of this client have written. */
   #isSynced = false;
   #idleUntilMs = 0;
-  /** Number of further connections that it gives up as soon as it has sent its first requests. */
+  /** Number of upcoming connections to abandon right after sending their first requests. */
   #flapCount = 0;
   #phase: "busy" | "finishing" | "finished" = "busy";
 
@@ -85,12 +89,12 @@ export class SimulatedClient implements Sender, SessionListener {
     return `/${this.name}-register`;
   }
 
-  /** Sends only pings for so long, and then a sync. */
+  /** Sends only pings for `ms`, followed by a sync. */
   idle(ms: number): void {
     this.#idleUntilMs = this.#host.time.nowMs + ms;
   }
 
-  /** Gives up its next connections as soon as it has sent on them. It may begin a new session first. */
+  /** Abandons the next `count` connections right after sending on them. May start a new session first. */
   flap(count: number): void {
     this.#flapCount = count;
     const isActive = this.session.state === "connected" && !this.session.isPaused;
@@ -108,7 +112,7 @@ export class SimulatedClient implements Sender, SessionListener {
     if (this.#flapCount === 0 && this.random.chance(this.#abandonRate * 10))
       this.#flapCount = 1 + this.random.below(5);
     this.#workloads.connected(isSameSession);
-    // Applications retry at once what a lost connection has interrupted.
+    // Applications immediately retry operations that were interrupted by a connection loss.
     this.#think(this.#flapCount > 0 || this.random.chance(0.5) ? 0 : null);
   }
 
@@ -167,7 +171,7 @@ export class SimulatedClient implements Sender, SessionListener {
   }
 
   #useReadOnlyServer(): void {
-    // Libraries keep looking for a server that accepts writes.
+    // Client libraries keep searching for a read-write server.
     if (this.random.chance(0.1)) return this.session.reconnect(0);
     const names = ["get", "look", "look", "set", "sync"] as const;
     this.#operations[names[this.random.below(names.length)]]();
@@ -179,7 +183,10 @@ export class SimulatedClient implements Sender, SessionListener {
     });
   }
 
-  /** More than its server lets through at once: any requests, or reads that wait for a write. */
+  /**
+   * Sends a burst that exceeds the server's in-flight limit: either mixed requests or reads queued behind a
+   * write.
+   */
   #flood(): void {
     const isReader = this.random.chance(0.5);
     this.#operations.set();
@@ -209,7 +216,10 @@ export class SimulatedClient implements Sender, SessionListener {
     sync: () => this.#sync(),
   };
 
-  /** Watches the shared znode, which changes often, or one that changes seldom and that a lost event would leave unnoticed. */
+  /**
+   * Watches either the shared znode, which changes often, or a rarely changing znode, where a lost event
+   * would leave the change undetected.
+   */
   #watchAny(): void {
     const { random } = this;
     const { events } = this.#host.history.tree;
@@ -242,7 +252,7 @@ export class SimulatedClient implements Sender, SessionListener {
     ]);
   }
 
-  /** Sets a quota on its znodes, or removes it. The end of the run checks the counts. */
+  /** Sets or removes a quota on this client's znodes. The quota counts are checked at the end of the run. */
   #toggleQuota(): void {
     const register = this.#register;
     const paths = [`${quotaRoot}${register}`, limitsPath(register), statsPath(register)];
@@ -287,7 +297,7 @@ export class SimulatedClient implements Sender, SessionListener {
     });
   }
 
-  /** Whether the request has failed for a reason that the settings or the faults of the run account for. */
+  /** Whether the request failed for a reason that the run's settings or injected faults explain. */
   #isRejectedByServerState({ type, err, body }: Reply): boolean {
     const { settings, wasMemoryShort } = this.#host;
     const { requestThrottle, localSessionsEnabled, localSessionsUpgradingEnabled, prep } = settings.server;
@@ -302,7 +312,7 @@ export class SimulatedClient implements Sender, SessionListener {
       case ErrorCode.EPHEMERALONLOCALSESSION:
         return localSessionsEnabled && !localSessionsUpgradingEnabled;
       case ErrorCode.MARSHALLINGERROR:
-        // The last release may reply with the error of an earlier request that had the same xid.
+        // The previous release may reply with the error of an earlier request that had the same xid.
         return this.#host.lastReleaseExcuse([this.session.sid]) !== null;
       case ErrorCode.SESSIONEXPIRED:
         return true;

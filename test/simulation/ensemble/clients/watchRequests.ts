@@ -8,7 +8,7 @@ import type { Watch, WatchKind, WatchOracle } from "../oracles/watchOracle.ts";
 import type { Request } from "./clientFrames.ts";
 import type { Library } from "./libraries.ts";
 
-/** The kinds that removeWatches removes, by its type. */
+/** The watch kinds that removeWatches removes for each watcher type. */
 const kindsByWatcherType: Readonly<Record<number, readonly WatchKind[]>> = {
   [WatcherType.CHILDREN]: ["childWatches"],
   [WatcherType.DATA]: ["dataWatches", "existWatches"],
@@ -23,7 +23,7 @@ const kindsByWatcherType: Readonly<Record<number, readonly WatchKind[]>> = {
   ],
 };
 
-/** Registers or removes the watch that a request stands for, as a library does when the reply arrives. */
+/** Registers or removes the request's watch, as a client library does when the reply arrives. */
 export function trackWatches(
   watches: WatchOracle,
   { type, record }: SentRequest,
@@ -49,14 +49,14 @@ export function trackWatches(
     );
 }
 
-/** Returns the requests with which a library sets its watches on a new connection. */
+/** Returns the requests that a client library sends to restore its watches on a new connection. */
 export function setWatchesRequests(
   { watches }: WatchOracle,
   library: Library,
   relativeZxid: bigint,
   random: SeededRandom,
 ): Request[] {
-  // Libraries split at 128 KB. Here a few watches stand for that many.
+  // Real libraries split at 128 KB. The simulation uses a limit of a few watches instead.
   const countMax = library.splitsWatches && random.chance(0.3) ? 2 : Infinity;
   const requests: Request[] = [];
   for (let at = 0; at < watches.length; at += countMax)

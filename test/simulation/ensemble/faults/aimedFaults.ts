@@ -1,20 +1,23 @@
 import type { Cluster } from "../cluster.ts";
 import type { RareState } from "../processHost.ts";
 
-/** How long a fault waits for its state. */
+/** How long an armed fault waits for its target state. */
 const armedMsMax = 15_000;
 
-/** A fault that hits the server which has entered a state, or the servers around it. */
+/** A fault that targets the server that has just entered a state, or its peers. */
 export type Strike = (sid: bigint) => void;
 
 interface Armed {
   readonly state: RareState;
   readonly untilMs: number;
-  /** Number of occurrences that it lets pass first. */
+  /** Number of occurrences of the state to skip before triggering. */
   skipCount: number;
 }
 
-/** Waits for a server to enter a state that lasts milliseconds, and then injects up to three faults at once. */
+/**
+ * Waits for a server to enter a state that lasts only milliseconds, then immediately injects up to three
+ * faults.
+ */
 export class AimedFaults {
   readonly #cluster: Cluster;
   readonly #strikes: Readonly<Record<string, Strike>>;
@@ -45,7 +48,7 @@ export class AimedFaults {
     const names = Object.keys(this.#strikes);
     for (let count = 1 + random.below(3); count > 0; count--) {
       const name = names[random.below(names.length)];
-      // A round trip with its disk write takes about 5 ms.
+      // A round trip, including the disk write, takes about 5 ms.
       cluster.later(random.chance(0.4) ? 0 : random.next() * 10, () => {
         cluster.trace(sid, `is hit in the state ${state}: ${name}`);
         this.#strikes[name](sid);

@@ -1,4 +1,4 @@
-// Peers and clients that break the protocol. They may cost nothing but their own connection.
+// Peers and clients that violate the protocol. They must not affect anything but their own connection.
 import { Xid } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { LearnerInfo, PacketType, QuorumPacket } from "../../../../protocol/records/quorum.ts";
@@ -9,10 +9,10 @@ import type { SeededRandom } from "../../random.ts";
 import { ClientWire } from "../clients/clientWire.ts";
 import type { Cluster } from "../cluster.ts";
 
-/** The ID of a server that no configuration names. */
+/** A server ID that is not in any configuration. */
 const strangerSid = 99n;
 
-/** Opens connections to a server, and sends invalid frames on them. None of these changes a znode. */
+/** Opens connections to a server and sends invalid frames on them. None of the frames modifies a znode. */
 export function sendBadFrames(cluster: Cluster): void {
   const { random, time } = cluster;
   const process = cluster.process(cluster.anySid());
@@ -72,7 +72,10 @@ function badFrame(random: SeededRandom): Uint8Array {
     : frame;
 }
 
-/** A server that no configuration names connects as a learner. It follows the protocol for some steps, and then breaks it. */
+/**
+ * Connects as a learner that is not in any configuration, follows the protocol for a few steps, and then
+ * violates it.
+ */
 export function sendBadPackets(cluster: Cluster): void {
   const { random, network } = cluster;
   const target = cluster.process(random.chance(0.6) ? cluster.leaderSid() : cluster.anySid());
@@ -100,7 +103,10 @@ export function sendBadPackets(cluster: Cluster): void {
   cluster.later(400, () => near.close());
 }
 
-/** Returns a packet that no leader sends. A learner must leave its leader or ignore it. */
+/**
+ * Returns a packet that a correct leader never sends. The learner must either ignore it or disconnect from
+ * the leader.
+ */
 export function badLeaderPacket(random: SeededRandom): QuorumPacket {
   const { PROPOSAL, COMMIT, INFORM, COMMITANDACTIVATE, INFORMANDACTIVATE, REVALIDATE } = PacketType;
   return undecodablePacket(random, [
@@ -114,7 +120,7 @@ export function badLeaderPacket(random: SeededRandom): QuorumPacket {
   ]);
 }
 
-/** The last release has no name for LEASE. */
+/** Hard-coded because the previous release does not define LEASE. */
 const leaseType = 100;
 const unknownType = 77;
 

@@ -8,27 +8,31 @@ import type { FaultModel } from "../oracles/faultModel.ts";
 import { DiskCorruption } from "./diskCorruption.ts";
 
 const checkIntervalMs = 100;
-/** How long a corrupt server that cannot repair itself waits for its operator. */
+/** How long a corrupt server that cannot repair itself waits before the simulated operator intervenes. */
 const operatorMs = 3000;
-/** The znodes that appear in one server's memory only. */
+/** Path prefix of the znodes that are injected into only one server's memory. */
 export const strayPrefix = "/stray-";
 
 /**
- * Faults that destroy data: corrupt files, replaced disks, and a tree that differs from the log. A corrupt server gets no help
- * if the others are a quorum, and must be back by the end of the run. Otherwise it must wait. Its operator then restores the
- * bytes, so that the run still shows whether an acknowledged write is lost.
+ * Faults that destroy data: corrupt files, replaced disks, and a tree that diverges from the log. If the
+ * other servers form a quorum, a corrupt server must recover without help by the end of the run. Otherwise,
+ * it must wait. A simulated operator then restores its files, so that the run can still detect the loss of an
+ * acknowledged write.
  */
 export class DataFaults {
-  /** Whether a tree or a file has been corrupted, so that a digest may differ. */
+  /** Whether a tree or file has been corrupted, in which case digest mismatches are expected. */
   hasCorrupted = false;
   hasClockJumped = false;
   readonly #cluster: Cluster;
   readonly #model: FaultModel;
   readonly #corruptions = new Map<bigint, DiskCorruption>();
   readonly #corruptSinceMs = new Map<bigint, number>();
-  /** Servers that were corrupted while all were down. The next leader needs a quorum without them. */
+  /**
+   * Servers that were corrupted while the whole ensemble was down. The next leader needs a quorum without
+   * them.
+   */
   readonly #withoutVote = new Set<bigint>();
-  /** Servers whose log volume is going to return. */
+  /** Servers whose log volume is scheduled to be remounted. */
   readonly #unmounted = new Set<bigint>();
   #strayCount = 0;
 
@@ -37,7 +41,7 @@ export class DataFaults {
     this.#model = model;
   }
 
-  /** Corrupts the disks of these servers. Half of the time all servers go down with them. */
+  /** Corrupts the disks of these servers. Half of the time, all other servers are killed as well. */
   corrupt(victims: readonly bigint[]): void {
     const cluster = this.#cluster;
     const { sids, random } = cluster;
@@ -65,7 +69,7 @@ export class DataFaults {
     else if (corruption.inSnapshots(disk) && areAllDown) this.#withoutVote.add(sid);
   }
 
-  /** Restarts the server on an empty disk. */
+  /** Restarts the server with an empty disk. */
   wipe(sid: bigint): void {
     const cluster = this.#cluster;
     cluster.kill(sid);
@@ -78,7 +82,10 @@ export class DataFaults {
     cluster.later(cluster.random.below(600), () => cluster.restart(sid));
   }
 
-  /** Restarts the server without its log volume, and perhaps later with it again. Without a dataLogDir, that is all its data. */
+  /**
+   * Restarts the server without its log volume, and sometimes restarts it later with the volume remounted.
+   * Without a separate dataLogDir, the server loses all its data.
+   */
   loseLogVolume(sid: bigint): void {
     const cluster = this.#cluster;
     const { random } = cluster;
@@ -89,7 +96,7 @@ export class DataFaults {
     if (random.chance(0.75)) void cluster.disk(sid).makeDirectory(logs);
     cluster.trace(sid, "loses its log volume");
     this.#model.onDataLost(sid);
-    // The last release leaves nothing by which an empty directory can be recognized.
+    // The previous release writes no marker that would reveal that an empty directory has lost its logs.
     if (cluster.releases.wasOld(sid, Infinity)) this.#model.onSilentTruncation(sid);
     cluster.later(random.below(600), () => cluster.restart(sid));
     if (random.chance(0.5)) return;
@@ -103,7 +110,7 @@ export class DataFaults {
     });
   }
 
-  /** Adds a znode to the tree of a learner, which no transaction has made. Only the digests can show that. */
+  /** Adds a znode to a learner's tree without a transaction. Only the digests can detect this. */
   diverge(sid: bigint): void {
     const cluster = this.#cluster;
     const process = cluster.process(sid);
@@ -118,7 +125,7 @@ export class DataFaults {
     process?.input(() => applyTxn(core.tree, header, { type: OpCode.create, record }, null));
   }
 
-  /** A server begins to lead with this configuration. */
+  /** Called when a server becomes leader with this configuration. */
   onLeading(sid: bigint, config: QuorumConfig): void {
     const cluster = this.#cluster;
     const hasVotes = config.containsQuorum(new Set(cluster.othersThan(...this.#withoutVote)));
@@ -129,14 +136,17 @@ export class DataFaults {
     this.#withoutVote.clear();
   }
 
-  /** A server has exited. Returns whether corruption accounts for that; its operator then steps in. */
+  /**
+   * Called when a server exits. Returns whether corruption explains the exit, in which case the simulated
+   * operator restores the files.
+   */
   onExit(sid: bigint): boolean {
     if (this.#corruptions.get(sid)?.isEmpty !== false) return false;
     this.#cluster.later(0, () => this.#restore(sid));
     return true;
   }
 
-  /** A run is shorter than the pause between two repairs. */
+  /** Clears the repair history, because a run is shorter than the minimum interval between repairs. */
   #forgetRepairs(sid: bigint): void {
     const { snapshots } = this.#cluster.settings.storage.folders;
     const disk = this.#cluster.disk(sid);
@@ -153,7 +163,7 @@ export class DataFaults {
 
   #isChecking = false;
 
-  /** What the operator does: the server starts again with intact files. */
+  /** Simulates the operator restoring the server's files and restarting it. */
   #restore(sid: bigint): void {
     const cluster = this.#cluster;
     cluster.kill(sid);

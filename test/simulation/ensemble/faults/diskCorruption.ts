@@ -14,11 +14,11 @@ interface DataFile {
 }
 
 interface Corruption extends DataFile {
-  /** What the file has in place of `bytes`; null if it is deleted. */
+  /** The contents that replaced `bytes`, or null if the file was deleted. */
   readonly corrupt: Uint8Array | null;
 }
 
-/** The corrupt files on one server's disk. They can be restored. */
+/** Corrupts files on one server's disk and tracks them so that they can be restored. */
 export class DiskCorruption {
   readonly #random: SeededRandom;
   readonly #folders: StorageOptions["folders"];
@@ -33,20 +33,20 @@ export class DiskCorruption {
     return this.#corruptions.length === 0;
   }
 
-  /** Flips a bit of each snapshot. Returns whether the next start must notice that. */
+  /** Flips one bit in every snapshot. Returns whether the next startup must detect the corruption. */
   inSnapshots(disk: SimulatedDisk): boolean {
     const snapshots = this.#snapshots(disk);
     for (const file of snapshots) {
       const { length } = file.bytes;
       this.#flip(disk, file, (length >> 2) + this.#random.below(length >> 1));
     }
-    // Compressed data has bits without effect.
+    // Flipping some bits in compressed data has no effect.
     const isPlain =
       snapshots.length > 0 && snapshots.every(({ name }) => snapshotZxid(name)?.compression === "none");
     return isPlain && this.#logs(disk).some(({ bytes }) => recordStarts(bytes).length > 1);
   }
 
-  /** Destroys the newest snapshot in one of the ways that disks and operators do. */
+  /** Corrupts the newest snapshot in one of several ways that mimic disk failures and operator errors. */
   inNewestSnapshot(disk: SimulatedDisk): void {
     const random = this.#random;
     const file = this.#snapshots(disk).at(-1);
@@ -70,14 +70,17 @@ export class DiskCorruption {
     ways[random.below(ways.length)]();
   }
 
-  /** Leaves an epoch file without a number. A wrong number is outside the fault model, because the file has no checksum. */
+  /**
+   * Zeroes an epoch file so that it contains no number. A wrong number is outside the fault model, because
+   * the file has no checksum.
+   */
   inEpochFile(disk: SimulatedDisk): void {
     const files = filesOf(disk, this.#folders.snapshots, (name) => (name.endsWith("Epoch") ? 0n : null));
     const file = files.at(this.#random.below(2));
     if (file !== undefined) this.#zero(disk, file, 0);
   }
 
-  /** Deletes or truncates a log that is not the newest. */
+  /** Deletes or truncates a log file other than the newest. */
   loseOlderLog(disk: SimulatedDisk): void {
     const logs = this.#logs(disk).filter(({ bytes }) => recordStarts(bytes).length > 1);
     const file = logs.at(-2 - this.#random.below(2));
@@ -94,8 +97,9 @@ export class DiskCorruption {
   }
 
   /**
-   * Flips a bit of a log or zeroes a sector, most often at the edges of files and records. Returns whether a torn write
-   * could have left the same bytes, so that the server cannot know what it has lost.
+   * Flips a bit or zeroes a sector in a log file, usually near a file or record boundary. Returns whether a
+   * torn write could have produced the same bytes, in which case the server cannot know that it has lost
+   * data.
    */
   inLog(disk: SimulatedDisk): boolean {
     const random = this.#random;
@@ -119,7 +123,7 @@ export class DiskCorruption {
     return file === logs.at(-1) && (isSector || isInLength || index === count - 1);
   }
 
-  /** Restores the files that are still in their place. */
+  /** Restores each file that has not changed since it was corrupted. */
   restore(disk: SimulatedDisk): void {
     for (const { directory, name, bytes, corrupt } of this.#corruptions.splice(0).reverse()) {
       const now = disk.contents(directory).get(name);
@@ -132,7 +136,7 @@ export class DiskCorruption {
     }
   }
 
-  /** The server has replaced its files by a leader's data. */
+  /** Discards the tracked corruptions after the server has replaced its files with the leader's data. */
   forget(): void {
     this.#corruptions.length = 0;
   }
@@ -163,7 +167,7 @@ export class DiskCorruption {
   }
 }
 
-/** Returns the files that have a zxid and are not empty, oldest first. */
+/** Returns the non-empty files that have a zxid, oldest first. */
 function filesOf(
   disk: SimulatedDisk,
   directory: string,
@@ -175,7 +179,7 @@ function filesOf(
     .map(([name, bytes]) => ({ directory, name, bytes: new Uint8Array(bytes) }));
 }
 
-/** Returns the offset of each valid record of a log, and then the end of the last one. */
+/** Returns the offset of each valid record in a log, followed by the end offset of the last one. */
 function recordStarts(log: Uint8Array): number[] {
   const view = new DataView(log.buffer, log.byteOffset, log.length);
   const starts = [logHeaderBytes];

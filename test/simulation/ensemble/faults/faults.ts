@@ -11,12 +11,18 @@ import { hideFile } from "./unseenFile.ts";
 
 type Kinds = Readonly<Record<string, () => void>>;
 
-/** Every kind of fault, by group and name. None asks whether the ensemble can survive it. */
+/**
+ * All fault types, by group and name. Faults are injected regardless of whether the ensemble can survive
+ * them.
+ */
 export class Faults {
   readonly groups: Readonly<Record<string, Kinds>>;
   readonly aimed: AimedFaults;
   wasMemoryShort = false;
-  /** The version of a configuration that was proposed to all servers. It or a newer one must be in force in the end. */
+  /**
+   * The version of a configuration that was proposed to all servers. This version or a newer one must be
+   * active at the end of the run.
+   */
   dueVersion = 0n;
   readonly #cluster: Cluster;
   readonly #clients: readonly SimulatedClient[];
@@ -56,7 +62,7 @@ export class Faults {
     group[name]();
   }
 
-  /** A duration on either side of the sync limit. */
+  /** Returns a random duration that may be shorter or longer than the sync limit. */
   #durationMs(): number {
     const { random, settings } = this.#cluster;
     const { syncLimit, tickTimeMs } = settings.peer;
@@ -74,7 +80,7 @@ export class Faults {
       killAll: () => sids.forEach((sid) => cluster.killFor(sid)),
       restartAllAtOnce: restartAll,
       powerLoss: () => {
-        // Slow disks have more that is not synced.
+        // Slow disks accumulate more unsynced data.
         for (const sid of sids) cluster.slowSids.add(sid);
         cluster.later(random.below(1500), () => {
           cluster.slowSids.clear();
@@ -82,7 +88,7 @@ export class Faults {
         });
       },
       killTwice: () => {
-        // The second time falls into the election and the synchronization after the first.
+        // The second crash hits during the election and synchronization that follow the first.
         for (const sid of sids) {
           cluster.killFor(sid, 600);
           cluster.later(200 + random.below(900), () => cluster.killFor(sid, 3000));
@@ -152,7 +158,7 @@ export class Faults {
       deafen: () => cluster.cut(sids, [cluster.anySid()], this.#durationMs()),
       cutFromLeader: () => cluster.cut([cluster.leaderSid()], sids, this.#durationMs()),
       bridge: () => {
-        // One server reaches all others, whose two halves do not reach each other.
+        // Partition the ensemble into two halves, with one server that can still reach both.
         const half = Math.floor(sids.length / 2);
         const [left, right, ms] = [sids.slice(0, half), sids.slice(half + 1), this.#durationMs()];
         cluster.cut(left, right, ms);
@@ -184,7 +190,7 @@ export class Faults {
       process.input(() => process.peer?.portFailed("the port is in use"));
   }
 
-  /** Delays everything that the server sends, or everything that it receives. */
+  /** Delays either all outgoing or all incoming traffic of the server. */
   #delayLinks(sid: bigint): void {
     const cluster = this.#cluster;
     const { random, network } = cluster;
@@ -208,7 +214,8 @@ export class Faults {
       readError: () => this.#failDisk(cluster.anySid(), ["read"], "EIO"),
       folderError: () => this.#failDisk(cluster.anySid(), ["rename", "remove", "syncDirectory"], "EIO"),
       unseenFiles: () => {
-        // Some servers restart while their disk hides a file. They must not start until it is visible again.
+        // Restart some servers while their disk hides a file. They must not start until the file is visible
+        // again.
         for (const sid of cluster.sids.filter(() => random.chance(0.7))) {
           cluster.kill(sid);
           const disk = cluster.disk(sid);
@@ -226,7 +233,7 @@ export class Faults {
     cluster.later(cluster.random.below(5000), () => cluster.slowSids.delete(sid));
   }
 
-  /** Operations of these kinds fail for a while. The server exits, and restarts on a disk that works. */
+  /** Makes these disk operations fail for a while. The server exits and restarts with a working disk. */
   #failDisk(sid: bigint, names: readonly DiskOperation["name"][], code: string): void {
     const cluster = this.#cluster;
     const disk = cluster.process(sid)?.disk;
@@ -270,7 +277,7 @@ export class Faults {
     };
   }
 
-  /** Cuts a client off, or pauses it, for a time on either side of its session timeout. */
+  /** Partitions or pauses a client for a duration that may be shorter or longer than its session timeout. */
   #hitClient(how: "both" | "up" | "down" | "pause"): void {
     const cluster = this.#cluster;
     const { session } = this.#clients[cluster.random.below(this.#clients.length)];
@@ -304,14 +311,15 @@ export class Faults {
   }
 
   /**
-   * All servers fail in the middle of a reconfiguration, and restart. The proposed configuration is on the disks of all, of
-   * some or of none. A server that is in no configuration may be a new one, which knows the old members and itself.
+   * Crashes and restarts all servers in the middle of a reconfiguration. The proposed configuration may be on
+   * all, some or none of the disks. A server that is not in any configuration may be replaced by a new one
+   * that knows only the old members and itself.
    */
   #interruptChange(): void {
     const cluster = this.#cluster;
     const { random, sids } = cluster;
     if (!cluster.settings.peer.reconfigEnabled) return;
-    // Some may have logged much more than the others.
+    // Slow disks let some servers log much more than others.
     const areSomeSlow = random.chance(0.5);
     for (const sid of sids) if (areSomeSlow && random.chance(0.5)) cluster.slowSids.add(sid);
     this.inject("replaceMembers");
@@ -340,7 +348,10 @@ export class Faults {
     if (isEverywhere) this.dueVersion = proposed.version;
   }
 
-  /** Each waits for a rare state, and brings that state about by one of the faults that lead to it. */
+  /**
+   * Each of these faults arms a trigger for a rare state, then injects one of the faults that lead to that
+   * state.
+   */
   #aimedFaults(): Kinds {
     const { random } = this.#cluster;
     const aim =
@@ -388,7 +399,7 @@ export class Faults {
         this.#failDisk(sid, random.chance(0.5) ? ["write", "datasync"] : ["rename", "remove"], "EIO"),
       resyncAny: () => cluster.process(cluster.anySid())?.dropConnections(),
       resyncWithoutQuorum: () => {
-        // Whatever is proposed stays uncommitted while one learner synchronizes.
+        // Keep all proposals uncommitted while one learner synchronizes.
         const learner = cluster.anySid();
         cluster.cut(cluster.othersThan(learner), [cluster.leaderSid()], this.#durationMs() / 2);
         cluster.process(learner)?.dropConnections();

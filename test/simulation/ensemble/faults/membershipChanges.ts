@@ -7,24 +7,27 @@ import type { StoredConfigs } from "../storedConfigs.ts";
 
 type Role = "participant" | "observer";
 
-/** The servers of a run, as changes of their roles need them. */
+/** The parts of a simulation run that membership changes depend on. */
 export interface MembershipHost {
   readonly sids: readonly bigint[];
   process(sid: bigint): SimulatedProcess | null;
-  /** Who leads; anybody where nobody does. */
+  /** Returns the ID of the leader, or of a random server if there is no leader. */
   leaderSid(): bigint;
-  /** Of all that has been proposed. */
+  /** Returns the highest zxid proposed so far. */
   newestZxid(): bigint;
-  /** May send the request through a client, as the super user. Returns whether it has. */
+  /** Optionally sends the request through a superuser client. Returns whether it was sent. */
   sendAsOperator(request: ReconfigRequest): boolean;
-  /** What a server has on disk of configurations. */
+  /** Returns the configurations stored on a server's disk. */
   storedConfigs(sid: bigint): StoredConfigs | null;
 }
 
-/** More than a leader can have proposed behind what it has committed. */
+/** Exceeds the number of proposals that a leader can have outstanding beyond its last commit. */
 const furtherProposals = 10_000n;
 
-/** Reconfigurations of a run's ensemble: proposed to its leader, or left behind on disk by a fall of all. */
+/**
+ * Injects reconfigurations, either by proposing them to the leader or by leaving them on disk as if all
+ * servers had crashed.
+ */
 export class MembershipChanges {
   readonly #host: MembershipHost;
 
@@ -32,7 +35,10 @@ export class MembershipChanges {
     this.#host = host;
   }
 
-  /** Asks the leader for another configuration; `change` answers null where it does not fit the present one. */
+  /**
+   * Requests a reconfiguration from the leader. `change` returns null if it does not apply to the current
+   * configuration.
+   */
   ask(change: (config: QuorumConfig) => Partial<ReconfigRequest> | null): void {
     const leader = this.#host.process(this.#host.leaderSid());
     const config = leader?.peer?.config;
@@ -48,7 +54,7 @@ export class MembershipChanges {
     };
     if (this.#host.sendAsOperator(request)) return;
     const body = ReconfigRequest.encode(request);
-    // The request has no connection, and so no login. It counts as a super user's.
+    // The request has no connection and therefore no credentials, so treat it as a superuser's request.
     const { access } = leader.core.options;
     Reflect.set(access, "allows", () => true);
     leader.input(() => leader.core?.leaderWrites?.propose(OpCode.reconfig, 0n, body, null));
@@ -64,7 +70,7 @@ export class MembershipChanges {
     return others.length < 1 ? null : { leavingServers: String(sid) };
   }
 
-  /** Lines of some servers in some roles, of which two vote at least. */
+  /** Returns server lines for a random set of servers with random roles, including at least two voters. */
   anyMembers(random: SeededRandom): string[] {
     const votersMin = Math.min(2, this.#host.sids.length);
     for (;;) {
@@ -76,7 +82,10 @@ export class MembershipChanges {
     }
   }
 
-  /** Servers that neither the newest committed configuration names nor one that was proposed since, on whatever disk. */
+  /**
+   * Returns the servers that are in neither the newest committed configuration nor any later proposal on any
+   * disk.
+   */
   strangers(): bigint[] {
     const stored = this.#stored();
     const { version: since } = newestOf(stored.map(({ committed }) => committed));
@@ -85,7 +94,10 @@ export class MembershipChanges {
     return this.#host.sids.filter((sid) => recent.every(({ servers }) => !servers.has(sid)));
   }
 
-  /** What the file of a server names that is to join: the present members and itself. Null: there is no version yet. */
+  /**
+   * Returns the initial configuration for a joining server: the current members plus itself. Returns null if
+   * no configuration has a version yet.
+   */
   configOfJoiner(sid: bigint): QuorumConfig | null {
     const { servers, version } = newestOf(this.#stored().map(({ committed }) => committed));
     if (version === 0n) return null;
@@ -94,15 +106,15 @@ export class MembershipChanges {
   }
 
   /**
-   * Leaves a proposed configuration on the disks of some servers that are down, or of all; null where one is there already.
-   * Whoever proposed it fell before it was in any log.
+   * Writes a proposed configuration to the disks of some or all stopped servers, as if the proposer had
+   * crashed before the proposal reached any log. Returns null if a proposal is already pending.
    */
   leavePending(random: SeededRandom, isEverywhere: boolean): QuorumConfig | null {
     const stored = this.#stored();
     const { version } = newestOf(stored.map(({ committed }) => committed));
     const isOpen = stored.some(({ lastSeen }) => lastSeen !== null && lastSeen.version > version);
     if (isOpen || version === 0n) return null;
-    // Two configurations never have one version, also where nothing was proposed after the last one left behind.
+    // Versions must be unique, even if nothing has been proposed since the last injected configuration.
     const newest = this.#host.newestZxid();
     const zxid = (newest > version ? newest : version) + furtherProposals;
     const lines = [...this.anyMembers(random), `version=${zxid.toString(16)}`];

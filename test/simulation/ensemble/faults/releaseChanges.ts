@@ -3,7 +3,7 @@ import type { Verdicts } from "../oracles/verdicts.ts";
 import type { VirtualTime } from "../virtualTime.ts";
 import { thisCode, type Release } from "../release.ts";
 
-/** The part of the cluster that a change of releases uses. */
+/** The subset of the cluster that upgrades and downgrades need. */
 interface Cluster {
   readonly sids: readonly bigint[];
   readonly random: SeededRandom;
@@ -15,7 +15,7 @@ interface Cluster {
   trace(sid: bigint, text: string): void;
 }
 
-/** Which release each server runs, and upgrades and downgrades on the disk that it has. */
+/** Tracks the release that each server runs, and performs in-place upgrades and downgrades. */
 export class ReleaseChanges {
   readonly #cluster: Cluster;
   readonly #last: Release | null;
@@ -23,7 +23,10 @@ export class ReleaseChanges {
   /** When each server was last upgraded. */
   readonly #upgradedMs = new Map<bigint, number>();
 
-  /** With a last release, one server begins with that, one with this code, and the others with either. */
+  /**
+   * If `last` is given, one server starts on that release, one on the current code, and the rest on either at
+   * random.
+   */
   constructor(cluster: Cluster, last: Release | null) {
     this.#cluster = cluster;
     this.#last = last;
@@ -38,19 +41,19 @@ export class ReleaseChanges {
     return this.#old.has(sid) ? (this.#last ?? thisCode) : thisCode;
   }
 
-  /** Whether the server has run the last release within the last `ms`. */
+  /** Whether the server has run the previous release within the last `ms`. */
   wasOld(sid: bigint, ms: number): boolean {
     return this.#old.has(sid) || (this.#upgradedMs.get(sid) ?? -Infinity) + ms > this.#cluster.time.nowMs;
   }
 
-  /** One server gets the other release. */
+  /** Switches a random server to the other release. */
   changeOne(): void {
     const { sids, random } = this.#cluster;
     const sid = sids[random.below(sids.length)];
     this.#change(sid, !this.#old.has(sid));
   }
 
-  /** All get the same release, one after the other. */
+  /** Performs a rolling upgrade or downgrade of all servers to the same release. */
   changeAll(): void {
     const cluster = this.#cluster;
     const toOld = cluster.random.chance(0.5);

@@ -1,10 +1,11 @@
-// Faults of several steps, each of which brings about a history that single faults rarely do.
+// Multi-step faults, each of which produces a history that single faults rarely do.
 import type { SimulatedClient } from "../clients/simulatedClient.ts";
 import type { Cluster } from "../cluster.ts";
 
 /**
- * The others elect a new leader while the old one notices nothing. It is partitioned, perhaps with a follower, or paused. Its
- * clients only ping until the others have written, and then sync.
+ * Makes the majority elect a new leader without the old leader noticing. The old leader is partitioned,
+ * possibly with a follower, or paused. Its clients only ping until the majority has committed writes, and
+ * then sync.
  */
 export function deposeLeader(cluster: Cluster, clients: readonly SimulatedClient[]): void {
   const { random, sids } = cluster;
@@ -15,7 +16,7 @@ export function deposeLeader(cluster: Cluster, clients: readonly SimulatedClient
   ];
   const idleMs = 700 + random.below(1200);
   for (const client of clients) if (minority.includes(client.session.sid ?? 0n)) client.idle(idleMs);
-  // The writes in flight are answered first.
+  // Let the in-flight writes complete first.
   cluster.later(50, () => {
     cluster.isolate(minority, idleMs + random.below(4000));
     for (const sid of cluster.othersThan(...minority)) cluster.process(sid)?.dropConnections();
@@ -24,8 +25,9 @@ export function deposeLeader(cluster: Cluster, clients: readonly SimulatedClient
 }
 
 /**
- * Some followers fall behind. Then the leader has only those, and sends them what the absent ones have. All servers fail in
- * the middle of that, and the two groups meet without the leader. What the first group has acknowledged must be there.
+ * Lets some followers fall behind. The leader is then left with only those followers and sends them the
+ * transactions that the absent followers have. All servers crash during that sync, and the two groups restart
+ * without the leader. Everything that the first group acknowledged must survive.
  */
 export function leapfrog(cluster: Cluster): void {
   const { random } = cluster;
@@ -46,8 +48,9 @@ export function leapfrog(cluster: Cluster): void {
 }
 
 /**
- * A leader logs what nobody else has. After all servers have failed, it is elected with that, and fails again before anybody
- * has followed it. The others continue without it, and what it brings back must be truncated.
+ * Makes a leader log transactions that no other server has. After all servers crash, that server is elected
+ * because of those transactions, and crashes again before any follower has synced. The other servers continue
+ * without it, so its extra transactions must be truncated when it returns.
  */
 export function falseStart(cluster: Cluster): void {
   const { random, network } = cluster;
@@ -63,15 +66,16 @@ export function falseStart(cluster: Cluster): void {
       network.slowMs = 0;
       cluster.kill(leader);
       for (const sid of others) cluster.restart(sid);
-      // By then they have elected another leader, which has proposed little or nothing.
+      // By then, the other servers have elected a new leader, which has proposed little or nothing.
       cluster.later(200 + random.below(250), () => cluster.restart(leader));
     });
   });
 }
 
 /**
- * A minority falls behind, so that the newest writes are on a bare majority. Then `harm` hits one server of that majority,
- * and the rest of it is away for a while. The harmed server and the minority must not continue without those writes.
+ * Lets a minority fall behind so that only a bare majority has the newest writes. `harm` is then applied to
+ * one server of that majority, and the rest of the majority is partitioned for a while. The harmed server and
+ * the minority must not continue without those writes.
  */
 export function bareMajority(cluster: Cluster, harm: (sid: bigint) => void): void {
   const { random, sids } = cluster;
@@ -82,7 +86,7 @@ export function bareMajority(cluster: Cluster, harm: (sid: bigint) => void): voi
   const ahead = cluster.othersThan(...behind);
   const behindMs = 500 + random.below(2500);
   cluster.isolate(behind, behindMs + 1);
-  // A new epoch begins a new log.
+  // A new epoch starts a new log file.
   if (random.chance(0.5)) cluster.later(behindMs * random.next(), () => cluster.killFor(leader, 1));
   cluster.later(behindMs, () => {
     const victim = ahead[random.below(ahead.length)];

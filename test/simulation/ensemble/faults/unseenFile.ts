@@ -1,12 +1,14 @@
 import type { SeededRandom } from "../../random.ts";
 import { diskError, type DiskOperation, type SimulatedDisk } from "../../simulatedDisk.ts";
 
-/** What a disk of the network, or one that is not mounted yet, answers for a file that it has. */
+/**
+ * Errors that a network file system, or a volume that is not mounted yet, can return for a file that exists.
+ */
 const codes = ["EIO", "ESTALE", "EACCES", "ENOENT"];
-/** What the folder shows, what is known of a file, what is in it. */
+/** Operations that can fail: listing a directory, reading a file's metadata, or reading its contents. */
 const looks: readonly DiskOperation["name"][] = ["list", "stat", "stat", "stat", "read"];
 
-/** Hides one kind of file from whoever starts on the disk, until its `fault` is taken away. */
+/** Hides one type of file from any server that starts on the disk, until the disk's `fault` is cleared. */
 export function hideFile(disk: SimulatedDisk, random: SeededRandom): void {
   const look = looks[random.below(looks.length)];
   const code = codes[random.below(codes.length)];

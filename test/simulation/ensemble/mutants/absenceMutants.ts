@@ -1,7 +1,7 @@
 import { SimulatedDisk } from "../../simulatedDisk.ts";
 import type { Mutants } from "./mutant.ts";
 
-/** Servers that see less than their disk has. */
+/** Mutants that make a server overlook files that exist on its disk. */
 export const absenceMutants: Mutants = {
   "an error counts as absence": {
     kinds: ["unseenFiles", "unseenFiles", "killAll"],

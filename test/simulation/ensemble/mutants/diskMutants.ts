@@ -1,8 +1,9 @@
 import { changed, type Mutants, type PeerCalls } from "./mutant.ts";
 
 /**
- * What a synchronisation brings is kept from the log until `flush` is called; `held` is told of each transaction. Behind
- * it waits what comes once the clients are served.
+ * Withholds the transactions received during synchronization from the log until `flush` is called, and calls
+ * `held` for each of them. Transactions that arrive after the server starts serving clients queue behind
+ * them.
  */
 function holdSync(
   effects: PeerCalls,
@@ -30,7 +31,7 @@ function holdSync(
   };
 }
 
-/** Files that do not say the truth, and what is said before it is on disk. */
+/** Mutants that persist incorrect state or acknowledge data before it is durable. */
 export const diskMutants: Mutants = {
   "a proposal is acknowledged before it is on disk": {
     effects: (effects, { soon, logged }) => ({
@@ -72,7 +73,7 @@ export const diskMutants: Mutants = {
       };
     },
   },
-  // 4882 of ZooKeeper: the server goes on with what it has in memory.
+  // ZOOKEEPER-4882: the server keeps running with its in-memory state.
   "a commit takes effect though its write has failed": {
     effects: (effects, { soon, logged }) => {
       let count = 0;
@@ -91,7 +92,8 @@ export const diskMutants: Mutants = {
       };
     },
   },
-  // 2845 of ZooKeeper: what waits for the disk when a role ends is dropped, and takes effect all the same.
+  // ZOOKEEPER-2845: transactions still waiting to be logged when a role ends are dropped, but are applied
+  // anyway.
   "a tree that is kept over an election is ahead of the log": {
     effects: (effects, { soon, logged }) => {
       const waiting: bigint[] = [];
@@ -112,7 +114,7 @@ export const diskMutants: Mutants = {
       };
     },
   },
-  // 3911, 4646, 4685 and 4785 of ZooKeeper.
+  // ZOOKEEPER-3911, ZOOKEEPER-4646, ZOOKEEPER-4685 and ZOOKEEPER-4785.
   "a synchronised history is acknowledged before it is on disk": {
     kinds: ["leapfrog"],
     effects: (effects, { soon, logged }) =>
@@ -121,7 +123,7 @@ export const diskMutants: Mutants = {
         soon(flush, 400);
       }),
   },
-  // 4643 of ZooKeeper.
+  // ZOOKEEPER-4643.
   "the current epoch is written before the history": {
     kinds: ["leapfrog"],
     effects: (effects, { soon, data }) =>

@@ -2,21 +2,21 @@ import type { Notification } from "../../../../protocol/records/election.ts";
 import { QuorumConfig } from "../../../../src/core/quorum/quorumConfig.ts";
 import { replace, type Mutants } from "./mutant.ts";
 
-/** Any server alone decides. */
+/** Treats any single server as a quorum. */
 class LooseConfig extends QuorumConfig {
   override containsQuorum(sids: ReadonlySet<bigint>): boolean {
     return sids.size > 0;
   }
 }
 
-/** Half of the voters decide, too: with an even number two leaders can. */
+/** Accepts half of the voters, rounded down, as a quorum, which allows two leaders at the same time. */
 class HalfConfig extends QuorumConfig {
   override containsQuorum(sids: ReadonlySet<bigint>): boolean {
     return [...this.votingMembers].filter((sid) => sids.has(sid)).length * 2 >= this.votingMembers.size - 1;
   }
 }
 
-/** Votes that do not say the truth, and leaders that should not be. */
+/** Mutants that send incorrect votes or let a server lead without a quorum. */
 export const electionMutants: Mutants = {
   "a vote forgets what its server has": {
     effects: (effects) => ({

@@ -6,9 +6,9 @@ function readAtOnce({ freshReads }: ZooKeeperServer): void {
   if (freshReads !== null) replace(freshReads, "covers", (type) => type === OpCode.sync);
 }
 
-/** Servers that answer before they know that their tree has all acknowledged writes. */
+/** Mutants that reply without first confirming that their tree contains all acknowledged writes. */
 export const freshnessMutants: Mutants = {
-  // As Apache's leader does.
+  // ZooKeeper's leader behaves this way.
   "a leader answers a sync without asking a quorum": {
     kinds: ["deposeLeader"],
     settings: { linearizableReads: false },

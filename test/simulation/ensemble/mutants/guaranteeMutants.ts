@@ -9,8 +9,8 @@ const clientXidAsCxid: Patch = {
 };
 
 /**
- * Bugs in side paths that a release has had, each of which broke a guarantee. None names faults, workloads or settings:
- * general seeds must find them.
+ * Bugs in rarely used code paths, each of which shipped in a release and violated a guarantee. These mutants
+ * specify no faults, workloads or settings, so the general-purpose seeds must catch them.
  */
 export const guaranteeMutants: Mutants = {
   "general: a syncing learner activates a configuration that is only proposed": {

@@ -14,56 +14,56 @@ import type { FileSystem } from "../../../../src/core/storage/fileSystem.ts";
 import type { Overrides } from "../draws.ts";
 import type { WorkloadName } from "../workloads/workloadName.ts";
 
-/** What a mutant may get at beside the effects that it changes. */
+/** Helpers and state available to a mutant in addition to the effects that it overrides. */
 export interface MutantTools {
-  /** Later, as an input of the member; after so many milliseconds, none by default. */
+  /** Schedules `run` as an input to the peer after `ms` milliseconds (default 0). */
   soon(run: () => void, ms?: number): void;
-  /** Tells the member that its disk has everything up to `zxid`. */
+  /** Notifies the peer that all transactions up to `zxid` are on disk. */
   logged(zxid: bigint): void;
   readonly data: PeerData;
 }
 
-/** What a member asks of its disk, its network and the door for clients, in one object. */
+/** The calls that a peer makes to its disk, network and client listener, combined in one object. */
 export type PeerCalls = ElectionNetwork & MasterLink & LearnerLinks & RoleDoor & Omit<PeerDisk, "done">;
 
-/** A change to the source of a file below src/core. */
+/** A text replacement in a source file under src/core. */
 export interface Patch {
   readonly file: string;
   readonly before: string;
   readonly after: string;
 }
 
-/** A server with one fault. Only the simulator can make one. */
+/** A server with one injected bug. Mutants exist only in the simulator. */
 export interface Mutant {
-  /** Its source differs. Only `simulateMutants.ts` builds such a server. */
+  /** Source patches. Only `simulateMutants.ts` builds patched servers. */
   readonly patches?: readonly Patch[];
-  /** Some of what it asks for comes to something else. */
+  /** Overrides some of the peer's calls. */
   effects?(effects: PeerCalls, tools: MutantTools): Partial<PeerCalls>;
-  /** Faults that bring it out; the seed decides by default. */
+  /** Fault kinds that expose the bug. By default, the seed selects them. */
   readonly kinds?: readonly string[];
-  /** Workloads and settings that bring it out; the seed decides by default. */
+  /** Workloads and settings that expose the bug. By default, the seed selects them. */
   readonly workloads?: readonly WorkloadName[];
   readonly settings?: Overrides;
-  /** It goes by another configuration. */
+  /** Replaces the committed configuration that the server starts with. */
   config?(config: QuorumConfig): QuorumConfig;
-  /** It goes by another proposed configuration than the one that it has kept, or by none. */
+  /** Replaces the proposed configuration that the server has stored, or discards it by returning null. */
   lastSeen?(config: QuorumConfig | null): QuorumConfig | null;
-  /** Its files do not do what they say. */
+  /** Wraps the server's file system to make it misbehave. */
   disk?(disk: FileSystem): FileSystem;
-  /** Its part in the ensemble is another one. */
+  /** Modifies the server's `QuorumPeer`. */
   peer?(peer: QuorumPeer, tools: MutantTools): void;
-  /** What serves its clients, in each role, is another one. */
+  /** Modifies the `ZooKeeperServer` that is created for each role. */
   served?(server: ZooKeeperServer, tools: MutantTools): void;
 }
 
 export type Mutants = Readonly<Record<string, Mutant>>;
 
-/** Replaces a method of an object that is built anew for each role or life. */
+/** Replaces a method of an object that is recreated for each role or restart. */
 export function replace<T extends object, K extends keyof T>(target: T, name: K, method: T[K]): void {
   Reflect.set(target, name, method);
 }
 
-/** The ports of a member, with the calls that a mutant changes. */
+/** Returns the peer's ports with the mutant's overrides applied. */
 export function withChanged(ports: PeerPorts, mutant: Mutant | null, tools: MutantTools): PeerPorts {
   if (mutant?.effects === undefined) return ports;
   const { disk, network, master, learners, door } = ports;
@@ -88,7 +88,7 @@ export function withChanged(ports: PeerPorts, mutant: Mutant | null, tools: Muta
   };
 }
 
-/** A file system of which some calls are others. */
+/** Returns a file system that delegates to `disk`, except for the methods overridden in `calls`. */
 export function changed(disk: FileSystem, calls: Partial<FileSystem>): FileSystem {
   return {
     open: (path, mode) => disk.open(path, mode),

@@ -10,7 +10,7 @@ import { serviceMutants } from "./serviceMutants.ts";
 import { syncMutants } from "./syncMutants.ts";
 import { workloadMutants } from "./workloadMutants.ts";
 
-/** All of them, by what is wrong with them. */
+/** All mutants, keyed by a description of their bug. */
 export const mutants: Mutants = {
   ...absenceMutants,
   ...diskMutants,

@@ -2,7 +2,7 @@ import { PacketType } from "../../../../protocol/records/quorum.ts";
 import { copyOf } from "../../../../src/core/copyBytes.ts";
 import { replace, type Mutants } from "./mutant.ts";
 
-/** Reconfigurations that a fall of all servers has interrupted, and that do not end as they should. */
+/** Mutants that mishandle a reconfiguration interrupted by a crash of all servers. */
 export const reconfigurationMutants: Mutants = {
   "a pending configuration is not counted": {
     kinds: ["interruptChange"],
@@ -15,7 +15,7 @@ export const reconfigurationMutants: Mutants = {
       replace(peer, "learnerPacket", (handler, packet) => {
         if (packet.type !== PacketType.OBSERVERINFO || peer.leader?.server !== null)
           return take(handler, packet);
-        // Who observes is heard once the ensemble is established without it.
+        // Defer an observer's packet until the leader is established without that observer.
         const kept = { ...packet, data: copyOf(packet.data ?? new Uint8Array(0)) };
         soon(() => peer.learnerPacket(handler, kept), 100);
       });

@@ -1,6 +1,6 @@
 import { replace, type Mutants } from "./mutant.ts";
 
-/** Damaged servers that do not keep to the rules of a repair. */
+/** Mutants in which a server with corrupt data violates the repair protocol. */
 export const repairMutants: Mutants = {
   "a damaged member votes with an empty history": {
     kinds: ["corruptSeveral"],
@@ -20,7 +20,7 @@ export const repairMutants: Mutants = {
   "a damaged member does not pause between two repairs": {
     kinds: ["corruptOne"],
     peer: (peer, { data }) => {
-      // The member decides when it first looks for a leader.
+      // The peer makes this decision when it starts its first election.
       const begin = peer.begin.bind(peer);
       replace(peer, "begin", () => {
         const { repairsMs } = data;

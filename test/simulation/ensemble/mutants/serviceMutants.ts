@@ -14,14 +14,14 @@ const anybody = ({ votingMembers }: QuorumVerifier): QuorumVerifier => ({
   containsQuorum: (sids) => sids.size > 0,
 });
 
-/** The opcode of a request's frame. */
+/** Returns the opcode of a request frame. */
 function typeOf(bytes: Uint8Array, start: number): number {
   return new DataView(bytes.buffer, bytes.byteOffset + start).getInt32(4);
 }
 
-/** Commits, answers, sessions and watches that do not keep to the order or the time. */
+/** Mutants that violate the ordering or timing of commits, replies, sessions and watches. */
 export const serviceMutants: Mutants = {
-  // The canary: `simulate` looks for it in every run.
+  // The canary: `simulate` verifies on every run that this mutant is caught.
   "a leader commits without a majority": {
     kinds: ["isolateLeader", "cutFromLeader", "killLeader"],
     effects: (effects) => ({

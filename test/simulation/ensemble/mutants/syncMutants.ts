@@ -3,7 +3,7 @@ import { copyOf } from "../../../../src/core/copyBytes.ts";
 import { CommittedLog, type CommittedProposal } from "../../../../src/core/storage/committedLog.ts";
 import { changed, replace, type Mutants } from "./mutant.ts";
 
-/** Takes whatever comes, also behind a hole. */
+/** A committed log that accepts every newer proposal, even after a gap. */
 class HoleyLog extends CommittedLog {
   readonly #proposals: CommittedProposal[] = [];
 
@@ -32,9 +32,10 @@ class HoleyLog extends CommittedLog {
   }
 }
 
-/** Synchronisations that leave something behind, or half of something. */
+/** Mutants that leave stale or incomplete state behind after synchronization. */
 export const syncMutants: Mutants = {
-  // 4837 of ZooKeeper. Only who writes one when it begins to lead, as Apache does, has a snapshot of what is not committed.
+  // ZOOKEEPER-4837. A snapshot contains uncommitted transactions only if the server writes it when it starts
+  // leading, as ZooKeeper does.
   "a snapshot newer than the cut stays": {
     kinds: ["falseStart"],
     effects: (effects, { data }) => ({
@@ -48,7 +49,8 @@ export const syncMutants: Mutants = {
         remove: (path) => (path.includes("/snapshot.") ? Promise.resolve() : disk.remove(path)),
       }),
   },
-  // 5094 of ZooKeeper. Apache's leader may send NEWLEADER a little later than ours, with commits before it.
+  // ZOOKEEPER-5094. ZooKeeper's leader may send NEWLEADER slightly later than Zabra's, so commits can precede
+  // it.
   "what is committed between TRUNC and NEWLEADER is in memory alone": {
     kinds: ["falseStart", "connectionsLost"],
     peer: (peer, { data, soon }) => {
@@ -70,7 +72,7 @@ export const syncMutants: Mutants = {
       });
     },
   },
-  // 4352 of ZooKeeper: a DIFF where only a snapshot has everything.
+  // ZOOKEEPER-4352: the leader sends a DIFF when only a snapshot would be complete.
   "the committed log seems to reach back to the begin": {
     kinds: ["wipe"],
     effects: (_, { data }) => {
@@ -78,15 +80,15 @@ export const syncMutants: Mutants = {
       return {};
     },
   },
-  // 4925 of ZooKeeper.
+  // ZOOKEEPER-4925.
   "what a synchronisation brings is missing in the committed log": {
     effects: (_, { data }) => {
-      // The log that the tree's loader knows is another one from now on.
+      // The tree loader keeps writing to the original log, so this one misses its transactions.
       Reflect.set(data, "committedLog", new HoleyLog());
       return {};
     },
   },
-  // 3642 of ZooKeeper.
+  // ZOOKEEPER-3642.
   "half a snapshot of the leader is kept as a tree": {
     kinds: ["brokenSnapshots", "wipe"],
     effects: (effects, { soon }) => {

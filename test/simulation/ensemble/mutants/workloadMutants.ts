@@ -11,7 +11,7 @@ import { childrenOf } from "../../../support/treeDump.ts";
 import type { RequestBody, RequestType } from "../clients/clientFrames.ts";
 import { replace, type Mutants } from "./mutant.ts";
 
-/** The server takes each request of this type for another one. */
+/** Rewrites every request of the given type with `change` before the server processes it. */
 function misread<K extends RequestType>(
   server: ZooKeeperServer,
   type: K,
@@ -28,7 +28,9 @@ function misread<K extends RequestType>(
   });
 }
 
-/** Accepts a version that the server's own tree has, whatever is proposed already. */
+/**
+ * Disables the version check if the version matches the server's local tree, ignoring outstanding proposals.
+ */
 function byOwnTree({ tree }: ZooKeeperServer, path: string | null, version: number): number {
   if (version === -1) return version;
   const stat = new Uint8Array(statBytes);
@@ -36,7 +38,7 @@ function byOwnTree({ tree }: ZooKeeperServer, path: string | null, version: numb
   return new DataView(stat.buffer).getInt32(StatOffset.version) === version ? -1 : version;
 }
 
-/** The cleaner finds only the due znodes below this path. */
+/** Limits container and TTL cleanup to the expired znodes under `parent`. */
 function cleanOnly({ tree }: ZooKeeperServer, parent: string): void {
   const expired = tree.expiredContainers.bind(tree);
   replace(tree, "expiredContainers", (...words) =>
@@ -44,7 +46,7 @@ function cleanOnly({ tree }: ZooKeeperServer, parent: string): void {
   );
 }
 
-/** Faults that only one workload shows. */
+/** Mutants that only one specific workload exposes. */
 export const workloadMutants: Mutants = {
   "the version of a set is compared with the tree, not with what is proposed": {
     workloads: ["counter"],
@@ -113,7 +115,7 @@ export const workloadMutants: Mutants = {
         persistentWatches: [...(lists.persistentWatches ?? []), ...(lists.persistentRecursiveWatches ?? [])],
         persistentRecursiveWatches: [],
       }));
-      // So only the missing events show it.
+      // Accept any watcher type on removal, so that only the missing events reveal the bug.
       misread(server, OpCode.removeWatches, (watch) => ({ ...watch, type: WatcherType.ANY }));
     },
   },

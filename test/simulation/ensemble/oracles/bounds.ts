@@ -1,22 +1,25 @@
 import { heldRequestsMax } from "../../../../src/core/server/clients/waitingRequests.ts";
 import type { Draws } from "../draws.ts";
 
-/** What may wait where in the servers of a run, and how much its clients ask for. */
+/** The queue limits of the servers in a run, and the load that its clients generate. */
 export interface Bounds {
-  /** Data of the largest znodes, bytes; 0: just a number. */
+  /** Maximum znode data size in bytes. With 0, the data is an unpadded number. */
   readonly dataBytesMax: number;
-  /** Requests that a client sends without waiting for an answer, now and then. */
+  /** Maximum number of requests that a client pipelines in an occasional burst. */
   readonly burstMax: number;
-  /** Packets for one learner, bytes (`outboundBytesMax` of `LearnerConnections`), and what its socket takes besides. */
+  /**
+   * Maximum bytes queued for one learner (`outboundBytesMax` of `LearnerConnections`), and the additional
+   * bytes that its socket buffers.
+   */
   readonly learnerBytesMax: number;
   readonly socketBytesMax: number;
-  /** Replies and events for one client, bytes (`outboundBytesMax` of `ServerOptions`). */
+  /** Maximum bytes of replies and events queued for one client (`outboundBytesMax` of `ServerOptions`). */
   readonly clientBytesMax: number;
   /** globalOutstandingLimit. */
   readonly outstandingLimit: number;
-  /** Whether what each client writes lies below a quota, which it sets and takes away again. */
+  /** Whether each client writes under a quota that it sets and later removes. */
   readonly hasQuotas: boolean;
-  /** Proposals that are not committed: what all servers let through, and a few more for each client. */
+  /** Maximum number of uncommitted proposals: the requests that all servers admit, plus a few per client. */
   readonly proposalsMax: number;
 }
 
@@ -29,7 +32,7 @@ const wide: Omit<Bounds, "proposalsMax" | "hasQuotas"> = {
   outstandingLimit: 1000,
 };
 
-/** Larger znodes and less room: here the bounds are met. */
+/** Larger znodes and smaller buffers, so that the limits are actually reached. */
 const tight: typeof wide = {
   dataBytesMax: 16 * 1024,
   burstMax: 250,
@@ -39,7 +42,9 @@ const tight: typeof wide = {
   outstandingLimit: 130,
 };
 
-/** Notifications for one server that have not arrived: as many as Apache's receiving queue takes. */
+/**
+ * Maximum number of notifications in flight to one server. Matches the capacity of ZooKeeper's receive queue.
+ */
 export const notificationsMax = 100;
 
 export function boundsOf(draws: Draws, servers: number): Bounds {
@@ -49,9 +54,9 @@ export function boundsOf(draws: Draws, servers: number): Bounds {
   return { ...bounds, outstandingLimit, hasQuotas, proposalsMax: servers * (bounds.outstandingLimit + 40) };
 }
 
-/** What is looked at whenever something may have grown, with the most that may be there. */
+/** Checks a queue or buffer size against its limit whenever it may have grown. */
 export class BoundsCheck {
-  /** The highest share of each bound that was seen. */
+  /** Peak utilization of each limit, as a fraction. */
   readonly highest = new Map<string, number>();
   readonly #violated: (text: string, sid: bigint) => void;
 

@@ -2,8 +2,9 @@ import type { QuorumConfig } from "../../../../src/core/quorum/quorumConfig.ts";
 import type { StoredConfigs } from "../storedConfigs.ts";
 
 /**
- * Looks for two disjoint sets of servers that could each elect a leader and acknowledge writes, going by the configurations
- * on their disks. Returns them as text, or null. It finds a split brain before a partition has to bring it about.
+ * Searches for two disjoint sets of servers that could each elect a leader and acknowledge writes, based on
+ * the configurations on their disks. Returns a description of the sets, or null. This detects a potential
+ * split brain without waiting for a partition to trigger it.
  */
 export function findSplitBrain(stored: ReadonlyMap<bigint, StoredConfigs>): string | null {
   const sids = [...stored.keys()];
@@ -19,7 +20,10 @@ export function findSplitBrain(stored: ReadonlyMap<bigint, StoredConfigs>): stri
   return null;
 }
 
-/** Servers that reach each other adopt the newest committed configuration, and also need a quorum of each newer one. */
+/**
+ * Returns whether the servers form a quorum. Connected servers adopt the newest committed configuration, and
+ * also need a quorum in every newer proposed configuration.
+ */
 function canDecide(sids: readonly bigint[], stored: ReadonlyMap<bigint, StoredConfigs>): boolean {
   const files = sids.flatMap((sid) => stored.get(sid) ?? []);
   const version = files.reduce(

@@ -6,7 +6,10 @@ import { isServerOwned, type ReferenceTree } from "./referenceTree.ts";
 
 type Dump = Readonly<Record<string, string>>;
 
-/** Clients have stopped: all servers serve one tree, which is the one that the committed requests describe. */
+/**
+ * Checks that all servers have the same tree and that it matches the committed requests. Call after the
+ * clients have stopped.
+ */
 export function checkAgreement(cluster: Cluster, reference: ReferenceTree): void {
   const { sids, verdicts } = cluster;
   const [first, ...others] = sids.map((sid) => dumpOf(cluster, sid));
@@ -22,7 +25,8 @@ export function checkAgreement(cluster: Cluster, reference: ReferenceTree): void
       verdicts.violated(`server ${sid}: ${text}`);
   }
   for (const path of new Set([...Object.keys(first), ...reference.paths()])) {
-    // A server may become the leader before it has compared a digest. All others then take its tree.
+    // A server with a stray znode may become leader before it compares a digest. The other servers then adopt
+    // its tree.
     if (!path.startsWith("/") || isServerOwned(path) || path.startsWith(strayPrefix)) continue;
     const expected = reference.get(path);
     const found = first[path] === undefined ? null : statOf(first[path]);
@@ -33,7 +37,10 @@ export function checkAgreement(cluster: Cluster, reference: ReferenceTree): void
   }
 }
 
-/** No client has run for longer than a session lasts: sessions have ended, and so has all that depends on them or on time. */
+/**
+ * Checks that all sessions have expired and that all session-bound or time-limited state has been cleaned up.
+ * Call after the clients have been stopped for longer than the session timeout.
+ */
 export function checkNothingLeft(cluster: Cluster, workloads: readonly Workload[]): void {
   const { verdicts } = cluster;
   for (const sid of cluster.sids) {
@@ -51,7 +58,7 @@ export function checkNothingLeft(cluster: Cluster, workloads: readonly Workload[
       "syncs that wait": peer?.leader?.gauges.pendingSyncs ?? 0,
     };
     for (const [what, count] of Object.entries(left))
-      // The last release leaks a request when the throttle passes on a write of a closed connection.
+      // The previous release leaks a request when the throttle forwards a write from a closed connection.
       if (count !== 0 && !(what.includes("requests") && cluster.releases.wasOld(sid, 0)))
         verdicts.violated(`server ${sid} keeps ${count} ${what} of clients that have gone`);
     if (core.role.kind !== "leader") continue;
@@ -66,7 +73,7 @@ function dumpOf(cluster: Cluster, sid: bigint): Dump {
   return tree === undefined ? {} : cluster.releases.of(sid).dumpTree(tree);
 }
 
-/** The line of a znode in a dump begins with its stat. */
+/** Decodes the stat at the start of a znode's line in a dump. */
 function statOf(line: string): StatPersisted {
   return StatPersisted.decode(Buffer.from(line.slice(0, line.indexOf(" ")), "hex"));
 }

@@ -1,13 +1,15 @@
 import type { Cluster } from "../cluster.ts";
 
 /**
- * Keeps track of what injected faults have taken from each server. Faults are injected without regard to the state of the
- * ensemble, so this decides whether a loss of data or availability is the server's fault.
+ * Tracks the data that each server has lost to injected faults. Faults are injected regardless of the state
+ * of the ensemble, so this class decides whether a loss of data or availability is a server bug.
  */
 export class FaultModel {
-  /** Servers that have lost data and can know it: their disk is empty or corrupt, or their tree fails its digest. */
+  /**
+   * Servers with detectable data loss: their disk is empty or corrupt, or their tree has a digest mismatch.
+   */
   readonly #withoutData = new Set<bigint>();
-  /** Servers whose newest log is corrupt in a way that a torn write could have left, too. */
+  /** Servers whose newest log has corruption that is indistinguishable from a torn write. */
   readonly #silentlyTruncated = new Set<bigint>();
   readonly #cluster: Cluster;
   #hasLostData = false;
@@ -29,17 +31,20 @@ export class FaultModel {
     this.#silentlyTruncated.add(sid);
   }
 
-  /** The server has the data of an established leader. */
+  /** Called when the server has synchronized with an established leader. */
   onSynchronized(sid: bigint): void {
     this.#withoutData.delete(sid);
     this.#silentlyTruncated.delete(sid);
   }
 
-  /** Returns why the ensemble cannot keep its guarantees now; null if it must. */
+  /**
+   * Returns the reason why the ensemble cannot currently uphold its guarantees, or null if they must hold.
+   */
   excuse(): string | null {
     const cluster = this.#cluster;
     if (this.#silentlyTruncated.size > 0) return "corruption that looks like a torn write";
-    // A server may lead before its digest has been compared, and then passes its tree on.
+    // A server may become leader before its digest is compared, and then replicates its tree to the other
+    // servers.
     const isInDoubt = (sid: bigint): boolean =>
       this.#hasLostData && cluster.process(sid)?.data?.isInDoubt === true;
     const intact = new Set(cluster.othersThan(...this.#withoutData).filter((sid) => !isInDoubt(sid)));

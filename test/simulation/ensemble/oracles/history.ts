@@ -11,28 +11,28 @@ export interface Proposal {
   readonly leaderSid: bigint;
   readonly proposedMs: number;
   readonly data: Uint8Array;
-  /** What the leader made it from. */
+  /** The request from which the leader created the transaction. */
   readonly request: WriteRequest;
-  /** Null until it is committed. */
+  /** Null until the proposal is committed. */
   outcome: WriteOutcome | null;
-  /** Whether a client has received it as the result of a request. */
+  /** Whether a client has received the outcome in a reply. */
   isAnswered: boolean;
 }
 
 /** Receives the committed history. */
 export interface HistoryListener {
-  /** A write of a client has taken effect. */
+  /** Called when a client write takes effect. */
   onWrite(proposal: Proposal): void;
-  /** The ensemble deletes ephemeral znodes of the session, because it is closed or has expired. */
+  /** Called when the ensemble deletes ephemeral znodes of a closed or expired session. */
   onEphemeralsRemoved(sessionId: bigint, proposal: Proposal): void;
 }
 
 const plainOutcome: WriteOutcome = { err: 0, paths: [], contradiction: null };
 
 /**
- * The one history of committed transactions. A transaction is committed once a serving member applies it, or a leader that
- * has it is established. Each commit must extend the history, so a lost write or a split brain shows at the moment it
- * occurs.
+ * The global history of committed transactions. A transaction counts as committed once a serving member
+ * applies it or a leader that has it becomes established. Every commit must extend the history, so a lost
+ * write or a split brain is detected as soon as it occurs.
  */
 export class History {
   readonly tree = new ReferenceTree();
@@ -40,12 +40,14 @@ export class History {
   lastZxid = 0n;
   /** The newest epoch with an established leader. */
   newestEpoch = 0;
-  /** Global sessions whose creation is committed, and whose end has not begun. */
+  /** Global sessions whose creation is committed and that have not started closing. */
   readonly liveSessions = new Set<bigint>();
-  /** Sessions that are closed, or have lost ephemeral znodes to the first step of a close. */
+  /**
+   * Sessions that are closed or whose first batch of ephemeral znodes has been deleted in a multi-step close.
+   */
   readonly endedSessions = new Set<bigint>();
   readonly #proposals = new Map<bigint, Proposal>();
-  /** The leader of each epoch, and the last transaction before it. */
+  /** The leader of each epoch and the last transaction before that epoch. */
   readonly #epochs = new Map<number, { readonly sid: bigint; readonly previousZxid: bigint }>();
   readonly #verdicts: Verdicts;
   readonly #listener: HistoryListener;
@@ -69,20 +71,24 @@ export class History {
     return this.#proposals.get(zxid) ?? null;
   }
 
-  /** Whether a client may see this zxid: that of a committed transaction, or the start of an established epoch. */
+  /**
+   * Returns whether a client may see this zxid, which must identify a committed transaction or the start of
+   * an established epoch.
+   */
   isCommitted(zxid: bigint): boolean {
     if (counterOf(zxid) === 0) return zxid === 0n || this.#epochs.has(epochOf(zxid));
     return (this.proposal(zxid)?.outcome ?? null) !== null;
   }
 
-  /** A quorum follows this leader, whose newest transaction is `lastZxid`. */
+  /** Called when a quorum follows this leader. `lastZxid` is the leader's newest transaction. */
   onEstablished(sid: bigint, epoch: number, lastZxid: bigint): void {
     const known = this.#epochs.get(epoch);
     if (known !== undefined)
       return this.#verdicts.lostData(`servers ${known.sid} and ${sid} both lead epoch ${epoch}`);
     this.commit(sid, lastZxid);
     const previousZxid = this.#lastTxnAt(lastZxid);
-    // The acknowledgments of an older epoch may arrive late. Such a leader can commit nothing.
+    // Acknowledgments for an older epoch may arrive late, but the leader of that epoch cannot commit
+    // anything.
     if (epoch > this.newestEpoch && previousZxid !== this.lastZxid)
       this.#verdicts.lostData(
         `server ${sid} leads at ${hex(lastZxid)}, but ${hex(this.lastZxid)} is committed`,
@@ -97,20 +103,20 @@ export class History {
     this.#proposals.set(proposal.zxid, proposal);
   }
 
-  /** A server has applied a transaction, which need not be committed. */
+  /** Called when a server applies a transaction, which may be uncommitted. */
   onApplied(sid: bigint, zxid: bigint, data: Uint8Array): void {
     const proposed = this.proposal(zxid)?.data;
     if (proposed === undefined || Buffer.compare(proposed, data) !== 0)
       this.#verdicts.violated(`server ${sid} has a transaction ${hex(zxid)} that no leader has proposed`);
   }
 
-  /** A server must apply transactions in the order in which the leaders have proposed them, and skip none. */
+  /** Checks that a server applies transactions in the order in which they were proposed, without gaps. */
   checkSuccession(sid: bigint, previousZxid: bigint, zxid: bigint): void {
     if (zxid > previousZxid && this.#lastTxnAt(zxid - 1n) !== previousZxid)
       this.#verdicts.lostData(`server ${sid} applies ${hex(zxid)} directly after ${hex(previousZxid)}`);
   }
 
-  /** Server `sid` treats `zxid` and everything before it as committed. */
+  /** Records that server `sid` treats `zxid` and all earlier transactions as committed. */
   commit(sid: bigint, zxid: bigint): void {
     const chain: Proposal[] = [];
     let at = this.#lastTxnAt(zxid);

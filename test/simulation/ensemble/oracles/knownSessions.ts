@@ -1,9 +1,10 @@
 /**
- * When a leader has last heard of each session, from its client or from a learner. It is kept beside the leader, from the
- * bytes that reach it, to check that no session expires early.
+ * Tracks when a leader last saw activity on each session, either from the client or through a learner. The
+ * times are derived from the leader's incoming traffic, independently of its own bookkeeping, to check that
+ * no session expires early.
  */
 export class KnownSessions {
-  /** A new leader gives every session its whole timeout. */
+  /** When the leader took over. A new leader grants every session its full timeout. */
   readonly #beganMs: number;
   readonly #heardMs = new Map<bigint, number>();
 
@@ -15,7 +16,7 @@ export class KnownSessions {
     this.#heardMs.set(sessionId, nowMs);
   }
 
-  /** For how long the leader has heard nothing of the session, on its own clock. */
+  /** Returns how long the session has been idle, measured on the leader's clock. */
   silentMs(sessionId: bigint, nowMs: number): number {
     return nowMs - (this.#heardMs.get(sessionId) ?? this.#beganMs);
   }

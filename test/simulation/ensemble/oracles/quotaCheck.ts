@@ -3,8 +3,8 @@ import type { Tree } from "../../../../src/core/tree/tree.ts";
 import { allPaths } from "../../../support/treeDump.ts";
 
 /**
- * Quotas whose counts are not those of the nodes below them. No digest and no transaction holds counts: each server keeps
- * its own, through snapshots and synchronisations.
+ * Returns the quotas whose counts do not match their subtrees. Counts are not covered by digests or
+ * transactions: each server maintains its own across snapshots and synchronizations.
  */
 export function wrongCounts(tree: Tree): string[] {
   const paths = allPaths(tree);

@@ -4,7 +4,7 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { Stat } from "../../../../protocol/records/client.ts";
 import { isServerOwned, worldMay, type ReferenceTree, type Znode } from "./referenceTree.ts";
 
-/** The fields of all replies that show a znode. */
+/** The combined fields of all replies that describe a znode. */
 export interface ShownZnode {
   readonly data?: Uint8Array | null;
   readonly stat?: Stat;
@@ -12,7 +12,7 @@ export interface ShownZnode {
   readonly totalNumber?: number;
 }
 
-/** The requests that read one znode. */
+/** Request types that read a single znode. */
 export const znodeReadTypes: ReadonlySet<number> = new Set([
   OpCode.exists,
   OpCode.getData,
@@ -22,7 +22,7 @@ export const znodeReadTypes: ReadonlySet<number> = new Set([
   OpCode.getAllChildrenNumber,
 ]);
 
-/** Returns how a reply differs from the znode at `zxid`; null if it shows exactly that znode. */
+/** Returns how a reply differs from the znode at `zxid`, or null if they match exactly. */
 export function compareRead(
   tree: ReferenceTree,
   path: string,

@@ -1,7 +1,7 @@
 import { EventType, Perms } from "../../../../protocol/flags.ts";
 import type { ACL } from "../../../../protocol/records/client.ts";
 
-/** A znode as it was from `zxid` until its next version. */
+/** One version of a znode, valid from its `zxid` until the next version. */
 export interface Znode {
   readonly kind: "persistent" | "ephemeral" | "container" | "ttl";
   readonly data: Uint8Array | null;
@@ -17,12 +17,12 @@ export interface Znode {
   readonly createdChildren: number;
 }
 
-/** A change that watches report. */
+/** A change that triggers watches. */
 export interface TreeEvent {
   readonly zxid: bigint;
   readonly type: EventType;
   readonly path: string;
-  /** False if some clients may not read the znode. They get no event. */
+  /** False if some clients are not allowed to read the znode. Those clients receive no event. */
   readonly isPublic: boolean;
 }
 
@@ -34,14 +34,14 @@ interface Version {
 const openAcl: readonly ACL[] = [{ perms: Perms.ALL, id: { scheme: "world", id: "anyone" } }];
 
 /**
- * The tree that the committed requests describe, at every zxid. It shares no code with the server's tree, and the oracles
- * compare replies and events with it.
+ * Reference model of the tree at every zxid, built from the committed requests. It shares no code with the
+ * server's tree. The oracles compare replies and events against it.
  */
 export class ReferenceTree {
-  /** In commit order. */
+  /** All events, in commit order. */
   readonly events: TreeEvent[] = [];
   readonly #versions = new Map<string, Version[]>();
-  /** The path of each version, in the order of the changes. */
+  /** The path of each version, in the order in which the versions were added. */
   readonly #changed: string[] = [];
   readonly #ephemerals = new Map<bigint, Set<string>>();
 
@@ -50,7 +50,10 @@ export class ReferenceTree {
       this.#put(path, 0n, newZnode("persistent", null, openAcl, 0n, 0n));
   }
 
-  /** Returns the znode after transaction `zxid`, by default the newest. Null if it does not exist then. */
+  /**
+   * Returns the znode as of transaction `zxid` (default: the latest), or null if it did not exist at that
+   * point.
+   */
   get(path: string, zxid: bigint | null = null): Znode | null {
     const versions = this.#versions.get(path) ?? [];
     for (let i = versions.length - 1; i >= 0; i--)
@@ -58,19 +61,19 @@ export class ReferenceTree {
     return null;
   }
 
-  /** The paths that exist after transaction `zxid`, by default the newest. */
+  /** Returns the paths that exist as of transaction `zxid` (default: the latest). */
   paths(zxid: bigint | null = null): string[] {
     return [...this.#versions.keys()].filter((path) => this.get(path, zxid) !== null);
   }
 
-  /** The paths of the ephemeral znodes that the session has after transaction `zxid`, by default the newest. */
+  /** Returns the paths of the session's ephemeral znodes as of transaction `zxid` (default: the latest). */
   ephemeralsOf(sessionId: bigint, zxid: bigint | null = null): string[] {
     return [...(this.#ephemerals.get(sessionId) ?? [])].filter(
       (path) => this.get(path, zxid)?.owner === sessionId,
     );
   }
 
-  /** Whether the znode has ever had an ACL that keeps some clients from reading it. */
+  /** Returns whether the znode has ever had an ACL that denies read access to some clients. */
   hasBeenPrivate(path: string): boolean {
     return (this.#versions.get(path) ?? []).some(
       ({ znode }) => znode !== null && !worldMay(znode, Perms.READ),
@@ -112,7 +115,7 @@ export class ReferenceTree {
     if (znode !== null) this.#put(path, zxid, { ...znode, acl, aversion: znode.aversion + 1 });
   }
 
-  /** Undoes the changes of the newest transaction, because a later operation of its multi has failed. */
+  /** Undoes the changes of the newest transaction after a later operation in its multi fails. */
   rollBack(zxid: bigint): void {
     this.events.length = this.firstEventAfter(zxid - 1n);
     for (let path = this.#changed.at(-1); path !== undefined; path = this.#changed.at(-1)) {
@@ -164,12 +167,15 @@ export function parentOf(path: string): string {
   return path.slice(0, Math.max(1, path.lastIndexOf("/")));
 }
 
-/** Whether the ACL grants one of these permissions to everybody. */
+/** Returns whether the ACL grants any of these permissions to everyone. */
 export function worldMay({ acl }: Znode, perms: number): boolean {
   return acl.some((entry) => entry.id.scheme === "world" && (entry.perms & perms) !== 0);
 }
 
-/** Whether servers change the znode without a transaction, so that the reference does not know its data and stat. */
+/**
+ * Returns whether servers modify the znode without a transaction, in which case the reference tree does not
+ * know its data or stat.
+ */
 export function isServerOwned(path: string): boolean {
   return path === "/" || path === "" || path.startsWith("/zookeeper");
 }

@@ -11,10 +11,10 @@ export interface SentRequest {
   readonly type: number;
   readonly sessionId: bigint;
   readonly record: unknown;
-  /** The frame after its header. */
+  /** The frame without its header. */
   readonly body: Uint8Array;
   readonly sentMs: number;
-  /** The newest zxid that any client had seen when it was sent. */
+  /** The highest zxid that any client had seen when the request was sent. */
   readonly floorZxid: bigint;
 }
 
@@ -49,7 +49,10 @@ export class ReplyOracle {
     open.push(request);
   }
 
-  /** A write takes effect at most once, and never after a later write of its session. Returns the violation, if any. */
+  /**
+   * Checks that a write takes effect at most once, and never after a later write from the same session.
+   * Returns the violation, if any.
+   */
   checkOrder({ zxid, request }: Proposal): string | null {
     const open = this.#openWrites.get(request.sessionId) ?? [];
     const index = open.findIndex((sent) => isSameRequest(sent, request));
@@ -57,10 +60,13 @@ export class ReplyOracle {
     return index >= 0 ? null : `${hex(zxid)} repeats a write, or follows a later write of its session`;
   }
 
-  /** Returns what is wrong with the reply, or null. `isFresh`: it must show everything that any client has seen. */
+  /**
+   * Returns a description of the violation, or null if the reply is valid. If `isFresh` is set, the reply
+   * must reflect everything that any client had seen when the request was sent.
+   */
   checkReply(request: SentRequest, reply: Reply, isFresh: boolean): string | null {
     const { zxid, err } = reply;
-    // As in ZooKeeper, a rejection by the eager ACL check and that of an unknown request have no zxid.
+    // As in ZooKeeper, error replies from the eager ACL check and for unknown request types carry no zxid.
     if (zxid <= 0n && err !== 0) return null;
     if (!this.#history.isCommitted(zxid)) return `sees ${hex(zxid)}, which is not committed`;
     if (localErrors.has(err)) return null;
@@ -74,7 +80,7 @@ export class ReplyOracle {
     return null;
   }
 
-  /** The reply must be the outcome of the transaction that was made from this very request. */
+  /** Checks that the reply matches the outcome of the transaction created from this exact request. */
   #checkWrite(request: SentRequest, { zxid, err, body }: Reply): string | null {
     const proposal = this.#history.proposal(zxid);
     const outcome = proposal?.outcome ?? null;

@@ -1,7 +1,10 @@
 import type { ZooKeeperServer } from "../../../../src/core/server/zooKeeperServer.ts";
 import type { SimulatedProcess } from "../simulatedProcess.ts";
 
-/** Reads what an operator can ask a server for, in any state. Returns the numbers that contradict each other. */
+/**
+ * Reads the status that an operator can query in any server state. Returns the values that contradict each
+ * other.
+ */
 export function checkStatus({ peer, core }: SimulatedProcess): string[] {
   if (peer === null) return [];
   const contact = peer.contact();

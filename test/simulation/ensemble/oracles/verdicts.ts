@@ -1,18 +1,22 @@
-/** Where oracles report. */
+/** The interface through which oracles report their findings. */
 export interface Verdicts {
-  /** A guarantee is broken, and the run fails. */
+  /** Reports a violated guarantee and fails the run. */
   violated(text: string): void;
   /**
-   * A guarantee is broken, unless `excuse` names a reason that puts the outcome outside the fault model. That is counted,
-   * and the run continues.
+   * Reports a violated guarantee, unless `excuse` gives a reason why the outcome is outside the fault model.
+   * In that case, the violation is only counted and the run continues.
    */
   violatedUnless(excuse: string | null, text: string): void;
   /**
-   * Committed data or availability is lost. The run ends. It fails unless the servers have lost more data to injected
-   * faults than the fault model allows. `isKnownInLastRelease`: a server of the last release excuses it, too.
+   * Reports a loss of committed data or availability, and ends the run. The run fails unless injected faults
+   * destroyed more data than the fault model allows. If `isKnownInLastRelease` is set, the loss is also
+   * tolerated when a server ran the previous release.
    */
   lostData(text: string, isKnownInLastRelease?: boolean): void;
-  /** Counts a case that a check is about. A check whose case never occurs proves nothing. */
+  /**
+   * Counts an occurrence of a scenario that a check covers. A check whose scenario never occurs proves
+   * nothing.
+   */
   met(what: string): void;
 }
 

@@ -5,30 +5,34 @@ import { hex } from "./verdicts.ts";
 
 type WatchEvent = Received & { readonly kind: "event" };
 
-/** The lists of a setWatches request. */
+/** The names of the watch lists in a setWatches request. */
 export type WatchKind =
   "dataWatches" | "existWatches" | "childWatches" | "persistentWatches" | "persistentRecursiveWatches";
 
 export interface Watch {
   readonly kind: WatchKind;
   readonly path: string;
-  /** The zxid of the reply that set it. */
+  /** The zxid of the reply to the request that set the watch. */
   readonly sinceZxid: bigint;
-  /** False once a change has happened that the client may not be allowed to see. The server may have dropped the watch. */
+  /**
+   * False after a change that the client may not be authorized to see, because the server may have dropped
+   * the watch.
+   */
   isCertain: boolean;
 }
 
 /**
- * The watches of one session, as its library keeps them, checked against the reference tree. A watch reports each change
- * once and in order, before any reply that could show the change. One-time watches do so across connections, too.
+ * Tracks the watches of one session as a client library would, and checks them against the reference tree. A
+ * watch must report each change once, in order, and before any reply that could reveal the change. For
+ * one-time watches, this also holds across reconnects.
  */
 export class WatchOracle {
   #watches: Watch[] = [];
-  /** Every change up to here has been reported. */
+  /** All changes up to this zxid have been reported. */
   #checkedZxid = 0n;
-  /** True from a new connection until the first reply after its setWatches. */
+  /** True from the start of a new connection until the first reply after its setWatches request. */
   #isCatchingUp = false;
-  /** The events of this connection since the last reply. */
+  /** Events received on this connection since the last reply. */
   #received: WatchEvent[] = [];
   readonly #tree: ReferenceTree;
   readonly #violated: (text: string) => void;
@@ -43,7 +47,8 @@ export class WatchOracle {
   }
 
   add(kind: WatchKind, path: string, sinceZxid: bigint): void {
-    // A read that sets a watch again shows whether the znode exists.
+    // A read that sets the watch again reveals whether the znode exists, so it replaces both the data and the
+    // exists watch.
     const isData = (each: WatchKind): boolean => each === "dataWatches" || each === "existWatches";
     this.remove(
       (watch) => watch.path === path && (watch.kind === kind || (isData(kind) && isData(watch.kind))),
@@ -62,12 +67,13 @@ export class WatchOracle {
 
   onEvent(event: WatchEvent): void {
     const { zxid, type, path } = event;
-    // A deletion that setWatches reports is for another list, and leaves the server's exists watch in place.
+    // A deletion reported by setWatches belongs to a different watch list and leaves the server's exists
+    // watch in place.
     const isSpared = ({ kind }: Watch): boolean =>
       zxid < 0n && type === EventType.NodeDeleted && kind === "existWatches";
     const fired = this.#watches.filter((watch) => covers(watch, type, path ?? "") && !isSpared(watch));
     this.remove((watch) => !isPersistent(watch) && fired.includes(watch));
-    // The events that setWatches sends have no zxid. Two of its lists may report the same deletion.
+    // Events triggered by setWatches have no zxid. Two of its watch lists may report the same deletion.
     if (zxid < 0n) {
       const oneTime = fired.filter((watch) => !isPersistent(watch));
       if (oneTime.length > 0 && !oneTime.some((watch) => this.#hasChangedSince(watch)))
@@ -84,7 +90,7 @@ export class WatchOracle {
       this.#violated(`gets ${text} that has not happened`);
   }
 
-  /** A reply to an ordinary request shows the state at `zxid`. */
+  /** Called when a reply to a regular request reveals the state at `zxid`. */
   onReply(zxid: bigint): void {
     const { events } = this.#tree;
     if (this.#watches.length > 0) {
@@ -99,15 +105,16 @@ export class WatchOracle {
     if (this.#received.length > 0) this.#received = [];
   }
 
-  /** The watch is still set, although a change that it covers is visible at `zxid`. */
+  /** Checks a watch that is still set even though a change that it covers is visible at `zxid`. */
   #judgeUnfired(watch: Watch, change: TreeEvent, zxid: bigint): void {
     if (!change.isPublic && !isPersistent(watch)) watch.isCertain = false;
     if (!change.isPublic || !watch.isCertain) return;
     if (isPersistent(watch) && (this.#isCatchingUp || countOf(this.#received, change) > 0)) return;
-    // As in ZooKeeper, an exists watch misses a znode that comes and goes between two connections.
+    // As in ZooKeeper, an exists watch misses a znode that is created and deleted while the client is
+    // disconnected.
     if (this.#isCatchingUp && watch.kind === "existWatches" && this.#tree.get(watch.path, zxid) === null)
       return;
-    // setWatches sends no event for a znode that has become unreadable since.
+    // setWatches sends no event for a znode that became unreadable after the watch was set.
     if (this.#isCatchingUp && this.#tree.hasBeenPrivate(watch.path)) {
       watch.isCertain = false;
       return;

@@ -6,7 +6,7 @@ import type { ACL } from "../../../../protocol/records/client.ts";
 import type { TxnOp } from "../../../../protocol/records/txnBody.ts";
 import { newZnode, parentOf, worldMay, type ReferenceTree, type Znode } from "./referenceTree.ts";
 
-/** The fields of all write requests. */
+/** The combined fields of all write requests. */
 interface WriteOp {
   readonly type: number;
   readonly record: {
@@ -18,11 +18,11 @@ interface WriteOp {
   };
 }
 
-/** A request as it reached the leader. */
+/** A request as the leader received it. */
 export interface WriteRequest {
   readonly type: number;
   readonly sessionId: bigint;
-  /** False for the server's own, such as the end of an expired session. */
+  /** False for requests that the server generates, such as closing an expired session. */
   readonly fromClient: boolean;
   readonly body: Uint8Array;
 }
@@ -30,9 +30,9 @@ export interface WriteRequest {
 export interface WriteOutcome {
   /** The error of the first operation that failed; 0 if all succeeded. */
   readonly err: number;
-  /** The path of each operation, with its sequence number. */
+  /** The path of each operation, including any sequence number. */
   readonly paths: readonly string[];
-  /** How the leader's decision contradicts the tree; null if it does not. */
+  /** Describes how the leader's decision contradicts the reference tree, or null if they agree. */
   readonly contradiction: string | null;
 }
 
@@ -43,7 +43,7 @@ const createTypes: ReadonlySet<number> = new Set([
   OpCode.createTTL,
 ]);
 
-/** The requests that change znodes. */
+/** Request types that modify znodes. */
 export const writeTypes: ReadonlySet<number> = new Set([
   ...createTypes,
   OpCode.delete,
@@ -52,7 +52,7 @@ export const writeTypes: ReadonlySet<number> = new Set([
   OpCode.multi,
 ]);
 
-/** Errors that the state of the tree alone decides. */
+/** Errors that depend only on the state of the tree. */
 export const treeErrors: ReadonlySet<number> = new Set([
   ErrorCode.NONODE,
   ErrorCode.NODEEXISTS,
@@ -62,8 +62,9 @@ export const treeErrors: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Executes a committed request on the reference tree. Only the verdict is taken from the transaction; the effect comes
- * from the request. A write that succeeded must have met its preconditions, and an error must have its cause in the tree.
+ * Executes a committed request on the reference tree. Only the result code is taken from the transaction; the
+ * changes are derived from the request. A successful write must satisfy its preconditions, and an error must
+ * be explained by the state of the tree.
  */
 export function executeWrite(
   tree: ReferenceTree,
@@ -110,7 +111,7 @@ function pathOf(tree: ReferenceTree, { type, record: { path, flags } }: WriteOp)
   return path + String(tree.get(parentOf(path))?.createdChildren ?? 0).padStart(10, "0");
 }
 
-/** Returns every error that the tree gives the operation, in any order. */
+/** Returns all errors that the operation could fail with on this tree, in no particular order. */
 function errorCauses(tree: ReferenceTree, op: WriteOp, path: string, checksAcls: boolean): number[] {
   const { type, record } = op;
   const znode = tree.get(path);
@@ -131,7 +132,7 @@ function errorCauses(tree: ReferenceTree, op: WriteOp, path: string, checksAcls:
   return causes;
 }
 
-/** Returns the znode whose ACL decides on the operation. */
+/** Returns the znode whose ACL governs the operation. */
 function guardOf(tree: ReferenceTree, { type }: WriteOp, path: string): Znode | null {
   return tree.get(createTypes.has(type) || type === OpCode.delete ? parentOf(path) : path);
 }

@@ -13,7 +13,10 @@ import {
 const parent = "/group";
 const ownChildrenMax = 3;
 
-/** Group membership: clients add and remove children of one znode, and list and watch them. The oracles judge both. */
+/**
+ * Group membership: clients add, remove, list and watch the children of one znode. The oracles check the
+ * listings and the watch events.
+ */
 export function children(host: WorkloadHost): Workload {
   function join({ name, random }: User): Part {
     const own: string[] = [];

@@ -15,7 +15,10 @@ import {
 
 const parent = "/boxes";
 
-/** Containers. One stays until it has had a child, and while it has one. It goes after its last child. */
+/**
+ * Container znodes. A container must survive until it has had a child and for as long as it has one. It must
+ * be deleted after its last child is removed.
+ */
 export function containers(host: WorkloadHost): Workload {
   let made = 0;
 

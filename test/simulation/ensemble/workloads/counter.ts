@@ -5,7 +5,10 @@ import { ask, type Steps, type User, type Workload, type WorkloadHost } from "./
 
 const path = "/counter";
 
-/** Sets by version. Each adds one, so the value is the version. One set wins a version, and a lone one does. */
+/**
+ * Conditional updates. Each setData increments the value, so the value equals the version. At most one update
+ * succeeds per version, and an uncontended update must succeed.
+ */
 export function counter(host: WorkloadHost): Workload {
   const attemptsByVersion = new Map<number, number>();
   const won = new Set<number>();

@@ -15,11 +15,13 @@ import {
 const parent = "/lock";
 
 /**
- * A lock of ephemeral sequential znodes: the lowest number holds it. A client holds it until it asks for the deletion. It
- * is suspended while its library reports no connection, or has heard nothing for its read timeout. Two never hold it at once.
+ * A lock built from ephemeral sequential znodes, where the lowest sequence number holds the lock. A client
+ * holds the lock until it sends the delete request. Its ownership is suspended while its library is
+ * disconnected or has received nothing within the read timeout. Two clients must never hold the lock at the
+ * same time.
  */
 export function lock(host: WorkloadHost): Workload {
-  /** Clients and their sessions, by the names of their znodes. */
+  /** Lock holders and their sessions, keyed by znode name. */
   const holders = new Map<string, { readonly user: User; readonly sessionId: bigint }>();
   const released = new Set<string>();
 
@@ -44,7 +46,7 @@ export function lock(host: WorkloadHost): Workload {
   }
 
   function* attempt(user: User): Steps {
-    // The name tells a client its znode, also where the answer to the create was lost.
+    // The prefix lets a client recognize its znode even if the reply to the create was lost.
     const prefix = `${user.session.id.toString(16)}-`;
     const { children } = (yield* ask(OpCode.getChildren, { path: parent, watch: false })).body;
     const queue = (children ?? []).map(String).sort((one, other) => sequenceOf(one) - sequenceOf(other));

@@ -7,7 +7,10 @@ import type { Part, Steps, User, Workload, WorkloadHost } from "./workload.ts";
 const owners = ["ann", "bob", "eve"];
 const credentialsOf = (owner: string): string => `${owner}:secret`;
 
-/** Logins that change. A write needs the login of the znode's owner, made on its connection before the write. */
+/**
+ * Changing credentials. A write succeeds only if the connection authenticated as the znode's owner before the
+ * write was sent.
+ */
 export function logins(host: WorkloadHost): Workload {
   const znodes = owners.map((owner) => {
     const id = `${owner}:${createHash("sha1").update(credentialsOf(owner)).digest("base64")}`;
@@ -20,7 +23,7 @@ export function logins(host: WorkloadHost): Workload {
     function* write(): Steps {
       const owner = owners[user.random.below(owners.length)];
       const mayWrite = loggedIn.has(owner);
-      // A login right behind the write must not count for it.
+      // Authentication sent immediately after the write must not apply to that write.
       const whenSent = (): void => {
         if (mayWrite || user.random.chance(0.7)) return;
         loggedIn.add(owner);

@@ -6,7 +6,10 @@ import { ask, type Steps, type User, type Workload, type WorkloadHost } from "./
 const top = "/news";
 const paths = [top, `${top}/below`];
 
-/** Clients change two znodes, and those whose library can watch them persistently do. The watch oracle judges the events. */
+/**
+ * Clients update two znodes and, if their library supports it, set persistent watches on them. The watch
+ * oracle checks the events.
+ */
 export function persistentWatches(host: WorkloadHost): Workload {
   function* round({ random, session }: User): Steps {
     if (!session.library.hasPersistentWatches || random.chance(0.8))

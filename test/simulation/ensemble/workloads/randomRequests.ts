@@ -12,7 +12,9 @@ const names = ["a", "b", "é"];
 const invalidPaths = [null, "", "relative", `${top}/`, `${top}//a`, `${top}/./a`, `${top}/\u0000`];
 const reservedPaths = ["/", "/zookeeper", "/zookeeper/config"];
 const world = { scheme: "world", id: "anyone" };
-/** All but the first let everybody delete and administer, so that the namespace cannot become unusable. */
+/**
+ * Every valid ACL below grants DELETE and ADMIN to everyone, so that the namespace cannot become unusable.
+ */
 const usable = Perms.DELETE | Perms.ADMIN;
 const unusualAcls: readonly (ACL[] | null)[] = [
   [{ perms: usable | Perms.READ, id: world }],
@@ -31,8 +33,9 @@ const unusualAcls: readonly (ACL[] | null)[] = [
 ];
 
 /**
- * Requests of every type on a few znodes that all clients share, pipelined, and often invalid or in conflict. It has no
- * check of its own: the oracles compare each decision, reply and event with the reference tree.
+ * Sends pipelined requests of every type, often invalid or conflicting, to a few znodes shared by all
+ * clients. This workload has no checks of its own: the oracles compare every decision, reply and event with
+ * the reference tree.
  */
 export function randomRequests(host: WorkloadHost): Workload {
   function* round(user: User): Steps {
@@ -101,7 +104,7 @@ class RandomRequests {
       random.chance(0.2) ? this.#oneOf([2, 3, 6, 99]) : 0,
     ]);
     const isSequential = flags === 2 || flags === 3 || flags === 6;
-    // Nobody deletes a sequential znode, so it must not keep its parent from being deleted.
+    // Sequential znodes are never deleted, so create them where they cannot block the deletion of a parent.
     const body = {
       path: isSequential ? `${top}/s-` : this.#path(),
       data: this.#data(),
@@ -159,7 +162,7 @@ class RandomRequests {
         OpCode.getChildren,
         OpCode.getChildren2,
       ]);
-      // Libraries check the path of a watch themselves.
+      // Client libraries validate watch paths before sending the request.
       return { type, body: { path, watch: !invalidPaths.includes(path) && random.chance(0.6) } };
     }
     if (roll < 0.75)
@@ -173,7 +176,7 @@ class RandomRequests {
     return { type, body: { path, type: this.#oneOf([1, 2, 3, 4, 5, 9]) } };
   }
 
-  /** A request that costs its sender the connection. */
+  /** Returns a request that makes the server close the connection. */
   #unsupported(): Request {
     const path = this.#path();
     return this.#random.chance(0.5)

@@ -13,7 +13,10 @@ import {
 
 const parent = "/sequence";
 
-/** Sequential znodes. No number comes twice, and each is above all that were acknowledged before its request. */
+/**
+ * Sequential znodes. Each sequence number must be unique and higher than all numbers acknowledged before its
+ * request was sent.
+ */
 export function sequence(host: WorkloadHost): Workload {
   const numbers = new Set<number>();
   let highest = -1;

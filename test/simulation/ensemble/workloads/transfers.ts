@@ -6,10 +6,13 @@ import { ask, type Steps, type User, type Workload, type WorkloadHost } from "./
 
 const accounts = ["/account-0", "/account-1", "/account-2"];
 const valueAtFirst = 1000;
-/** What the parts of a multi get if a check fails. */
+/** Result codes that the operations of a multi can return when a check fails. */
 const expectedErrors: readonly number[] = [0, ErrorCode.BADVERSION, ErrorCode.RUNTIMEINCONSISTENCY];
 
-/** Transfers between accounts by a multi. Only its checks guard it. Every multiRead shows the same sum. */
+/**
+ * Transfers between accounts with a multi that is guarded only by its check operations. Every multiRead must
+ * return the same total.
+ */
 export function transfers(host: WorkloadHost): Workload {
   function* readAll({ name }: User): Steps<GetDataResponse[]> {
     const reads = accounts.map((path) => ({ type: OpCode.getData, record: { path, watch: false } }) as const);
@@ -35,7 +38,7 @@ export function transfers(host: WorkloadHost): Workload {
         { type: OpCode.setData, record: { path, data: dataOf(valueOf(data) + by), version: -1 } },
       ] as const;
     };
-    // The second check comes after the first set. If it fails, that set must leave nothing.
+    // The second check follows the first setData. If that check fails, the setData must be rolled back.
     const { body } = yield* ask(OpCode.multi, [...change(from, -amount), ...change(to, amount)]);
     const errors = body.flatMap((result) => (result.type === OpCode.error ? [result.record.err] : []));
     if (errors.some((err) => !expectedErrors.includes(err)))

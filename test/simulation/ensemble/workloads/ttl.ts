@@ -15,14 +15,15 @@ import {
 
 const parent = "/leases";
 const ttlMsMax = 3000;
-/** More than the fastest clock of a server gains. */
+/** Upper bound on the clock rate of any server. */
 const clockRateMax = 1.03;
-/** Time for a leader to notice that a znode is due. */
+/** Time allowed for the leader to notice that a znode has expired. */
 const cleaningMs = 3000;
 
 /**
- * TTL znodes. None goes before its time, and each goes after it. Only one steady wall clock can tell: so a new leader
- * excuses an early end, and a jump of a clock excuses both.
+ * TTL znodes. A znode must not be deleted before its TTL elapses, and must be deleted afterward. This can
+ * only be checked against a single wall clock that does not jump, so an early deletion is tolerated after a
+ * leader change, and both checks are skipped after a clock jump.
  */
 export function ttl(host: WorkloadHost): Workload {
   function* lease({ name, random }: User): Steps {
@@ -32,10 +33,10 @@ export function ttl(host: WorkloadHost): Workload {
     const asked = { path: `${parent}/${name}-`, data: null, acl: openAcl, flags, ttl: BigInt(ttlMs) };
     const made = yield* ask(OpCode.createTTL, asked);
     const { path } = made.body;
-    // A new leader whose clock is behind may keep it for a minute.
+    // Limit the wait: a new leader whose clock is behind may keep the znode for a minute.
     while (host.time.nowMs < sentMs + ttlMs + cleaningMs) {
       yield* pause();
-      // A renewal that comes late races with the removal, and must win if it is acknowledged.
+      // A late renewal races with the deletion. If the renewal is acknowledged, it must win.
       const renewalMs = host.time.nowMs;
       if (renewalMs > sentMs + ttlMs && random.chance(0.3)) {
         const { err } = yield* ask(OpCode.setData, { path, data: null, version: -1 }, ErrorCode.NONODE);
@@ -46,7 +47,7 @@ export function ttl(host: WorkloadHost): Workload {
       if (host.hasClockJumped || epochOf(zxid) !== epochOf(made.zxid)) return;
       const ageMs = host.time.nowMs - sentMs;
       if (ageMs * clockRateMax < ttlMs)
-        // The last release removes a znode that has been renewed.
+        // The previous release can delete a znode that was renewed.
         host.violatedUnless(
           host.lastReleaseExcuse(host.sids),
           `${path} is gone after ${Math.round(ageMs)} ms of its TTL of ${ttlMs}`,

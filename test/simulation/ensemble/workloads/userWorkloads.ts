@@ -7,9 +7,12 @@ import type { Request } from "../clients/clientFrames.ts";
 import { dataOf } from "../numberData.ts";
 import { ask, pause, Refusal, type Part, type Steps, type User, type Workload } from "./workload.ts";
 
-/** A client that sends the requests of workloads. */
+/** A client that sends workload requests. */
 export interface Sender extends User {
-  /** `onReply` gets null if a limit has rejected the request. It is not called if the connection is lost. */
+  /**
+   * `onReply` receives null if a server limit rejected the request. It is not called if the connection is
+   * lost.
+   */
   send(request: Request, onReply: (reply: Reply | null) => void): void;
   violated(text: string): void;
 }
@@ -18,12 +21,12 @@ interface Share {
   readonly workload: Workload;
   readonly part: Part;
   hasZnodes: boolean;
-  /** The round under way; null between two. */
+  /** The round in progress, or null between rounds. */
   steps: Steps | null;
   isWaiting: boolean;
 }
 
-/** One client's parts in the workloads of a run. It takes each through its rounds. */
+/** Drives one client through the rounds of each workload in a run. */
 export class UserWorkloads {
   readonly #sender: Sender;
   readonly #shares: readonly Share[];
@@ -35,7 +38,7 @@ export class UserWorkloads {
     });
   }
 
-  /** Goes on with one of them. Returns whether it has sent a request. */
+  /** Advances a randomly chosen workload. Returns whether a request was sent. */
   ask(): boolean {
     const share = this.#shares.at(this.#sender.random.below(this.#shares.length));
     if (share === undefined || share.isWaiting) return false;
@@ -63,7 +66,7 @@ export class UserWorkloads {
     }
   }
 
-  /** A round that has paused goes on with a new connection, unless its session has ended. */
+  /** Called on a new connection. A paused round resumes unless its session has ended. */
   connected(isSameSession: boolean): void {
     for (const share of this.#shares) {
       if (share.isWaiting || !isSameSession) share.steps = null;

@@ -12,7 +12,7 @@ import type { Verdicts } from "../oracles/verdicts.ts";
 import type { Settings } from "../settings.ts";
 import type { VirtualTime } from "../virtualTime.ts";
 
-/** What the run tells its workloads, and what they tell it. */
+/** The run state and reporting methods available to workloads. */
 export interface WorkloadHost extends Verdicts {
   readonly time: VirtualTime;
   readonly settings: Settings;
@@ -22,48 +22,56 @@ export interface WorkloadHost extends Verdicts {
   lastReleaseExcuse(sids: readonly (bigint | null)[]): string | null;
 }
 
-/** One client, as a workload sees it. */
+/** A client, as seen by a workload. */
 export interface User {
   readonly name: string;
   readonly random: SeededRandom;
   readonly session: ClientSession;
 }
 
-/** The ensemble after a long quiet time. */
+/** The state of the ensemble after a long idle period. */
 export interface EndState {
   readonly stats: ReadonlyMap<string, StatPersisted>;
   /** The leader's wall clock. */
   readonly wallMs: number;
 }
 
-/** Something that clients do together, with its check. A run has one of each. */
+/**
+ * A usage pattern shared by all clients, together with its checks. A run has one instance of each workload.
+ */
 export interface Workload {
-  /** The znodes that each client creates first, unless they are there. */
+  /** The znodes that each client creates first if they do not exist. */
   readonly znodes: readonly { readonly path: string; readonly value?: number; readonly acl?: ACL[] }[];
   join(user: User): Part;
   checkEnd?(end: EndState): void;
 }
 
-/** What one client does in a workload. */
+/** One client's part in a workload. */
 export interface Part {
-  /** Runs again and again. It ends early if a reply or the session is lost, or a limit rejects a request. */
+  /**
+   * Runs repeatedly. A round ends early if a reply or the session is lost, or if a server limit rejects a
+   * request.
+   */
   round(): Steps;
-  /** The client has a new connection. */
+  /** Called when the client has a new connection. */
   connected?(): void;
 }
 
-/** Requests, each sent as soon as the one before is answered. Null lets the client do other things first. */
+/**
+ * A sequence of requests, each sent as soon as the previous one is answered. Yielding null lets the client do
+ * other work first.
+ */
 export type Steps<T = void> = Generator<Request | null, T, Reply>;
 
 type ReplyBodies = typeof replyBodies;
 
-/** `body` is there only if `err` is 0. */
+/** `body` is present only if `err` is 0. */
 export type Answer<K> = Reply & { readonly body: K extends keyof ReplyBodies ? Infer<ReplyBodies[K]> : null };
 
-/** An error that a request must not get. */
+/** Thrown when a request fails with an unexpected error code. */
 export class Refusal extends Error {}
 
-/** Sends a request. Throws a Refusal if the answer has an error that is not `allowed`. */
+/** Sends a request. Throws a `Refusal` if the reply has an error code that is not in `allowed`. */
 export function* ask<K extends RequestType>(
   type: K,
   body: RequestBody<K>,
@@ -83,7 +91,7 @@ export function* pause(): Steps {
   yield null;
 }
 
-/** The number at the end of a sequential znode's name. */
+/** Returns the sequence number at the end of a sequential znode's name. */
 export function sequenceOf(name: string | null): number {
   return Number(name?.slice(-10));
 }

@@ -11,7 +11,7 @@ import { transfers } from "./transfers.ts";
 import { ttl } from "./ttl.ts";
 import type { WorkloadName } from "./workloadName.ts";
 
-/** What makes each workload, by its name. */
+/** Workload factories, by name. */
 export const workloads = {
   children,
   containers,
@@ -27,7 +27,7 @@ export const workloads = {
 
 export type { WorkloadName };
 
-/** Whether the check of a workload holds under these settings. */
+/** Returns whether a workload's checks are valid under these settings. */
 export function fitsSettings(name: WorkloadName, { server }: Settings): boolean {
   if (name === "ttl") return server.prep.extendedTypesEnabled;
   if (name === "logins") return !server.prep.skipAcl;

@@ -16,7 +16,7 @@ function access(settings: Partial<AuthSettings> = {}): AccessControl {
   return new AccessControl({ ...defaultAuthSettings, ...settings }, nodeHashFunctions);
 }
 
-/** `scheme:id` or `scheme:id/perms`; `-` stands for null. */
+/** Builds an ACL entry for `scheme:id` with the given permissions (all by default). */
 function entry(scheme: string | null, id: string | null, perms: number = Perms.ALL): ACL {
   return { perms, id: { scheme, id } };
 }
@@ -40,7 +40,7 @@ describe("AccessControl.allowsByName", () => {
     ["the super user", [], [superId], true],
   ];
   for (const [what, acl, ids, expected, settings] of table)
-    it(`says ${expected} for ${what}`, () =>
+    it(`returns ${expected} for ${what}`, () =>
       expect(access(settings).allowsByName(acl, Perms.ALL, ids)).to.equal(expected));
 });
 
@@ -98,7 +98,7 @@ describe("AccessControl.allows", () => {
     });
   }
 
-  it("looks at each identity of a connection only a few times, even for a long ACL", () => {
+  it("reads each identity of a connection only a few times, even for a long ACL", () => {
     let looks = 0;
     const ids = Array.from({ length: 900 }, (_, i) => ({
       get scheme(): string {
@@ -172,10 +172,10 @@ describe("AccessControl.fixAcl", () => {
     ["a good and a bad entry", [entry("world", "anyone"), entry("ip", "")], [], -114],
   ];
   for (const [title, acl, ids, expected] of bad) {
-    it(`answers ${expected} to ${title}`, () => expect(access(all).fixAcl(acl, ids)).to.equal(expected));
+    it(`returns ${expected} for ${title}`, () => expect(access(all).fixAcl(acl, ids)).to.equal(expected));
   }
 
-  it("refuses sasl and x509 entries without their providers, and an empty list with skipACL", () => {
+  it("rejects sasl and x509 entries without their providers, and an empty list with skipACL", () => {
     expect(access().fixAcl([entry("sasl", "bob")], [saslBob])).to.equal(-114);
     expect(access().fixAcl([entry("auth", "")], [saslBob])).to.equal(-114);
     expect(access().fixAcl([entry("x509", "CN=a")], [])).to.equal(-114);
@@ -184,7 +184,7 @@ describe("AccessControl.fixAcl", () => {
 });
 
 describe("AccessControl.mask and userName", () => {
-  it("hides digest hashes only, from the first colon on", () => {
+  it("masks only digest IDs, replacing everything after the first colon", () => {
     const acl = [
       entry("digest", "a:b:c", 1),
       entry("sasl", "a:b", 2),
@@ -194,7 +194,7 @@ describe("AccessControl.mask and userName", () => {
     expect(access().mask(acl)).to.deep.equal([entry("digest", "a:x", 1), ...acl.slice(1)]);
   });
 
-  it("names users by scheme", () => {
+  it("derives the user name according to the scheme", () => {
     expect(access().userName(bob)).to.equal("bob");
     expect(access().userName(ip)).to.equal("127.0.0.1");
     expect(access().userName(superId)).to.equal(null);
@@ -208,7 +208,7 @@ describe("AccessControl.authenticate", () => {
   const bytes = (text: string): Uint8Array => Buffer.from(text);
   const superHash = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
 
-  it("refuses schemes without a provider, sasl, and null data for digest", () => {
+  it("rejects schemes without a provider, the sasl scheme, and null digest data", () => {
     for (const scheme of [null, "", "world", "auth", "super", "sasl", "x509", "ensemble", "foo"]) {
       expect(access().authenticate(scheme, bytes("a"), connection), String(scheme)).to.deep.equal({
         ok: false,
@@ -220,7 +220,7 @@ describe("AccessControl.authenticate", () => {
     expect(full.authenticate("x509", bytes("a"), connection)).to.deep.equal({ ok: false });
   });
 
-  it("accepts ip with any data, and adds nothing", () => {
+  it("accepts the ip scheme with any data and adds no identity", () => {
     for (const data of [null, bytes("10.0.0.1")]) {
       expect(access().authenticate("ip", data, connection)).to.deep.equal({ ok: true, add: [] });
     }
@@ -233,7 +233,7 @@ describe("AccessControl.authenticate", () => {
     ["super:test", "super:cRy/KPYuDpW/dtsepniTMpuiuupnWgdU9txltIfv3hA=", "SHA3-256"],
   ];
   for (const [text, expected, digestAlg] of digests) {
-    it(`gives ${expected} for ${JSON.stringify(text)}`, () => {
+    it(`computes ${expected} for ${JSON.stringify(text)}`, () => {
       const settings = digestAlg === undefined ? {} : { digestAlg };
       const result = access(settings).authenticate("digest", bytes(text), connection);
       expect(result.ok && result.add.map(({ id }) => id)).to.deep.equal([expected]);
@@ -249,7 +249,7 @@ describe("AccessControl.authenticate", () => {
     expect(control.authenticate("digest", bytes("super:test"), again)).to.deep.equal({ ok: true, add: [] });
   });
 
-  it("tells if the super user is named with another password, which it accepts all the same", () => {
+  it("accepts the super user's name with a wrong password but flags the attempt", () => {
     const control = access({ superDigest: superHash });
     const guess = control.authenticate("digest", bytes("super:guess"), connection);
     expect(guess).to.deep.include({ ok: true, isWrongSuper: true });
@@ -261,7 +261,7 @@ describe("AccessControl.authenticate", () => {
     );
   });
 
-  it("hashes ill-formed text as it was decoded", () => {
+  it("hashes invalid UTF-8 after decoding it to replacement characters", () => {
     const broken = access().authenticate("digest", new Uint8Array([0xff]), connection);
     expect(broken).to.deep.equal(access().authenticate("digest", bytes("\ufffd"), connection));
   });
@@ -282,7 +282,7 @@ describe("AccessControl.authenticate", () => {
 });
 
 describe("authentication settings", () => {
-  it("name the provider class or hash function that they refuse", () => {
+  it("name the offending provider class or hash algorithm when they are rejected", () => {
     const provider = (name: string): Partial<AuthSettings> => ({
       registeredProviders: [{ key: "authProvider.1", className: name }],
     });
@@ -295,20 +295,21 @@ describe("authentication settings", () => {
 });
 
 describe("withAuthIds", () => {
-  it("returns the same array when nothing is new", () => {
+  it("returns the same array when there are no new identities", () => {
     const ids = [ip, bob];
     expect(withAuthIds(ids, [{ ...bob }])).to.equal(ids);
     expect(withAuthIds(ids, [superId, superId])).to.have.deep.members([ip, bob, superId]);
   });
 
-  // Recorded with Java 17: a set on a ConcurrentHashMap of Apache's Id, the ip first, then user0, user1 and so on.
+  // Recorded on Java 17 with a ConcurrentHashMap-backed set of ZooKeeper Id objects. The ip identity was
+  // added first, then user0, user1 and so on.
   for (const [last, order] of [
     [4, "1 0 ip 3 2 4"],
     [10, "7 6 9 8 10 1 0 ip 3 2 5 4"],
     [11, "7 6 9 8 11 10 1 0 ip 3 2 5 4"],
     [29, "7 28 6 29 9 26 8 27 24 25 22 23 20 21 1 0 ip 3 2 5 4 17 18 15 16 13 14 11 12 10 19"],
   ] as const)
-    it(`keeps the order of Apache's set with ${last + 2} identities`, () => {
+    it(`matches ZooKeeper's set iteration order with ${last + 2} identities`, () => {
       let ids: readonly AuthId[] = [ip];
       for (let i = 0; i <= last; i++) ids = withAuthIds(ids, [{ scheme: "digest", id: `user${i}` }]);
       const shown = ids.map(({ scheme, id }) => (scheme === "ip" ? "ip" : id.slice(4)));

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { aclText, permsText } from "../../../../src/core/auth/aclText.ts";
 
 describe("aclText", () => {
-  it("names bits in the order cdrwa", () => {
+  it("formats permission bits in cdrwa order", () => {
     expect(permsText(31)).to.equal("cdrwa");
     expect([1, 2, 4, 8, 16].map(permsText)).to.deep.equal(["r", "w", "c", "d", "a"]);
     expect(permsText(0)).to.equal("");

@@ -14,13 +14,13 @@ const ip = { scheme: "ip", id: "::1" };
 const digest = { scheme: "digest", id: "a:b" };
 
 describe("RequiredLogin", () => {
-  it("refuses nothing when it is off, whatever the schemes are", () => {
+  it("rejects nothing when disabled, regardless of the configured schemes", () => {
     const off = enforcement({ enforceAuthSchemes: ["foo"] });
     expect(off.refuses(OpCode.create, [])).to.equal(false);
     expect(off.saslRequired).to.equal(false);
   });
 
-  it("refuses every request but auth and sasl until the connection has an identity of a listed scheme", () => {
+  it("allows only auth and sasl requests until the connection has an identity in a listed scheme", () => {
     const on = enforcement({ enforceAuthEnabled: true, enforceAuthSchemes: ["sasl", "digest"] });
     for (const opcode of [OpCode.create, OpCode.ping, OpCode.closeSession, 12345]) {
       expect(on.refuses(opcode, [ip]), String(opcode)).to.equal(true);
@@ -37,7 +37,7 @@ describe("RequiredLogin", () => {
     );
   });
 
-  it("lets sessionRequireClientSASLAuth win over the others", () => {
+  it("gives sessionRequireClientSASLAuth precedence over the enforce.auth settings", () => {
     const on = enforcement({
       sessionRequireClientSASLAuth: true,
       enforceAuthEnabled: true,
@@ -47,7 +47,7 @@ describe("RequiredLogin", () => {
     expect(on.saslRequired).to.equal(true);
   });
 
-  it("refuses settings without a scheme, or with a scheme that has no provider", () => {
+  it("rejects a configuration with no scheme or with a scheme that has no provider", () => {
     expect(() => enforcement({ enforceAuthEnabled: true })).to.throw(/enforce\.auth\.schemes is not set/);
     expect(() => enforcement({ enforceAuthEnabled: true, enforceAuthSchemes: ["ip", "foo"] })).to.throw(
       /enforce\.auth\.schemes.*"foo"/,

@@ -1,7 +1,10 @@
 import { createHash } from "node:crypto";
 import type { HashFunctions } from "../../../../src/core/auth/hashFunctions.ts";
 
-/** Hashes for tests: Java's names as far as they differ from OpenSSL's by more than a hyphen. */
+/**
+ * Hash functions for tests. Converts Java algorithm names to OpenSSL names by dropping the hyphen from a
+ * leading `SHA-`.
+ */
 export const nodeHashFunctions: HashFunctions = {
   digest: (algorithm, bytes) => createHash(algorithm.replace(/^SHA-/, "SHA")).update(bytes).digest(),
 };

@@ -5,14 +5,14 @@ import { opBatches, TooLongOp } from "../../../../src/core/changes/opBatches.ts"
 describe("opBatches", () => {
   const kilobyte = new Uint8Array(1000);
 
-  it("fills transactions up to half of what a request may have, in the order of the operations", () => {
+  it("fills each batch up to half of the request size limit and preserves the order", () => {
     const ops = Array.from({ length: 10 }, (_, i) => setOp(`/${i}`, kilobyte));
     const batches = [...opBatches(ops, 8000)];
     expect(batches.map(({ length }) => length)).to.deep.equal([3, 3, 3, 1]);
     expect(batches.flat()).to.deep.equal(ops);
   });
 
-  it("never divides what belongs together", () => {
+  it("never splits a group of operations across batches", () => {
     const pair = [createOp("/a/~", null), deleteOp("/a/~")];
     const batches = [...opBatches([setOp("/a", kilobyte), ...Array.from({ length: 50 }, () => pair)], 4000)];
     expect(batches.length).to.be.greaterThan(1);
@@ -20,7 +20,7 @@ describe("opBatches", () => {
     for (const batch of batches.slice(1)) expect(batch.length % 2).to.equal(0);
   });
 
-  it("refuses an operation that no request can have, and takes a large one alone", () => {
+  it("puts a large operation in its own batch and rejects one that exceeds the request limit", () => {
     expect([...opBatches([setOp("/a", kilobyte), setOp("/b", new Uint8Array(3000))], 4000)]).to.have.length(
       2,
     );

@@ -6,9 +6,9 @@ import { createdOf } from "../../../../src/core/changes/znodeWalk.ts";
 import { version } from "../../../../src/core/optionKinds.ts";
 import { newTree } from "../../../../src/tools/transfer/storedState.ts";
 
-describe("counters that have wrapped around 32 bits", () => {
+describe("32-bit counters that have wrapped around", () => {
   for (const next of [5, 2 ** 30, 2 ** 30 + 1, 2 ** 31 - 1])
-    it(`give the next sequence number ${next} from the cversion that clients see`, () => {
+    it(`yield the next sequence number ${next} from the client-visible cversion`, () => {
       const tree = newTree();
       tree.create("/queue", null, null, 0n, -1, 1n, 1n);
       tree.create("/queue/item", null, null, 0n, next, 2n, 1n);
@@ -17,7 +17,7 @@ describe("counters that have wrapped around 32 bits", () => {
       expect(createdOf(Stat.read(new JuteReader(out.copy())))).to.equal(next);
     });
 
-  it("are valid versions, also as text", () => {
+  it("are accepted as versions in text form", () => {
     const texts = ["-2147483648", "2147483647", "2147483648"];
     expect(texts.map((text) => version.takes(text))).to.deep.equal([true, true, false]);
   });

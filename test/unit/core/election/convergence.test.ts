@@ -23,8 +23,8 @@ function best(voters: readonly Voter[]): Voter {
   )[0];
 }
 
-describe("elections among several servers", () => {
-  it("elect the best of the servers that were there from the start", () => {
+describe("leader election with multiple servers", () => {
+  it("elects the best candidate when all servers start together", () => {
     for (const seed of seeds) {
       const { net } = fresh(seed, 5);
       for (const voter of net.voters) net.start(voter);
@@ -36,11 +36,11 @@ describe("elections among several servers", () => {
     }
   });
 
-  it("let late servers join, and keep the leader even if a late one is better", () => {
+  it("keeps the current leader when servers join late, even if they are better candidates", () => {
     for (const seed of seeds) {
       const { net } = fresh(seed, 5);
       const early = net.voters.slice(0, 3);
-      // A server that has never synchronized would wait for the late ones.
+      // A server that has never synchronized would wait for the servers that start late.
       for (const voter of net.voters) voter.epoch++;
       for (const voter of early) net.start(voter);
       expect(
@@ -57,7 +57,7 @@ describe("elections among several servers", () => {
     }
   });
 
-  it("elect a server with a digest mismatch only if no server has a good tree", () => {
+  it("elects a server with a digest mismatch only if no server has an intact tree", () => {
     let mismatchLeaderCount = 0;
     for (const seed of seeds) {
       const { net, random } = fresh(seed, 5);
@@ -78,7 +78,7 @@ describe("elections among several servers", () => {
     expect(mismatchLeaderCount).to.be.above(0);
   });
 
-  it("keep a write of any quorum if some of its servers are emptied and the others start late", () => {
+  it("preserves a committed write if part of its quorum is wiped and the rest starts late", () => {
     for (const seed of seeds) {
       const { net, random } = fresh(seed, 3 + (seed % 3));
       const { voters } = net;
@@ -102,7 +102,7 @@ describe("elections among several servers", () => {
     }
   });
 
-  it("tell an observer who leads", () => {
+  it("notifies an observer of the elected leader", () => {
     const { net } = fresh(7, 3);
     const observer = net.add(50n, 0n, 0n, false);
     for (const voter of net.voters) net.start(voter);
@@ -110,14 +110,14 @@ describe("elections among several servers", () => {
     expect(observer.decision?.leader).to.equal(net.leaders()[0].sid);
   });
 
-  it("end without a leader while there is no quorum", () => {
+  it("elects no leader without a quorum", () => {
     const { net } = fresh(3, 5);
     for (const voter of net.voters.slice(0, 2)) net.start(voter);
     net.run(settleMsMax);
     expect(net.leaders()).to.deep.equal([]);
   });
 
-  it("find one leader after losses, partitions, crashes and restarts have ended", () => {
+  it("converges on one leader after message loss, partitions, crashes and restarts stop", () => {
     for (const seed of seeds) {
       const { net, random } = fresh(seed, 3 + 2 * (seed % 2));
       for (const voter of net.voters) net.start(voter);

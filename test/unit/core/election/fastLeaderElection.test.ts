@@ -8,7 +8,7 @@ import { majorityOf } from "./simulatedVoters.ts";
 
 const three = majorityOf([1n, 2n, 3n]);
 
-/** One server under test, with what it has asked of the world. */
+/** The server under test. Records the effects that its election emits. */
 class Subject {
   readonly sent: [bigint, Notification][] = [];
   readonly decisions: [PeerState, bigint][] = [];
@@ -77,7 +77,9 @@ class Subject {
     return this;
   }
 
-  /** What was sent since the last call, as `recipient: leader zxid round epoch`. */
+  /**
+   * Returns the notifications sent since the last call, formatted as `recipient: leader zxid round epoch`.
+   */
   said(): string[] {
     return this.sent
       .splice(0)
@@ -100,7 +102,7 @@ class Subject {
 }
 
 describe("fast leader election", () => {
-  it("does not lead without data, although its followers from before a restart still name it", () => {
+  it("does not lead without a database, even if followers from before a restart still vote for it", () => {
     for (const [zxid, decisions] of [
       [5n, [[PeerState.LEADING, 2n]]],
       [-1n, []],
@@ -111,7 +113,7 @@ describe("fast leader election", () => {
     }
   });
 
-  it("does not stand with a tree in doubt because a server without data looks, too", () => {
+  it("does not run for leader with a digest mismatch if the other LOOKING server has no database", () => {
     for (const [zxid, count] of [
       [4n, 1],
       [-1n, 0],
@@ -123,7 +125,7 @@ describe("fast leader election", () => {
     }
   });
 
-  it("asks every two seconds at least while it has no data, because nobody tells it of a leader", () => {
+  it("polls at least every two seconds without a database, since leaders are not announced to it", () => {
     const { election } = new Subject(2n, { zxid: -1n }).look();
     for (let count = 0; count < 10; count++) {
       const nowMs = election.deadlineMs;
@@ -132,7 +134,7 @@ describe("fast leader election", () => {
     }
   });
 
-  it("proposes itself to every other voter, with its zxid, round and epoch and the committed config", () => {
+  it("sends its own vote to all other voters with its zxid, round, epoch and committed config", () => {
     const subject = new Subject().look();
     expect(subject.sent.map(([, { state, config }]) => [state, config])).to.deep.equal([
       [PeerState.LOOKING, three.text],
@@ -141,7 +143,7 @@ describe("fast leader election", () => {
     expect(subject.said()).to.deep.equal(["1: 2 5 1 1", "3: 2 5 1 1"]);
   });
 
-  it("prefers the greater epoch, then the greater zxid, then the greater server id", () => {
+  it("prefers the higher epoch, then the higher zxid, then the higher server ID", () => {
     const better: Partial<Notification>[] = [
       { leader: 1n, peerEpoch: 2n, zxid: 0n },
       { leader: 1n, zxid: 6n },
@@ -165,7 +167,7 @@ describe("fast leader election", () => {
     expect(subject.said()).to.deep.equal([]);
   });
 
-  it("never prefers a server without weight", () => {
+  it("never prefers a server with zero weight", () => {
     const config = majorityOf([1n, 2n, 3n], 0n, new Map([[3n, 0]]));
     const subject = new Subject(2n, { config }).look();
     subject.said();
@@ -173,7 +175,7 @@ describe("fast leader election", () => {
     expect(subject.said()).to.deep.equal([]);
   });
 
-  it("counts the vote that another voter sent shortly before this server noticed the leader's end", () => {
+  it("counts a vote that arrived shortly before this server detected the loss of the leader", () => {
     for (const [noticedMs, isCounted] of [
       [1200, true],
       [1201, false],
@@ -190,7 +192,7 @@ describe("fast leader election", () => {
     }
   });
 
-  it("is elected when a quorum supports it and nothing better arrives for 200 ms", () => {
+  it("elects this server when a quorum votes for it and no better vote arrives within 200 ms", () => {
     const subject = new Subject(3n).look();
     subject.hear(2n, { leader: 3n }, 10);
     subject.election.tick(209);
@@ -200,7 +202,7 @@ describe("fast leader election", () => {
     expect(subject.decisions).to.deep.equal([[PeerState.LEADING, 3n]]);
   });
 
-  it("waits 200 ms again after each message, and continues the vote after a better one", () => {
+  it("restarts the 200 ms wait on each message and resumes voting on a better proposal", () => {
     const subject = new Subject(2n).look();
     subject.hear(1n, { leader: 2n }, 0);
     subject.hear(1n, { leader: 2n }, 150);
@@ -213,7 +215,7 @@ describe("fast leader election", () => {
     expect(subject.decisions).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
   });
 
-  it("does not count votes that differ in one of the four fields", () => {
+  it("does not count votes that differ in any of the four fields", () => {
     for (const vote of [{ zxid: 4n }, { peerEpoch: 0n }, { leader: 1n }]) {
       const subject = new Subject(2n).look();
       subject.hear(1n, { leader: 2n, ...vote }, 0);
@@ -223,7 +225,7 @@ describe("fast leader election", () => {
     }
   });
 
-  it("takes over a newer round, forgets the votes of the older one, and proposes the better candidate", () => {
+  it("adopts a newer round, discards older votes and proposes the better candidate", () => {
     const subject = new Subject(2n, { config: majorityOf([1n, 2n, 3n, 4n, 5n]) }).look();
     subject.hear(1n, { leader: 2n });
     subject.said();
@@ -231,7 +233,7 @@ describe("fast leader election", () => {
     expect(subject.election.logicalClock).to.equal(7n);
     expect(subject.said()[0]).to.equal("1: 2 5 7 1");
     subject.hear(4n, { leader: 2n, electionEpoch: 7n }, 10);
-    // With the vote of the older round these would be three.
+    // If the vote from the older round still counted, there would be three votes, which is a quorum.
     subject.election.tick(210);
     expect(subject.decisions).to.deep.equal([]);
     subject.hear(5n, { leader: 2n, electionEpoch: 7n }, 210);
@@ -239,7 +241,7 @@ describe("fast leader election", () => {
     expect(subject.decisions).to.deep.equal([[PeerState.LEADING, 2n]]);
   });
 
-  it("counts on from the lowest round after another server has named the highest", () => {
+  it("wraps the logical clock around after another server sends the maximum round", () => {
     const subject = new Subject(2n).look();
     const last = 2n ** 63n - 1n;
     subject.hear(3n, { leader: 3n, electionEpoch: last });
@@ -250,7 +252,7 @@ describe("fast leader election", () => {
     expect(subject.decisions).to.deep.equal([[PeerState.LEADING, 2n]]);
   });
 
-  it("only checks for better proposals in the final wait, as Apache does", () => {
+  it("checks only for better proposals during the final wait, as ZooKeeper does", () => {
     const subject = new Subject(2n).look();
     subject.hear(1n, { leader: 2n });
     subject.hear(3n, { leader: 1n, zxid: 4n, electionEpoch: 7n }, 10);
@@ -259,7 +261,7 @@ describe("fast leader election", () => {
     expect(subject.decisions).to.deep.equal([[PeerState.LEADING, 2n]]);
   });
 
-  it("answers a voter of an older round with its proposal, and does not count its vote", () => {
+  it("replies to a voter in an older round with its own proposal and ignores that vote", () => {
     const subject = new Subject(2n).look().look();
     subject.said();
     subject.hear(3n, { electionEpoch: 1n });
@@ -273,7 +275,7 @@ describe("fast leader election", () => {
     expect(subject.decisions).to.deep.equal([]);
   });
 
-  it("does not count a voter outside the configuration, but answers with its current vote and clock", () => {
+  it("ignores a voter outside the configuration but replies with its current vote and clock", () => {
     const subject = new Subject(2n).look();
     subject.said();
     subject.hear(99n, { leader: 99n, zxid: 1000n, electionEpoch: 50n });
@@ -283,7 +285,7 @@ describe("fast leader election", () => {
     expect(subject.election.logicalClock).to.equal(1n);
   });
 
-  it("joins a working leader if the leader and a quorum say so, and takes over their round", () => {
+  it("joins an established leader confirmed by the leader and a quorum, and adopts their round", () => {
     const subject = new Subject(1n).look();
     const settled = { leader: 3n, zxid: 2n, electionEpoch: 9n, peerEpoch: 4n };
     subject.hear(2n, { ...settled, state: PeerState.FOLLOWING });
@@ -293,14 +295,14 @@ describe("fast leader election", () => {
     expect(subject.election.logicalClock).to.equal(9n);
   });
 
-  it("does not join a leader if only others say that it leads", () => {
+  it("does not join a leader that has not itself confirmed that it is leading", () => {
     const subject = new Subject(1n, { config: majorityOf([1n, 2n, 3n, 4n, 5n]) }).look();
     for (const sid of [2n, 3n, 4n])
       subject.hear(sid, { leader: 5n, electionEpoch: 9n, state: PeerState.FOLLOWING });
     expect(subject.decisions).to.deep.equal([]);
   });
 
-  it("tells a LOOKING server whom it follows, with the round of its election and its current epoch", () => {
+  it("replies to a LOOKING server with its leader, election round and current epoch", () => {
     const subject = new Subject(2n).look();
     subject.hear(3n, { leader: 3n }, 0);
     subject.election.tick(200);
@@ -314,7 +316,7 @@ describe("fast leader election", () => {
     expect(subject.said()).to.deep.equal([]);
   });
 
-  it("sends its votes again after 200 ms of silence, then after twice as long each time, up to a minute", () => {
+  it("resends its votes with exponential backoff from 200 ms up to one minute", () => {
     const subject = new Subject(1n).look();
     const waits: number[] = [];
     for (let nowMs = 0; waits.length < 11;) {
@@ -327,7 +329,7 @@ describe("fast leader election", () => {
     expect(waits).to.deep.equal([200, 400, 800, 1600, 3200, 6400, 12800, 25600, 51200, 60000, 60000]);
   });
 
-  it("sends its votes again even if worse votes keep arriving", () => {
+  it("resends its votes even if worse votes keep arriving", () => {
     const subject = new Subject(3n).look();
     subject.said();
     const said: number[] = [];
@@ -336,11 +338,11 @@ describe("fast leader election", () => {
       subject.election.tick(nowMs);
       if (subject.said().length > 0) said.push(nowMs);
     }
-    // Behind 400 ms, then behind 800 more.
+    // The votes are resent after 400 ms, and again after another 800 ms.
     expect(said).to.deep.equal([570, 1520]);
   });
 
-  it("never proposes an observer, which only learns who leads", () => {
+  it("never proposes an observer, which only learns the result", () => {
     const subject = new Subject(9n, { isParticipant: false }).look();
     expect(subject.said()).to.deep.equal(
       [1n, 2n, 3n].map((sid) => `${sid}: ${noVote} ${noVote} 1 ${noVote}`),
@@ -350,25 +352,25 @@ describe("fast leader election", () => {
     expect(subject.decisions).to.deep.equal([[PeerState.OBSERVING, 3n]]);
   });
 
-  it("proposes nobody while it is not a voter of the configuration", () => {
+  it("proposes no candidate while it is not a voter in the configuration", () => {
     const subject = new Subject(4n).look();
     expect(subject.said()[0]).to.equal(`1: ${noVote} 5 1 1`);
   });
 
-  it("ignores votes of servers that have no log", () => {
+  it("ignores votes from servers that have no log", () => {
     const subject = new Subject(2n).look();
     subject.said();
     subject.hear(3n, { zxid: -1n, peerEpoch: 9n });
     expect(subject.said()).to.deep.equal([]);
   });
 
-  it("elects itself at once when it is alone", () => {
+  it("elects itself right away when it is the only voter", () => {
     const subject = new Subject(1n, { config: majorityOf([1n]) }).look();
     subject.election.tick(200);
     expect(subject.decisions).to.deep.equal([[PeerState.LEADING, 1n]]);
   });
 
-  it("takes over a newer configuration, and stops if its members differ", () => {
+  it("adopts a newer configuration and stops the election if the membership differs", () => {
     const newer = majorityOf([1n, 2n, 3n], 5n);
     const larger = majorityOf([1n, 2n, 3n, 4n], 6n);
     const subject = new Subject(2n, { reconfigEnabled: true }).look();
@@ -386,7 +388,7 @@ describe("fast leader election", () => {
     expect(subject.decisions).to.deep.equal([]);
   });
 
-  it("takes over no configuration if reconfiguration is off, or after it has settled", () => {
+  it("adopts no configuration if reconfiguration is disabled or the election is over", () => {
     const larger = majorityOf([1n, 2n, 3n, 4n], 6n);
     const subject = new Subject(2n).look();
     subject.hear(1n, { leader: 2n }, 0, larger);
@@ -398,7 +400,7 @@ describe("fast leader election", () => {
     expect([subject.adopted, settled.adopted]).to.deep.equal([[], []]);
   });
 
-  it("also needs a quorum of a newer configuration that it has seen", () => {
+  it("also requires a quorum in the newer last-seen configuration", () => {
     const decisions: PeerState[] = [];
     const standing = { sid: 3n, isParticipant: true, lastLoggedZxid: 5n, currentEpoch: 1n };
     const configs = { committed: three, lastSeen: majorityOf([3n, 4n, 5n], 8n) };
@@ -423,7 +425,7 @@ describe("fast leader election", () => {
     expect(decisions).to.deep.equal([PeerState.LEADING]);
   });
 
-  it("joins a settled leader by the committed configuration, even if it has seen a newer one that was never committed", () => {
+  it("joins an established leader using the committed configuration, not a newer uncommitted one", () => {
     const decisions: [PeerState, bigint][] = [];
     const standing = { sid: 3n, isParticipant: true, lastLoggedZxid: 9n, currentEpoch: 1n };
     const configs = { committed: three, lastSeen: majorityOf([1n, 3n], 8n) };
@@ -450,14 +452,14 @@ describe("fast leader election", () => {
     expect(decisions).to.deep.equal([[PeerState.FOLLOWING, 2n]]);
   });
 
-  it("supports candidates with a shorter log while it has no vote: the leader judges the rest of its log", () => {
+  it("backs candidates with shorter logs as a non-voter, leaving its extra entries to the leader", () => {
     const joining = new Subject(9n, { zxid: 7n }).look();
     expect(joining.said()[0]).to.equal(`1: ${noVote} 7 1 1`);
     joining.hear(2n, {});
     expect(joining.said()[0]).to.equal("1: 2 5 1 1");
   });
 
-  it("stands for leader without a vote if the last leader had less, and joins that one only in a new epoch", () => {
+  it("runs as a non-voter if the last leader was behind it, and joins that leader only in a new epoch", () => {
     const joining = new Subject(9n, { zxid: 7n, standsEarly: true, isParticipant: false }).look();
     expect(joining.said()[0]).to.equal("1: 9 7 1 1");
     const settle = (peerEpoch: bigint): void => {
@@ -477,7 +479,7 @@ describe("fast leader election", () => {
     expect(observer.said()).to.deep.equal([`8: ${noVote} ${noVote} 1 ${noVote}`]);
   });
 
-  it("takes over an older round once if it has no vote, and does not answer, which would never end", () => {
+  it("adopts an older round once as a non-voter and does not reply, to avoid an endless exchange", () => {
     const observer = new Subject(9n, { isParticipant: false }).look().look();
     observer.said();
     observer.hear(2n, { electionEpoch: 1n });
@@ -511,7 +513,7 @@ describe("fast leader election on an empty server", () => {
       expect(subject.election.awaitedVoters).to.deep.equal([3n]);
     });
 
-  it("abstains if only a snapshot from a standalone server is left and the other voter has an epoch", () => {
+  it("abstains if it has only a standalone snapshot and the other voter has an epoch", () => {
     const subject = empty({ zxid: 9n });
     subject.hear(1n, { zxid: 0x1_0000_0005n });
     expect(decisionsAfterWait(subject)).to.deep.equal([]);
@@ -561,7 +563,7 @@ describe("fast leader election on an empty server", () => {
     expect(decisionsAfterWait(subject)).to.deep.equal([[PeerState.FOLLOWING, 1n]]);
   });
 
-  it("votes after the first leader, which it helped to elect, has failed", () => {
+  it("votes after the first leader, which it helped elect, fails", () => {
     const subject = empty();
     subject.hear(3n, noData);
     subject.election.tick(200);
@@ -572,13 +574,13 @@ describe("fast leader election on an empty server", () => {
     ]);
   });
 
-  it("votes with an override", () => {
+  it("votes if the operator override is set", () => {
     const subject = empty({ hasOverride: true });
     subject.hear(1n, {});
     expect(decisionsAfterWait(subject)).to.deep.equal([[PeerState.FOLLOWING, 1n]]);
   });
 
-  it("joins a leader that the others have elected, without counting toward its epoch", () => {
+  it("joins a leader elected by the other voters without counting toward its epoch", () => {
     const subject = empty();
     subject.hear(1n, { leader: 3n, state: PeerState.FOLLOWING });
     subject.hear(3n, { state: PeerState.LEADING });
@@ -588,19 +590,19 @@ describe("fast leader election on an empty server", () => {
     ]);
   });
 
-  it("does not lead because followers from before its restart still name it", () => {
+  it("does not lead even if followers from before its restart still vote for it", () => {
     const subject = empty();
     for (const sid of [1n, 3n]) subject.hear(sid, { leader: 2n, state: PeerState.FOLLOWING });
     expect(subject.decisions).to.deep.equal([]);
   });
 });
 
-describe("fast leader election with a tree in doubt", () => {
+describe("fast leader election with a digest mismatch", () => {
   const doubting = (): Subject => new Subject(3n, { isInDoubt: true }).look();
 
-  it("first looks for others, and supports a server that has everything it has logged", () => {
+  it("defers its candidacy and supports a server that has all of its logged transactions", () => {
     const subject = doubting();
-    // A vote that is below all others, for a server that Apache's know.
+    // This vote ranks below all others and names a server that ZooKeeper peers recognize.
     expect(subject.said()).to.deep.equal([`1: 1 ${noVote} 1 ${noVote}`, `2: 2 ${noVote} 1 ${noVote}`]);
     subject.hear(1n, {}, 10);
     expect(subject.said()).to.deep.equal(["1: 1 5 1 1", "2: 1 5 1 1"]);
@@ -609,7 +611,7 @@ describe("fast leader election with a tree in doubt", () => {
     expect([subject.stoodInDoubtCount, subject.election.deadlineMs]).to.deep.equal([0, Infinity]);
   });
 
-  it("supports neither a server that has less nor itself", () => {
+  it("votes neither for itself nor for a server that is behind it", () => {
     const subject = doubting();
     subject.said();
     subject.hear(1n, { zxid: 4n });
@@ -642,9 +644,9 @@ describe("fast leader election with a tree in doubt", () => {
       expect(subject.stoodInDoubtCount).to.equal(count);
     });
 
-  it("stands for leader with an override if a quorum is looking and no candidate appears in time", () => {
+  it("runs for leader with an override if a quorum is LOOKING and no candidate appears in time", () => {
     const subject = new Subject(3n, { isInDoubt: true, hasOverride: true }).look();
-    // Alone it waits for others, however long.
+    // Without contact with other voters, the server waits indefinitely.
     for (let now = 0; now < 60_000; now = subject.election.deadlineMs) subject.election.tick(now);
     expect(subject.stoodInDoubtCount).to.equal(0);
     subject.hear(1n, { zxid: 4n }, 60_000);
@@ -658,7 +660,7 @@ describe("fast leader election with a tree in doubt", () => {
     expect(subject.decisions).to.deep.equal([[PeerState.LEADING, 3n]]);
   });
 
-  it("waits only briefly for others if it has already stood for leader in vain", () => {
+  it("waits only briefly for other candidates after an unsuccessful candidacy", () => {
     const subject = doubting();
     for (const sid of [1n, 2n]) subject.hear(sid, mismatch);
     subject.election.tick(5000);
@@ -670,7 +672,7 @@ describe("fast leader election with a tree in doubt", () => {
     expect(subject.stoodInDoubtCount).to.equal(2);
   });
 
-  it("joins a working leader, even if that one had less when it was elected", () => {
+  it("joins an established leader, even if that leader was behind it when elected", () => {
     const subject = doubting();
     const settled = { leader: 2n, zxid: 1n, electionEpoch: 7n, peerEpoch: 1n };
     subject.hear(1n, { ...settled, state: PeerState.FOLLOWING });
@@ -678,7 +680,7 @@ describe("fast leader election with a tree in doubt", () => {
     expect(subject.decisions).to.deep.equal([[PeerState.FOLLOWING, 2n]]);
   });
 
-  it("supports a voter with a good tree even if its own weight is a quorum", () => {
+  it("supports a voter with an intact tree even if its own weight is a quorum", () => {
     const config: ElectionConfig = { ...three, containsQuorum: (sids) => sids.has(3n) };
     const subject = new Subject(3n, { isInDoubt: true, config }).look();
     subject.election.tick(1000);

@@ -5,7 +5,7 @@ import { FastLeaderElection } from "../../../../src/core/election/fastLeaderElec
 import { noVote } from "../../../../src/core/election/vote.ts";
 import { majorityOf } from "./simulatedVoters.ts";
 
-/** One notification of a recording of Apache's servers. */
+/** A notification recorded between ZooKeeper servers. */
 interface Frame {
   readonly ms: number;
   readonly from: bigint;
@@ -37,12 +37,15 @@ function notificationsOf(recording: string): Frame[] {
     }));
 }
 
-/** The voters that a config text names. */
+/** Returns the IDs of the voters in a configuration string. */
 function votersIn(config: string): bigint[] {
   return [...config.matchAll(/server\.(\d+)=[^\n]*:participant/g)].map(([, sid]) => BigInt(sid));
 }
 
-/** What our machine sends, by recipient, in the place of server `sid` of the recording; and what it has decided. */
+/**
+ * Replays the recording with `FastLeaderElection` acting as server `sid`. Returns the messages sent, grouped
+ * by recipient, and the decisions made.
+ */
 function replay(frames: readonly Frame[], sid: bigint): { sent: Map<bigint, string[]>; decided: string[] } {
   const own = frames.find(({ from }) => from === sid);
   if (own === undefined) throw new Error(`server ${sid} says nothing`);
@@ -78,7 +81,11 @@ function replay(frames: readonly Frame[], sid: bigint): { sent: Map<bigint, stri
   return { sent, decided };
 }
 
-/** Newest messages replace waiting ones, and the last one may be sent again: only the order of what is new counts. */
+/**
+ * Checks that the recorded messages are a subsequence of `ours`, ignoring consecutive duplicates. Newer
+ * messages replace queued ones and the last message may be resent, so only the order of distinct messages
+ * matters.
+ */
 function isWithin(recorded: readonly string[], ours: readonly string[]): boolean {
   let at = 0;
   for (const [i, message] of recorded.entries()) {
@@ -98,9 +105,9 @@ const recordings = [
   { name: "trunc", sids: [3n], leader: 2n },
 ];
 
-describe("recorded elections of Apache", () => {
+describe("elections recorded from ZooKeeper", () => {
   for (const { name, sids, leader } of recordings) {
-    it(`${name}: Zabra sends the same bytes in the place of each server, and decides the same`, () => {
+    it(`${name}: Zabra sends the same bytes as each recorded server and elects the same leader`, () => {
       const frames = notificationsOf(name);
       for (const sid of sids) {
         const { sent, decided } = replay(frames, sid);

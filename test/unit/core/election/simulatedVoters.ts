@@ -4,7 +4,7 @@ import { FastLeaderElection } from "../../../../src/core/election/fastLeaderElec
 import type { Vote } from "../../../../src/core/election/vote.ts";
 import type { SeededRandom } from "../../../simulation/random.ts";
 
-/** A majority of these, each of weight 1 where nothing else is said. */
+/** Returns a majority-quorum configuration of the given servers. Weights default to 1. */
 export function majorityOf(
   sids: readonly bigint[],
   version = 0n,
@@ -26,12 +26,12 @@ export interface Voter {
   readonly isParticipant: boolean;
   zxid: bigint;
   epoch: bigint;
-  /** Its tree is not what its log says. */
+  /** True if the voter's tree does not match its log (a digest mismatch). */
   isInDoubt: boolean;
   election: FastLeaderElection;
   decision: Vote | null;
   isUp: boolean;
-  /** A leader or follower without its quorum gives up then. */
+  /** Time at which a leader or follower without a quorum gives up its role. */
   patienceEndsMs: number;
 }
 
@@ -45,11 +45,14 @@ interface Delivery {
 const patienceMs = 2000;
 const checkMs = 100;
 
-/** Servers that elect, on a virtual clock and a network that delays, loses and parts as it is told. */
+/**
+ * Runs leader election among simulated servers on a virtual clock, over a network with configurable delay,
+ * message loss and partitions.
+ */
 export class SimulatedVoters {
   readonly voters: Voter[] = [];
   nowMs = 0;
-  /** Chance that a message is lost. */
+  /** Probability that a message is lost. */
   loss = 0;
   delayMsMax = 20;
   readonly #random: SeededRandom;
@@ -78,7 +81,7 @@ export class SimulatedVoters {
     return voter;
   }
 
-  /** With a memory of nothing but what is on disk. */
+  /** Starts the voter with only the state that it has on disk. */
   start(voter: Voter): void {
     voter.election = this.#newElection(voter.sid, voter.zxid, voter.epoch, voter.isParticipant);
     voter.isUp = true;
@@ -103,7 +106,7 @@ export class SimulatedVoters {
     voter.election.look(standing, { committed: this.#config, lastSeen: null }, this.nowMs);
   }
 
-  /** Nothing goes from one to the other any more. */
+  /** Drops all further messages from `from` to `to`. */
   cut(from: bigint, to: bigint): void {
     this.#cut.add(`${from}>${to}`);
   }
@@ -116,7 +119,7 @@ export class SimulatedVoters {
     return this.voters.filter(({ isUp, election }) => isUp && election.state === PeerState.LEADING);
   }
 
-  /** Whether every server that is up has settled with one leader. */
+  /** Returns true if all running servers have decided on the same leader. */
   isSettled(): boolean {
     const up = this.voters.filter(({ isUp }) => isUp);
     const [first] = up;
@@ -125,7 +128,10 @@ export class SimulatedVoters {
     );
   }
 
-  /** Goes on until `done` or `msMax` (virtual) have passed; answers whether it was done. */
+  /**
+   * Runs until `done` returns true or `msMax` of virtual time has elapsed. Returns the final result of
+   * `done`.
+   */
   run(msMax: number, done: () => boolean = () => false): boolean {
     const endMs = this.nowMs + msMax;
     while (this.nowMs < endMs) {
@@ -155,7 +161,10 @@ export class SimulatedVoters {
     }
   }
 
-  /** What ZAB does behind the election: who has no quorum with its leader for a while looks again. */
+  /**
+   * Models what ZAB does after the election: a server starts a new election if its leader has been
+   * unreachable or without a quorum for too long.
+   */
   #checkQuorum(voter: Voter): void {
     const leader = voter.decision?.leader ?? 0n;
     const followers = this.voters.filter(
@@ -193,7 +202,7 @@ export class SimulatedVoters {
         isLooking: () => {},
         standsInDoubt: () => {},
       },
-      // So that a test does not have to wait for long silences.
+      // Cap the backoff so that tests do not have to wait through long resend intervals.
       { notificationIntervalMsMax: 2000 },
     );
   }

@@ -14,7 +14,7 @@ describe("javaHashCode", () => {
     ["\u00e9\ud83d\ude00", 1996812],
   ];
   for (const [text, hash] of hashes) {
-    it(`of ${JSON.stringify(text)} is ${hash}`, () => expect(javaHashCode(text)).to.equal(hash));
+    it(`returns ${hash} for ${JSON.stringify(text)}`, () => expect(javaHashCode(text)).to.equal(hash));
   }
 });
 
@@ -32,6 +32,6 @@ describe("javaLongHash", () => {
     [0x80000000n, -2147483648],
   ];
   for (const [value, hash] of hashes) {
-    it(`of ${value} is ${hash}`, () => expect(javaLongHash(value)).to.equal(hash));
+    it(`returns ${hash} for ${value}`, () => expect(javaLongHash(value)).to.equal(hash));
   }
 });

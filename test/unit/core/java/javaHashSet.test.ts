@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { javaHashCode, javaSpread } from "../../../../src/core/java/javaHash.ts";
 import { JavaHashSet } from "../../../../src/core/java/javaHashSet.ts";
 
-/** What HashOrders.java recorded; see there. */
+/** A recording produced by HashOrders.java, which documents the format. */
 interface Recording {
   capacity: number;
   names: string[];
@@ -18,7 +18,7 @@ describe("JavaHashSet", () => {
   ) as Recording[];
 
   for (const [index, { capacity, names, steps, orders }] of recordings.entries()) {
-    it(`iterates as the JVM recorded, case ${index}: ${names.length} names from ${names[0]} on`, () => {
+    it(`matches the JVM's iteration order, case ${index}: ${names.length} names starting with ${names[0]}`, () => {
       const set = new JavaHashSet(capacity);
       const members = new Set<string>();
       const recorded = new Map(
@@ -45,7 +45,7 @@ describe("JavaHashSet", () => {
     });
   }
 
-  it("contains the same names as a Set, bucket by bucket, after any adds and deletes", () => {
+  it("holds the same names as a Set, in bucket order, after any adds and deletes", () => {
     const name = fc.oneof(
       fc.stringMatching(/^(Aa|BB){4}$/),
       fc.integer({ min: 0, max: 300 }).map(String),
@@ -65,7 +65,8 @@ describe("JavaHashSet", () => {
         }
         const order = set.toArray();
         expect(order.toSorted()).to.deep.equal([...members].toSorted());
-        // Crowded buckets may have doubled the table early, which only refines the order by this table's buckets.
+        // Overfull buckets may have doubled the table early, so also accept the bucket order of a larger
+        // table.
         const spreads = order.map((one) => javaSpread(javaHashCode(one)));
         for (let length = capacity; ; length *= 2) {
           const buckets = spreads.map((spread) => spread & (length - 1));
@@ -77,7 +78,7 @@ describe("JavaHashSet", () => {
     );
   });
 
-  it("is empty at first, and again after all names were deleted", () => {
+  it("is empty initially and after all names are deleted", () => {
     const set = new JavaHashSet();
     expect(set.size).to.equal(0);
     expect(set.toArray()).to.deep.equal([]);
@@ -92,8 +93,9 @@ describe("JavaHashSet", () => {
     expect(set.toArray()).to.deep.equal(["again"]);
   });
 
-  it("does not shrink its table, as Java does not", () => {
-    // In a table of 8 "a" (97) precedes "h" (104), whose bucket is 0; in one of 128 it is the other way round.
+  it("never shrinks its table, like Java's HashSet", () => {
+    // In a table of 8 buckets, "h" (104) is in bucket 0 and precedes "a" (97). In a table of 128, the order
+    // is reversed.
     const grown = new JavaHashSet();
     for (let i = 0; i < 80; i++) grown.add(`n${i}`);
     for (let i = 0; i < 80; i++) grown.delete(`n${i}`);
@@ -103,7 +105,7 @@ describe("JavaHashSet", () => {
     expect(grown.toArray()).to.deep.equal(["a", "h"]);
   });
 
-  it("gives portions of some hundred names, and each remaining name once while the set changes", () => {
+  it("yields batches of a few hundred names, and each surviving name once, while the set changes", () => {
     const staying = Array.from({ length: 20_000 }, (_, i) => `/stays/${i}`);
     const set = new JavaHashSet();
     for (const name of staying) set.add(name);

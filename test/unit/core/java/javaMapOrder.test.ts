@@ -12,7 +12,7 @@ describe("inJavaMapOrder", () => {
   ];
 
   // The expected orders were printed by a JVM's HashMap.
-  it("orders by bucket of the spread hash", () => {
+  it("orders keys by the bucket of their spread hash", () => {
     expect(inJavaMapOrder(paths, "HashMap", 6)).to.deep.equal([
       "/é/日本",
       "/rec/s0/none",
@@ -26,7 +26,7 @@ describe("inJavaMapOrder", () => {
     expect(inJavaMapOrder(thirteen, "HashMap", 13)).to.deep.equal(asPrinted);
   });
 
-  it("uses the capacity of the largest size that the map has had", () => {
+  it("derives the capacity from the map's peak size", () => {
     expect(inJavaMapOrder(paths, "HashMap", 994)).to.deep.equal([
       "/rec/s0/a",
       "/é/日本",
@@ -37,7 +37,7 @@ describe("inJavaMapOrder", () => {
     ]);
   });
 
-  it("doubles beyond three quarters full", () => {
+  it("doubles the capacity when the map is more than three-quarters full", () => {
     const twelve = Array.from({ length: 12 }, (_, i) => `/n${i * 37}`);
     expect(inJavaMapOrder(twelve, "HashMap", 12)).to.deep.equal([
       "/n0",
@@ -76,12 +76,12 @@ describe("inJavaMapOrder", () => {
     expect(inJavaMapOrder(["Aa", "BB"], "HashMap", 2)).to.deep.equal(["Aa", "BB"]);
   });
 
-  it("accepts a null key, and no keys at all", () => {
+  it("accepts a null key and an empty key list", () => {
     expect(inJavaMapOrder(["a", null], "HashMap", 2)).to.deep.equal([null, "a"]);
     expect(inJavaMapOrder([], "HashMap", 0)).to.deep.equal([]);
   });
 
-  it("orders strings as Apache's maps of paths and of metrics do", () => {
+  it("orders strings like ZooKeeper's path and metric maps", () => {
     expect(inJavaMapOrder(["/rec/s0/a", "/rec/s0/none"], "HashMap")).to.deep.equal([
       "/rec/s0/none",
       "/rec/s0/a",
@@ -91,14 +91,15 @@ describe("inJavaMapOrder", () => {
   });
 
   it("grows at the 12th key of a ConcurrentHashMap and at the 13th of a HashMap", () => {
-    // The codes of the letters are 97 and up: bin 1 of 16 and of 32 for "a", but "p" (112) is bin 0 of 16 and 16 of 32.
+    // The letters' hash codes start at 97. "a" is in bin 1 with both 16 and 32 bins, but "p" (112) moves from
+    // bin 0 of 16 to bin 16 of 32.
     const twelve = "abcdefghijkp".split("");
     expect(inJavaMapOrder(twelve, "HashMap")[0]).to.equal("p");
     expect(inJavaMapOrder(twelve, "ConcurrentHashMap")[0]).to.equal("a");
     expect(inJavaMapOrder([...twelve, "l"], "HashMap")[0]).to.equal("a");
   });
 
-  it("orders session ids as longs", () => {
+  it("orders session IDs as Java longs", () => {
     const ids = [0x100004fce880000n, 0x200004fd05e0000n, 0x300004fcef80000n, 0x400004fd0060000n];
     expect(inJavaMapOrder(ids, "ConcurrentHashMap")).to.deep.equal([ids[1], ids[0], ids[2], ids[3]]);
     expect(inJavaMapOrder([-1n, 1n], "ConcurrentHashMap")).to.deep.equal([-1n, 1n]);

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { JavaPattern } from "../../../../src/core/java/regex/javaPattern.ts";
 
-// The outcomes are those of Java 17.
+// The expected results come from Java 17.
 describe("JavaPattern", () => {
   for (const [pattern, text, isMatch] of [
     ["\\p{Alpha}+", "abC", true],
@@ -41,7 +41,7 @@ describe("JavaPattern", () => {
     ["((a)|b)+", "ab", "$2", "a", "a"],
     ["a$", "a\n", "x", "x\n", "x\n"],
   ] as const)
-    it(`puts ${replacement} in place of ${pattern} in ${JSON.stringify(text)}`, () => {
+    it(`replaces ${pattern} with ${replacement} in ${JSON.stringify(text)}`, () => {
       const java = new JavaPattern(pattern);
       expect([false, true].map((isForAll) => java.replacer(replacement, isForAll)(text))).to.deep.equal([
         first,
@@ -60,9 +60,9 @@ describe("JavaPattern", () => {
     ["(?x)a b", /the flag x .* only i and s/],
     ["(?<=a+)b", /must have a greatest length/],
   ] as const)
-    it(`refuses ${pattern}`, () => expect(() => new JavaPattern(pattern)).to.throw(message));
+    it(`rejects ${pattern}`, () => expect(() => new JavaPattern(pattern)).to.throw(message));
 
-  it("refuses replacements that Java refuses", () => {
+  it("rejects the replacement strings that Java rejects", () => {
     for (const replacement of ["$", "$x", "a\\", "$2", "${y}"])
       expect(() => new JavaPattern("(a)").replacer(replacement, true), replacement).to.throw();
   });

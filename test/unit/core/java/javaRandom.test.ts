@@ -5,7 +5,7 @@ import { javaRandomBytes, sessionPassword } from "../../../../src/core/java/java
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 
 describe("javaRandomBytes", () => {
-  // Printed by Java 17; 19 bytes end in the middle of a word.
+  // Printed by Java 17. The 19-byte cases end in the middle of a 32-bit word.
   const recorded: [bigint, string][] = [
     [0n, "60b420bb3851d9d47acb933dbe70399b"],
     [1n, "73d51abbd89cb8196f0efb6892f94d68fccc2c"],
@@ -17,14 +17,15 @@ describe("javaRandomBytes", () => {
     [123456789012345n, "9d274dab494c8a84079a34dd580af19b9adfad"],
   ];
   for (const [seed, bytes] of recorded) {
-    it(`of seed ${seed}`, () => expect(hex(javaRandomBytes(seed, bytes.length / 2))).to.equal(bytes));
+    it(`matches Java for seed ${seed}`, () =>
+      expect(hex(javaRandomBytes(seed, bytes.length / 2))).to.equal(bytes));
   }
 
-  it("gives no bytes for none", () => expect(javaRandomBytes(7n, 0).length).to.equal(0));
+  it("returns an empty array for length 0", () => expect(javaRandomBytes(7n, 0).length).to.equal(0));
 });
 
 describe("sessionPassword", () => {
-  it("is the one that Apache handed out with each session of the recordings", () => {
+  it("matches the password that ZooKeeper issued for each recorded session", () => {
     const folder = new URL("../../../golden/wire/", import.meta.url);
     let count = 0;
     for (const file of readdirSync(folder).filter((name) => name.endsWith(".jsonl"))) {
@@ -32,7 +33,7 @@ describe("sessionPassword", () => {
         if (!line.includes('"ConnectResponse')) continue;
         const { dir, hex: text } = JSON.parse(line) as { dir: string; hex: string };
         const bytes = Buffer.from(text, "hex");
-        // Length, protocol version, timeout, session id, 16 as length of the password.
+        // Layout: frame length, protocol version, timeout, session ID, password length (16).
         if (dir !== "s2c" || bytes.length < 40 || bytes.readInt32BE(20) !== 16) continue;
         const sessionId = bytes.readBigInt64BE(12);
         if (sessionId === 0n) continue;

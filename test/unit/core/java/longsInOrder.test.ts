@@ -4,7 +4,7 @@ import { longsInOrder } from "../../../../src/core/java/longsInOrder.ts";
 import { withoutPauses } from "../../../support/steps.ts";
 
 describe("longsInOrder", () => {
-  it("sorts as Java does, negative ones first", () => {
+  it("sorts as signed longs like Java, with negative values first", () => {
     fc.assert(
       fc.property(fc.array(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n)), (longs) => {
         const sorted = longs.toSorted((a, b) => (a < b ? -1 : a > b ? 1 : 0));
@@ -13,7 +13,7 @@ describe("longsInOrder", () => {
     );
   });
 
-  it("merges the parts of a long list, with a pause for each", () => {
+  it("merges the chunks of a long list and pauses for each chunk", () => {
     const longs = Array.from({ length: 50_000 }, (_, i) => BigInt((i * 7919) % 50_000));
     const steps = Array.from(longsInOrder(longs));
     expect(steps.filter((step) => step === undefined)).to.have.length(6);

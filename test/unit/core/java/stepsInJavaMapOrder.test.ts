@@ -5,7 +5,7 @@ import { withoutPauses } from "../../../support/steps.ts";
 const paths = (count: number, prefix = "/app"): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}/${i}`);
 
-/** Texts with one Java hash: each of the letter pairs has the same. */
+/** Returns strings that all have the same Java hash code, built from the colliding pairs "Aa" and "BB". */
 function colliding(pairs: number): string[] {
   let texts = [""];
   for (let i = 0; i < pairs; i++) texts = texts.flatMap((text) => [`${text}Aa`, `${text}BB`]);
@@ -24,7 +24,7 @@ describe("stepsInJavaMapOrder", () => {
     ["longs", Array.from({ length: 3000 }, (_, i) => BigInt(i) << 40n), 0],
   ];
   for (const [title, keys, peakSize] of cases)
-    it(`gives the order of inJavaMapOrder: ${title}`, () => {
+    it(`yields the same order as inJavaMapOrder: ${title}`, () => {
       for (const kind of ["HashMap", "ConcurrentHashMap"] as const) {
         const ordered = withoutPauses(stepsInJavaMapOrder(new Set(keys), kind, peakSize));
         expect(ordered.join() === inJavaMapOrder(keys, kind, peakSize).join(), kind).to.equal(true);
@@ -32,7 +32,7 @@ describe("stepsInJavaMapOrder", () => {
       }
     });
 
-  it("looks at a limited number of keys between two steps", () => {
+  it("visits a bounded number of keys between steps", () => {
     const keys = paths(100_000);
     let looks = 0;
     const counted = {
@@ -55,7 +55,7 @@ describe("stepsInJavaMapOrder", () => {
     expect(most).to.be.within(1, 2500);
   });
 
-  it("gives each remaining key once, while others are added, deleted and added again", () => {
+  it("yields each surviving key once while keys are added, deleted and re-added", () => {
     const staying = paths(40_000, "/stays");
     const going = paths(20_000, "/goes");
     const keys = new Set([...staying, ...going]);
@@ -66,7 +66,8 @@ describe("stepsInJavaMapOrder", () => {
         given.push(key);
         continue;
       }
-      // The walk has met this key, and meets it again at the end, where others have made room for it.
+      // The iterator has already visited this key. Re-adding it moves it to the end, where the iterator
+      // reaches it again because other keys were deleted.
       const again = staying[pauses++];
       keys.delete(again);
       keys.add(again);
@@ -79,7 +80,7 @@ describe("stepsInJavaMapOrder", () => {
     expect(staying.filter((path) => !unique.has(path))).to.deep.equal([]);
   });
 
-  it("ends even if more keys are added at each pause than it has seen since the last one", () => {
+  it("terminates even if keys are added faster than it visits them", () => {
     const keys = new Set(paths(5000));
     let pauses = 0;
     for (const key of stepsInJavaMapOrder(keys, "HashMap")) {

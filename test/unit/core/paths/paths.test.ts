@@ -10,7 +10,7 @@ import {
 describe("validatePath", () => {
   const good = ["/", "/a", "/a/b", "/a.", "/.a", "/...", "/a/..b", "/a/b..", "/a b", "/ ", "/a/.../b"];
   for (const path of good) {
-    it(`takes ${JSON.stringify(path)}`, () => expect(validatePath(path)).to.equal(true));
+    it(`accepts ${JSON.stringify(path)}`, () => expect(validatePath(path)).to.equal(true));
   }
 
   const bad = [
@@ -30,12 +30,12 @@ describe("validatePath", () => {
     "/a/../b",
   ];
   for (const path of bad) {
-    it(`refuses ${JSON.stringify(path)}`, () => expect(validatePath(path)).to.equal(false));
+    it(`rejects ${JSON.stringify(path)}`, () => expect(validatePath(path)).to.equal(false));
   }
 
-  it("refuses null", () => expect(validatePath(null)).to.equal(false));
+  it("rejects null", () => expect(validatePath(null)).to.equal(false));
 
-  it("refuses exactly the characters that Apache refuses", () => {
+  it("rejects exactly the characters that ZooKeeper rejects", () => {
     const refused: [number, number][] = [
       [0x0, 0x1f],
       [0x7f, 0x9f],
@@ -51,7 +51,7 @@ describe("validatePath", () => {
     expect(validatePath("/\u{1f600}")).to.equal(false);
   });
 
-  it("agrees with a rule by components", () => {
+  it("agrees with a reference implementation that checks each path component", () => {
     const path = fc
       .array(fc.constantFrom("/", ".", "a", "\0", "\u00a0"), { maxLength: 8 })
       .map((parts) => parts.join(""));
@@ -84,7 +84,7 @@ describe("sequenceSuffix", () => {
     [-1, "-000000001"],
   ];
   for (const [cversion, suffix] of recorded) {
-    it(`of ${cversion} is ${suffix}`, () => {
+    it(`returns ${suffix} for ${cversion}`, () => {
       expect(sequenceSuffix(cversion)).to.equal(suffix);
       for (const path of ["/a/b-", "/", "", "/é\u{1f600}/", `/${"long".repeat(100)}`])
         expect(sequentialPath(path, cversion)).to.equal(path + suffix);
@@ -105,7 +105,7 @@ describe("topNamespace", () => {
     ["/a/", "a"],
   ];
   for (const [path, namespace] of namespaces) {
-    it(`of ${JSON.stringify(path)} is ${JSON.stringify(namespace)}`, () => {
+    it(`returns ${JSON.stringify(namespace)} for ${JSON.stringify(path)}`, () => {
       expect(topNamespace(path)).to.equal(namespace);
     });
   }

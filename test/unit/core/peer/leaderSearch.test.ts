@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { LeaderSearch } from "../../../../src/core/peer/leaderSearch.ts";
 import { LateCommits } from "../../../../src/core/zab/learner/lateCommits.ts";
 
-describe("the search for a leader", () => {
-  it("lasts until clients are served, over several elections", () => {
+describe("LeaderSearch", () => {
+  it("spans multiple elections and ends only when clients are served", () => {
     const search = new LeaderSearch();
     search.begin(1000);
     search.begin(4000);
@@ -14,7 +14,7 @@ describe("the search for a leader", () => {
     expect(search.forMs(8500)).to.equal(500);
   });
 
-  it("knows the voters that were not heard since it began, or shortly before", () => {
+  it("reports voters that have been unresponsive since shortly before the search began", () => {
     const search = new LeaderSearch();
     search.heard(2n, 500);
     search.heard(3n, 950);
@@ -25,15 +25,15 @@ describe("the search for a leader", () => {
   });
 });
 
-describe("the watch over commits", () => {
-  it("measures how long the oldest proposal waits", () => {
+describe("LateCommits", () => {
+  it("measures how long the oldest proposal has been waiting", () => {
     const watch = new LateCommits();
     watch.look(null, 0);
     expect(watch.waitedMs(null, 100)).to.equal(0);
     watch.look(7n, 100);
     watch.look(7n, 200);
     expect(watch.waitedMs(7n, 350)).to.equal(250);
-    // A newer one has just begun to wait.
+    // A newer proposal has only just started waiting.
     expect(watch.waitedMs(8n, 350)).to.equal(0);
   });
 });

@@ -7,8 +7,8 @@ const configOf = (sids: readonly number[]): QuorumConfig =>
     [...sids.map((sid) => `server.${sid}=h${sid}:1:2`), "server.9=h9:1:2:observer"].join("\n"),
   );
 
-describe("the servers that an observer tries as its master", () => {
-  it("are all voters in turn, and the observer is told when all have been tried", () => {
+describe("ObserverMasterList", () => {
+  it("cycles through all voters and signals when all have been tried", () => {
     const masters = new ObserverMasterList(() => 0.999);
     const config = configOf([1, 2, 3]);
     const taken = Array.from({ length: 5 }, () => masters.next(config));
@@ -16,7 +16,7 @@ describe("the servers that an observer tries as its master", () => {
     expect(taken.map((each) => each?.isRound)).to.deep.equal([false, false, false, true, false]);
   });
 
-  it("start again in another order with each configuration", () => {
+  it("restarts in a new random order when the configuration changes", () => {
     let chance = 0;
     const masters = new ObserverMasterList(() => chance);
     expect(masters.next(configOf([1, 2, 3]))?.sid).to.equal(1n);

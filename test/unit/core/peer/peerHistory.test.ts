@@ -11,7 +11,7 @@ import { DataTree } from "../../../../src/core/tree/dataTree.ts";
 import { writeTxnOp } from "../../../../src/core/writes/txnOp.ts";
 import { CommittedLog } from "../../../../src/core/storage/committedLog.ts";
 
-/** A transaction that sets the data of the root, as a leader sends it. */
+/** Returns a setData transaction on the root znode, encoded as a leader sends it. */
 function setRoot(zxid: bigint): Uint8Array {
   const out = new JuteWriter(256);
   out.writeLong(1n);
@@ -38,7 +38,7 @@ describe("PeerHistory", () => {
     const loader = new TreeLoader(tree, timeouts, false, 1 << 20, () => undefined);
     const data = new PeerData(tree, timeouts, new CommittedLog(), loader, { accepted: 1, current: 1 }, 0n);
     const did: string[] = [];
-    // Its disk only notes what it is asked for.
+    // A stub disk that only records its calls.
     const disk = new Proxy({} as PeerPorts["disk"], {
       get: (_, name) => (zxid: bigint) => void did.push(`${String(name)} ${zxid}`),
     });
@@ -54,18 +54,18 @@ describe("PeerHistory", () => {
   }
 
   for (const change of ["truncate", "receiveSnapshot"] as const)
-    it(`forgets the served configuration as soon as ${change} begins`, () => {
+    it(`clears the served configuration as soon as ${change} begins`, () => {
       const { history } = createHistory();
       history.servedConfigVersion = 5n;
       history[change](0n, () => expect.fail("the synchronization was interrupted"));
       expect(history.servedConfigVersion).to.equal(null);
     });
 
-  it("applies what a synchronisation has logged as soon as it is on disk, whatever has become of the role", () => {
+  it("applies transactions from a synchronization once they are on disk, even if the role has ended", () => {
     const { history, data, did } = createHistory();
     const committed = [1n, 2n].map((zxid) => ({ zxid, data: setRoot(zxid) }));
     history.logAndApply(committed, () => did.push("done"));
-    // The role ends here, and the next election waits for the same moment.
+    // The role ends here, and the next election also waits for these transactions to be logged.
     history.whenAllLogged(() => did.push(`next election at ${data.lastZxid}`));
     history.logged(1n);
     expect([data.lastZxid, did]).to.deep.equal([0n, ["append 1", "append 2"]]);

@@ -18,7 +18,7 @@ describe("ReadOnlyService", () => {
     return { readOnly, did };
   }
 
-  it("begins once, after a tick without a leader but not before two seconds", () => {
+  it("starts once, after one tick without a leader and no sooner than two seconds", () => {
     for (const [tickTimeMs, graceMs] of [
       [200, 2000],
       [3000, 3000],
@@ -38,7 +38,7 @@ describe("ReadOnlyService", () => {
     }
   });
 
-  it("does not begin after the search has ended, nor without its key", () => {
+  it("does not start after the leader search has ended or when read-only mode is disabled", () => {
     const { readOnly, did } = service(true, 2000);
     readOnly.looking(0);
     readOnly.end();

@@ -9,7 +9,7 @@ import { epochZxid, established, line, Subject, withClient } from "../zab/leader
 
 const two = QuorumConfig.fromText([1, 2].map(line).join("\n"));
 
-/** An oracle that says what it is told to. */
+/** A stub oracle that returns the value of `says` and counts its queries. */
 class Paper {
   says = false;
   asked = 0;
@@ -19,7 +19,7 @@ class Paper {
   });
 }
 
-describe("one of two servers, with an oracle", () => {
+describe("a server in a two-server ensemble with an oracle", () => {
   let paper: Paper;
 
   beforeEach(() => {
@@ -58,7 +58,7 @@ describe("one of two servers, with an oracle", () => {
       expect(election.state).to.equal(PeerState.LEADING);
     });
 
-    it("asks the oracle again after each wait in which nobody was heard", () => {
+    it("queries the oracle again after each wait in which no vote arrives", () => {
       const { election, decided } = look();
       for (let i = 0; i < 3; i++) election.tick(election.deadlineMs);
       expect(decided).to.have.length(0);
@@ -67,7 +67,7 @@ describe("one of two servers, with an oracle", () => {
       expect(election.state).to.equal(PeerState.LEADING);
     });
 
-    it("follows the other server if that one leads, whatever the oracle says", () => {
+    it("follows the other server if it is leading, regardless of the oracle", () => {
       for (const says of [false, true]) {
         paper.says = says;
         const { election, decided } = look();
@@ -76,14 +76,14 @@ describe("one of two servers, with an oracle", () => {
       }
     });
 
-    it("does not join a leader because of a follower's word alone", () => {
+    it("does not join a leader based only on a follower's notification", () => {
       const { election } = look();
       hear(election, PeerState.FOLLOWING, 1n);
       hear(election, PeerState.FOLLOWING, 2n);
       expect(election.state).to.equal(PeerState.LOOKING);
     });
 
-    it("needs a majority as usual if there are three voters", () => {
+    it("requires the usual majority if there are three voters", () => {
       paper.says = true;
       const { election } = look([1n, 2n, 3n]);
       for (let i = 0; i < 3; i++) election.tick(election.deadlineMs);
@@ -101,12 +101,12 @@ describe("one of two servers, with an oracle", () => {
       return made;
     }
 
-    /** As many ticks as it takes to look whether there is a quorum, and whom it has lost by then. */
+    /** Advances time far enough for the leader to check its quorum and detect lost followers. */
     function ticks(subject: Subject): void {
       for (let i = 0; i < 2; i++) subject.advance(500);
     }
 
-    it("establishes itself without any follower if the oracle allows it", () => {
+    it("becomes established without any follower if the oracle allows it", () => {
       paper.says = true;
       const configs = { committed: two, lastSeen: two, isChangeable: false, oracle: paper.oracle };
       const subject = new Subject({ configs });
@@ -116,7 +116,7 @@ describe("one of two servers, with an oracle", () => {
       expect(subject.gaveUp).to.equal(null);
     });
 
-    it("gives up after it has lost its follower, unless the oracle allows it to continue", () => {
+    it("steps down after losing its follower unless the oracle allows it to continue", () => {
       for (const says of [false, true]) {
         paper = new Paper();
         const { subject, follower } = leads();
@@ -127,7 +127,7 @@ describe("one of two servers, with an oracle", () => {
       }
     });
 
-    it("commits alone after it has lost its follower, and does not ask the oracle while it is followed", () => {
+    it("commits alone after losing its follower and stops querying the oracle when it rejoins", () => {
       const { subject, follower } = leads();
       paper.says = true;
       const { server } = subject.core;
@@ -150,7 +150,7 @@ describe("one of two servers, with an oracle", () => {
       expect(server.outstandingProposals).to.equal(0);
     });
 
-    it("commits alone only what is on its own disk", () => {
+    it("commits without a follower only after the write is on its own disk", () => {
       const { subject, follower } = leads();
       paper.says = true;
       const { server } = subject.core;
@@ -162,7 +162,7 @@ describe("one of two servers, with an oracle", () => {
       expect(server.outstandingProposals).to.equal(0);
     });
 
-    it("commits a write at its next tick if the oracle had refused for a moment", () => {
+    it("commits a write on the next tick after the oracle briefly denied permission", () => {
       const { subject, follower } = leads();
       paper.says = true;
       subject.leader.learners.lost(follower, "closed");
@@ -176,7 +176,7 @@ describe("one of two servers, with an oracle", () => {
       expect(subject.core.server.outstandingProposals).to.equal(0);
     });
 
-    it("gives up when the oracle withdraws its permission", () => {
+    it("steps down when the oracle withdraws its permission", () => {
       const { subject, follower } = leads();
       paper.says = true;
       subject.leader.learners.lost(follower, "closed");
@@ -186,7 +186,7 @@ describe("one of two servers, with an oracle", () => {
       expect(subject.gaveUp).to.equal("too few followers are in touch");
     });
 
-    it("may ask the oracle again after its leadership has ended", () => {
+    it("needs the oracle again after stepping down", () => {
       const { subject } = leads();
       expect(paper.oracle.isNeeded).to.equal(false);
       subject.leader.giveUp("for a test");

@@ -4,7 +4,7 @@ import { ZabraError } from "../../../../src/core/zabraError.ts";
 import { QuorumConfig } from "../../../../src/core/quorum/quorumConfig.ts";
 import { parseQuorumServer, quorumServerText } from "../../../../src/core/quorum/quorumServer.ts";
 
-/** Every config text that a recorded notification or NEWLEADER carries. */
+/** Returns every configuration string found in a recorded notification or NEWLEADER packet. */
 function recordedTexts(): Set<string> {
   const folder = new URL("../../../golden/peer/", import.meta.url);
   const texts = new Set<string>();
@@ -33,14 +33,14 @@ const hierarchical = [
   "version=1f",
 ];
 
-describe("configurations of the ensemble", () => {
-  it("are written as Apache has written them, byte for byte", () => {
+describe("QuorumConfig", () => {
+  it("serializes byte for byte like ZooKeeper", () => {
     const texts = [...recordedTexts()];
     expect(texts.length).to.be.greaterThan(8);
     for (const text of texts) expect(QuorumConfig.fromText(text).text).to.equal(text);
   });
 
-  it("keep the secure client address of ZooKeeper 3.10", () => {
+  it("preserves the secure client address from ZooKeeper 3.10", () => {
     for (const [written, expected] of [
       [";2181;2281", ";0.0.0.0:2181;0.0.0.0:2281"],
       [";;[::1]:2281", ";;[::1]:2281"],
@@ -52,7 +52,7 @@ describe("configurations of the ensemble", () => {
       );
   });
 
-  it("know voters, observers and version", () => {
+  it("parses voters, observers and the version", () => {
     const config = QuorumConfig.fromText(
       "server.2=b:2:3\nserver.10=[::1]:2:3:observer;2181\nserver.1=a:2:3:PARTICIPANT;c:5\nversion=100000000",
     );
@@ -66,7 +66,7 @@ describe("configurations of the ensemble", () => {
     );
   });
 
-  it("need a majority of the voters, and do not count observers", () => {
+  it("requires a majority of the voters and does not count observers", () => {
     const config = QuorumConfig.fromText(
       "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\nserver.4=d:1:2:observer",
     );
@@ -75,7 +75,7 @@ describe("configurations of the ensemble", () => {
     expect(config.weightOf(4n)).to.equal(1);
   });
 
-  it("need the weights of most groups if there are groups", () => {
+  it("requires a weighted majority in a majority of groups if groups are defined", () => {
     const config = QuorumConfig.fromText(hierarchical.join("\n"));
     expect(config.text).to.equal(hierarchical.join("\n"));
     const decides = (...sids: bigint[]): boolean => config.containsQuorum(new Set(sids));
@@ -87,14 +87,14 @@ describe("configurations of the ensemble", () => {
     expect([4n, 3n, 5n].map((sid) => config.weightOf(sid))).to.deep.equal([0, 3, 0]);
   });
 
-  it("ignore a group without weight", () => {
+  it("ignores a group with zero weight", () => {
     const lines = ["server.1=a:1:2", "server.2=a:3:4", "group.1=1", "group.2=2", "weight.2=0"];
     const config = QuorumConfig.fromText(lines.join("\n"));
     expect(config.containsQuorum(new Set([1n]))).to.equal(true);
     expect(config.containsQuorum(new Set([2n]))).to.equal(false);
   });
 
-  it("are equal if members, roles and addresses are, or if the version is", () => {
+  it("treats configurations as equal if their members, roles and addresses or their versions match", () => {
     const one = QuorumConfig.fromText("server.1=a:1:2\nserver.2=b:1:2\nversion=1");
     const same = QuorumConfig.fromText("server.2=b:1:2:participant\nserver.1=a:1:2\nversion=2");
     const other = QuorumConfig.fromText("server.1=a:1:2\nserver.2=b:1:3\nversion=2");
@@ -105,7 +105,7 @@ describe("configurations of the ensemble", () => {
     ]);
   });
 
-  it("refuse invalid text, and name the fault", () => {
+  it("rejects invalid text with a specific error message", () => {
     const bad: [string, RegExp][] = [
       ["server.1=a:1", /2 parts/],
       ["server.1=a:1:2:participant:x", /5 parts/],
@@ -129,7 +129,7 @@ describe("configurations of the ensemble", () => {
       expect(() => QuorumConfig.fromText(text), text).to.throw(ZabraError, message);
   });
 
-  it("write several addresses of a server in the order of their hosts", () => {
+  it("serializes a server's multiple addresses sorted by host", () => {
     const server = parseQuorumServer(1n, "b:1:2|a:3:4:observer;9");
     expect(quorumServerText(server)).to.equal("a:3:4|b:1:2:observer;0.0.0.0:9");
   });

@@ -3,7 +3,7 @@ import { AckLatency } from "../../../../src/core/server/telemetry/ackLatency.ts"
 import { CoreHarness } from "../../../support/coreHarness.ts";
 
 describe("AckLatency", () => {
-  it("measures what passes, also while the time of day is corrected", () => {
+  it("measures elapsed time correctly when the wall clock jumps", () => {
     const { metrics } = new CoreHarness().server;
     const clock = { monotonicMs: 1000, wallMs: 1_700_000_000_000 };
     const latency = new AckLatency(metrics, clock, 1, 0n);

@@ -7,14 +7,14 @@ import { openAcl } from "../../../support/coreClient.ts";
 import { CoreHarness, type HarnessOptions } from "../../../support/coreHarness.ts";
 import { leaderRole } from "../../../support/leaderRole.ts";
 
-/** A server with an audit log, and the lines of it. */
+/** Returns a server with audit logging enabled, and the array that collects the log lines. */
 function audited(options: HarnessOptions = {}): { harness: CoreHarness; lines: string[] } {
   const lines: string[] = [];
   const auditLog = { serverUser: "zk", write: (line: string) => void lines.push(line) };
   return { harness: new CoreHarness({ ...options, auditLog }), lines };
 }
 
-/** Operation, path and result of a line. */
+/** Extracts the operation, path and result from an audit log line. */
 const short = (line: string): string =>
   ["operation", "znode", "result"].map((key) => new RegExp(`\\b${key}=([^\\t]*)`).exec(line)?.[1]).join(" ");
 
@@ -22,7 +22,7 @@ const deletion = "ephemeralZNodeDeletionOnSessionCloseOrExpire";
 const ephemeral = (path: string) => ({ path, data: null, acl: openAcl, flags: CreateMode.EPHEMERAL });
 
 describe("the audit trail", () => {
-  it("has each ephemeral node of a session that ends in several transactions", () => {
+  it("records every ephemeral node when closing a session takes several transactions", () => {
     const { harness, lines } = audited();
     const client = harness.session();
     const session = `session=0x${client.sessionId.toString(16)}\tuser=zk\toperation=${deletion}`;
@@ -37,7 +37,7 @@ describe("the audit trail", () => {
     );
   });
 
-  it("has pipelined writes in their order, also one that cannot be decoded", () => {
+  it("records pipelined writes in order, including one that cannot be decoded", () => {
     const { harness, lines } = audited();
     const client = harness.session();
     client.send(OpCode.create, ephemeral("/a"));
@@ -60,7 +60,7 @@ describe("the audit trail", () => {
     ]);
   });
 
-  it("does not log a learner's write as that of a local client with the same xid", () => {
+  it("does not attribute a learner's write to a local client with the same xid", () => {
     const { harness, lines } = audited({ role: leaderRole() });
     const client = harness.session();
     const request = { sessionId: client.sessionId, cxid: 1, type: OpCode.delete, body: new Uint8Array(8) };
@@ -69,7 +69,7 @@ describe("the audit trail", () => {
     expect(lines.map(short)).to.deep.equal(["create /a success"]);
   });
 
-  it("waits on a learner for what the leader decides, and not for what it will not answer", () => {
+  it("waits for the leader's result on a learner and skips requests that the leader never answers", () => {
     const asked: number[] = [];
     const role: Role = {
       kind: "learner",
@@ -96,7 +96,7 @@ describe("the audit trail", () => {
     client.sendRaw(OpCode.delete, new Uint8Array(2), 7);
     client.send(OpCode.delete, { path: "/n8", version: -1 }, 8);
     expect(asked).to.have.length(3);
-    // The client leaves before the answer.
+    // The client disconnects before the reply.
     client.disconnect();
     expect(lines).to.deep.equal([]);
     commit(2n, sessionId, asked[2], "delete");

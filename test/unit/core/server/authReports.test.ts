@@ -4,7 +4,7 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import { openAcl, type CoreClient } from "../../../support/coreClient.ts";
 import { CoreHarness } from "../../../support/coreHarness.ts";
 
-describe("a login that cannot succeed", () => {
+describe("an authentication attempt that cannot succeed", () => {
   function lines(harness: CoreHarness): string[] {
     return harness.takeEffects().flatMap((one) => (one.tag === "report" ? [one.message] : []));
   }
@@ -14,7 +14,7 @@ describe("a login that cannot succeed", () => {
     expect(harness.session().call(OpCode.auth, body).err).to.equal(ErrorCode.AUTHFAILED);
   }
 
-  it("is logged with the key to set, at most once in ten seconds for each address", () => {
+  it("is logged with the relevant setting, at most once per address every ten seconds", () => {
     const harness = new CoreHarness();
     for (let i = 0; i < 3; i++) tryTo(harness, "kerberos");
     const [line, ...more] = lines(harness);
@@ -27,7 +27,7 @@ describe("a login that cannot succeed", () => {
     expect(lines(harness).filter((text) => text.startsWith("authentication"))).to.have.length(1);
   });
 
-  it("is also logged if SASL has no users, though the client stays connected", () => {
+  it("is also logged if no SASL users are configured, although the client stays connected", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     expect(client.call(OpCode.sasl, { token: new Uint8Array(0) }).err).to.equal(ErrorCode.OK);
@@ -38,12 +38,12 @@ describe("a login that cannot succeed", () => {
   });
 });
 
-describe("guesses at the super user's password", () => {
+describe("attempts to guess the super user's password", () => {
   const auth = { superDigest: "super:D/InIHSb7yEEbrWz8b9l71RjZJU=" };
   const add = (client: CoreClient, text: string): number =>
     client.send(OpCode.auth, { type: 0, scheme: "digest", auth: new TextEncoder().encode(text) });
 
-  it("are answered as any other name, and logged once in ten seconds for each address", () => {
+  it("get the same reply as any other user and are logged once per address every ten seconds", () => {
     const harness = new CoreHarness({ auth });
     const client = harness.session();
     harness.takeEffects();
@@ -58,7 +58,7 @@ describe("guesses at the super user's password", () => {
     expect(harness.takeEffects().filter(({ tag }) => tag === "report" || tag === "pause")).to.deep.equal([]);
   });
 
-  it("have one answer a second after the third, on that connection alone", () => {
+  it("are throttled to one reply per second after the third, on that connection only", () => {
     const harness = new CoreHarness({ auth });
     const [guesser, other] = [harness.session(), harness.session()];
     for (let i = 0; i < 10; i++) add(guesser, `super:guess${i}`);
@@ -74,7 +74,7 @@ describe("guesses at the super user's password", () => {
     expect(answered()).to.equal(6);
   });
 
-  it("make a connection wait also while its earlier writes are answered", () => {
+  it("are still throttled when the connection's earlier writes complete", () => {
     const harness = new CoreHarness({ auth });
     const client = harness.session();
     client.send(OpCode.create, { path: "/a", data: null, acl: openAcl, flags: 0 });

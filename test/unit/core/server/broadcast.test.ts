@@ -12,7 +12,7 @@ function broadcast(voters: bigint[]): { leader: LeaderBroadcast<{ zxid: bigint }
 }
 
 describe("MajorityQuorum", () => {
-  it("needs more than half of the voters, and counts nobody else", () => {
+  it("requires more than half of the voters and ignores non-voters", () => {
     const sizes: [number, number][] = [
       [1, 1],
       [2, 2],
@@ -33,7 +33,7 @@ describe("MajorityQuorum", () => {
 });
 
 describe("LeaderBroadcast", () => {
-  it("commits thousands of proposals that one ack completes in several portions, in order", () => {
+  it("commits in ordered batches when one ack completes thousands of proposals", () => {
     const { leader, committed } = broadcast([0n]);
     const all = Array.from({ length: 2 * commitsAtOnceMax + 1 }, (_, i) => BigInt(i + 1));
     for (const zxid of all) leader.propose({ zxid });
@@ -45,7 +45,7 @@ describe("LeaderBroadcast", () => {
     expect(leader.isBehind).to.equal(false);
   });
 
-  it("commits what is on its own disk if it is the only voter, in order", () => {
+  it("commits proposals in order as they reach its own disk if it is the only voter", () => {
     const { leader, committed } = broadcast([0n]);
     for (const zxid of [1n, 2n, 3n, 4n]) leader.propose({ zxid });
     expect(committed).to.deep.equal([]);
@@ -60,7 +60,7 @@ describe("LeaderBroadcast", () => {
     expect(leader.outstandingCount).to.equal(0);
   });
 
-  it("needs a second ack of three voters, and ignores an observer's", () => {
+  it("requires acks from two of three voters and ignores acks from observers", () => {
     const { leader, committed } = broadcast([1n, 2n, 3n]);
     for (const zxid of [7n, 8n, 9n]) leader.propose({ zxid });
     leader.ack(9n, 9n);
@@ -74,7 +74,7 @@ describe("LeaderBroadcast", () => {
     expect(committed).to.deep.equal([7n, 8n, 9n]);
   });
 
-  it("commits each proposal as soon as it has its quorum and not before, for acks in any order", () => {
+  it("commits each proposal exactly when it reaches a quorum, for acks in any order", () => {
     const steps = fc.array(fc.tuple(fc.nat(6), fc.nat(30)), { maxLength: 80 });
     fc.assert(
       fc.property(fc.constantFrom(1, 3, 5), steps, (voters, events) => {
@@ -88,7 +88,7 @@ describe("LeaderBroadcast", () => {
             leader.ack(BigInt(who), BigInt(upTo));
             acked.set(who, Math.max(upTo, acked.get(who) ?? 0));
           }
-          // The newest zxid that more than half of the voters have, made the plain way.
+          // Reference implementation: the highest zxid that more than half of the voters have acknowledged.
           const sorted = Array.from({ length: voters }, (_, sid) => acked.get(sid) ?? 0).sort(
             (a, b) => b - a,
           );
@@ -114,7 +114,7 @@ describe("LeaderBroadcast", () => {
     expect(committed).to.deep.equal([1n, 2n, 3n]);
   });
 
-  it("forgets committed proposals", () => {
+  it("discards committed proposals", () => {
     const { leader, committed } = broadcast([0n]);
     for (let i = 1; i <= 10_000; i++) {
       leader.propose({ zxid: BigInt(i) });

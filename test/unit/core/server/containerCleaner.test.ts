@@ -13,14 +13,14 @@ const options = {
   containerMaxNeverUsedMs: 0,
 };
 
-/** A tree with so many containers, and a cleaner whose first look is due. */
+/** Returns a tree with `count` containers and a cleaner whose first scan is due. */
 function containers(count: number) {
   const tree = new DataTree({ ...plainPrep, extendedTypesEnabled: true, digestEnabled: false });
   let zxid = 1n;
   const create = (path: string, owner = 0n): unknown =>
     tree.create(path, null, openAcl, owner, -1, ++zxid, 0n);
   for (let i = 0; i < count; i++) create(`/c${i}`, containerOwner);
-  /** It has had a child and lost it. */
+  /** Marks a container as used by creating and deleting a child. */
   const use = (path: string): void => {
     create(`${path}/child`);
     tree.delete(`${path}/child`, ++zxid);
@@ -36,7 +36,7 @@ function containers(count: number) {
 }
 
 describe("ContainerCleaner", () => {
-  it("looks through many containers in portions, while others are created and deleted", () => {
+  it("scans many containers in batches while containers are created and deleted", () => {
     const last = 2 * lookedAtPerTick;
     const { create, use, clock, removed, cleaner, tree } = containers(last + 1);
     use("/c0");
@@ -55,9 +55,9 @@ describe("ContainerCleaner", () => {
     expect(cleaner.nextDueMs).to.equal(120_000);
   });
 
-  it("keeps a TTL node for its time when the clock is set forward, and counts as before when it is set back", () => {
+  it("honors a node's TTL when the wall clock jumps forward or backward", () => {
     const { create, clock, removed, cleaner } = containers(0);
-    /** Lets the time of a look pass, in which somebody sets the clock by `jumpMs`. */
+    /** Advances time by one check interval, during which the wall clock jumps by `jumpMs`. */
     const pass = (jumpMs: number): void => {
       clock.monotonicMs += 60_000;
       clock.wallMs += 60_000 + jumpMs;
@@ -77,7 +77,7 @@ describe("ContainerCleaner", () => {
     expect(removed).to.deep.equal(["/ttl", "/other"]);
   });
 
-  it("removes thousands in portions", () => {
+  it("removes a large number of containers in batches", () => {
     const count = 1200;
     const { use, removed, cleaner, clock } = containers(count);
     for (let i = 0; i < count; i++) use(`/c${i}`);
@@ -91,7 +91,7 @@ describe("ContainerCleaner", () => {
   });
 });
 
-describe("an expired znode that waits for its removal", () => {
+describe("an expired znode that is queued for removal", () => {
   const paths = ["/a", "/b", "/c"];
   const fields = { data: null, acl: openAcl };
   const changes = {
@@ -105,7 +105,7 @@ describe("an expired znode that waits for its removal", () => {
 
   for (const [what, change] of Object.entries(changes))
     for (const isCommitted of [true, false])
-      it(`stays if it is ${what} by a write that is ${isCommitted ? "committed" : "in flight"}`, () => {
+      it(`survives if it is ${what} by a write that is ${isCommitted ? "committed" : "in flight"}`, () => {
         const harness = new CoreHarness({
           prep: { extendedTypesEnabled: true },
           containerCheckIntervalMs: 2000,

@@ -11,7 +11,10 @@ import { TxnDigest, txnDigestVersion } from "../../../../protocol/records/txn.ts
 import { openAcl } from "../../../support/coreClient.ts";
 import { digestFromScratch } from "../../../support/treeDump.ts";
 
-/** A server whose start has taken the digest of a snapshot on trust, which is too large by `error`. */
+/**
+ * Starts a server that accepts its snapshot's digest without verifying it yet. The stored digest is too high
+ * by `error`.
+ */
 function startLate(error: bigint): CoreHarness {
   const before = new CoreHarness();
   const client = before.session();
@@ -34,8 +37,8 @@ function startLate(error: bigint): CoreHarness {
 const warnings = ({ effects }: CoreHarness): unknown[] =>
   effects.flatMap((effect) => (effect.tag === "report" ? [effect.message] : []));
 
-describe("the check of a snapshot's digest after a start", () => {
-  it("ends without a report if the digest is right", () => {
+describe("deferred verification of the snapshot digest after startup", () => {
+  it("reports nothing if the digest is correct", () => {
     const harness = startLate(0n);
     const { server } = harness;
     const digest = server.tree.digest();
@@ -46,7 +49,7 @@ describe("the check of a snapshot's digest after a start", () => {
     expect(server.metrics.counters.digestMismatchesCount.value).to.equal(0);
   });
 
-  it("reports nodes that do not match the digest, and corrects it, also for writes in flight", () => {
+  it("reports a mismatch and corrects the digest, including for writes in flight", () => {
     const harness = startLate(5n);
     const { server, log } = harness;
     const client = harness.session();
@@ -63,10 +66,10 @@ describe("the check of a snapshot's digest after a start", () => {
   });
 });
 
-describe("a digest in the log that differs from that of the tree", () => {
+describe("a mismatch between a logged digest and the tree digest", () => {
   const falseDigest = TxnDigest.encode({ version: txnDigestVersion, treeDigest: 12_345n });
 
-  /** Loads the log of a server whose last transaction gets that digest. */
+  /** Replays a server's log with the wrong digest substituted into the last transaction. */
   function load(end: (harness: CoreHarness) => void): { loader: TreeLoader; told: string[] } {
     const harness = new CoreHarness();
     harness.session().create("/a");
@@ -84,13 +87,13 @@ describe("a digest in the log that differs from that of the tree", () => {
     return { loader, told };
   }
 
-  it("is reported, and puts the tree in doubt", () => {
+  it("is reported and marks the tree as untrusted", () => {
     const { loader, told } = load((harness) => harness.session().create("/b"));
     expect(told).to.deep.equal(["tree digest differs from the one on disk"]);
     expect([loader.mismatchCount, loader.fitsDigest]).to.deep.equal([1, false]);
   });
 
-  it("is reported for a refused write, too, but does not put the tree in doubt", () => {
+  it("is also reported for a rejected write but does not mark the tree as untrusted", () => {
     const { loader, told } = load((harness) => {
       harness.session().send(OpCode.delete, { path: "/missing", version: -1 });
     });

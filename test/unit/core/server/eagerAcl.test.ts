@@ -13,7 +13,7 @@ const readable: ACL[] = [{ perms: Perms.READ, id: { scheme: "world", id: "anyone
 const unknown: ACL[] = [{ perms: Perms.ALL, id: { scheme: "none", id: "x" } }];
 const eager: HarnessOptions = { enableEagerAclCheck: true };
 
-/** A leader whose znode /closed can only be read, and a client. */
+/** Returns a leader with a read-only znode /closed, and a connected client. */
 function withClosed(options: HarnessOptions): { harness: CoreHarness; client: CoreClient } {
   const harness = new CoreHarness({ role: leaderRole(), ...options });
   const client = harness.session();
@@ -21,12 +21,15 @@ function withClosed(options: HarnessOptions): { harness: CoreHarness; client: Co
   return { harness, client };
 }
 
-/** Sends requests that Apache refuses early. Returns error and zxid of each reply. */
+/**
+ * Sends requests that ZooKeeper rejects in its eager ACL check. Returns the error code and zxid of each
+ * reply.
+ */
 function refused(client: CoreClient): unknown[] {
   const path = "/closed";
   return [
     client.call(OpCode.create, { path: "/closed/x", data, acl: openAcl, flags: 0 }),
-    // The flags come after the ACL.
+    // The ACL is checked before the flags.
     client.call(OpCode.create2, { path: "/closed/x", data, acl: openAcl, flags: 99 }),
     client.call(OpCode.delete, { path: "/closed/x", version: -1 }),
     client.call(OpCode.setData, { path, data, version: -1 }),
@@ -41,7 +44,7 @@ const invalidAcl = [ErrorCode.INVALIDACL, 0n];
 const early = [noAuth, noAuth, noAuth, noAuth, noAuth, invalidAcl, invalidAcl];
 
 describe("ZooKeeperServer: enableEagerACLCheck", () => {
-  it("refuses what the ACLs do not allow with zxid 0, and logs nothing", () => {
+  it("rejects writes denied by an ACL with zxid 0 and logs no transaction", () => {
     const { harness, client } = withClosed(eager);
     const { lastAppendedZxid } = harness;
     expect(refused(client)).to.deep.equal(early);
@@ -49,7 +52,7 @@ describe("ZooKeeperServer: enableEagerACLCheck", () => {
     expect(harness.server.outstanding.inProcess).to.equal(0);
   });
 
-  it("leaves createContainer, missing znodes and wrong paths to the leader", () => {
+  it("leaves createContainer, missing znodes and invalid paths to the leader", () => {
     const { harness, client } = withClosed(eager);
     const first = harness.lastAppendedZxid;
     const replies = [
@@ -64,7 +67,7 @@ describe("ZooKeeperServer: enableEagerACLCheck", () => {
     ]);
   });
 
-  it("refuses in the turn of the request", () => {
+  it("sends the rejection in request order", () => {
     const { harness, client } = withClosed(eager);
     const good = client.send(OpCode.create, { path: "/good", data, acl: openAcl, flags: 0 });
     const bad = client.send(OpCode.create, { path: "/closed/x", data, acl: openAcl, flags: 0 });
@@ -73,7 +76,7 @@ describe("ZooKeeperServer: enableEagerACLCheck", () => {
     expect(client.received.map((one) => (one.kind === "reply" ? one.xid : null))).to.deep.equal([good, bad]);
   });
 
-  it("sends nothing to the leader of a learner", () => {
+  it("does not forward rejected writes from a learner to the leader", () => {
     const asked: number[] = [];
     const request = (_id: bigint, _cxid: number, type: number): void => void asked.push(type);
     const role: Role = {
@@ -85,7 +88,7 @@ describe("ZooKeeperServer: enableEagerACLCheck", () => {
     const path = "/zookeeper/config";
     const replies = [
       client.call(OpCode.setData, { path, data, version: -1 }),
-      // The session becomes global all the same.
+      // The session is still upgraded to a global session.
       client.call(OpCode.create, { path: `${path}/x`, data, acl: openAcl, flags: 1 }),
     ];
     expect(replies.map(({ err, zxid }) => [err, zxid])).to.deep.equal([noAuth, noAuth]);

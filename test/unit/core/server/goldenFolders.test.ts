@@ -8,9 +8,14 @@ import { gzipInflater } from "../../../../src/shell/disk/gzip.ts";
 import { nodeFileSystem } from "../../../../src/shell/disk/nodeFileSystem.ts";
 import { decodedRows, goldenDiskSets, withCopy, type DecodedRow } from "../../../support/goldenDisk.ts";
 
-/** Sets that Apache refuses, or that we refuse because whole transactions stand behind the damage. */
+/**
+ * Data sets that ZooKeeper rejects, or that Zabra rejects because intact transactions follow the corruption.
+ */
 const refused = /^(damaged_(bad_|cut_header|no_eor)|snapbad_no_snapshot$)/;
-/** Three servers, whose rows decode.py lists one after the other; recovery.test.ts loads each of them. */
+/**
+ * This set holds three servers, whose rows decode.py lists consecutively. recovery.test.ts loads each server
+ * separately.
+ */
 const severalServers = new Set(["ensemble_reconfig"]);
 
 interface Row extends Omit<DecodedRow, "digest"> {
@@ -19,7 +24,10 @@ interface Row extends Omit<DecodedRow, "digest"> {
   readonly digest?: { readonly treeDigest?: string };
 }
 
-/** What decode.py's rows say that a server must know: sessions, last zxid and the digest after it. */
+/**
+ * Derives the expected state from the rows of decode.py: the sessions, the last zxid and the digest at that
+ * zxid.
+ */
 function expected(set: string): { sessions: Map<bigint, number>; lastZxid: bigint; digest: bigint | null } {
   const rows = decodedRows(set) as readonly Row[];
   const zxidOf = (name: string): bigint => BigInt(`0x${name.split(".")[1]}`);
@@ -53,9 +61,9 @@ function isBroken(row: Row): boolean {
   return seals !== undefined && seals.some(([good]) => !good);
 }
 
-describe("folders that Apache left behind", () => {
+describe("data directories written by ZooKeeper", () => {
   for (const set of goldenDiskSets().filter((name) => !refused.test(name) && !severalServers.has(name))) {
-    it(`${set}: give the same sessions, zxid and digest`, () =>
+    it(`${set}: recover to the same sessions, zxid and digest`, () =>
       withCopy(set, async (folder) => {
         const data = join(folder, "data", "version-2");
         const logs = set === "split_dirs" ? join(folder, "log", "version-2") : data;

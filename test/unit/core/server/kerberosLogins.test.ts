@@ -38,7 +38,7 @@ function finish(harness: CoreHarness, client: CoreClient, result: GssResult): vo
 const known = (token: Uint8Array): GssResult => ({ ok: true, bytes: token, peer: "bob/h@R" });
 const made = (token: Uint8Array): GssResult => ({ ok: true, bytes: token, peer: null });
 
-/** What remains of a login once Kerberos knows the client. */
+/** Completes the security layer negotiation that follows once Kerberos has authenticated the client. */
 function choose(harness: CoreHarness, client: CoreClient): void {
   finish(harness, client, made(bytes(7)));
   client.send(OpCode.sasl, { token: bytes(8) });
@@ -46,8 +46,8 @@ function choose(harness: CoreHarness, client: CoreClient): void {
   finish(harness, client, made(bytes(1, 1, 0, 0)));
 }
 
-describe("a client that logs in by Kerberos", () => {
-  it("gets the answer of each call, and its identity at the end", () => {
+describe("a client that authenticates with Kerberos", () => {
+  it("receives a reply for each GSSAPI call and gains its identity at the end", () => {
     const { harness, client } = start();
     const first = client.send(OpCode.sasl, { token: bytes(1) });
     expect(calls(harness)).to.deep.equal(["accept 01"]);
@@ -59,7 +59,7 @@ describe("a client that logs in by Kerberos", () => {
     expect(client.connection.authIds).to.deep.include({ scheme: "sasl", id: "bob/h@R" });
   });
 
-  it("needs no further token if it has asked for no proof of the server", () => {
+  it("needs no further token if it did not request mutual authentication", () => {
     const { harness, client } = start();
     client.send(OpCode.sasl, { token: bytes(1) });
     expect(calls(harness)).to.deep.equal(["accept 01"]);
@@ -68,7 +68,7 @@ describe("a client that logs in by Kerberos", () => {
     expect(client.connection.authIds).to.deep.include({ scheme: "sasl", id: "bob/h@R" });
   });
 
-  it("of another realm cannot choose whose identity it gets", () => {
+  it("cannot assume another identity if it is from a different realm", () => {
     const { harness, client } = start();
     client.send(OpCode.sasl, { token: bytes(1) });
     finish(harness, client, { ok: true, bytes: empty, peer: "eve@ELSEWHERE" });
@@ -79,7 +79,7 @@ describe("a client that logs in by Kerberos", () => {
     expect(ids).to.deep.equal([{ scheme: "sasl", id: "eve@ELSEWHERE" }]);
   });
 
-  it("waits for each call with its other requests, while other clients are served", () => {
+  it("has its later requests held during a GSSAPI call while other clients are served", () => {
     const { harness, client } = start();
     const other = harness.session();
     const read = { path: "/", watch: false };
@@ -91,7 +91,7 @@ describe("a client that logs in by Kerberos", () => {
     expect(client.takeReply(xid).err).to.equal(0);
   });
 
-  it("is closed after AUTHFAILED if a call fails, and the log has the cause", () => {
+  it("gets AUTHFAILED and is disconnected if a GSSAPI call fails, and the cause is logged", () => {
     const { harness, client } = start();
     const xid = client.send(OpCode.sasl, { token: bytes(1) });
     finish(harness, client, { ok: false, reason: "Clock skew too great" });
@@ -101,7 +101,7 @@ describe("a client that logs in by Kerberos", () => {
     expect(reports).to.deep.equal(["SASL: Clock skew too great"]);
   });
 
-  it("may leave while a call is under way", () => {
+  it("can disconnect while a GSSAPI call is in progress", () => {
     const { harness, client } = start();
     client.send(OpCode.sasl, { token: bytes(1) });
     client.disconnect();

@@ -33,7 +33,7 @@ function respond(learner: LearnerHarness, isValid: boolean, id = sessionId): voi
   learner.respondToSync();
 }
 
-/** Returns a learner that knows a session from another server. */
+/** Returns a learner that knows about a session created on another server. */
 function learnerWithSession(): LearnerHarness {
   const learner = new LearnerHarness();
   learner.commit(sessionId, 0, createSession);
@@ -83,7 +83,7 @@ describe("replies on a learner", () => {
     }
   });
 
-  it("use cxids that differ between servers and from client xids, also when the counter wraps", () => {
+  it("use cxids that differ between servers and from client xids, even when the counter wraps", () => {
     const cxids = [0, 1, 128, 255].flatMap((serverId) => {
       const generator = new Cxids(serverId, 1 - Number.EPSILON);
       return [generator.next(), generator.next(), generator.next()];
@@ -145,7 +145,7 @@ describe("session resumption on a learner", () => {
     expect(client.connected().timeOut).to.equal(0);
   });
 
-  it("disconnects if the leader rejects a session whose end is not committed", () => {
+  it("disconnects if the leader rejects a session whose closeSession is not yet committed", () => {
     const learner = learnerWithSession();
     const client = reconnect(learner);
     respond(learner, false);

@@ -9,7 +9,7 @@ import { CoreHarness } from "../../../support/coreHarness.ts";
 const createOf = (path: string, data: Uint8Array | null = null) => ({ path, data, acl: openAcl, flags: 0 });
 
 describe("ZooKeeperServer: limits", () => {
-  it("limits the connections of one address, and of all addresses together", () => {
+  it("limits connections per address and in total", () => {
     const harness = new CoreHarness({ maxClientCnxns: 2, maxCnxns: 3 });
     const at = (remoteAddress: string) => harness.tryAccept({ remoteAddress });
     const [first, second] = [at("10.0.0.1"), at("10.0.0.1")];
@@ -24,7 +24,7 @@ describe("ZooKeeperServer: limits", () => {
     expect(harness.server.connections.limits.count, "a connection is released once").to.equal(2);
   });
 
-  it("counts the connections of each port separately", () => {
+  it("counts connections separately for each port", () => {
     const harness = new CoreHarness({ maxClientCnxns: 2, maxCnxns: 3 });
     const at = (remoteAddress: string, onSecurePort: boolean) =>
       harness.tryAccept({ remoteAddress, onSecurePort }) !== null;
@@ -41,7 +41,7 @@ describe("ZooKeeperServer: limits", () => {
     ]);
   });
 
-  it("logs which address has too many connections, once in ten seconds for each", () => {
+  it("logs an address with too many connections at most once every ten seconds", () => {
     const harness = new CoreHarness({ maxClientCnxns: 1 });
     const lines = () => harness.takeEffects().flatMap((one) => (one.tag === "report" ? [one.message] : []));
     const knock = (...hosts: number[]) => {
@@ -64,7 +64,7 @@ describe("ZooKeeperServer: limits", () => {
     for (let i = 0; i < 100; i++) expect(harness.tryAccept()).to.not.equal(null);
   });
 
-  it("closes connects that get no token, and accepts them when tokens have come back", () => {
+  it("closes new connections when the throttle has no tokens and accepts them after a refill", () => {
     const connectionThrottle = { ...connectionThrottleDefaults, maxTokens: 2, fillTimeMs: 100 };
     const harness = new CoreHarness({ connectionThrottle });
     const outcomes: boolean[] = [];
@@ -81,12 +81,12 @@ describe("ZooKeeperServer: limits", () => {
     expect(later.closed).to.equal(false);
   });
 
-  it("stops reading from a client beyond globalOutstandingLimit, and continues later", () => {
+  it("pauses reading from a client above globalOutstandingLimit and resumes later", () => {
     const harness = new CoreHarness({ globalOutstandingLimit: 3 });
     const [busy, idle] = [harness.session(), harness.session()];
     harness.takeEffects();
     for (let i = 0; i < 10; i++) busy.send(OpCode.create, createOf(`/n${i}`));
-    // More than three in the server: the fifth request is taken, and none behind it.
+    // With more than three requests in process, the server accepts the fifth request and then stops reading.
     expect(harness.takeEffects().filter(({ tag }) => tag === "pause")).to.deep.equal([
       { tag: "pause", client: 0 },
     ]);
@@ -100,10 +100,10 @@ describe("ZooKeeperServer: limits", () => {
     expect(busy.connection.paused).to.equal(false);
   });
 
-  it("keeps reading from a client without requests in flight, even if its pings still count", () => {
+  it("keeps reading from a client with no requests in flight, even if its pings are still counted", () => {
     const harness = new CoreHarness({ globalOutstandingLimit: 1 });
     const [one, ...others] = Array.from({ length: 5 }, () => harness.session());
-    // Apache counts a ping with a positive xid as never answered.
+    // ZooKeeper counts a ping with a positive xid as outstanding forever.
     one.send(OpCode.ping, {}, 1);
     others[0].send(OpCode.create, createOf("/first"));
     others[1].send(OpCode.create, createOf("/second"));
@@ -118,7 +118,7 @@ describe("ZooKeeperServer: limits", () => {
     harness.settle();
   });
 
-  it("stops reading from a client with too many writes, or too much waiting after them, whatever the xids", () => {
+  it("pauses a client with too many pending writes or requests queued behind them, regardless of xid", () => {
     for (const [type, taken] of [
       [OpCode.ping, 1 + 50],
       [OpCode.create, 1000],
@@ -137,7 +137,7 @@ describe("ZooKeeperServer: limits", () => {
     }
   });
 
-  it("closes the connection of a large request while too many are in progress", () => {
+  it("closes a connection that sends a large request while too many are in progress", () => {
     const harness = new CoreHarness({ largeRequestThresholdBytes: 100, largeRequestMaxBytes: 400 });
     const client = harness.session();
     const large = new Uint8Array(200);
@@ -155,7 +155,7 @@ describe("ZooKeeperServer: limits", () => {
     expect(harness.server.largeRequests.bytes).to.equal(0);
   });
 
-  it("counts every large frame, even if it is no valid request", () => {
+  it("counts every large frame, even if it is not a valid request", () => {
     const harness = new CoreHarness({ largeRequestThresholdBytes: 100, largeRequestMaxBytes: 400 });
     const [busy, other] = [harness.session(), harness.session()];
     busy.send(OpCode.create, createOf("/a", new Uint8Array(200)));
@@ -170,7 +170,7 @@ describe("ZooKeeperServer: limits", () => {
     const throttled = (changes: Partial<typeof requestThrottleDefaults> = {}) =>
       new CoreHarness({ requestThrottle: { ...requestThrottleDefaults, maxRequests: 2, ...changes } });
 
-    it("passes on a limited number of requests, and holds the others in order", () => {
+    it("admits a limited number of requests and queues the rest in order", () => {
       const harness = throttled();
       const client = harness.session();
       for (let i = 0; i < 5; i++) client.send(OpCode.create, createOf(`/n${i}`));
@@ -186,7 +186,7 @@ describe("ZooKeeperServer: limits", () => {
       expect([harness.server.outstanding.queued, harness.server.outstanding.inProcess]).to.deep.equal([0, 0]);
     });
 
-    it("decides about waiting requests again after request_throttle_stall_time, if that is above 0", () => {
+    it("rechecks queued requests after request_throttle_stall_time if it is greater than 0", () => {
       for (const [stallTimeMs, dueMs] of [
         [7, 7],
         [0, Infinity],
@@ -199,7 +199,7 @@ describe("ZooKeeperServer: limits", () => {
       }
     });
 
-    it("checks a waiting request with the identities that its connection had when it arrived", () => {
+    it("authorizes a queued request with the identities that its connection had on arrival", () => {
       const harness = throttled({ maxRequests: 1 });
       const client = harness.session();
       client.send(OpCode.create, createOf("/busy"));
@@ -220,7 +220,7 @@ describe("ZooKeeperServer: limits", () => {
       expect([client.take().length, client.connection.paused]).to.deep.equal([50, false]);
     });
 
-    it("drops the waiting requests of a closed connection", () => {
+    it("drops the queued requests of a closed connection", () => {
       const harness = throttled();
       const [gone, other] = [harness.session(), harness.session()];
       for (let i = 0; i < 4; i++) gone.send(OpCode.create, createOf(`/gone${i}`));
@@ -237,7 +237,7 @@ describe("ZooKeeperServer: limits", () => {
       expect([harness.server.outstanding.queued, harness.server.outstanding.inProcess]).to.deep.equal([0, 0]);
     });
 
-    it("answers an operation that has waited too long with -127 and the last zxid, in its turn", () => {
+    it("replies in order with -127 and the last zxid to an operation that waited too long", () => {
       const harness = throttled({ throttledOpWaitTimeMs: 50 });
       const client = harness.session();
       for (let i = 0; i < 4; i++) client.send(OpCode.create, createOf(`/n${i}`));
@@ -258,7 +258,7 @@ describe("ZooKeeperServer: limits", () => {
       expect(harness.server.metrics.counters.throttledOps.value).to.equal(2);
     });
 
-    it("passes on the next request after the write of a disconnected client has finished", () => {
+    it("admits the next request after a disconnected client's write completes", () => {
       const harness = throttled({ maxRequests: 1 });
       const [gone, other] = [harness.session(), harness.session()];
       gone.send(OpCode.create, createOf("/gone"));
@@ -269,7 +269,7 @@ describe("ZooKeeperServer: limits", () => {
     });
 
     for (const type of [OpCode.create, OpCode.closeSession]) {
-      it(`passes on the next request after a session has moved whose ${opCodeName(type)} waited`, () => {
+      it(`admits the next request after a session with a queued ${opCodeName(type)} moves`, () => {
         const harness = throttled({ maxRequests: 1 });
         const [busy, moved, other] = [harness.session(), harness.session(), harness.session()];
         busy.send(OpCode.create, createOf("/busy"));
@@ -284,7 +284,7 @@ describe("ZooKeeperServer: limits", () => {
       });
     }
 
-    it("passes on what a client has asked for behind a write, and has left", () => {
+    it("drains a read that a disconnected client had queued behind a write", () => {
       const harness = throttled({ maxRequests: 2, staleConnectionCheck: false });
       const [busy, gone, other] = [harness.session(), harness.session(), harness.session()];
       for (const path of ["/busy", "/busier"]) busy.send(OpCode.create, createOf(path));
@@ -298,7 +298,7 @@ describe("ZooKeeperServer: limits", () => {
       expect([outstanding.queued, outstanding.inProcess, watches.watchCount]).to.deep.equal([0, 0, 0]);
     });
 
-    it("does not revive a session whose closeSession came first", () => {
+    it("does not revive a session whose closeSession was queued first", () => {
       const harness = throttled({ maxRequests: 10 });
       const client = harness.session();
       harness.server.outstanding.inProcess += 10;
@@ -312,7 +312,7 @@ describe("ZooKeeperServer: limits", () => {
       expect(harness.server.sessions.count).to.equal(0);
     });
 
-    it("answers nothing after closeSession, either", () => {
+    it("does not reply to requests queued after closeSession", () => {
       const harness = throttled();
       const client = harness.session();
       client.send(OpCode.create, createOf("/a"));
@@ -330,11 +330,11 @@ describe("ZooKeeperServer: limits", () => {
     });
   });
 
-  describe("enforcement", () => {
+  describe("authentication enforcement", () => {
     const enforcing = () =>
       new CoreHarness({ auth: { enforceAuthEnabled: true, enforceAuthSchemes: ["digest"] } });
 
-    it("answers requests with -124 and zxid 0 and closes, even for ping and closeSession", () => {
+    it("replies with -124 and zxid 0 and closes the connection, even for ping and closeSession", () => {
       for (const type of [OpCode.ping, OpCode.closeSession, OpCode.exists, OpCode.create] as const) {
         const harness = enforcing();
         const client = harness.session();
@@ -353,7 +353,7 @@ describe("ZooKeeperServer: limits", () => {
     });
   });
 
-  it("removes containers and TTL nodes when their time has come, at a limited rate", () => {
+  it("removes expired containers and TTL nodes at a limited rate", () => {
     const harness = new CoreHarness({
       prep: { extendedTypesEnabled: true },
       containerCheckIntervalMs: 60_000,
@@ -377,7 +377,7 @@ describe("ZooKeeperServer: limits", () => {
     expect(left(), "a container that never had a child stays").to.deep.equal(["/unused"]);
   });
 
-  it("removes none of them with a rate of 0, and all at once with a negative rate", () => {
+  it("removes no expired nodes with a rate of 0 and all of them at once with a negative rate", () => {
     for (const containersPerMinuteMax of [0, -1]) {
       const harness = new CoreHarness({ prep: { extendedTypesEnabled: true }, containersPerMinuteMax });
       const client = harness.session({ timeOut: 40_000 });
@@ -394,7 +394,7 @@ describe("ZooKeeperServer: limits", () => {
     }
   });
 
-  it("counts quota refusals for the namespace, and logs at most one line a second about them", () => {
+  it("counts quota rejections per namespace and logs at most one per second", () => {
     const harness = new CoreHarness({ prep: { enforceQuota: true } });
     harness.autoLog = true;
     const client = harness.session();
@@ -417,7 +417,7 @@ describe("ZooKeeperServer: limits", () => {
     expect(values).to.deep.equal({ a_quota_exceeded_error_per_namespace: 4 });
   });
 
-  it("refuses writes that need memory while it is short, and no others", () => {
+  it("rejects only writes that need more memory while memory is low", () => {
     const harness = new CoreHarness();
     harness.autoLog = true;
     const client = harness.session();

@@ -13,7 +13,10 @@ const created = (path: string): TxnOp => ({
   record: { path, data, acl: openAcl, ephemeral: false, parentCVersion: 1 },
 });
 
-/** A learner with the option, and what it has sent to its leader after its client's session. */
+/**
+ * Returns a learner with `linearizableReads` enabled, a connected client, and the request types forwarded to
+ * the leader since the session was created.
+ */
 function learning(options: HarnessOptions = {}) {
   const sent: number[] = [];
   const cxids = new Map<number, number>();
@@ -54,7 +57,7 @@ describe("ZooKeeperServer: linearizableReads", () => {
     ["", 0],
     [", behind the request throttle", 100],
   ] as const)
-    it(`shows on a learner what the leader had committed when the read came${name}`, () => {
+    it(`returns everything on a learner that the leader had committed when the read arrived${name}`, () => {
       const requestThrottle = { ...requestThrottleDefaults, maxRequests };
       const { client, sent, commit, synced } = learning({ requestThrottle });
       const xid = exists(client);
@@ -64,7 +67,7 @@ describe("ZooKeeperServer: linearizableReads", () => {
       expect(answers(client)).to.deep.equal([[xid, 0]]);
     });
 
-  it("lets the reads that come during a sync share the next one", () => {
+  it("lets reads that arrive during a sync share the next sync", () => {
     const { client, sent, synced } = learning();
     const [first, ...later] = Array.from({ length: 10 }, () => exists(client, "/"));
     synced();
@@ -74,7 +77,7 @@ describe("ZooKeeperServer: linearizableReads", () => {
     expect(sent).to.deep.equal([OpCode.sync, OpCode.sync]);
   });
 
-  it("sends the sync of a read before a later write of its client", () => {
+  it("sends a read's sync before a later write from the same client", () => {
     const { cxids, client, sent, commit, synced } = learning();
     const reads = [exists(client), exists(client)];
     const write = client.send(OpCode.create, { path: "/a", data, acl: openAcl, flags: 0 });
@@ -85,7 +88,7 @@ describe("ZooKeeperServer: linearizableReads", () => {
     expect(answers(client)).to.deep.equal([...reads.map((xid) => [xid, -101]), [write, 0]]);
   });
 
-  it("answers a ping at once, and forgets the reads of a client that leaves", () => {
+  it("replies to a ping immediately and drops the reads of a disconnected client", () => {
     const { harness, client, sent, synced } = learning();
     client.send(OpCode.ping, {}, -2);
     expect([answers(client), sent]).to.deep.equal([[[-2, 0]], []]);
@@ -95,7 +98,7 @@ describe("ZooKeeperServer: linearizableReads", () => {
     expect(harness.server.outstanding.inProcess).to.equal(0);
   });
 
-  it("holds each read of the tree on a leader until its ticket is proven", () => {
+  it("holds every tree read on a leader until its read barrier is confirmed", () => {
     const proofs = { asked: 0, proven: 0, ask: () => ++proofs.asked };
     const harness = new CoreHarness({ linearizableReads: true, role: { ...leaderRole(), proofs } });
     const client = harness.session();
@@ -120,7 +123,7 @@ describe("ZooKeeperServer: linearizableReads", () => {
     }
   });
 
-  it("leaves long lists beyond the limit of a turn to the next one", () => {
+  it("defers large child lists that exceed the budget to the next event-loop iteration", () => {
     const proofs = { asked: 0, proven: 0, ask: () => ++proofs.asked };
     const harness = new CoreHarness({ linearizableReads: true, role: { ...leaderRole(), proofs } });
     const clients = Array.from({ length: 8 }, () => harness.session());
@@ -135,7 +138,7 @@ describe("ZooKeeperServer: linearizableReads", () => {
     expect(clients.filter(({ connection }) => connection.paused)).to.deep.equal([]);
   });
 
-  it("is off by default", () => {
+  it("is disabled by default", () => {
     const { client, sent } = learning({ linearizableReads: false });
     const xid = exists(client, "/");
     expect([answers(client), sent]).to.deep.equal([[[xid, 0]], []]);

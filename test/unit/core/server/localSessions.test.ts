@@ -24,7 +24,7 @@ interface Asked {
   readonly body: readonly number[];
 }
 
-/** A learner, and what it has asked its leader for. */
+/** Returns a learner and the requests that it has forwarded to its leader. */
 function learner(options: HarnessOptions): {
   harness: CoreHarness;
   asked: Asked[];
@@ -58,7 +58,7 @@ function createOp(path: string, isEphemeral: boolean): TxnOp {
   return { type: OpCode.create, record };
 }
 
-/** What a multi's reply says of an operation that was refused. */
+/** Returns the result of a rejected operation, as it appears in a multi reply. */
 function subError(err: number): TxnOp {
   return { type: OpCode.error, record: { err } };
 }
@@ -70,7 +70,7 @@ function reconnect(harness: CoreHarness, old: CoreClient): CoreClient {
 }
 
 describe("ZooKeeperServer: local sessions", () => {
-  it("begin and end without a transaction on a leader", () => {
+  it("are created and closed without a transaction on a leader", () => {
     const harness = new CoreHarness({ ...local, role: leaderRole() });
     const client = harness.session();
     expect([
@@ -80,7 +80,7 @@ describe("ZooKeeperServer: local sessions", () => {
     ]).to.deep.equal([0, 0, 1]);
     client.create("/a");
     expect(harness.log).to.have.length(1);
-    // In its turn: behind the write before it.
+    // The closeSession is processed in order, after the preceding write.
     client.send(OpCode.setData, { path: "/a", data, version: -1 });
     client.sendRaw(OpCode.closeSession);
     client.send(OpCode.ping, {});
@@ -95,7 +95,7 @@ describe("ZooKeeperServer: local sessions", () => {
     expect(harness.server.outstanding.inProcess).to.equal(0);
   });
 
-  it("become global with their first ephemeral, also one inside a multi", () => {
+  it("are upgraded to global by their first ephemeral node, including one in a multi", () => {
     for (const kind of ["create", "multi"] as const) {
       const harness = new CoreHarness({ ...local, role: leaderRole() });
       const old = harness.session({ timeOut: 10_000 });
@@ -111,7 +111,7 @@ describe("ZooKeeperServer: local sessions", () => {
         expect(err).to.equal(0);
       }
       expect(harness.log).to.have.length(2);
-      // With the timeout that it was created with, as Apache.
+      // As in ZooKeeper, the upgrade uses the timeout that the session was created with.
       expect(harness.server.timeouts).to.deep.equal(new Map([[old.sessionId, 10_000]]));
       expect([...harness.server.tree.ephemeralsOf(old.sessionId)]).to.deep.equal(["/e"]);
       client.create("/f", data, EPHEMERAL);
@@ -123,7 +123,7 @@ describe("ZooKeeperServer: local sessions", () => {
     }
   });
 
-  it("are closed if their upgrade would take the last zxid of an epoch", () => {
+  it("are closed if their upgrade would use the last zxid of an epoch", () => {
     const harness = new CoreHarness({ ...local, role: leaderRole((1n << 32n) + 0xfffffffdn) });
     const client = harness.session();
     client.send(OpCode.create, ephemeral);
@@ -131,14 +131,15 @@ describe("ZooKeeperServer: local sessions", () => {
     expect(harness.log.map(({ zxid }) => zxid)).to.deep.equal([(1n << 32n) + 0xfffffffen]);
   });
 
-  it("may not own an ephemeral node if upgrades are off", () => {
+  it("cannot own an ephemeral node if upgrading is disabled", () => {
     const harness = new CoreHarness({ localSessionsEnabled: true, role: leaderRole() });
     const client = harness.session();
     expect(client.call(OpCode.create, ephemeral).err).to.equal(ErrorCode.EPHEMERALONLOCALSESSION);
     expect(client.call(OpCode.create2, { ...ephemeral, path: "/no/parent" }).err).to.equal(
       ErrorCode.EPHEMERALONLOCALSESSION,
     );
-    // What Apache does not look at: the session is not one of the ensemble.
+    // ZooKeeper skips this check for createContainer, so the request fails because the ensemble does not know
+    // the session.
     expect(client.call(OpCode.createContainer, ephemeral).err).to.equal(ErrorCode.SESSIONEXPIRED);
     const { body } = client.call(OpCode.multi, [{ type: OpCode.create, record: ephemeral }]);
     expect(body).to.deep.equal([subError(ErrorCode.EPHEMERALONLOCALSESSION)]);
@@ -165,7 +166,7 @@ describe("ZooKeeperServer: local sessions", () => {
     }
   });
 
-  it("of another server may write through the leader, but own no ephemeral node", () => {
+  it("from another server can write through the leader but cannot own an ephemeral node", () => {
     const harness = new CoreHarness({ ...local, role: leaderRole() });
     const writes = harness.server.leaderWrites;
     const foreign = (2n << 56n) + 5n;
@@ -178,7 +179,7 @@ describe("ZooKeeperServer: local sessions", () => {
     };
     ask(foreign, "/plain", PERSISTENT);
     ask(foreign, "/ephemeral", EPHEMERAL);
-    // It was this server's, and is gone.
+    // This session ID was issued by this server, and the session no longer exists.
     ask(own, "/own", PERSISTENT);
     expect(harness.log).to.have.length(3);
     const reader = harness.session();
@@ -188,7 +189,7 @@ describe("ZooKeeperServer: local sessions", () => {
     expect(errs).to.deep.equal([0, ErrorCode.NONODE, ErrorCode.NONODE]);
   });
 
-  it("ask the leader for a global session first if a learner has them, under their own id", () => {
+  it("are upgraded under the same ID before a learner forwards an ephemeral create", () => {
     const { harness, asked, commit } = learner(local);
     const client = harness.session({ timeOut: 10_000 });
     const { sessionId } = client;
@@ -206,7 +207,7 @@ describe("ZooKeeperServer: local sessions", () => {
     expect(asked.at(-1)).to.deep.include({ sessionId, type: OpCode.closeSession });
   });
 
-  it("get the error for local sessions from a learner, whatever error the leader sends", () => {
+  it("get EPHEMERALONLOCALSESSION from a learner regardless of the leader's error code", () => {
     const { harness, asked, commit } = learner({ localSessionsEnabled: true });
     const client = harness.session();
     client.send(OpCode.create, ephemeral, 7);
@@ -222,7 +223,7 @@ describe("ZooKeeperServer: local sessions", () => {
     });
   });
 
-  it("continue on the learner that has them; the learner asks the leader about all others", () => {
+  it("resume on their own learner, which revalidates all other sessions with the leader", () => {
     const { harness, revalidated } = learner(local);
     const client = harness.session();
     const resumed = reconnect(harness, client);
@@ -245,7 +246,7 @@ describe("ZooKeeperServer: local sessions", () => {
 describe("ZooKeeperServer: read-only mode", () => {
   const role: Role = { kind: "readOnly" };
 
-  it("serves reads to clients that accept read-only mode, and refuses all others", () => {
+  it("serves reads to clients that accept read-only mode and rejects all other clients", () => {
     const harness = new CoreHarness({ ...local, role });
     for (const readOnly of [false, null]) {
       const other = harness.accept();
@@ -266,14 +267,14 @@ describe("ZooKeeperServer: read-only mode", () => {
     expect([harness.log, harness.server.outstanding.inProcess]).to.deep.equal([[], 0]);
   });
 
-  it("neither begins nor continues a global session", () => {
+  it("neither creates nor resumes a global session", () => {
     const known = (9n << 56n) + 1n;
     const state = { timeouts: new Map([[known, 10_000]]) };
     const harness = new CoreHarness({ role, state });
     const { connection, closed } = harness.accept();
     const request = connectFrame({ readOnly: true });
     expect(harness.server.frame(connection, request, 0, request.length)).to.equal(false);
-    // No ConnectResponse: the reply to a createSession, with xid 0 and the zxid of the tree.
+    // The response is not a ConnectResponse but a createSession reply, with xid 0 and the tree's zxid.
     const reply = new JuteReader(connection.out.copy());
     expect([reply.readInt(), reply.readInt(), reply.readLong(), reply.readInt()]).to.deep.equal([
       16,
@@ -290,8 +291,8 @@ describe("ZooKeeperServer: read-only mode", () => {
   });
 });
 
-describe("the closeSession of a local session", () => {
-  it("may leave the request throttle after its connection has broken", () => {
+describe("closeSession for a local session", () => {
+  it("can be dequeued from the request throttle after its connection is lost", () => {
     const requestThrottle = { ...requestThrottleDefaults, maxRequests: 1, dropStale: false };
     const { harness, asked, commit } = learner({ localSessionsEnabled: true, requestThrottle });
     const [blocker, client] = [harness.session(), harness.session()];

@@ -6,7 +6,7 @@ import { CoreHarness } from "../../../support/coreHarness.ts";
 const pathsEach = 5000;
 const clientCount = 20;
 
-/** Watches that a client sets again after a reconnect. */
+/** Sends the setWatches request with which a client restores its watches after a reconnect. */
 function setWatches(client: CoreClient): number {
   const dataWatches = Array.from({ length: pathsEach }, (_, i) => `/of-${client.number}/${i}`);
   return client.send(OpCode.setWatches, {
@@ -18,7 +18,7 @@ function setWatches(client: CoreClient): number {
 }
 
 describe("LongReads", () => {
-  it("serves other clients while all clients set their watches again", () => {
+  it("serves other clients while many clients restore their watches", () => {
     const harness = new CoreHarness({ maxClientCnxns: 0 });
     const clients = Array.from({ length: clientCount }, () => harness.session());
     const other = harness.session();
@@ -46,7 +46,7 @@ describe("LongReads", () => {
     expect(harness.server.outstanding.inProcess).to.equal(0);
   });
 
-  it("serves other clients while one sets a hundred thousand watches again", () => {
+  it("serves other clients while one client restores 100,000 watches", () => {
     const harness = new CoreHarness();
     const [client, other] = [harness.session(), harness.session()];
     const count = 100_000;
@@ -61,7 +61,7 @@ describe("LongReads", () => {
     });
     const read = client.send(OpCode.exists, { path: "/", watch: false });
     expect(watches.watchCount).to.be.within(1, count / 10);
-    // One that is set already, and one that is still to come.
+    // The first path's watch is already restored. The second path's watch is still pending.
     other.create("/0");
     other.create(`/${count - 1}`);
     expect(watches.watchCount, "it goes on in later turns").to.be.below(count / 2);
@@ -77,7 +77,7 @@ describe("LongReads", () => {
     expect(harness.server.outstanding.inProcess).to.equal(0);
   });
 
-  it("forgets a client that disconnects while its read waits", () => {
+  it("drops the pending read of a client that disconnects", () => {
     const harness = new CoreHarness({ maxClientCnxns: 0 });
     const clients = Array.from({ length: clientCount }, () => harness.session());
     for (const client of clients) setWatches(client);

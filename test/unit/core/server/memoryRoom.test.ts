@@ -8,7 +8,7 @@ import { CoreHarness } from "../../../support/coreHarness.ts";
 
 const plenty = 1e9;
 
-describe("ZooKeeperServer: short memory", () => {
+describe("ZooKeeperServer: low memory", () => {
   let harness: CoreHarness;
   let client: CoreClient;
 
@@ -16,7 +16,7 @@ describe("ZooKeeperServer: short memory", () => {
     harness.server.memoryIs({ level, spareBytes });
   const reports = (): string[] =>
     harness.takeEffects().flatMap((one) => (one.tag === "report" ? [one.message] : []));
-  /** Error codes of each read that can leave a watch at the path. */
+  /** Sends every read that can set a watch on `path` and returns the error codes. */
   const watching = (path: string, watch = true): number[] => [
     client.call(OpCode.exists, { path, watch }).err,
     client.call(OpCode.getData, { path, watch }).err,
@@ -31,7 +31,7 @@ describe("ZooKeeperServer: short memory", () => {
     client = harness.session();
   });
 
-  it("refuses new watches, but neither reads without a watch nor watches that exist already", () => {
+  it("rejects new watches but allows existing watches and reads without a watch", () => {
     expect(watching("/")).to.deep.equal([0, 0, 0, 0]);
     memoryIs("short");
     expect(watching("/zookeeper")).to.deep.equal([
@@ -50,7 +50,7 @@ describe("ZooKeeperServer: short memory", () => {
     expect(watching("/zookeeper")).to.deep.equal([0, 0, 0, 0]);
   });
 
-  it("refuses a watch if its table would have to grow beyond the heap", () => {
+  it("rejects a watch if growing the watch table would exceed the heap", () => {
     for (let i = 0; i < 1000; i++) client.call(OpCode.exists, { path: `/${i}`, watch: true });
     memoryIs("enough", 50_000);
     expect(client.call(OpCode.exists, { path: "/new", watch: true }).err).to.equal(QUOTAEXCEEDED);
@@ -58,7 +58,7 @@ describe("ZooKeeperServer: short memory", () => {
     expect(client.call(OpCode.exists, { path: "/new", watch: true }).err).to.equal(ErrorCode.NONODE);
   });
 
-  it("accepts returning clients with few watches, and disconnects those with many, who would not see an error", () => {
+  it("restores a few watches but disconnects a client with many, since it would not see an error", () => {
     const comesBack = (count: number): boolean => {
       const existWatches = Array.from({ length: count }, (_, i) => `/some/longer/path/${i}`);
       const returning = harness.session();
@@ -72,7 +72,7 @@ describe("ZooKeeperServer: short memory", () => {
     expect(harness.server.outstanding.inProcess, "requests under way").to.equal(0);
   });
 
-  it("accepts new sessions until memory is full, and existing ones even then", () => {
+  it("accepts new sessions until memory is full, and resumed sessions even then", () => {
     const { sessionId, passwd } = client;
     const opens = (request = {}): boolean => {
       const one = harness.accept();
@@ -88,7 +88,7 @@ describe("ZooKeeperServer: short memory", () => {
     expect(opens()).to.equal(true);
   });
 
-  it("accepts a few connections while memory is full, so that operators can ask what is wrong", () => {
+  it("accepts a few connections while memory is full so that operators can diagnose the server", () => {
     memoryIs("full");
     const came = Array.from({ length: 30 }, () => harness.tryAccept() !== null);
     expect(came.filter(Boolean)).to.have.length(10);
@@ -96,7 +96,7 @@ describe("ZooKeeperServer: short memory", () => {
     expect(harness.tryAccept(), "after the next look").to.not.equal(null);
   });
 
-  it("disconnects a client that adds many identities, but accepts a usual one", () => {
+  it("disconnects a client that sends oversized credentials but accepts normal ones", () => {
     memoryIs("short");
     const auth = (length: number): void => {
       const bytes = new TextEncoder().encode(`user:${"x".repeat(length)}`);

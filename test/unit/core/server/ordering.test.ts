@@ -9,7 +9,10 @@ import { RandomClients } from "../../../support/randomClients.ts";
 
 const createOf = (path: string, flags = 0) => ({ path, data: null, acl: openAcl, flags });
 
-/** What came so far, in a word each: `3` for the reply to xid 3, with its error if it has one; `event /a`. */
+/**
+ * Summarizes each message received so far: `3` for the reply to xid 3, followed by its error code if any, or
+ * `event /a` for a watch event.
+ */
 function heard(client: CoreClient): string[] {
   return client.take().map((one) => {
     if (one.kind === "connect") return "connected";
@@ -18,8 +21,8 @@ function heard(client: CoreClient): string[] {
   });
 }
 
-describe("ZooKeeperServer: order", () => {
-  it("serves others between thousands of writes that a slow disk has delayed, and finishes them all", () => {
+describe("ZooKeeperServer: ordering", () => {
+  it("commits a large backlog from a slow disk in batches, serving other clients in between", () => {
     const harness = new CoreHarness({ globalOutstandingLimit: 100_000 });
     const clients = Array.from({ length: 5 }, () => harness.session());
     const each = commitsAtOnceMax / 4;
@@ -35,7 +38,7 @@ describe("ZooKeeperServer: order", () => {
     expect(server.outstandingProposals).to.equal(0);
   });
 
-  it("acknowledges nothing before it is on disk, and then in order", () => {
+  it("acknowledges writes in order and only after they are on disk", () => {
     const harness = new CoreHarness();
     const client = harness.accept();
     client.connect();
@@ -61,7 +64,7 @@ describe("ZooKeeperServer: order", () => {
     expect(client.closeReason).to.equal("closed by the client");
   });
 
-  it("holds a session's reads until its earlier writes are done, and answers other sessions at once", () => {
+  it("holds a session's reads behind its earlier writes but serves other sessions immediately", () => {
     const harness = new CoreHarness();
     const [writer, reader] = [harness.session(), harness.session()];
     writer.send(OpCode.getData, { path: "/", watch: false });
@@ -81,7 +84,7 @@ describe("ZooKeeperServer: order", () => {
     expect(heard(writer)).to.deep.equal(["4", "5"]);
   });
 
-  it("carries out the writes of a disconnected client, but not its reads", () => {
+  it("executes the writes of a disconnected client but skips its reads", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     client.create("/large", new Uint8Array(1_000_000));
@@ -97,12 +100,12 @@ describe("ZooKeeperServer: order", () => {
     expect(harness.session().call(OpCode.exists, { path: "/a", watch: false }).err).to.equal(0);
   });
 
-  it("copies the bytes of a held read, because the socket reuses them", () => {
+  it("copies the bytes of a held read because the socket reuses its buffer", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     client.create("/right");
     client.send(OpCode.create, createOf("/a"));
-    // A chunk of a socket is a Buffer, whose slice is no copy.
+    // Socket chunks are Buffers, and slicing a Buffer does not copy it.
     const frame = Buffer.from(requestFrame(OpCode.exists, 9, { path: "/right", watch: false }));
     harness.server.frame(client.connection, frame, 0, frame.length);
     frame.set(Buffer.from(requestFrame(OpCode.exists, 9, { path: "/wrong", watch: true })));
@@ -113,7 +116,7 @@ describe("ZooKeeperServer: order", () => {
     expect([view.getInt32(second + 4), view.getInt32(second + 16)], "xid and error").to.deep.equal([9, 0]);
   });
 
-  it("answers auth at once, before requests in flight", () => {
+  it("replies to auth immediately, ahead of requests in flight", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     client.send(OpCode.create, createOf("/a"));
@@ -123,7 +126,7 @@ describe("ZooKeeperServer: order", () => {
     expect(heard(client)).to.deep.equal(["1"]);
   });
 
-  it("sends events before the reply to the write that caused them, and before any read that shows it", () => {
+  it("sends an event before the reply to the triggering write and before any read that sees it", () => {
     const harness = new CoreHarness();
     const [writer, watcher] = [harness.session(), harness.session()];
     writer.send(OpCode.exists, { path: "/a", watch: true });
@@ -138,7 +141,7 @@ describe("ZooKeeperServer: order", () => {
     expect(heard(watcher)).to.deep.equal(["event /a", "3"]);
   });
 
-  it("puts the transaction's zxid on events, and -1 on those that setWatches catches up on", () => {
+  it("sets an event's zxid to that of the transaction, or to -1 if setWatches triggers it", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     client.send(OpCode.exists, { path: "/a", watch: true });
@@ -159,7 +162,7 @@ describe("ZooKeeperServer: order", () => {
     ]);
   });
 
-  it("drops an event that its receiver may not read, and uses up the watch", () => {
+  it("drops an event that the watcher may not read, and still consumes the watch", () => {
     const harness = new CoreHarness();
     const [writer, watcher] = [harness.session(), harness.session({}, { remoteAddress: "10.0.0.9" })];
     writer.create("/a");
@@ -172,7 +175,7 @@ describe("ZooKeeperServer: order", () => {
     expect(watcher.take()).to.deep.equal([]);
   });
 
-  it("answers nothing after closeSession, and reads no more frames", () => {
+  it("stops replying and reading frames after closeSession", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     client.create("/eph", null, 1);
@@ -192,7 +195,7 @@ describe("ZooKeeperServer: order", () => {
     expect(harness.server.timeouts.size).to.equal(0);
   });
 
-  it("applies the writes of a disconnected client without an answer", () => {
+  it("applies the writes of a disconnected client without replying", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     client.send(OpCode.create, createOf("/a"));
@@ -208,7 +211,7 @@ describe("ZooKeeperServer: order", () => {
     expect(harness.server.connections.size).to.equal(0);
   });
 
-  it("answers every request once and in order, in random histories", () => {
+  it("replies to every request exactly once and in order, in random histories", () => {
     for (let seed = 0; seed < 20; seed++) {
       const clients = new RandomClients(seed);
       for (let i = 0; i < 150; i++) clients.step();
@@ -222,7 +225,7 @@ describe("ZooKeeperServer: order", () => {
     }
   });
 
-  it("asks for only one flush until the output is taken", () => {
+  it("requests only one flush until the output is drained", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     harness.takeEffects();

@@ -9,9 +9,9 @@ import { LearnerSyncThrottler } from "../../../../src/core/zab/leader/learnerSyn
 import { CoreHarness } from "../../../support/coreHarness.ts";
 import { Subject, tickTimeMs } from "../zab/leader/subject.ts";
 
-/** Metrics that only move in special cases. test/ensemble/metrics.test.ts has the others. */
+/** Tests metrics that change only in rare cases. See test/ensemble/metrics.test.ts for the other metrics. */
 describe("rare metrics", () => {
-  it("count closed connections whose watches take more than one turn to remove", () => {
+  it("count closed connections whose watches take several event-loop iterations to remove", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     const { server } = harness;
@@ -27,7 +27,7 @@ describe("rare metrics", () => {
     expect(deadWatchersCleanerLatency.summary).to.include({ count: 1, sum: 7 });
   });
 
-  it("count waits in the request throttle, and sessions that time out", () => {
+  it("count request throttle waits and expired sessions", () => {
     const requestThrottle = { ...requestThrottleDefaults, maxRequests: 1 };
     const harness = new CoreHarness({ requestThrottle });
     const client = harness.session();
@@ -40,7 +40,7 @@ describe("rare metrics", () => {
     expect(staleSessionsExpired.value).to.equal(1);
   });
 
-  it("count connections without TLS, from other machines and from this one", () => {
+  it("count remote and local connections without TLS separately", () => {
     const harness = new CoreHarness();
     harness.accept({ remoteAddress: "10.0.0.1" });
     harness.accept({ remoteAddress: "10.0.0.1", secure: true });
@@ -50,7 +50,7 @@ describe("rare metrics", () => {
     expect([nonMtlsRemoteConnCount, nonMtlsLocalConnCount]).to.deep.equal([1, 2]);
   });
 
-  it("count learners that are brought up to date, by kind and at a time", () => {
+  it("count total and in-flight learner synchronizations by type", () => {
     const metrics = new ServerMetrics(() => 0);
     const throttler = new LearnerSyncThrottler(undefined, metrics);
     const [one, other] = [new ConnectedLearner("a:1", 0), new ConnectedLearner("b:1", 0)];
@@ -67,7 +67,7 @@ describe("rare metrics", () => {
       expect(summary).to.include({ count: 2, sum: 1 });
   });
 
-  it("count a leader that gives up because its voters look for another one", () => {
+  it("count a leader that steps down because its voters have started a new election", () => {
     const metrics = new ServerMetrics(() => 0);
     const subject = new Subject({ metrics, callsMsMin: tickTimeMs });
     subject.clock.monotonicMs += tickTimeMs;

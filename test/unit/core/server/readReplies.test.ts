@@ -9,7 +9,7 @@ import { CoreHarness } from "../../../support/coreHarness.ts";
 const adminOnly: ACL[] = [{ perms: 16, id: { scheme: "world", id: "anyone" } }];
 const nobody: ACL[] = [{ perms: 2, id: { scheme: "world", id: "anyone" } }];
 
-/** /open with /open/kid; /secret, which nobody may read; /admin, whose ACL anyone may see. */
+/** Creates /open with the child /open/kid, the unreadable /secret, and /admin, whose ACL anyone can read. */
 function fixture(): { harness: CoreHarness; client: CoreClient } {
   const harness = new CoreHarness();
   const client = harness.session();
@@ -19,7 +19,10 @@ function fixture(): { harness: CoreHarness; client: CoreClient } {
   return { harness, client };
 }
 
-/** Every read of one path: exists, getData, getChildren, getChildren2, getACL, getAllChildrenNumber. */
+/**
+ * Runs exists, getData, getChildren, getChildren2, getACL and getAllChildrenNumber on a path and returns the
+ * error codes.
+ */
 function readAll(client: CoreClient, path: string | null): number[] {
   return [
     client.call(OpCode.exists, { path, watch: false }),
@@ -35,7 +38,7 @@ function readAll(client: CoreClient, path: string | null): number[] {
 }
 
 describe("reads", () => {
-  it("look up any path without checking its form, and need READ", () => {
+  it("look up any path without validating it and require READ permission", () => {
     const { client } = fixture();
     const { NONODE, NOAUTH, MARSHALLINGERROR, BADARGUMENTS } = ErrorCode;
     const six = (code: number): number[] => Array.from({ length: 6 }, () => code);
@@ -48,7 +51,7 @@ describe("reads", () => {
       ["/open/", six(NONODE)],
       ["/open/../open", six(NONODE)],
       [null, six(MARSHALLINGERROR)],
-      // Only exists looks for NUL; only getACL is content with ADMIN.
+      // Only exists checks for NUL characters. Only getACL accepts ADMIN permission instead of READ.
       ["/a\0b", [BADARGUMENTS, ...six(NONODE).slice(1)]],
       ["/secret", six(NOAUTH)],
       ["/admin", [NOAUTH, NOAUTH, NOAUTH, NOAUTH, 0, NOAUTH]],
@@ -56,7 +59,7 @@ describe("reads", () => {
     for (const [path, errors] of cases) expect(readAll(client, path), String(path)).to.deep.equal(errors);
   });
 
-  it("leave a watch on an existing node; only exists leaves one on a missing node", () => {
+  it("set a watch only on an existing node, except for exists, which also watches a missing node", () => {
     const { client, harness } = fixture();
     const { watches } = harness.server;
     client.call(OpCode.getData, { path: "/missing", watch: true });
@@ -78,7 +81,7 @@ describe("reads", () => {
     ]);
   });
 
-  it("hide digests in ACLs from readers without ADMIN", () => {
+  it("mask digests in ACLs for readers without ADMIN permission", () => {
     const { client } = fixture();
     const digest = { perms: 31, id: { scheme: "digest", id: "bob:secret=" } };
     const readable = { perms: 1, id: { scheme: "world", id: "anyone" } };
@@ -88,7 +91,7 @@ describe("reads", () => {
     expect(shown).to.deep.equal(["bob:x", "anyone"]);
   });
 
-  it("getEphemerals compares the prefix as text, and lists only the session's own nodes", () => {
+  it("getEphemerals matches the prefix as plain text and lists only the session's own nodes", () => {
     const { client, harness } = fixture();
     const other = harness.session();
     for (const path of ["/ea", "/eab", "/open/e"]) client.create(path, null, 1);
@@ -100,10 +103,10 @@ describe("reads", () => {
     for (const all of [null, "", " ", "/", "/\t"]) expect(of(all)).to.deep.equal(["/ea", "/eab", "/open/e"]);
   });
 
-  it("getEphemerals and the end of a session have the order of a copy of Java's set", () => {
+  it("getEphemerals and session close use the iteration order of a copy of Java's set", () => {
     const { client, harness } = fixture();
     for (const path of ["/s0", "/s0/r"]) client.create(path);
-    // The set itself, with room for more, holds the longer name first.
+    // The original set has a larger capacity and iterates over the longer name first.
     const paths = ["/s0/r/a", "/s0/r/ab0000000000"];
     for (const path of paths.toReversed()) client.create(path, null, 1);
     expect(client.ok(OpCode.getEphemerals, { prefixPath: "/" }).ephemerals).to.deep.equal(paths);
@@ -126,7 +129,7 @@ describe("reads", () => {
       expect(client.ok(OpCode.sync, { path }).path).to.equal(path);
   });
 
-  it("whoAmI names the user of each id", () => {
+  it("whoAmI returns the user name of each identity", () => {
     const { client } = fixture();
     client.ok(OpCode.auth, { type: 0, scheme: "digest", auth: new TextEncoder().encode("bob:pw") });
     expect(client.ok(OpCode.whoAmI, {}).clientInfo).to.have.deep.members([
@@ -135,7 +138,7 @@ describe("reads", () => {
     ]);
   });
 
-  it("return the xid of the request, except for pings, which get -2", () => {
+  it("echo the request's xid, except for pings, which get -2", () => {
     const { client } = fixture();
     for (const xid of [0, -1, 7, 7, 0x7fffffff, -0x80000000]) {
       client.send(OpCode.exists, { path: "/", watch: false }, xid);
@@ -145,7 +148,7 @@ describe("reads", () => {
     expect(client.takeReply(-2).body).to.equal(null);
   });
 
-  it("fail a body that does not parse, and keep the connection", () => {
+  it("fail on a malformed body without closing the connection", () => {
     const { client } = fixture();
     for (const type of [3, 4, 6, 8, 9, 12, 17, 18, 22, 101, 103, 104, 105, 106]) {
       const xid = client.sendRaw(type, Uint8Array.of(0, 0));
@@ -157,7 +160,7 @@ describe("reads", () => {
     expect(client.closed).to.equal(false);
   });
 
-  it("answer an unknown opcode, or check outside a multi, with -6 and zxid -1, then close", () => {
+  it("reject an unknown opcode or a check outside a multi with -6 and zxid -1, then close", () => {
     for (const type of [0, 10, OpCode.check, 23, 99, 108, -1, -12]) {
       const { client } = fixture();
       const xid = client.sendRaw(type);
@@ -166,7 +169,7 @@ describe("reads", () => {
     }
   });
 
-  it("addWatch and removeWatches check neither node, path nor permission, but the mode and type", () => {
+  it("addWatch and removeWatches validate only the mode and type, not the node, path or ACL", () => {
     const { client } = fixture();
     for (const path of [null, "nonsense", "/secret"]) {
       expect(client.ok(OpCode.addWatch, { path, mode: 0 })).to.deep.equal({ err: 0 });
@@ -199,7 +202,7 @@ describe("reads", () => {
     expect(errors).to.deep.equal([OK, BADARGUMENTS, BADARGUMENTS, BADARGUMENTS]);
   });
 
-  it("multiRead continues after an error, and ends at a write with the results so far", () => {
+  it("multiRead continues after an error and stops at a write with the results so far", () => {
     const { client } = fixture();
     const get = (path: string | null) => ({ type: OpCode.getData, record: { path, watch: true } }) as const;
     const results = client.ok(OpCode.multiRead, [get("/missing"), get("/open"), get("/secret")]);
@@ -221,7 +224,7 @@ describe("reads", () => {
     expect([mixed.err, mixed.body]).to.deep.equal([ErrorCode.MARSHALLINGERROR, null]);
   });
 
-  it("auth with a failing scheme gets an answer and closes the connection, but not the session", () => {
+  it("auth with an unsupported scheme returns an error and closes the connection, not the session", () => {
     for (const scheme of ["world", "auth", "super", "sasl", "nonsense", null]) {
       const { client, harness } = fixture();
       const xid = client.send(OpCode.auth, { type: 0, scheme, auth: new Uint8Array(0) }, -4);
@@ -231,7 +234,7 @@ describe("reads", () => {
     }
   });
 
-  it("sasl without users returns a null token; a null token in the request closes the connection", () => {
+  it("sasl without users returns a null token, and a null request token closes the connection", () => {
     const { client } = fixture();
     expect(client.call(OpCode.sasl, { token: new Uint8Array(0) })).to.deep.include({ err: 0, zxid: 0n });
     client.send(OpCode.sasl, { token: null });

@@ -39,7 +39,7 @@ describe("ZooKeeperServer: rejecting setWatches", () => {
     client.send(OpCode.setWatches, { relativeZxid, ...lists }, Xid.SET_WATCHES);
   }
 
-  /** The error code and zxid of each reply, and "event" for each event. */
+  /** Returns the error code and zxid of each reply, and "event" for each event. */
   function received(): unknown[] {
     return client.take().map((one) => (one.kind === "reply" ? [one.err, one.zxid] : one.kind));
   }
@@ -52,7 +52,7 @@ describe("ZooKeeperServer: rejecting setWatches", () => {
     expect(client.closed).to.equal(true);
   });
 
-  it("does not advance the client's zxid with the reply to an earlier request of the same batch", () => {
+  it("does not advance the client's zxid with the reply to an earlier request in the same batch", () => {
     for (const [level, spareBytes] of [
       ["short", 1e9],
       ["enough", 1e6],
@@ -95,7 +95,7 @@ describe("ZooKeeperServer: rejecting setWatches", () => {
     ]);
   });
 
-  it("replies to persistent watches with the latest zxid, from which a client detects missed events", () => {
+  it("replies to persistent watches with the latest zxid so that a client can detect missed events", () => {
     reconnectAfterChange();
     setMemory("short");
     const oneTime = { dataWatches: [], existWatches: [], childWatches: [] };
@@ -104,7 +104,7 @@ describe("ZooKeeperServer: rejecting setWatches", () => {
     expect(received()).to.deep.equal([[ErrorCode.OK, relativeZxid + 1n]]);
   });
 
-  it("sets the watches however long the request has waited in the throttle", () => {
+  it("sets the watches regardless of how long the request waited in the throttle", () => {
     const requestThrottle = { ...requestThrottleDefaults, maxRequests: 1, throttledOpWaitTimeMs: 50 };
     reconnectAfterChange({ requestThrottle });
     writer.send(OpCode.create, { path: "/slow", data: null, acl: openAcl, flags: 0 });

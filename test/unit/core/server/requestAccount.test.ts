@@ -8,7 +8,7 @@ import { requestThrottleDefaults } from "../../../../src/core/throttle/requestTh
 import { errorOp } from "../../../../src/core/writes/txnOp.ts";
 import { CoreHarness, type HarnessOptions } from "../../../support/coreHarness.ts";
 
-/** All metrics by name, as `mntr` shows them. */
+/** Returns a function that looks up a metric by the name that `mntr` reports. */
 function shown(harness: CoreHarness): (name: string) => number | undefined {
   const values = new Map<string, number>();
   const put = (name: string, value: number | bigint): void => void values.set(name, Number(value));
@@ -24,7 +24,7 @@ const started = (options: HarnessOptions = {}): CoreHarness => {
 };
 
 describe("RequestAccount", () => {
-  it("count every request in the stages of Apache's standalone server, which reads pass, too", () => {
+  it("counts every request, including reads, in each stage of ZooKeeper's standalone pipeline", () => {
     const harness = started();
     const client = harness.clients[0];
     client.create("/a");
@@ -46,12 +46,12 @@ describe("RequestAccount", () => {
     expect(value("cnt_sync_process_time")).to.equal(2);
     expect(value("cnt_sync_processor_queue_and_flush_time_ms")).to.equal(2);
     expect(value("cnt_propagation_latency")).to.equal(2);
-    // The node and its parent; nothing for what was refused.
+    // One change each for the node and its parent, and none for the rejected create.
     expect([value("outstanding_changes_queued"), value("outstanding_changes_removed")]).to.deep.equal([2, 2]);
     expect(shown(harness)("prep_processor_request_queued")).to.equal(3);
   });
 
-  it("measure how long writes wait for the disk: for the batch before, and for their own", () => {
+  it("measures how long writes wait for the previous disk flush and for their own", () => {
     const harness = started();
     const client = harness.clients[0];
     const { clock, server } = harness;
@@ -71,7 +71,7 @@ describe("RequestAccount", () => {
     harness.settle();
     const value = shown(harness);
     expect(value("sum_sync_processor_queue_size")).to.equal(0 + 1 + 2);
-    // The first begins at once; the others when it is there.
+    // The first flush starts immediately. The other writes wait until it completes.
     expect(value("sum_sync_processor_queue_time_ms")).to.equal(0 + 50 + 30);
     expect(value("sum_sync_processor_queue_flush_time_ms")).to.equal(60 + 5);
     expect(value("cnt_sync_processor_queue_flush_time_ms")).to.equal(2);
@@ -79,7 +79,7 @@ describe("RequestAccount", () => {
     expect(value("sum_propagation_latency")).to.equal(60 + 55 + 35);
   });
 
-  it("ignore a propagation time that a change of the clock has made negative", () => {
+  it("ignores a propagation latency that a clock change has made negative", () => {
     const harness = started();
     const client = harness.clients[0];
     client.send(OpCode.setData, { path: "/", data: null, version: -1 });
@@ -89,7 +89,7 @@ describe("RequestAccount", () => {
     expect(shown(harness)("cnt_propagation_latency")).to.equal(0);
   });
 
-  it("measure a commit from its arrival, also if no sync follows, as on a learner", () => {
+  it("measures commit latency on arrival, even if no sync follows, as on a learner", () => {
     const harness = started();
     const { clock, server } = harness;
     const commit = (ageMs: number): void => {
@@ -107,7 +107,7 @@ describe("RequestAccount", () => {
     expect([value("cnt_propagation_latency"), value("sum_propagation_latency")]).to.deep.equal([3, 17]);
   });
 
-  it("count replies that nobody receives, except for errors and closeSession", () => {
+  it("counts stale replies, except for errors and closeSession", () => {
     const harness = started();
     const client = harness.clients[0];
     client.send(OpCode.setData, { path: "/", data: null, version: -1 });
@@ -123,7 +123,7 @@ describe("RequestAccount", () => {
     expect(value("cnt_close_session_prep_time")).to.equal(1);
   });
 
-  it("measure the queue of the request throttle, and count stale requests that are still carried out", () => {
+  it("measures throttle queue time and counts stale requests that are still executed", () => {
     const requestThrottle = { ...requestThrottleDefaults, maxRequests: 1, stallTimeMs: 0, dropStale: false };
     const harness = started({ requestThrottle });
     const client = harness.clients[0];
@@ -138,7 +138,7 @@ describe("RequestAccount", () => {
     expect(value("sum_request_throttle_queue_time_ms")).to.equal(7);
   });
 
-  it("are zero after a reset, including values that were not yet passed on", () => {
+  it("zeroes all metrics on reset, including values that are still buffered", () => {
     const harness = started();
     harness.clients[0].create("/a");
     harness.server.stats.reset();
@@ -146,7 +146,7 @@ describe("RequestAccount", () => {
     expect(shown(harness)("outstanding_changes_queued")).to.equal(0);
   });
 
-  it("have constants where spec/metrics.md says why", () => {
+  it("has exactly the constant metrics that spec/metrics.md explains", () => {
     const docs = readFileSync(new URL("../../../../spec/metrics.md", import.meta.url), "utf8");
     const [, table = ""] = /<a id="constants"><\/a>[^]*?\|---\|---\|\n([^]*?)\n\n/.exec(docs) ?? [];
     const explained = Array.from(table.matchAll(/`(\w+)`/g), ([, name]) => name);

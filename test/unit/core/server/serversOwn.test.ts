@@ -34,7 +34,7 @@ describe("deleteContainer sent by a client", () => {
     });
   }
 
-  it("is logged with the session, a few times in ten seconds", () => {
+  it("is logged with the session ID, subject to a ten-second rate limit", () => {
     const harness = new CoreHarness();
     const sessions = Array.from({ length: 3 }, () => {
       const client = harness.session();

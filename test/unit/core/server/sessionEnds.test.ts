@@ -6,7 +6,10 @@ import { readTxn } from "../../../../src/core/writes/txnOp.ts";
 import { type CoreClient, openAcl } from "../../../support/coreClient.ts";
 import { CoreHarness } from "../../../support/coreHarness.ts";
 
-/** Ephemerals that each transaction of the log from `start` on deletes; null for one that has nothing to do with that. */
+/**
+ * Returns the number of ephemeral nodes deleted by each logged transaction from index `start`, or null for an
+ * unrelated transaction.
+ */
 function deletions(harness: CoreHarness, start: number): (number | null)[] {
   return harness.log.slice(start).map(({ body }) => {
     const { op } = readTxn(new JuteReader(new Uint8Array(body)));
@@ -15,7 +18,7 @@ function deletions(harness: CoreHarness, start: number): (number | null)[] {
   });
 }
 
-/** So many sessions, with so many ephemerals each below a parent of their own. */
+/** Opens `sessions` sessions, each with `ephemerals` ephemeral nodes under its own parent znode. */
 function sessionsWith(harness: CoreHarness, sessions: number, ephemerals: number): CoreClient[] {
   const clients = Array.from({ length: sessions }, () => harness.session({ timeOut: 10_000 }));
   for (const [i, client] of clients.entries()) {
@@ -34,7 +37,10 @@ function sessionsWith(harness: CoreHarness, sessions: number, ephemerals: number
   return clients;
 }
 
-/** A write of another client that is asked for while sessions end: how many transactions of theirs stand before it. */
+/**
+ * Sends a write from another client while sessions are closing, and asserts that only a bounded number of
+ * deletions are logged ahead of it.
+ */
 function expectServedMeanwhile(
   harness: CoreHarness,
   other: CoreClient,
@@ -99,7 +105,7 @@ describe("SessionEnds", () => {
     expect(harness.server.sessions.count).to.be.within(1, 59);
   });
 
-  it("closes a session even if its client disconnects while it waits", () => {
+  it("closes a session even if its client disconnects while the close is queued", () => {
     const harness = new CoreHarness({ maxClientCnxns: 0 });
     const clients = sessionsWith(harness, 60, 100);
     for (const client of clients) client.send(OpCode.closeSession, {});

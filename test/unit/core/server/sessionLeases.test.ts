@@ -26,7 +26,7 @@ const creation = (path: string, ephemeral: boolean): TxnOp => ({
   record: { path, data: null, acl: openAcl, ephemeral, parentCVersion: -1 },
 });
 
-/** A learner with one client. The test plays its leader. */
+/** Sets up a learner with one client. The test acts as the leader. */
 function setUpLearner({ supportsLease = true, ownsZnode = true } = {}) {
   const leader = { request: () => undefined, revalidate: () => undefined };
   const harness = new CoreHarness({ role: { kind: "learner", leader } });
@@ -55,7 +55,7 @@ function setUpLearner({ supportsLease = true, ownsZnode = true } = {}) {
   return { harness, renewals, requests, client, commit, respond };
 }
 
-/** A leader with one client that owns a znode. The test decides when a quorum responds. */
+/** Sets up a leader with one client that owns a znode. The test controls when a quorum responds. */
 function setUpLeader() {
   let asked = 0;
   const proofs = { ask: () => ++asked, proven: 0 };
@@ -84,7 +84,7 @@ function setUpLeader() {
 }
 
 describe("session leases on a learner", () => {
-  it("holds replies after 0.3 of the timeout, and closes the connection at 0.9", () => {
+  it("holds replies after 30% of the timeout and closes the connection at 90%", () => {
     const { harness, client } = setUpLearner();
     harness.advance(2999);
     expect(isServed(client)).to.equal(true);
@@ -96,7 +96,7 @@ describe("session leases on a learner", () => {
     expect([client.closeReason, client.take()]).to.deep.equal([notRenewed, []]);
   });
 
-  it("holds watch events when it hears the leader but is not heard", () => {
+  it("holds watch events when it receives from the leader but its renewals do not get through", () => {
     const { harness, renewals, client, commit } = setUpLearner();
     isServed(client, true);
     harness.advance(3000);
@@ -160,7 +160,7 @@ describe("session leases on a learner", () => {
     expect([client.closed, client.take().length]).to.deep.equal([false, 1]);
   });
 
-  it("renews by a PING reply and a sync if the leader does not support LEASE", () => {
+  it("renews with a PING reply and a sync if the leader does not support LEASE", () => {
     const { harness, renewals, requests, client, respond } = setUpLearner({ supportsLease: false });
     harness.advance(3400);
     expect(isServed(client)).to.equal(false);
@@ -169,7 +169,7 @@ describe("session leases on a learner", () => {
     expect([client.take().length, requests]).to.deep.equal([1, []]);
   });
 
-  it("does not renew by a sync once the session may have expired", () => {
+  it("does not renew with a sync once the session may have expired", () => {
     const { harness, renewals, client, respond } = setUpLearner({ supportsLease: false });
     isServed(client);
     harness.advance(9900);
@@ -182,7 +182,7 @@ describe("session leases on a learner", () => {
 });
 
 describe("session leases on a leader", () => {
-  it("holds replies until a quorum confirms the leader, and closes the connection without one", () => {
+  it("holds replies until a quorum confirms the leader, and otherwise closes the connection", () => {
     const { harness, client, prove } = setUpLeader();
     expect(isServed(client)).to.equal(false);
     prove();
@@ -246,7 +246,7 @@ describe("session leases on a standalone server", () => {
     return { harness, client };
   }
 
-  it("disconnects a silent client before its session expires if an event has reset its read timeout", () => {
+  it("disconnects an idle client before its session expires if an event reset its read timeout", () => {
     const { harness, client } = setUp();
     isServed(client, true);
     harness.advance(8000);

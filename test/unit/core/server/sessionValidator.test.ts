@@ -49,7 +49,7 @@ class LeaderHarness extends CoreHarness {
     return readTxn(new JuteReader(this.log.at(-1)?.body ?? data)).op;
   }
 
-  /** Returns a list that receives the result. */
+  /** Starts revalidating a session and returns an array that will receive the result. */
   revalidate(learner: object, sessionId = remoteId): boolean[] {
     const results: boolean[] = [];
     this.server.sessionValidator?.validate(sessionId, 10_000, learner, (isValid) => results.push(isValid));
@@ -137,7 +137,7 @@ describe("requests from a session's previous server", () => {
     expect(leaderAfterMove().forward(follower, 1, OpCode.multi)).to.deep.equal(moved);
   });
 
-  it("get an error transaction if they cannot be decoded, like those from its present server", () => {
+  it("get an error transaction if they cannot be decoded, like those from its current server", () => {
     const truncated = Uint8Array.of(0, 0);
     expect(leaderAfterMove().forward(follower, 1, OpCode.create, truncated)).to.deep.equal(moved);
     const outcome = leaderAfterMove().forward(otherFollower, 1, OpCode.create, truncated);
@@ -178,7 +178,7 @@ describe("writes of an ending session", () => {
     expect(leader.server.sessions.count).to.equal(0);
   });
 
-  it("can upgrade a local session on a learner that has answered a PING since then", () => {
+  it("can upgrade a local session on a learner that has since replied to a PING", () => {
     const leader = new LeaderHarness(localSessions);
     leader.revalidate(otherFollower);
     const upgrade = { sessionId: remoteId, cxid: -9, type: OpCode.createSession, body: timeout };

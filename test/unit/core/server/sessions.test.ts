@@ -30,7 +30,7 @@ function reconnect(
 }
 
 describe("ZooKeeperServer: sessions", () => {
-  it("answers a new session with its id, timeout and password, and with the read-only byte if it was sent", () => {
+  it("returns a new session's ID, timeout and password, plus the read-only byte if it was sent", () => {
     for (const [readOnly, byte] of [
       [false, 0],
       [true, 0],
@@ -48,7 +48,7 @@ describe("ZooKeeperServer: sessions", () => {
     }
   });
 
-  it("limits timeouts to the configured bounds, without rounding", () => {
+  it("clamps timeouts to the configured bounds without rounding", () => {
     const harness = new CoreHarness();
     const cases = [
       [-5, 4000],
@@ -62,7 +62,7 @@ describe("ZooKeeperServer: sessions", () => {
       expect(harness.session({ timeOut: asked }).connected().timeOut).to.equal(given);
   });
 
-  it("gives consecutive session ids, and skips those that are alive", () => {
+  it("assigns consecutive session IDs and skips those in use", () => {
     const first = new CoreHarness();
     const id = first.session().sessionId;
     expect(first.session().sessionId).to.equal(id + 1n);
@@ -74,7 +74,7 @@ describe("ZooKeeperServer: sessions", () => {
     expect(second.session().sessionId).to.equal(id + 2n);
   });
 
-  it("lets a session move to a new connection, and closes the old one first", () => {
+  it("moves a session to a new connection after closing the old one", () => {
     const harness = new CoreHarness();
     const old = harness.session({ timeOut: 10_000 });
     old.create("/eph", null, 1);
@@ -90,7 +90,7 @@ describe("ZooKeeperServer: sessions", () => {
     expect(client.ok(OpCode.getEphemerals, { prefixPath: "/" }).ephemerals).to.deep.equal(["/eph"]);
   });
 
-  it("refuses a wrong, short or null password, but still closes the live connection", () => {
+  it("rejects a wrong, short or null password but still closes the existing connection", () => {
     for (const passwd of [new Uint8Array(16), new Uint8Array(0), new Uint8Array(17), null]) {
       const harness = new CoreHarness();
       const old = harness.session();
@@ -102,7 +102,7 @@ describe("ZooKeeperServer: sessions", () => {
     }
   });
 
-  it("refuses a session that is unknown, closed or closing", () => {
+  it("rejects a session that is unknown, closed or closing", () => {
     const harness = new CoreHarness();
     const old = harness.session();
     expectRefused(reconnect(harness, old, { sessionId: 77n, passwd: sessionPassword(77n) }));
@@ -113,7 +113,7 @@ describe("ZooKeeperServer: sessions", () => {
     expectRefused(reconnect(harness, old));
   });
 
-  it("closes without an answer if the client has seen a later zxid, and keeps the old connection", () => {
+  it("closes without a response if the client has seen a later zxid, keeping the old connection", () => {
     const harness = new CoreHarness();
     const old = harness.session();
     const { lastProcessedZxid } = harness.server;
@@ -129,13 +129,13 @@ describe("ZooKeeperServer: sessions", () => {
     }
   });
 
-  it("expires a silent session: first its ephemerals are deleted, then its connection closes", () => {
+  it("expires an idle session, deleting its ephemeral nodes before closing its connection", () => {
     const harness = new CoreHarness();
     const [silent, watcher] = [harness.session({ timeOut: 4000 }), harness.session({ timeOut: 40_000 })];
     silent.create("/eph", null, 1);
     watcher.ok(OpCode.exists, { path: "/eph", watch: true });
-    // No input for so long closes the connection too, by a queue of its own: the session is what matters
-    // here.
+    // A separate expiry queue also closes the connection after the same idle period, so check the session's
+    // state instead.
     for (let waited = 0; waited < 4000; waited += 500) {
       expect(harness.server.sessions.get(silent.sessionId)?.closing, `${waited} ms`).to.equal(false);
       harness.advance(500);
@@ -154,10 +154,11 @@ describe("ZooKeeperServer: sessions", () => {
     expectRefused(reconnect(harness, silent));
   });
 
-  it("drops requests of an expired session, so that nothing revives it", () => {
+  it("drops the requests of an expired session so that they cannot revive it", () => {
     const harness = new CoreHarness();
     const client = harness.session({ timeOut: 4000 });
-    // Reading keeps the connection from its own end, which would come at the same time.
+    // Advance only until the closeSession is appended to the log. The connection must stay open, and its own
+    // idle timeout is due at about the same time.
     for (let i = 0; i < 12 && harness.log.length < 2; i++) harness.advance(500);
     expect(client.closed, "waits for the disk").to.equal(false);
     const { sessionId } = client;
@@ -171,7 +172,7 @@ describe("ZooKeeperServer: sessions", () => {
     expect(harness.server.timeouts.has(sessionId)).to.equal(false);
   });
 
-  it("keeps a session alive by any request, including pings", () => {
+  it("keeps a session alive on any request, including a ping", () => {
     const harness = new CoreHarness();
     const [pinging, reading] = [harness.session({ timeOut: 4000 }), harness.session({ timeOut: 4000 })];
     harness.autoLog = true;
@@ -186,7 +187,7 @@ describe("ZooKeeperServer: sessions", () => {
     expect(harness.server.sessions.count).to.equal(0);
   });
 
-  it("gives sessions their whole timeout after a restart, and deletes ephemerals of unknown sessions", () => {
+  it("resets session timeouts after a restart and deletes the ephemerals of unknown sessions", () => {
     const tree = new DataTree(plainPrep);
     tree.create("/known", null, openAcl, 5n, -1, 1n, 0n);
     tree.create("/stray", null, openAcl, 6n, -1, 2n, 0n);
@@ -203,7 +204,7 @@ describe("ZooKeeperServer: sessions", () => {
     expect(tree.find("/known")).to.equal(-1);
   });
 
-  it("does not answer a client that disconnects before its session is on disk, but keeps the session", () => {
+  it("keeps the session but sends no response if the client disconnects before it is on disk", () => {
     const harness = new CoreHarness();
     const client = harness.accept();
     client.connect();
@@ -217,7 +218,7 @@ describe("ZooKeeperServer: sessions", () => {
     expect(harness.server.outstanding.inProcess).to.equal(0);
   });
 
-  it("answers createSession from a client with a whole ConnectResponse, for one zxid", () => {
+  it("replies to a client's createSession with a full ConnectResponse and consumes one zxid", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     const before = harness.server.lastProcessedZxid;
@@ -229,7 +230,7 @@ describe("ZooKeeperServer: sessions", () => {
     expect(new DataView(reply.buffer, reply.byteOffset).getBigInt64(12)).to.equal(client.sessionId);
   });
 
-  it("closes a connection that stays silent, or whose first frame is no ConnectRequest", () => {
+  it("closes a connection that stays idle or whose first frame is not a ConnectRequest", () => {
     const harness = new CoreHarness();
     const mute = harness.accept();
     const short = harness.accept();
@@ -243,7 +244,7 @@ describe("ZooKeeperServer: sessions", () => {
     expect(harness.server.connections.size).to.equal(0);
   });
 
-  it("closes thousands of silent connections in portions, but none that sends something meanwhile", () => {
+  it("closes thousands of idle connections in batches, sparing any that become active", () => {
     const harness = new CoreHarness({ maxClientCnxns: 0 });
     const clients = Array.from({ length: 2 * closedAtOnceMax + 2 }, () => harness.accept());
     const openCount = (): number => clients.filter(({ closed }) => !closed).length;
@@ -259,7 +260,7 @@ describe("ZooKeeperServer: sessions", () => {
     expect([openCount(), last?.closed]).to.deep.equal([1, false]);
   });
 
-  it("accepts no connection and no session while it stops, but finishes requests in flight", () => {
+  it("rejects new connections and sessions during shutdown but completes requests in flight", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     const late = harness.accept();
@@ -272,7 +273,7 @@ describe("ZooKeeperServer: sessions", () => {
     expect(client.takeReply(xid).err).to.equal(0);
   });
 
-  it("lets a leader close the unknown sessions that own ephemerals, for all members, and keeps TTL nodes", () => {
+  it("has the leader close unknown sessions that own ephemeral nodes, leaving TTL nodes intact", () => {
     const tree = new DataTree(plainPrep);
     const known = 5n;
     const ttl = (-1n << 56n) | 1000n;

@@ -6,7 +6,7 @@ import type { Role } from "../../../../src/core/server/role.ts";
 import { CoreHarness, type HarnessOptions } from "../../../support/coreHarness.ts";
 import { leaderRole } from "../../../support/leaderRole.ts";
 
-/** Keeps the details of reports, too. */
+/** A harness that also records the details of each report. */
 class Reporting extends CoreHarness {
   readonly reports: Report[] = [];
 
@@ -27,8 +27,8 @@ class Reporting extends CoreHarness {
 
 const setData = (path: string) => ({ path, data: new Uint8Array(1), version: -1 });
 
-describe("the log of slow requests", () => {
-  it("tells that a write waited for the disk", () => {
+describe("the slow request log", () => {
+  it("reports that a write waited for the disk", () => {
     const harness = new Reporting();
     const client = harness.session({}, { remoteAddress: "10.0.0.7" });
     client.create("/a");
@@ -53,7 +53,7 @@ describe("the log of slow requests", () => {
     ]);
   });
 
-  it("never blames other servers if there are none", () => {
+  it("never attributes a delay to the quorum on a standalone server", () => {
     const harness = new Reporting({ slowRequestMs: 5 });
     const client = harness.session();
     client.create("/a");
@@ -63,10 +63,10 @@ describe("the log of slow requests", () => {
     expect(harness.reports.map(({ details }) => details?.["phase"])).to.deep.equal(["disk"]);
   });
 
-  it("tells that a write waited for the other servers", () => {
+  it("reports that a write waited for the quorum", () => {
     const role = { ...leaderRole(0n), quorum: new MajorityQuorum([1n, 2n]) } as Role;
     const harness = new Reporting({ role });
-    /** Both disks have everything; the other one comes `ms` later. */
+    /** Acknowledges all transactions from the local disk, and from the other server `ms` later. */
     const settle = (ms: number): void => {
       harness.logged(harness.lastAppendedZxid);
       harness.pass(ms);
@@ -91,7 +91,7 @@ describe("the log of slow requests", () => {
     });
   });
 
-  it("tells that a read waited for an earlier write, and has one line for each phase in ten seconds", () => {
+  it("reports a read queued behind a write, logging each phase once every ten seconds", () => {
     const harness = new Reporting();
     const client = harness.session();
     client.create("/a");
@@ -118,7 +118,7 @@ describe("the log of slow requests", () => {
     ]);
   });
 
-  it("tells that a long list took the time, or a client that reads slowly", () => {
+  it("reports delays caused by a large reply or a slow client", () => {
     let elapsedMs = 0;
     const clock = { monotonicMs: 1_000_000, wallMs: 1_700_000_000_000, elapsedMs: () => elapsedMs };
     const harness = new Reporting({ clock });
@@ -138,7 +138,7 @@ describe("the log of slow requests", () => {
     );
   });
 
-  it("is silent about quick requests, and if it is off", () => {
+  it("logs nothing for fast requests or when disabled", () => {
     const harness = new Reporting();
     const client = harness.session();
     client.create("/a");

@@ -6,11 +6,11 @@ import { requestThrottleDefaults } from "../../../../src/core/throttle/requestTh
 import { type CoreClient, openAcl } from "../../../support/coreClient.ts";
 import { CoreHarness } from "../../../support/coreHarness.ts";
 
-/** Numbers of srvr, cons and mntr, as Apache 3.9.5 had them when it was asked the same. */
+/** The expected srvr, cons and mntr values are those that ZooKeeper 3.9.5 reported for the same requests. */
 describe("statistics", () => {
   const sent = (client: CoreClient): number => client.connection.stats.packetsSent;
 
-  it("count a new session as an update named SESS, but not a renewed one", () => {
+  it("count a new session, but not a resumed one, as an update named SESS", () => {
     const harness = new CoreHarness();
     const client = harness.accept();
     client.connect();
@@ -32,7 +32,7 @@ describe("statistics", () => {
     expect(harness.server.metrics.percentiles.updatelatency.summary.count).to.equal(1);
   });
 
-  it("count every packet for the server and for its connection: replies, events, refusals", () => {
+  it("count replies, events and rejections as packets sent, per server and per connection", () => {
     const harness = new CoreHarness();
     const watcher = harness.session();
     watcher.ok(OpCode.addWatch, { path: "/", mode: AddWatchMode.PERSISTENT_RECURSIVE });
@@ -40,7 +40,7 @@ describe("statistics", () => {
     client.create("/a");
     client.create("/b");
     expect([sent(watcher), sent(client), harness.server.stats.packetsSent]).to.deep.equal([4, 3, 7]);
-    // Events of 16 bytes of header, and type, state and path.
+    // Each event has a 16-byte header followed by the type, state and path.
     expect(harness.server.metrics.counters.watchBytes.value).to.equal(2 * (16 + 8 + 6));
 
     client.call(OpCode.setWatches, {
@@ -59,7 +59,7 @@ describe("statistics", () => {
     expect(harness.server.metrics.counters.connectionRevalidateCount.value).to.equal(1);
   });
 
-  it("count the size of a reply without its length, and leave out pings", () => {
+  it("count reply sizes without the length prefix and exclude pings from the byte total", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     const { stats, metrics } = harness.server;
@@ -70,7 +70,7 @@ describe("statistics", () => {
     expect([stats.clientResponseStats.last, metrics.counters.responseBytes.value]).to.deep.equal([16, 24]);
   });
 
-  it("name a refused write NA, whether it was unreadable or throttled", () => {
+  it("record a malformed or throttled request as NA", () => {
     const harness = new CoreHarness({
       requestThrottle: { ...requestThrottleDefaults, maxRequests: 1, throttledOpWaitTimeMs: 50 },
     });
@@ -89,7 +89,7 @@ describe("statistics", () => {
     expect([client.connection.stats.lastOp, updates.count]).to.deep.equal(["NA", 4]);
   });
 
-  it("count TTL nodes that are created and deleted, also in a multi", () => {
+  it("count created and deleted TTL nodes, including those in a multi", () => {
     const harness = new CoreHarness({ prep: { extendedTypesEnabled: true } });
     const client = harness.session();
     const record = { path: "/a", data: null, acl: openAcl, flags: 5, ttl: 60_000n };
@@ -102,7 +102,7 @@ describe("statistics", () => {
     expect([ttlNodeCreatedCount.value, ttlNodeDeletedCount.value]).to.deep.equal([2, 1]);
   });
 
-  it("count each kind of request that was carried out, and all of them", () => {
+  it("count executed requests by type and in total", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     const { metrics } = harness.server;
@@ -118,7 +118,7 @@ describe("statistics", () => {
     client.call(OpCode.create, { path: "/a", data: null, acl: openAcl, flags: 0 });
     client.ok(OpCode.createContainer, { path: "/b", data: null, acl: openAcl, flags: 4 });
     client.ok(OpCode.getData, { path: "/a", watch: false });
-    // A read is counted before it fails, a write that is refused is not (FinalRequestProcessor).
+    // A failed read is counted, but a rejected write is not (FinalRequestProcessor).
     client.call(OpCode.getData, { path: "/none", watch: false });
     client.ok(OpCode.getChildren, { path: "/", watch: false });
     client.ok(OpCode.getChildren2, { path: "/", watch: false });
@@ -132,7 +132,7 @@ describe("statistics", () => {
     expect(counts()).to.deep.equal({});
   });
 
-  it("count a connect that the throttle lets through", () => {
+  it("count only the connection requests that the throttle admits", () => {
     const harness = new CoreHarness({
       connectionThrottle: {
         maxTokens: 1,
@@ -151,7 +151,7 @@ describe("statistics", () => {
     expect(harness.server.metrics.counters.connectionRequestCount.value).to.equal(1);
   });
 
-  it("count the bytes that are read from a namespace: path, data and Stat", () => {
+  it("count the path, data and Stat bytes read from a namespace", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     client.create("/a");
@@ -166,7 +166,7 @@ describe("statistics", () => {
     expect(sums["sum_a_read_per_namespace"]).to.equal(2 + 5 + 68 + (2 + 68) + (2 + 5 + 68));
   });
 
-  it("count a connection as dropped if its client has gone, but not if the server closed it", () => {
+  it("count a connection as dropped if the client closed it, but not if the server did", () => {
     const harness = new CoreHarness();
     const { counters } = harness.server.metrics;
     const left = harness.session();

@@ -6,8 +6,8 @@ import { CoreHarness } from "../../../support/coreHarness.ts";
 
 const own: ACL[] = [{ perms: 31, id: { scheme: "ip", id: "10.9.9.9" } }];
 
-describe("the catch-up of setWatches", () => {
-  it("tells a client of nodes that it may read, and of those that are gone", () => {
+describe("missed events delivered by setWatches", () => {
+  it("cover only deleted nodes and nodes that the client is allowed to read", () => {
     const harness = new CoreHarness();
     const writer = harness.session({}, { remoteAddress: "10.9.9.9" });
     writer.create("/open");

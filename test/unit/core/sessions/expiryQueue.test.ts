@@ -19,7 +19,7 @@ function shown(queue: ExpiryQueue<Element>): [number, string[]][] {
 }
 
 describe("ExpiryQueue", () => {
-  it("rounds up to the next interval, also from a multiple of it", () => {
+  it("rounds up to the next interval, even from an exact multiple", () => {
     const queue = new ExpiryQueue<Element>(2000, 0);
     for (const [timeoutMs, expiryMs] of [
       [4000, 6000],
@@ -33,7 +33,7 @@ describe("ExpiryQueue", () => {
     }
   });
 
-  it("a connection without a session goes 10 to 20 s after it came (sessionlessCnxnTimeout)", () => {
+  it("expires a connection without a session after 10 to 20 s (sessionlessCnxnTimeout)", () => {
     const queue = new ExpiryQueue<Element>(10000, 0);
     const one = element("one");
     queue.update(one, 10000, 4800);
@@ -41,7 +41,7 @@ describe("ExpiryQueue", () => {
     expect(polled(queue, 20000)).to.deep.equal(["one"]);
   });
 
-  it("changes only if the bucket does, and leaves the empty bucket for dump", () => {
+  it("moves an element only if its bucket changes and keeps the empty bucket for dump", () => {
     const queue = new ExpiryQueue<Element>(1000, 0);
     const one = element("one");
     expect(queue.update(one, 4000, 0)).to.equal(true);
@@ -54,7 +54,7 @@ describe("ExpiryQueue", () => {
     expect(queue.count).to.equal(1);
   });
 
-  it("returns one bucket at a time, in order, and each element once", () => {
+  it("returns buckets one at a time in order, with each element appearing once", () => {
     const queue = new ExpiryQueue<Element>(1000, 0);
     for (const [name, timeoutMs] of [
       ["late", 3500],
@@ -70,7 +70,7 @@ describe("ExpiryQueue", () => {
     expect(queue.nextDueMs).to.equal(10000);
   });
 
-  it("counts a polled element until it is removed, and takes it back on an update", () => {
+  it("counts a polled element until it is removed and requeues it on update", () => {
     const queue = new ExpiryQueue<Element>(1000, 0);
     const one = element("one");
     queue.update(one, 500, 0);
@@ -84,13 +84,13 @@ describe("ExpiryQueue", () => {
     expect(polled(queue, 5000)).to.deep.equal([]);
   });
 
-  it("needs only one step after a long sleep if it is empty", () => {
+  it("catches up in one step after a long pause if it is empty", () => {
     const queue = new ExpiryQueue<Element>(1, 0);
     expect(queue.poll(1e15)).to.equal(null);
     expect(queue.nextDueMs).to.equal(1e15 + 1);
   });
 
-  it("never returns an element before its time, nor more than an interval after it", () => {
+  it("never returns an element early or more than one interval late", () => {
     const touch = fc.record({
       who: fc.nat(4),
       timeoutMs: fc.nat(5000),

@@ -12,7 +12,7 @@ describe("negotiateTimeout", () => {
     [5000, 9000, 8000, 8000],
   ];
   for (const [requestedMs, minMs, maxMs, negotiatedMs] of cases) {
-    it(`${requestedMs} within ${minMs} and ${maxMs} gives ${negotiatedMs}`, () => {
+    it(`clamps ${requestedMs} to ${negotiatedMs} for bounds ${minMs} and ${maxMs}`, () => {
       expect(negotiateTimeout(requestedMs, minMs, maxMs)).to.equal(negotiatedMs);
     });
   }

@@ -21,7 +21,7 @@ describe("SessionTracker", () => {
     return expired;
   }
 
-  it("expires a session 0 to 1 tick after its timeout", () => {
+  it("expires a session within one tick after its timeout", () => {
     tracker.create(1n, 4000, 0);
     tracker.create(2n, 4000, 1999);
     tracker.create(3n, 4000, 2000);
@@ -31,7 +31,7 @@ describe("SessionTracker", () => {
     expect(expireAt(8000)).to.deep.equal([3n]);
   });
 
-  it("keeps a session that is touched, with the timeout of its current connection", () => {
+  it("extends a touched session by the timeout of its current connection", () => {
     const session = tracker.create(1n, 4000, 0);
     expect(tracker.touch(session, 3000)).to.equal(true);
     expect(expireAt(7999)).to.deep.equal([]);
@@ -42,7 +42,7 @@ describe("SessionTracker", () => {
     expect(expireAt(18000)).to.deep.equal([1n]);
   });
 
-  it("marks expired sessions as closing, refuses their touches, and forgets them only when they are removed", () => {
+  it("marks an expired session as closing and rejects touches, but tracks it until it is removed", () => {
     const session = tracker.create(1n, 4000, 0);
     expireAt(6000);
     expect(session.closing).to.equal(true);
@@ -68,7 +68,7 @@ describe("SessionTracker", () => {
     expect([tracker.count, session.timeoutMs, session.expiryMs]).to.deep.equal([1, 4000, 12000]);
   });
 
-  it("expires many sessions in limited portions, but refuses touches of all from the start", () => {
+  it("expires many sessions in batches but immediately rejects touches for all of them", () => {
     const sessions = Array.from({ length: 1000 }, (_, i) => tracker.create(BigInt(i), 4000, 0));
     expect(expireAt(6000, 300)).to.have.lengthOf(300);
     expect(tracker.nextDueMs).to.equal(0);
@@ -80,7 +80,7 @@ describe("SessionTracker", () => {
     expect(tracker.nextDueMs).to.equal(8000);
   });
 
-  it("checks who may act for a session", () => {
+  it("checks session ownership", () => {
     const here = {};
     const there = {};
     const session = tracker.create(1n, 4000, 0);
@@ -98,7 +98,7 @@ describe("SessionTracker", () => {
     expect(tracker.setOwner(undefined, here)).to.equal(ErrorCode.SESSIONEXPIRED);
   });
 
-  it("shows its buckets in the order of time with the empty ones, as dump does", () => {
+  it("lists its buckets in expiry order, including empty ones, as dump does", () => {
     const session = tracker.create(1n, 4000, 0);
     tracker.create(2n, 30000, 0);
     tracker.touch(session, 2000);
@@ -112,7 +112,7 @@ describe("SessionTracker", () => {
     ]);
   });
 
-  it("starts with the sessions of the snapshot and the log", () => {
+  it("starts with the sessions restored from the snapshot and the log", () => {
     const timeouts: SessionTimeouts = new Map();
     applySessionTxn(timeouts, OpCode.createSession, 1n, 4000);
     applySessionTxn(timeouts, OpCode.createSession, -2n, 8000);

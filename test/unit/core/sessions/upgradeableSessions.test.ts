@@ -18,7 +18,7 @@ describe("UpgradeableSessions", () => {
     return expired;
   }
 
-  it("keeps local and global sessions apart on a leader, and expires both", () => {
+  it("tracks local and global sessions separately on a leader and expires both", () => {
     const sessions = new UpgradeableSessions(new SessionTracker(tick, 0), tick, 0);
     sessions.createLocal(1n, 4000, 0);
     sessions.create(2n, 4000, 0);
@@ -37,7 +37,7 @@ describe("UpgradeableSessions", () => {
     expect(sessions.count).to.equal(0);
   });
 
-  it("upgrades a local session to one that the leader expires, with the same object, owner and time", () => {
+  it("upgrades a local session to a global one, preserving its object, owner and timeout", () => {
     const global = new SessionTracker(tick, 0);
     const sessions = new UpgradeableSessions(global, tick, 0);
     const here = {};
@@ -61,7 +61,7 @@ describe("UpgradeableSessions", () => {
     expect(expireAt(sessions, 10_000)).to.deep.equal([1n]);
   });
 
-  it("tells the leader about no local session, but at once about an upgraded one", () => {
+  it("reports no local sessions to the leader but reports an upgraded one immediately", () => {
     const learner = new LearnerSessions(() => 7);
     const sessions = new UpgradeableSessions(learner, tick, 0);
     const session = sessions.createLocal(1n, 4000, 0);
@@ -71,11 +71,11 @@ describe("UpgradeableSessions", () => {
     expect(learner.takeTouched()).to.deep.equal([{ sessionId: 1n, timeout: 4000 }]);
     expect(sessions.touch(session, 2000)).to.equal(true);
     expect(learner.takeTouched()).to.have.length(1);
-    // Its time is the leader's matter now.
+    // After the upgrade, the leader is responsible for expiring the session.
     expect([sessions.nextDueMs, expireAt(sessions, 99_999)]).to.deep.equal([2000, []]);
   });
 
-  it("keeps a local session after its connection has closed, until its time is over", () => {
+  it("keeps a local session after its connection closes until it times out", () => {
     const sessions = new UpgradeableSessions(new LearnerSessions(() => 0), tick, 0);
     const session = sessions.createLocal(1n, 4000, 0);
     sessions.detached(session);

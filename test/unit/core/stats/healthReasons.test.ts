@@ -35,19 +35,19 @@ const follows: Contact = {
   uncommittedMs: 0,
 };
 
-/** Each reason as `code: text`. */
+/** Returns each health reason formatted as `code: text`. */
 function why(facts: Partial<HealthFacts>): string[] {
   return healthReasons({ ...well, ...facts }).map(({ code, text }) => `${code}: ${text}`);
 }
 
-describe("readiness", () => {
-  it("is given for a standalone server, a leader with its quorum and a follower in touch", () => {
+describe("health checks", () => {
+  it("report no problems for a standalone server, a leader with a quorum or a connected follower", () => {
     expect(why({})).to.deep.equal([]);
     expect(why({ contact: leads })).to.deep.equal([]);
     expect(why({ contact: follows })).to.deep.equal([]);
   });
 
-  it("waits for the data, and tells how far it is", () => {
+  it("report loading progress during startup", () => {
     expect(why({ life: "starting" })).to.deep.equal(["starting: the server is starting"]);
     const loading = { nodes: 250_000, expectedNodes: 1_000_000, transactions: null };
     expect(why({ life: "starting", loading })).to.deep.equal([
@@ -58,7 +58,7 @@ describe("readiness", () => {
     ]);
   });
 
-  it("is missing without a leader, and names the silent voters", () => {
+  it("report a missing leader and name the unresponsive voters", () => {
     const contact = { state: "looking", forMs: 12_300, silent: [2n, 3n] } as const;
     expect(why({ contact })).to.deep.equal([
       "no_leader: no leader: looking for 12 s; servers 2 and 3 are unresponsive",
@@ -68,7 +68,7 @@ describe("readiness", () => {
     ]);
   });
 
-  it("is missing while servers synchronise", () => {
+  it("report that synchronization is in progress", () => {
     const contact = { ...leads, isEstablished: false, forMs: 3000, silent: [2n] };
     expect(why({ contact })).to.deep.equal([
       "synchronising: elected, waiting for a quorum for 3 s; not synchronized: server 2",
@@ -78,7 +78,7 @@ describe("readiness", () => {
     ]);
   });
 
-  it("ends when quorum lost a leader for two ticks", () => {
+  it("report a lost quorum on the leader after two ticks", () => {
     expect(why({ contact: { ...leads, quorumSilentMs: 2 * tickTimeMs } })).to.deep.equal([]);
     expect(
       why({ contact: { ...leads, quorumSilentMs: 2 * tickTimeMs + 1, silent: [1n, 2n, 3n] } }),
@@ -88,7 +88,7 @@ describe("readiness", () => {
     ]);
   });
 
-  it("ends when the leader is silent, or does not commit, for two ticks", () => {
+  it("report a leader that is unresponsive or has not committed for two ticks", () => {
     expect(
       why({ contact: { ...follows, masterSilentMs: 2 * tickTimeMs, uncommittedMs: 2 * tickTimeMs } }),
     ).to.deep.equal([]);
@@ -100,7 +100,7 @@ describe("readiness", () => {
     ]);
   });
 
-  it("ends when the disk does not finish, or writes are not committed", () => {
+  it("report a stalled fsync and uncommitted writes", () => {
     expect(why({ syncingMs: 5000, uncommittedMs: 5100 })).to.deep.equal([
       "slow_disk: transaction log fsync pending for 5 s",
       "not_committed: commit pending for 5.1 s",
@@ -108,7 +108,7 @@ describe("readiness", () => {
     expect(why({ syncingMs: 2 * tickTimeMs, uncommittedMs: 2 * tickTimeMs })).to.deep.equal([]);
   });
 
-  it("ends when memory refuses growth", () => {
+  it("report low or full memory", () => {
     expect(why({ memory: "short" })).to.deep.equal([
       "memory_short: memory is low: writes that grow the tree are rejected",
     ]);
@@ -117,7 +117,7 @@ describe("readiness", () => {
     ]);
   });
 
-  it("is missing in read-only mode, and on a leader that serves no clients", () => {
+  it("report read-only mode and a leader that does not serve clients", () => {
     const contact = { state: "looking", forMs: 5000, silent: [2n] } as const;
     expect(why({ contact, isReadOnly: true })).to.deep.equal([
       "no_leader: no leader: looking for 5 s; server 2 is unresponsive",
@@ -128,14 +128,14 @@ describe("readiness", () => {
     ]);
   });
 
-  it("outlasts a certificate, of which operators hear", () => {
+  it("report expired certificates", () => {
     expect(why({ expiredFor: ["clients", "other servers"] })).to.deep.equal([
       "certificate_expired: the certificate for clients has expired: they cannot open new TLS connections",
       "certificate_expired: the certificate for other servers has expired: they cannot open new TLS connections",
     ]);
   });
 
-  it("ends if another server would do better, and not if all members have the same trouble", () => {
+  it("fail readiness only if another server would do better, not for problems that all share", () => {
     const codes = healthCodes as HealthCode[];
     expect(codes.filter((code) => isReady([code]))).to.deep.equal([
       "not_committed",
@@ -155,7 +155,7 @@ describe("readiness", () => {
     ]);
   });
 
-  it("ends with the stop, and liveness with the server", () => {
+  it("report shutdown, but fail liveness only once the server has stopped or failed", () => {
     expect(why({ life: "stopping", contact: leads })).to.deep.equal(["stopping: the server is stopping"]);
     expect(why({ life: "failed" })).to.deep.equal([
       "ended: the server has failed and is exiting; see its log",

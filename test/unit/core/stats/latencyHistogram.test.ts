@@ -11,7 +11,7 @@ import { CoreHarness } from "../../../support/coreHarness.ts";
 import { leaderRole } from "../../../support/leaderRole.ts";
 
 describe("LatencyHistogram", () => {
-  it("puts each latency into the first bucket that reaches it, from 50 µs to 10 s", () => {
+  it("counts each latency in the lowest bucket that covers it, from 50 µs to 10 s", () => {
     const bounds = new LatencyHistogram().buckets.map(([bound]) => bound);
     expect([bounds[0], bounds.at(-2), bounds.at(-1)]).to.deep.equal([0.00005, 10, Infinity]);
     for (const [i, bound] of bounds.entries()) {
@@ -27,15 +27,15 @@ describe("LatencyHistogram", () => {
     }
   });
 
-  it("measures across the moment in which the ticks begin again", () => {
+  it("measures correctly across a wraparound of the tick counter", () => {
     const lap = 2 ** 30 / ticksPerMs;
     const at = (exactMs: number): number => ticksOf({ exactMs, monotonicMs: 0, wallMs: 0 });
     expect(ticksBetween(at(lap - 1), at(lap + 2))).to.equal(3 * ticksPerMs);
   });
 });
 
-describe("latencies of a leader", () => {
-  it("run from a write to its reply, and from each proposal to its acks", () => {
+describe("leader latencies", () => {
+  it("are measured from a write to its reply and from each proposal to its acks", () => {
     const metrics = new ServerMetrics(() => 0);
     metrics.export();
     const harness = new CoreHarness({ role: leaderRole(), state: { metrics } });
@@ -50,7 +50,7 @@ describe("latencies of a leader", () => {
     harness.settle();
     const [writes, acks] = counts();
     expect(writes).to.deep.equal(acks);
-    // 30 ms are above the bound of 25 ms, and below that of 50 ms.
+    // 30 ms falls between the 25 ms and 50 ms bucket bounds.
     expect(writes.map((count, i) => count - writesBefore[i])).to.deep.equal(
       writes.map((_, i) => (i < 9 ? 0 : 1)),
     );

@@ -14,7 +14,7 @@ import { ServerStats } from "../../../../src/core/stats/serverStats.ts";
 
 type Dumped = { dump(sink: MonitorSink): void };
 
-/** Values by name, in the order of the dump. */
+/** Returns the values by name, in dump order. */
 function valuesOf(metric: Dumped): Record<string, number> {
   const values: Record<string, number> = {};
   const put = (name: string, value: number | bigint): void => {
@@ -25,7 +25,7 @@ function valuesOf(metric: Dumped): Record<string, number> {
 }
 
 describe("AvgMinMaxCounter", () => {
-  it("has the right count, sum, minimum and maximum for any list", () => {
+  it("computes the correct count, sum, minimum and maximum for any list", () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: -1000, max: 1_000_000 }), { minLength: 1 }), (list) => {
         const counter = new AvgMinMaxCounter("x");
@@ -43,7 +43,7 @@ describe("AvgMinMaxCounter", () => {
     );
   });
 
-  it("shows zeros before the first value and after a reset", () => {
+  it("reports zeros before the first value and after a reset", () => {
     const counter = new AvgMinMaxCounter("x");
     const zeros = { avg_x: 0, min_x: 0, max_x: 0, cnt_x: 0, sum_x: 0 };
     expect(valuesOf(counter)).to.deep.equal(zeros);
@@ -54,7 +54,7 @@ describe("AvgMinMaxCounter", () => {
     expect(valuesOf(counter)).to.include({ min_x: 5, max_x: 5 });
   });
 
-  it("adds a value many times with the same result as one by one", () => {
+  it("gives the same result for addMany as for repeated calls to add", () => {
     const [many, single] = [new AvgMinMaxCounter("x"), new AvgMinMaxCounter("x")];
     for (const counter of [many, single]) counter.add(7);
     many.addMany(3, 5);
@@ -68,7 +68,7 @@ describe("AvgMinMaxCounter", () => {
     sampled.addMany(1, RESERVOIR_VALUES_MAX - 10);
     sampled.addMany(2, 10 + RESERVOIR_VALUES_MAX / 4);
     expect(sampled.summary.count).to.equal(RESERVOIR_VALUES_MAX * 1.25);
-    // A fifth of all values are twos, and so are about as many of the sample.
+    // One fifth of all values are 2, so about one fifth of the sample should be too.
     expect(sampled.percentiles([0.5, 0.77, 0.83])).to.deep.equal([1, 1, 2]);
   });
 
@@ -85,7 +85,7 @@ describe("AvgMinMaxPercentileCounter", () => {
     const counter = new AvgMinMaxPercentileCounter("x", () => 0);
     expect(counter.percentiles([0.5, 0.999])).to.deep.equal([0, 0]);
     for (let value = 100; value >= 1; value--) counter.add(value);
-    // Ranks 50.5, 95.95, 99.99 and beyond the last.
+    // The ranks are 50.5, 95.95, 99.99 and one past the last value.
     expect(counter.percentiles([0.5, 0.95, 0.99, 0.999, 0])).to.deep.equal([51, 96, 100, 100, 1]);
   });
 
@@ -97,7 +97,7 @@ describe("AvgMinMaxPercentileCounter", () => {
     );
     const each = 10 * RESERVOIR_VALUES_MAX;
     for (const value of [4, 1, 3, 2]) for (let i = 0; i < each; i++) counter.add(value);
-    // A quarter of the sample each, give or take four of its standard deviations.
+    // Each value makes up a quarter of the sample, within four standard deviations.
     expect(counter.percentiles([0.22, 0.28, 0.47, 0.53, 0.72, 0.78])).to.deep.equal([1, 2, 2, 3, 3, 4]);
     expect(valuesOf(counter)).to.include({
       cnt_x: 4 * each,
@@ -112,7 +112,7 @@ describe("AvgMinMaxPercentileCounter", () => {
 });
 
 describe("MetricSet", () => {
-  it("has a metric for each key, in the order of Java's map, and keeps keys over a reset", () => {
+  it("keeps one metric per key in Java's map order and retains the keys after a reset", () => {
     const set = new MetricSet("y", (name) => new SimpleCounter(name));
     for (const key of ["rec", "app", "zookeeper", "kafka", "rec"]) set.add(key, 2);
     const order = ["app_y", "rec_y", "zookeeper_y", "kafka_y"];
@@ -126,7 +126,7 @@ describe("MetricSet", () => {
 });
 
 describe("MetricSet with many keys", () => {
-  it("accepts no more keys, but continues to count those it has", () => {
+  it("ignores new keys at the limit but keeps counting existing ones", () => {
     const set = new MetricSet("y", (name) => new SimpleCounter(name));
     for (let i = 0; i < METRIC_KEYS_MAX + 10; i++) set.add(`key${i}`, 1);
     set.add("key0", 1);
@@ -149,7 +149,7 @@ describe("ServerMetrics", () => {
     }
   });
 
-  it("shows the counters of requests where Apache's map has them", () => {
+  it("lists the request counters at the same positions as ZooKeeper's map", () => {
     const names = Object.keys(valuesOf(new ServerMetrics(() => 0)));
     for (const neighbours of [
       ["insecure_admin_count", "op_count_get_all_children_number", "connection_rejected"],
@@ -163,7 +163,7 @@ describe("ServerMetrics", () => {
     }
   });
 
-  it("sets everything to zero", () => {
+  it("resets all metrics to zero", () => {
     const metrics = new ServerMetrics(() => 0);
     const fresh = valuesOf(metrics);
     metrics.counters.watchBytes.add(3);
@@ -174,7 +174,7 @@ describe("ServerMetrics", () => {
     expect(valuesOf(metrics)).to.deep.equal(fresh);
   });
 
-  it("uses the first name of a path as the namespace", () => {
+  it("uses the first path component as the namespace", () => {
     const cases: [string, string | null][] = [
       ["/", null],
       ["", null],
@@ -187,7 +187,7 @@ describe("ServerMetrics", () => {
 });
 
 describe("ServerStats", () => {
-  it("counts latency in total, and separately for reads and writes, but never a negative one", () => {
+  it("records total, read and write latencies and ignores negative values", () => {
     const metrics = new ServerMetrics(() => 0);
     const stats = new ServerStats(metrics);
     stats.updateLatency(5, true);
@@ -198,7 +198,7 @@ describe("ServerStats", () => {
     expect(metrics.percentiles.readlatency.summary.sum).to.equal(3);
   });
 
-  it("resets what srst resets and nothing else", () => {
+  it("resets exactly the values that srst resets", () => {
     const metrics = new ServerMetrics(() => 0);
     const stats = new ServerStats(metrics);
     Object.assign(stats, {
@@ -222,7 +222,7 @@ describe("ServerStats", () => {
 });
 
 describe("BufferStats", () => {
-  it("is -1 before the first size", () => {
+  it("reports -1 until the first size is recorded", () => {
     const stats = new BufferStats();
     expect(stats.text()).to.equal("-1/-1/-1");
     for (const bytes of [20, 16, 133]) stats.add(bytes);

@@ -6,7 +6,7 @@ import { RecentValues } from "../../../../src/core/stats/recentQuantiles.ts";
 import { ServerMetrics } from "../../../../src/core/stats/serverMetrics.ts";
 
 describe("RecentValues", () => {
-  it("has quantiles within a 32nd of the exact ones, for any values", () => {
+  it("estimates quantiles to within 1/32 of the exact value for any input", () => {
     fc.assert(
       fc.property(
         fc.array(fc.nat(2 ** 31 - 1), { minLength: 1 }),
@@ -22,7 +22,7 @@ describe("RecentValues", () => {
     );
   });
 
-  it("forgets a value at the fifth call of age after the next one, and then has none", () => {
+  it("drops a value after five calls to age and returns NaN once empty", () => {
     const recent = new RecentValues();
     expect(String(recent.quantiles([0.5]))).to.equal("NaN");
     recent.add(1000, 3);
@@ -36,7 +36,7 @@ describe("RecentValues", () => {
     expect(String(recent.quantiles([0.5]))).to.equal("NaN");
   });
 
-  it("takes values beyond all bounds for the nearest one", () => {
+  it("clamps out-of-range values to the nearest bound", () => {
     const recent = new RecentValues();
     recent.add(-5, 1);
     recent.add(1e12, 1);
@@ -45,7 +45,7 @@ describe("RecentValues", () => {
     expect(high).to.be.greaterThan(2e9);
   });
 
-  it("gets all values of a counter, however they are added", () => {
+  it("receives every value added to a counter, including ranges and repeats", () => {
     const counter = new AvgMinMaxCounter("x");
     counter.keepRecent();
     counter.addRange(1, 6);
@@ -55,7 +55,7 @@ describe("RecentValues", () => {
 });
 
 describe("exported metrics", () => {
-  it("keep their values when srst sets the others to 0, and age together", () => {
+  it("keep their values when srst resets the other metrics, and age together", () => {
     const metrics = new ServerMetrics(() => 0);
     metrics.export();
     metrics.counters.watchBytes.add(3);
@@ -72,7 +72,7 @@ describe("exported metrics", () => {
       expect(String(recent?.quantiles([0.5]))).to.equal("NaN");
   });
 
-  it("have quantiles for the first namespaces only, since they take memory", () => {
+  it("track quantiles for only the first namespaces to limit memory use", () => {
     const metrics = new ServerMetrics(() => 0);
     metrics.export();
     const { sets } = metrics;

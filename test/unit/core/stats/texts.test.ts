@@ -8,8 +8,8 @@ import { ServerMetrics } from "../../../../src/core/stats/serverMetrics.ts";
 import { FULL_VERSION } from "../../../../src/core/stats/apacheVersion.ts";
 import { goldenText } from "../../../support/golden.ts";
 
-describe("Java's numbers", () => {
-  // What Java 17 prints.
+describe("Java number formatting", () => {
+  // Printed by Java 17.
   const doubles: [number, string][] = [
     [0, "0.0"],
     [-0, "-0.0"],
@@ -26,17 +26,17 @@ describe("Java's numbers", () => {
     [Number.POSITIVE_INFINITY, "Infinity"],
   ];
   for (const [value, text] of doubles) {
-    it(`double ${text}`, () => expect(javaDoubleText(value)).to.equal(text));
+    it(`formats the double ${text}`, () => expect(javaDoubleText(value)).to.equal(text));
   }
 
-  it("means are rounded to four decimals, halves up", () => {
+  it("rounds means half up to four decimal places", () => {
     expect(roundedMean(168, 65)).to.equal(2.5846);
     expect(roundedMean(27, 31)).to.equal(0.871);
     expect(roundedMean(1, 32)).to.equal(0.0313);
     expect(roundedMean(0, 0)).to.equal(0);
   });
 
-  it("longs in hexadecimal are two's complement", () => {
+  it("formats longs as two's complement hexadecimal", () => {
     const cases: [bigint, string][] = [
       [0n, "0"],
       [2n ** 53n + 1n, "20000000000001"],
@@ -48,7 +48,7 @@ describe("Java's numbers", () => {
 });
 
 describe("DigestLog", () => {
-  it("keeps the digests of each 128th zxid, the newest 1024 of them", () => {
+  it("keeps the latest 1024 digests, one for every 128th zxid", () => {
     const log = new DigestLog();
     for (let zxid = 1n; zxid <= 127n; zxid++) log.offer(zxid, 1n, 2);
     expect(log.entries).to.deep.equal([]);
@@ -60,7 +60,7 @@ describe("DigestLog", () => {
 });
 
 describe("ConnectionStats", () => {
-  it("keeps the xid of the last real request, and a minimum latency of 0 until a reset", () => {
+  it("keeps the last non-ping xid and reports a minimum latency of 0 until a reset", () => {
     const stats = new ConnectionStats();
     expect(stats).to.include({ lastOp: null, lastCxid: 0, minLatencyMs: 0, avgLatencyMs: 0 });
     stats.updateForResponse(7, 9n, "GETD", 100, 105);
@@ -83,7 +83,7 @@ describe("ConnectionStats", () => {
 describe("AnsweredOps", () => {
   const { ops } = new ServerMetrics(() => 0);
 
-  it("has a name for every request that is answered", () => {
+  it("has a name for every request type that gets a regular reply", () => {
     const unnamed = Object.entries(OpCode).filter(([, code]) => ops.of(code).lastOp === "NA");
     expect(unnamed.map(([name]) => name)).to.have.members(["notification", "auth", "sasl", "error"]);
     expect(ops.of(OpCode.getAllChildrenNumber).lastOp).to.equal("GETACN");
@@ -92,7 +92,7 @@ describe("AnsweredOps", () => {
 });
 
 describe("FULL_VERSION", () => {
-  it("equals the version that the recorded Apache server reports", () => {
+  it("equals the version reported by the recorded ZooKeeper server", () => {
     const frames = goldenText("wire/fourletter.jsonl").trim().split("\n");
     const texts = frames.map((line) =>
       Buffer.from((JSON.parse(line) as { hex: string }).hex, "hex").toString(),

@@ -11,7 +11,7 @@ const client = (address: string, sessionId: bigint): TrafficClient => ({
   origin: { remoteAddress: address },
 });
 
-/** Passes requests as the core does. */
+/** Submits a request to the sampler in the same way as the server core. */
 function request(traffic: Traffic, from: TrafficClient, path: string, nowMs: number, bytes = 100): void {
   if (--traffic.untilSample !== 0) return;
   traffic.add(from, [path], false, traffic.begin(), bytes, nowMs);
@@ -32,7 +32,7 @@ describe("hot paths and top clients", () => {
     { type: OpCode.delete, record: { path: "/app/a", version: -1 } },
   ]);
 
-  it("name the paths and the subtrees with the most load", () => {
+  it("list the paths and subtrees with the highest load", () => {
     const { paths, subtrees, reads, writes } = hotPaths(view);
     expect(paths[0]).to.include({ path: "/app/config", reads: 5, writes: 1 });
     expect(paths[0].read_bytes).to.be.within(5000, 6000);
@@ -43,7 +43,7 @@ describe("hot paths and top clients", () => {
     expect({ reads, writes }).to.deep.equal({ reads: 6, writes: 3 });
   });
 
-  it("name the addresses and the sessions with the most load", () => {
+  it("list the addresses and sessions with the highest load", () => {
     const { addresses, sessions } = topClients(view);
     expect(addresses.map(({ address, reads, writes }) => [address, reads, writes])).to.deep.equal([
       ["10.0.0.7", 5, 2],
@@ -52,7 +52,7 @@ describe("hot paths and top clients", () => {
     expect(sessions[0]).to.include({ session: `0x${busy.sessionId.toString(16)}`, address: "10.0.0.7" });
   });
 
-  it("forget what is older than five minutes", () => {
+  it("discard data older than five minutes", () => {
     harness.clock.monotonicMs += 5 * 60_000;
     expect(hotPaths(view).paths).to.deep.equal([]);
     expect(topClients(view)).to.include({ reads: 0, writes: 0 });
@@ -60,7 +60,7 @@ describe("hot paths and top clients", () => {
 });
 
 describe("traced requests", () => {
-  it("have a line each while the log is at the level trace, by the bits of the trace mask", () => {
+  it("are logged at trace level, one line each, as selected by the trace mask", () => {
     let mask = 0n;
     const harness = new CoreHarness({ traceMask: () => mask });
     const client = harness.session();
@@ -69,7 +69,7 @@ describe("traced requests", () => {
     client.create("/a");
     expect(traced()).to.deep.equal([]);
     mask = 306n;
-    // Nothing looks at the mask until the next sample.
+    // The mask is not read again until the next sample.
     for (let i = 0; i < 1100; i++) client.ok(OpCode.exists, { path: "/a", watch: false });
     traced();
     client.call(OpCode.ping, {});
@@ -87,7 +87,7 @@ describe("traced requests", () => {
 });
 
 describe("Traffic", () => {
-  it("samples a busy server, and estimates the shares of its clients", () => {
+  it("samples a busy server and estimates each client's share of the traffic", () => {
     const traffic = new Traffic(0);
     const samples: number[] = [];
     const total = 2_000_000;
@@ -103,7 +103,7 @@ describe("Traffic", () => {
     expect(counts.paths.of("/p1").reads / total).to.be.closeTo(0.5, 0.05);
   });
 
-  it("stays small whatever paths clients make up", () => {
+  it("stays bounded in size regardless of the paths that clients use", () => {
     const traffic = new Traffic(0);
     for (let i = 0; i < 20_000; i++) {
       request(traffic, client(`c${i}`, BigInt(i)), `/made/up${i}/leaf`, i * 10);

@@ -1,8 +1,11 @@
 import { expect } from "chai";
 import { DiskHistories, type HistoryDone } from "../../../../src/core/storage/diskHistories.ts";
 
-describe("transactions that are read from disk for learners", () => {
-  /** What was asked and answered, in order; the reads are ended by the test. */
+describe("transactions read from disk for learners", () => {
+  /**
+   * Returns a `DiskHistories` that records its requests and results in order. The test completes each disk
+   * read.
+   */
   function subject(): {
     readonly histories: DiskHistories<{ isClosed: boolean }>;
     readonly said: string[];
@@ -29,12 +32,12 @@ describe("transactions that are read from disk for learners", () => {
     return { histories, said, ask, read };
   }
 
-  it("are read for one learner at a time, which may use the memory that is left", () => {
+  it("are read for one learner at a time, within the remaining memory budget", () => {
     const { histories, said, ask, read } = subject();
     const a = ask("a");
     ask("b");
     expect(said).to.deep.equal(["a may have 1000"]);
-    // Each transaction counts for 200 bytes more.
+    // Each transaction counts as its size plus 200 bytes of overhead.
     read(100);
     read(null);
     ask("c");
@@ -51,7 +54,7 @@ describe("transactions that are read from disk for learners", () => {
     ]);
   });
 
-  it("are neither read nor kept for a learner that has disconnected", () => {
+  it("are neither read nor retained for a learner that has disconnected", () => {
     const { histories, said, ask, read } = subject();
     const [a, b] = [ask("a"), ask("b")];
     ask("c");

@@ -23,8 +23,8 @@ async function refusal(made: SimulatedDisk, lastZxid: bigint): Promise<string> {
   throw new Error("nothing was refused");
 }
 
-describe("the epochs of a member", () => {
-  it("are those that were written, also after a crash at any moment", async () => {
+describe("a member's epochs", () => {
+  it("survive a crash once they have been written", async () => {
     for (let seed = 1; seed <= 50; seed++) {
       const made = await disk(3, 2);
       const after = made.crash(new SeededRandom(seed));
@@ -32,26 +32,26 @@ describe("the epochs of a member", () => {
     }
   });
 
-  it("are taken from the newest transaction after the server was standalone", async () => {
+  it("are derived from the latest transaction if the server was previously standalone", async () => {
     const made = await disk(null, null);
     expect(await loadEpochs(made, folder, zxidOf(4, 1))).to.deep.equal({ accepted: 4, current: 4 });
     expect(await loadEpochs(made, folder, zxidOf(4, 1))).to.deep.equal({ accepted: 4, current: 4 });
   });
 
-  it("rise with logged transactions of an epoch that was accepted but not yet written as current", async () => {
+  it("advance to match logged transactions from an epoch that is accepted but not yet current", async () => {
     const made = await disk(3, 2);
     expect(await loadEpochs(made, folder, zxidOf(3, 74))).to.deep.equal({ accepted: 3, current: 3 });
     expect(await loadEpochs(made, folder, zxidOf(3, 74))).to.deep.equal({ accepted: 3, current: 3 });
   });
 
-  it("are 0 if Apache has written -1 for a member that never found a leader", async () => {
+  it("are 0 if ZooKeeper wrote -1 for a member that never found a leader", async () => {
     const made = await disk(-1, -1);
     expect(await loadEpochs(made, folder, -1n)).to.deep.equal({ accepted: 0, current: 0 });
     expect(await refusal(made, zxidOf(3, 1))).to.match(/acceptedEpoch says 0, and the newest transaction/);
   });
 
   for (const name of ["list", "stat", "find", "read"])
-    it(`are not guessed if their files cannot be read: an error of ${name}`, async () => {
+    it(`are not guessed if ${name} fails with an I/O error`, async () => {
       const made = await disk(7, 7);
       made.fault = (operation) =>
         operation.name === name && (name === "list" || operation.path.endsWith("acceptedEpoch"))
@@ -62,14 +62,14 @@ describe("the epochs of a member", () => {
       expect(await loadEpochs(made, folder, zxidOf(2, 9))).to.deep.equal({ accepted: 7, current: 7 });
     });
 
-  it("are read even if the folder hides their names for a moment", async () => {
+  it("are read even if stat briefly reports that their files do not exist", async () => {
     const made = await disk(7, 7);
     made.takesErrorsForAbsence = true;
     made.fault = ({ name, path }) => (name === "stat" ? diskError("ENOENT", path) : null);
     expect(await loadEpochs(made, folder, zxidOf(2, 9))).to.deep.equal({ accepted: 7, current: 7 });
   });
 
-  it("prevent a start if they are invalid, or contradict the data or each other", async () => {
+  it("prevent startup if they are invalid or contradict the data or each other", async () => {
     expect(await refusal(await disk(2, 2), zxidOf(3, 1))).to.match(
       /acceptedEpoch says 2, and the newest transaction/,
     );

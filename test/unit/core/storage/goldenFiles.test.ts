@@ -27,7 +27,7 @@ interface FileRows {
   readonly rows: DecodedRow[];
 }
 
-/** Rows of decoded.jsonl by the file they tell of. */
+/** Groups the rows of decoded.jsonl by the file that they describe. */
 function filesOf(set: string, kind: string): FileRows[] {
   const paths = version2Folders(set).flatMap((folder) =>
     readdirSync(goldenDiskPath(folder))
@@ -47,7 +47,7 @@ function endOf(scan: LogScan): string {
   return `${scan.end.kind} ${judgeTail(scan.end, scan.tail)}`;
 }
 
-/** Ends that decode.py tells apart, and ours. */
+/** Maps each log ending that decode.py distinguishes to the equivalent `endOf` results. */
 const ends: Readonly<Record<string, readonly string[]>> = {
   "file end": ["end clean"],
   "zero padding": ["end clean"],
@@ -57,10 +57,10 @@ const ends: Readonly<Record<string, readonly string[]>> = {
   "checksum mismatch": ["badChecksum damaged"],
 };
 
-describe("files that Apache wrote", function () {
+describe("files written by ZooKeeper", function () {
   this.timeout(20_000);
   for (const set of goldenDiskSets()) {
-    it(`${set}: logs hold the recorded transactions`, async () => {
+    it(`${set}: logs contain the recorded transactions`, async () => {
       for (const { path, name, rows } of filesOf(set, "log.")) {
         const file = await nodeFileSystem.open(path, "r");
         const found: unknown[] = [];
@@ -70,7 +70,7 @@ describe("files that Apache wrote", function () {
         });
         await file.close();
         if (set === "damaged_bad_magic") {
-          // decode.py reads on; Apache and we do not.
+          // decode.py keeps reading after a bad magic number, but ZooKeeper and Zabra stop.
           expect([found, endOf(scan)]).to.deep.equal([[], "badMagic damaged"]);
           continue;
         }
@@ -84,7 +84,7 @@ describe("files that Apache wrote", function () {
       }
     });
 
-    it(`${set}: snapshots hold the recorded parts`, async () => {
+    it(`${set}: snapshots contain the recorded sections`, async () => {
       for (const { path, name, rows } of filesOf(set, "snapshot.")) {
         const [row] = rows;
         const parsed = snapshotZxid(name);

@@ -19,14 +19,17 @@ import { sliceOf } from "../../../support/slice.ts";
 const nothing = (): void => undefined;
 const leaderZxid = 12n;
 
-/** The state after the transactions 1 to `lastZxid`. */
+/** Returns the state after transactions 1 through `lastZxid`. */
 function stateAt(lastZxid: bigint): StorageModel {
   const model = new StorageModel();
   for (let zxid = 1n; zxid <= lastZxid; zxid++) model.apply(zxid, makeBody(zxid, 1, 10, 1));
   return model;
 }
 
-/** The real disk, whose process is killed before its n-th change of a folder or file. */
+/**
+ * Wraps the real file system to simulate the process being killed just before its `count`-th change to a file
+ * or directory.
+ */
 function killedAt(count: number): FileSystem {
   const step = <T>(run: () => Promise<T>): Promise<T> => (--count > 0 ? run() : Promise.reject(killed));
   return {
@@ -39,7 +42,7 @@ function killedAt(count: number): FileSystem {
 }
 const killed = new Error("killed");
 
-describe("the repair of damaged files", () => {
+describe("repair of corrupt files", () => {
   let top: string;
   let made = 0;
 
@@ -72,7 +75,10 @@ describe("the repair of damaged files", () => {
     );
   }
 
-  /** A folder with logs up to 9 and snapshots of 0 and `snapshots`, in which one file has a flipped bit. */
+  /**
+   * Creates a data directory with logs up to zxid 9 and snapshots at 0 and at each of `snapshots`, then flips
+   * one bit in the file `name`.
+   */
   async function damaged(name: string, snapshots: readonly bigint[]): Promise<string> {
     const dataDir = join(top, String(made++));
     const storage = storageIn(dataDir);
@@ -89,7 +95,7 @@ describe("the repair of damaged files", () => {
     return dataDir;
   }
 
-  /** The content of all logs and snapshots below the folder. */
+  /** Returns the contents of all logs and snapshots under the directory. */
   async function contents(dataDir: string): Promise<string[]> {
     const names = await readdir(dataDir, { recursive: true });
     const files = names.filter((name) => /(log|snapshot)\.[\da-f]+$/.test(name));
@@ -111,7 +117,7 @@ describe("the repair of damaged files", () => {
     ["log.7", []],
     ["log.4", [2n]],
   ] as const))
-    it(`leaves the damage in ${name} or the leader's state, and every old file, wherever it is killed`, async () => {
+    it(`is crash-safe at every step and keeps every old file when ${name} is corrupt`, async () => {
       const found = new Set<bigint | "damaged">();
       for (let step = 1, isDone = false; !isDone; step++) {
         const dataDir = await damaged(name, snapshots);
@@ -128,7 +134,7 @@ describe("the repair of damaged files", () => {
       expect([...found]).to.deep.equal(["damaged", leaderZxid]);
     });
 
-  it("copies the files where they cannot be renamed into the other folder", async () => {
+  it("copies the files if they cannot be renamed into the backup directory", async () => {
     const dataDir = await damaged("log.7", []);
     const before = await contents(dataDir);
     const rename: FileSystem["rename"] = (from, to) =>
@@ -142,14 +148,14 @@ describe("the repair of damaged files", () => {
     expect(await startOn(dataDir)).to.equal(leaderZxid);
   });
 
-  it("purges nothing until then", async () => {
+  it("blocks purging until the repair is done", async () => {
     const storage = storageIn(await damaged("log.7", [1n, 2n, 3n, 4n]));
     const model = new StorageModel();
     await storage.recover(model, model).catch(nothing);
     expect(await storage.purge(3)).to.deep.equal([]);
   });
 
-  it("is due, too, if a running member meets the damage when it reads its files again", async () => {
+  it("is also triggered if a running member finds corruption while reloading its files", async () => {
     const dataDir = await damaged("log.7", []);
     const folder = join(dataDir, "version-2");
     for (const kind of ["accepted", "current"] as const) await writeEpoch(realDisk, folder, kind, 1);

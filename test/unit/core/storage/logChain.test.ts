@@ -69,7 +69,10 @@ async function edit(
   await writeAt(await disk.open(path, "w"), change(bytes), 0);
 }
 
-/** Clears the previous zxid in the newest log's header, as in a log of Apache or an earlier release. */
+/**
+ * Clears the previous zxid in the newest log's header, as in a log written by ZooKeeper or an earlier Zabra
+ * release.
+ */
 const unchain = (disk: SimulatedDisk): Promise<void> =>
   edit(disk, newestLog, (bytes) => bytes.fill(0, 8, 16));
 
@@ -103,13 +106,13 @@ describe("a log before an epoch boundary", () => {
     ["it is truncated between records", (bytes) => bytes.slice(0, lastRecordOffset), "complete"],
   ];
   for (const [what, change, unchained] of corruptions) {
-    it(`is reported as a gap, and not sent to learners, if ${what}`, async () => {
+    it(`is reported as a gap and not sent to learners if ${what}`, async () => {
       const disk = await writeThreeEpochs();
       await edit(disk, olderLog, change);
       expect([await recover(disk), await readHistory(disk)]).to.deep.equal(["GAP", null]);
     });
 
-    it(`still opens before a log of Apache if ${what}`, async () => {
+    it(`still loads when followed by a ZooKeeper log if ${what}`, async () => {
       const disk = await writeThreeEpochs();
       await edit(disk, olderLog, change);
       await unchain(disk);
@@ -125,7 +128,7 @@ describe("a log before an epoch boundary", () => {
       expect(await recover(disk)).to.equal("GAP");
     });
 
-  it("is not reported as a gap after any flipped bit in the next log's dbid", async () => {
+  it("is not reported as a gap when any single bit of the next log's dbid is flipped", async () => {
     const disk = await writeThreeEpochs();
     const outcomes = new Set<string | undefined>();
     for (const isChained of [true, false]) {
@@ -140,7 +143,7 @@ describe("a log before an epoch boundary", () => {
   });
 
   for (const epoch of [2, 3])
-    it(`is reported as a gap if the next log follows a lost snapshot of the start of epoch ${epoch}`, async () => {
+    it(`is reported as a gap if the next log follows a lost snapshot from the start of epoch ${epoch}`, async () => {
       const disk = await writeThreeEpochs();
       const field = previousZxidForHeader(zxidOf(epoch, 0), zxidOf(3, 1));
       await disk.remove(olderLog);
@@ -160,7 +163,7 @@ describe("a log before an epoch boundary", () => {
 
 describe("the last record of a log", () => {
   for (const path of [olderLog, newestLog])
-    it(`is reported as corrupt after any flipped bit in its head or end mark, in ${path}`, async () => {
+    it(`is reported as corrupt if any bit of its header or end marker is flipped in ${path}`, async () => {
       const disk = await writeThreeEpochs();
       await unchain(disk);
       const missed: string[] = [];

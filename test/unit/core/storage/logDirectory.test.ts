@@ -9,12 +9,12 @@ const snapshots = "/data/version-2";
 const original = "/volume/version-2";
 const replacement = "/unmounted/version-2";
 
-describe("the currentEpoch with which a member votes", () => {
+describe("the currentEpoch that a member votes with", () => {
   const random = new SeededRandom(1);
   let disk: SimulatedDisk;
   let directory: LogDirectory;
 
-  /** Starts once with each of these log directories, and returns the epochs. */
+  /** Starts the member once with each log directory and returns the epoch from each start. */
   async function start(...directories: string[]): Promise<number[]> {
     const epochs: number[] = [];
     for (const logs of directories) {
@@ -35,7 +35,7 @@ describe("the currentEpoch with which a member votes", () => {
 
   beforeEach(createDataOfApache);
 
-  it("is 0 while the log directory of ZooKeeper's data is missing", async () => {
+  it("is 0 while the log directory of data written by ZooKeeper is missing", async () => {
     expect(await start(replacement, replacement, original, original)).to.deep.equal([0, 0, 3, 3]);
   });
 
@@ -48,7 +48,7 @@ describe("the currentEpoch with which a member votes", () => {
     ]);
   });
 
-  it("stays if the first start fails at any operation", async () => {
+  it("is preserved if the first start fails at any file operation", async () => {
     for (let count = 0, hasFailed = true; hasFailed; count++) {
       await createDataOfApache();
       let left = count;
@@ -62,7 +62,7 @@ describe("the currentEpoch with which a member votes", () => {
     }
   });
 
-  describe("after a first start", () => {
+  describe("after the first start", () => {
     beforeEach(() => start(original));
 
     it("is 0 with an empty log directory that already exists", async () => {
@@ -74,20 +74,20 @@ describe("the currentEpoch with which a member votes", () => {
       expect(await start(snapshots, original)).to.deep.equal([0, 3]);
     });
 
-    it("is 0 with logs that have no ID, until the operator vouches for them", async () => {
+    it("is 0 with logs that have no directory ID, until the operator confirms them", async () => {
       disk.put(`${replacement}/log.1`, Uint8Array.of(1));
       expect(await start(replacement)).to.deep.equal([0]);
       disk.erase(`${snapshots}/expectedDirectoryId`);
       expect(await start(replacement)).to.deep.equal([3]);
     });
 
-    it("stays if all files of the log directory are moved to the snapshots", async () => {
+    it("is preserved if all files in the log directory are moved to the snapshot directory", async () => {
       for (const name of ["log.1", "directoryId"])
         await disk.rename(`${original}/${name}`, `${snapshots}/${name}`);
       expect(await start(snapshots, snapshots)).to.deep.equal([3, 3]);
     });
 
-    it("is 0 after the old volume was mounted under the running server", async () => {
+    it("is 0 after the old volume is remounted while the server is running", async () => {
       const mount = disk.unmount(original);
       await start(original);
       await directory.accept();
@@ -102,7 +102,7 @@ describe("the currentEpoch with which a member votes", () => {
       expect(await start(replacement)).to.deep.equal([0]);
     });
 
-    it("counts again after a synchronization, but no longer with the old volume", async () => {
+    it("is valid again after a synchronization, but not with the old volume", async () => {
       await start(replacement);
       await directory.accept();
       expect(await start(replacement, replacement, original, original)).to.deep.equal([3, 3, 0, 0]);

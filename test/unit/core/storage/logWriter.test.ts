@@ -18,7 +18,7 @@ interface Bench {
   readonly writer: LogWriter;
   readonly synced: bigint[];
   readonly fatal: Error[];
-  /** Operations in order, as "write log.1". */
+  /** Disk operations in order, formatted like "write log.1". */
   readonly operations: string[];
 }
 
@@ -38,7 +38,7 @@ async function bench(changed: Partial<LogWriterOptions> = {}): Promise<Bench> {
   return { disk, writer, synced, fatal, operations };
 }
 
-/** Lets everything that was started come to its end. */
+/** Waits for all pending operations to complete. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -54,7 +54,7 @@ async function zxidsIn(disk: SimulatedDisk, name: string): Promise<bigint[]> {
 }
 
 describe("LogWriter", () => {
-  it("shares one write and one sync between all gathered transactions, and syncs the folder of a new file first", async () => {
+  it("syncs a new file's directory, then commits all buffered transactions with one write and sync", async () => {
     const { writer, synced, operations, disk } = await bench();
     for (let zxid = 1n; zxid <= 5n; zxid++) appendTxn(writer, zxid, body(zxid));
     writer.flush();
@@ -69,7 +69,7 @@ describe("LogWriter", () => {
     expect(await zxidsIn(disk, "log.1")).to.deep.equal([1n, 2n, 3n, 4n, 5n]);
   });
 
-  it("writes nothing of an unfinished transaction", async () => {
+  it("does not write an unfinished transaction", async () => {
     const { writer, disk } = await bench();
     appendTxn(writer, 1n, body(1n));
     writer.begin().writeBytes(new Uint8Array(100).fill(1));
@@ -80,13 +80,13 @@ describe("LogWriter", () => {
     expect(await zxidsIn(disk, "log.1")).to.deep.equal([1n, 2n]);
   });
 
-  it("computes checksums of records of every size, also around one that needs more memory than a block has", async () => {
+  it("checksums records of any size, including batches that outgrow a block", async () => {
     const { writer, synced, disk } = await bench();
     const sizes = [100, 5553, 1_000_000, 1_048_000, 1_048_000, 1_048_000, 1_048_000, 100, 70_000];
     for (let i = 0; i < sizes.length; i++) {
       const zxid = BigInt(i + 1);
       appendTxn(writer, zxid, body(zxid, sizes[i]));
-      // Those in the middle share a block.
+      // The records in the middle share one block.
       if (i < 2 || i > 5) writer.flush();
       await settle();
     }
@@ -95,12 +95,12 @@ describe("LogWriter", () => {
     expect(await zxidsIn(disk, "log.1")).to.deep.equal(zxids);
   });
 
-  it("preallocates space in a new file only after its header, because Apache does not start on zeros", async () => {
+  it("writes the header before preallocating, because ZooKeeper cannot start from a zeroed log", async () => {
     const { writer, operations } = await bench({ preAllocBytes: 65536 });
     appendTxn(writer, 1n, body(1n));
     writer.flush();
     await settle();
-    // The second write is of zeros (see below).
+    // The second write is zero fill (see the next test).
     expect(operations.slice(2)).to.deep.equal([
       "write log.1",
       "truncate log.1",
@@ -109,7 +109,7 @@ describe("LogWriter", () => {
     ]);
   });
 
-  it("writes zeros ahead of small blocks, so that the next syncs need no new space", async () => {
+  it("writes zeros ahead of small blocks so that later syncs do not allocate space", async () => {
     const { writer, operations, disk, synced } = await bench({ preAllocBytes: 4 * 1024 * 1024 });
     const write = async (zxid: bigint, bytes?: number): Promise<string[]> => {
       operations.length = 0;
@@ -137,7 +137,7 @@ describe("LogWriter", () => {
     expect(await zxidsIn(disk, "log.1")).to.deep.equal([1n, 2n, 3n, 4n, 5n]);
   });
 
-  it("continues if the disk has room for a transaction, but not for zeros ahead of it", async () => {
+  it("continues if the disk has space for a transaction but not for the zero fill", async () => {
     const { writer, synced, fatal, disk } = await bench({ preAllocBytes: 65536 });
     let writes = 0;
     disk.fault = ({ name, path }) => (name === "write" && ++writes === 2 ? diskError("ENOSPC", path) : null);
@@ -152,7 +152,7 @@ describe("LogWriter", () => {
     expect(fatal).to.deep.equal([]);
   });
 
-  it("puts at most 1000 transactions into one write, as recovery expects", async () => {
+  it("limits each write to 1000 transactions, as recovery expects", async () => {
     const { writer, synced, operations, disk } = await bench();
     for (let zxid = 1n; zxid <= 2500n; zxid++) appendTxn(writer, zxid, body(zxid));
     writer.flush();
@@ -163,7 +163,7 @@ describe("LogWriter", () => {
     expect(writer.pendingCount).to.equal(0);
   });
 
-  it("is due when half as many transactions have gathered as were in flight before, unless the disk is busy", async () => {
+  it("is due for a flush once half of the previous batch size is buffered, unless the disk is busy", async () => {
     const { writer, synced } = await bench();
     const due: bigint[] = [];
     let zxid = 0n;
@@ -184,7 +184,7 @@ describe("LogWriter", () => {
     expect(due, "half of 600, less what has faded").to.have.length(2);
     expect(Number(due[1] - 600n)).to.be.within(270, 300);
     expect(synced).to.deep.equal([64n, 600n, due[1], 1200n]);
-    // A time of single writes makes it forget.
+    // A series of single writes makes the batch size estimate decay.
     for (let i = 0; i < 200; i++) {
       round(1);
       await settle();
@@ -194,7 +194,7 @@ describe("LogWriter", () => {
     await writer.close();
   });
 
-  it("writes everything that was flushed during a sync in one batch afterwards", async () => {
+  it("writes everything flushed during a sync as a single batch afterward", async () => {
     const { writer, synced, operations } = await bench();
     appendTxn(writer, 1n, body(1n));
     writer.flush();
@@ -209,7 +209,7 @@ describe("LogWriter", () => {
     expect(writer.pendingCount).to.equal(0);
   });
 
-  it("reports in order if the disk answers synchronously, but never within another report", async () => {
+  it("reports syncs in order and without reentrancy if the disk completes synchronously", async () => {
     const { disk, writer, synced } = await bench();
     const open = disk.open.bind(disk);
     let isTelling = false;
@@ -241,9 +241,9 @@ describe("LogWriter", () => {
 
   describe("on a slow disk", () => {
     interface SlowBench extends Bench {
-      /** Appends so many transactions, and flushes. */
+      /** Appends `count` transactions and flushes them. */
       write(count: number): Promise<void>;
-      /** Ends the syncs that are under way, by the order in which they began. */
+      /** Callbacks that complete the syncs in progress, in the order that the syncs started. */
       readonly syncs: (() => void)[];
     }
 
@@ -257,7 +257,7 @@ describe("LogWriter", () => {
       };
       made.disk.isSlow = true;
       await write(1);
-      // The second handle is opened when a block could have used it.
+      // Warm up the writer, which opens its second file handle only after a block could have used it.
       const syncs: (() => void)[] = [];
       const { onOperation } = made.disk;
       made.disk.onOperation = (operation) => {
@@ -275,7 +275,7 @@ describe("LogWriter", () => {
       return { ...made, write, syncs };
     }
 
-    it("syncs up to three blocks at once, and reports them in order", async () => {
+    it("syncs up to three blocks concurrently and reports them in order", async () => {
       const { writer, disk, synced, syncs, write } = await slowBench();
       await write(1);
       await write(2);
@@ -310,7 +310,7 @@ describe("LogWriter", () => {
       expect(fatal).to.have.length(1);
     });
 
-    it("has at most 1000 transactions in all blocks in flight, as recovery expects", async () => {
+    it("keeps at most 1000 transactions in flight across all blocks, as recovery expects", async () => {
       const { syncs, write } = await slowBench();
       await write(400);
       await write(601);
@@ -320,7 +320,7 @@ describe("LogWriter", () => {
       expect(syncs).to.have.length(2);
     });
 
-    it("begins a new file, or preallocates space, only when nothing else is in flight", async () => {
+    it("starts a new file or preallocates space only when nothing else is in flight", async () => {
       const { writer, operations, syncs, write } = await slowBench({ preAllocBytes: 8192 });
       const before = operations.length;
       await write(100);
@@ -342,7 +342,7 @@ describe("LogWriter", () => {
     });
   });
 
-  it("keeps transactions that are appended after a flush for the next one", async () => {
+  it("buffers transactions appended after a flush until the next flush", async () => {
     const { writer, synced } = await bench();
     appendTxn(writer, 1n, body(1n));
     writer.flush();
@@ -354,7 +354,7 @@ describe("LogWriter", () => {
     expect(synced).to.deep.equal([1n, 2n]);
   });
 
-  it("begins a new file, named by its first zxid, after the transactions gathered before the roll", async () => {
+  it("rolls over to a new file, named after its first zxid, once pending transactions are written", async () => {
     const { writer, disk } = await bench();
     appendTxn(writer, 1n, body(1n));
     appendTxn(writer, 2n, body(2n));
@@ -367,7 +367,7 @@ describe("LogWriter", () => {
     expect(await zxidsIn(disk, "log.ab")).to.deep.equal([0xabn]);
   });
 
-  it("begins a new file once the limit of its size is passed", async () => {
+  it("starts a new file once the size limit is exceeded", async () => {
     const { writer, disk } = await bench({ sizeLimitBytes: 100 });
     for (let zxid = 1n; zxid <= 4n; zxid++) {
       appendTxn(writer, zxid, body(zxid));
@@ -377,7 +377,7 @@ describe("LogWriter", () => {
     expect((await disk.list(directory))?.map(({ name }) => name)).to.deep.equal(["log.1", "log.3"]);
   });
 
-  it("preallocates space as Apache does: 16 + n * preAllocSize", async () => {
+  it("preallocates space like ZooKeeper: 16 + n * preAllocSize", async () => {
     const { writer, disk } = await bench({ preAllocBytes: 16384 });
     const sizes: (number | undefined)[] = [];
     for (let zxid = 1n; zxid <= 8n; zxid++) {
@@ -399,7 +399,7 @@ describe("LogWriter", () => {
     expect(operations).to.not.include("datasync log.1");
   });
 
-  it("writes all gathered transactions before it closes", async () => {
+  it("writes all buffered transactions before closing", async () => {
     const { writer, synced } = await bench();
     appendTxn(writer, 1n, body(1n));
     writer.flush();
@@ -444,7 +444,7 @@ describe("paddedSize", () => {
     [16, 16, -1024, 16],
   ];
   for (const [position, size, preAlloc, expected] of cases) {
-    it(`at ${position} of ${size}, in steps of ${preAlloc}: ${expected}`, () => {
+    it(`returns ${expected} for position ${position}, size ${size} and increment ${preAlloc}`, () => {
       expect(paddedSize(position, size, preAlloc)).to.equal(expected);
     });
   }

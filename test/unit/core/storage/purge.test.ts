@@ -17,12 +17,12 @@ describe("planPurge", () => {
     expect(plan.logs).to.have.members(names("log", 1, 11));
   });
 
-  it("keeps the log before the snapshot even if another log starts right after it, as PurgeTxnLog does", () => {
+  it("keeps the log preceding the snapshot even if another starts right after it, like PurgeTxnLog", () => {
     expect(planPurge(snapshots, names("log", 1, 21), 3, () => true).logs).to.deep.equal([]);
     expect(planPurge(snapshots, names("log", 1, 20, 21), 3, () => true).logs).to.deep.equal(names("log", 1));
   });
 
-  it("removes the oldest files first, so that an interruption leaves no gap", () => {
+  it("removes the oldest files first so that an interruption leaves no gap", () => {
     const plan = planPurge(snapshots.toReversed(), names("log", 19, 1, 15, 11, 21), 3, () => true);
     expect(plan).to.deep.equal({ snapshots: names("snapshot", 0, 10), logs: names("log", 1, 11, 15) });
   });
@@ -41,7 +41,7 @@ describe("planPurge", () => {
     });
   });
 
-  it("keeps all other files, and recognises compressed snapshots", () => {
+  it("recognizes compressed snapshots and leaves unrelated files alone", () => {
     const all = [
       "snapshot.0.gz",
       "snapshot.a.snappy",
@@ -56,7 +56,7 @@ describe("planPurge", () => {
 });
 
 describe("purgeFolders", () => {
-  it("counts a snapshot by its content, whatever its name says of the compression", () =>
+  it("validates a snapshot by its content, regardless of its compression suffix", () =>
     withCopy("snap_checked/data/version-2", async (folder) => {
       writeFileSync(join(folder, "snapshot.70"), goodBackups().gz);
       writeFileSync(join(folder, "snapshot.80.gz"), "no gzip");

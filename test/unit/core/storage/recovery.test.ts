@@ -46,7 +46,7 @@ async function start(
   changed: Partial<RecoveryOptions> = {},
   mismatchCount = 0,
 ): Promise<Outcome> {
-  // Digests that do not fit show only when they are asked for.
+  // Digest mismatches become visible only after `sumLate` is called.
   const sink = Object.assign(new RecordingSink(), {
     mismatchCount: 0,
     sumLate: (): void => void (sink.mismatchCount = mismatchCount),
@@ -75,7 +75,7 @@ async function start(
 const startCopy = (set: string, changed: Partial<RecoveryOptions> = {}): Promise<Outcome> =>
   withCopy(`${set}/data/version-2`, (folder) => start(folder, folder, changed));
 
-/** A log of one refused request. */
+/** Writes a log that contains a single error transaction. */
 async function logOf(folder: string, zxid: bigint): Promise<void> {
   const header = { clientId: 1n, cxid: 1, zxid, time: 1n, type: OpCode.error };
   const body = encodeTxn({ header, op: { type: OpCode.error, record: { err: -101 } }, digest: null });
@@ -90,7 +90,7 @@ async function logOf(folder: string, zxid: bigint): Promise<void> {
   });
 }
 
-describe("recovery of folders that Apache wrote", () => {
+describe("recovery of data directories written by ZooKeeper", () => {
   const whole: [set: string, snapshot: string, last: string][] = [
     ["all_txns", "0x0", "0x39"],
     ["legacy_flags", "0x31", "0x33"],
@@ -103,7 +103,7 @@ describe("recovery of folders that Apache wrote", () => {
     ["snapbad_flip", "0x0", "0xb"],
   ];
   for (const [set, snapshot, last] of whole) {
-    it(`${set}: snapshot ${snapshot}, then up to ${last}`, async () => {
+    it(`${set}: loads snapshot ${snapshot} and replays up to ${last}`, async () => {
       const { error, snapshotZxid, lastZxid, sink } = await startCopy(set);
       expect(error).to.equal(null);
       expect([snapshotZxid, lastZxid]).to.deep.equal([snapshot, last]);
@@ -114,7 +114,7 @@ describe("recovery of folders that Apache wrote", () => {
   }
 
   for (const set of ["damaged_torn_cut", "damaged_torn_head", "damaged_torn_padded", "damaged_len_beyond"]) {
-    it(`${set}: the torn end is cut off with a warning, and gone at the next start`, () =>
+    it(`${set}: truncates the torn tail with a warning, so that the next start is clean`, () =>
       withCopy(`${set}/data/version-2`, async (folder) => {
         const log = join(folder, "log.1");
         const before = readFileSync(log);
@@ -139,7 +139,7 @@ describe("recovery of folders that Apache wrote", () => {
     ["damaged_no_eor", 777, "0x6"],
   ];
   for (const [set, offset, last] of refused) {
-    it(`${set}: the start is refused, and nothing is changed`, () =>
+    it(`${set}: refuses to start and leaves the log unchanged`, () =>
       withCopy(`${set}/data/version-2`, async (folder) => {
         const log = join(folder, "log.1");
         const before = readFileSync(log);
@@ -152,12 +152,12 @@ describe("recovery of folders that Apache wrote", () => {
       }));
   }
 
-  it("reports a length beyond the end of the file as corruption on a member of an ensemble", async () => {
+  it("reports a record length past the end of the file as corruption on an ensemble member", async () => {
     const { error } = await startCopy("damaged_len_beyond", { mayBeFilled: true });
     expect(error?.code).to.equal("DAMAGED_LOG");
   });
 
-  it("names the complete transactions after the damage", async () => {
+  it("lists the intact transactions that follow the corruption", async () => {
     const { error } = await startCopy("damaged_bad_crc_mid");
     expect(error?.message).to.include("0x6 to 0x9, which are whole");
   });
@@ -176,7 +176,7 @@ describe("recovery of folders that Apache wrote", () => {
       expect(existsSync(join(folder, "log.1"))).to.equal(false);
     }));
 
-  it("refuses an empty log that is not the newest", () =>
+  it("rejects an empty log that is not the newest", () =>
     withCopy("snapbad_cut/data/version-2", async (folder) => {
       writeFileSync(join(folder, "log.1"), "");
       const { error } = await start(folder);
@@ -187,7 +187,7 @@ describe("recovery of folders that Apache wrote", () => {
     withCopy("snapbad_cut/data/version-2", async (folder) => {
       truncateSync(join(folder, "log.1"), statSync(join(folder, "log.1")).size);
       const log = readFileSync(join(folder, "log.1"));
-      // A torn record behind the last one, as Apache leaves it.
+      // Append a torn record after the last complete one, as ZooKeeper can leave behind.
       let end = log.length;
       while (log[end - 1] === 0) end--;
       writeFileSync(
@@ -199,7 +199,7 @@ describe("recovery of folders that Apache wrote", () => {
       expect(warnings.some((text) => text.includes("its end is left out"))).to.equal(true);
     }));
 
-  it("refuses a gap between two logs", () =>
+  it("rejects a gap between two logs", () =>
     withCopy("snapbad_cut/data/version-2", async (folder) => {
       const log = readFileSync(join(folder, "log.1"));
       writeFileSync(join(folder, "log.1"), log.subarray(0, 777));
@@ -208,7 +208,7 @@ describe("recovery of folders that Apache wrote", () => {
       expect(error?.message).to.include("log.8 at offset 16: transaction 0x8 follows 0x6");
     }));
 
-  it("refuses to start if a damaged snapshot is newer than everything in the older files", () =>
+  it("refuses to start if a corrupt snapshot is newer than everything in the other files", () =>
     withCopy("snapbad_cut/data/version-2", async (folder) => {
       renameSync(join(folder, "snapshot.7"), join(folder, "snapshot.c"));
       const { error } = await start(folder);
@@ -216,9 +216,9 @@ describe("recovery of folders that Apache wrote", () => {
       expect(error?.message).to.include("snapshot.c").and.include("up to 0xc are at risk");
     }));
 
-  it("refuses to start if a damaged snapshot covers a gap in the logs that no zxid shows", () =>
+  it("refuses to start if a corrupt snapshot covers a gap that the logged zxids do not reveal", () =>
     withCopy("snapbad_cut/data/version-2", async (folder) => {
-      // As where a leader sent the snapshot to a server that had less, and went on in a new epoch.
+      // Simulate a leader that sent the snapshot to a lagging server and then continued in a new epoch.
       const log = readFileSync(join(folder, "log.1"));
       writeFileSync(join(folder, "log.1"), log.subarray(0, 777));
       rmSync(join(folder, "log.8"));
@@ -228,7 +228,7 @@ describe("recovery of folders that Apache wrote", () => {
       expect(error?.message).to.include("snapshot.7").and.include("up to 0x7 are in no log");
     }));
 
-  it("uses digests to judge a damaged snapshot whose name is the first zxid of an epoch", () =>
+  it("uses digests to check for data loss if a corrupt snapshot has the first zxid of an epoch", () =>
     withCopy("snapbad_cut/data/version-2", async (folder) => {
       renameSync(join(folder, "snapshot.7"), join(folder, "snapshot.100000000"));
       rmSync(join(folder, "log.8"));
@@ -239,21 +239,21 @@ describe("recovery of folders that Apache wrote", () => {
       expect(error?.message).to.include("does not fit the digests in the logs");
     }));
 
-  it("falls back to an older snapshot if a compressed one is cut short", () =>
+  it("falls back to an older snapshot if a compressed snapshot is truncated", () =>
     withCopy("snap_gz/data/version-2", async (folder) => {
       truncateSync(join(folder, "snapshot.59.gz"), 1500);
       const { error, snapshotZxid, lastZxid, warnings } = await start(folder);
       expect([error, snapshotZxid, lastZxid, warnings.length]).to.deep.equal([null, "0x0", "0x5d", 1]);
     }));
 
-  it("refuses logs without a snapshot, unless it is told to trust them", async () => {
+  it("rejects logs without a snapshot unless trustEmptySnapshot is set", async () => {
     const { error } = await startCopy("snapbad_no_snapshot");
     expect([error?.code, error?.exitCode]).to.deep.equal(["NO_SNAPSHOT", 21]);
     const trusted = await startCopy("snapbad_no_snapshot_trusted", { trustEmptySnapshot: true });
     expect([trusted.lastZxid, trusted.snapshotZxid, trusted.sink.loaded]).to.deep.equal(["0xb", null, 0n]);
   });
 
-  it("loads each server of an ensemble", async () => {
+  it("loads the data of each server in an ensemble", async () => {
     const last: string[] = [];
     for (const server of ["server1", "server2", "server3"]) {
       const { lastZxid, error } = await withCopy(`ensemble_reconfig/${server}/version-2`, (folder) =>
@@ -265,17 +265,17 @@ describe("recovery of folders that Apache wrote", () => {
   });
 });
 
-describe("recovery and its folders", () => {
+describe("recovery and data directory layout", () => {
   const split = (use: (data: string, log: string) => Promise<void>): Promise<void> =>
     withCopy("split_dirs", (folder) => use(join(folder, "data/version-2"), join(folder, "log/version-2")));
 
-  it("reads logs and snapshots from two folders", () =>
+  it("reads logs and snapshots from separate directories", () =>
     split(async (data, log) => {
       const { lastZxid, snapshotZxid } = await start(data, log);
       expect([snapshotZxid, lastZxid]).to.deep.equal(["0x7a", "0x9a"]);
     }));
 
-  it("refuses logs among the snapshots, and snapshots among the logs", () =>
+  it("rejects logs in the snapshot directory and snapshots in the log directory", () =>
     split(async (data, log) => {
       renameSync(join(log, "log.1"), join(data, "log.1"));
       expect((await start(data, log)).error).to.include({ code: "MIXED_FOLDERS", exitCode: 3 });
@@ -284,7 +284,7 @@ describe("recovery and its folders", () => {
       expect((await start(data, log)).error).to.include({ code: "MIXED_FOLDERS", exitCode: 3 });
     }));
 
-  it("creates missing folders, or refuses to start with datadir.autocreate=false", () =>
+  it("creates missing directories, or refuses to start with datadir.autocreate=false", () =>
     split(async (data) => {
       const missing = join(data, "../new/version-2");
       const refused = await start(missing, missing, { datadirAutocreate: false });
@@ -294,7 +294,7 @@ describe("recovery and its folders", () => {
       expect(existsSync(missing)).to.equal(true);
     }));
 
-  it("refuses a folder that is a file", () =>
+  it("rejects a directory path that is a regular file", () =>
     split(async (data) => {
       const file = join(data, "snapshot.0");
       expect((await start(file)).error).to.include({ code: "MISSING_FOLDER", exitCode: 3 });
@@ -304,7 +304,7 @@ describe("recovery and its folders", () => {
       });
     }));
 
-  it("starts with an empty database only if db.autocreate or the file initialize allows it, and removes the file", () =>
+  it("starts empty only with db.autocreate or an initialize file, and then removes that file", () =>
     split(async (data) => {
       const empty = join(data, "../new/version-2");
       expect((await start(empty, empty, { dbAutocreate: false })).error).to.include({
@@ -316,7 +316,7 @@ describe("recovery and its folders", () => {
       expect(existsSync(join(empty, "../initialize"))).to.equal(false);
     }));
 
-  it("finds the file initialize where Apache's script creates it, and explains why a member without it has no vote", () =>
+  it("finds the initialize file where ZooKeeper's script creates it, and warns if it is missing", () =>
     split(async (data, log) => {
       const [snapshots, logs] = [data, log].map((folder) => join(folder, "../new/version-2"));
       const member = { dbAutocreate: false, mayBeFilled: true };
@@ -331,7 +331,7 @@ describe("recovery and its folders", () => {
       expect(existsSync(join(snapshots, "../initialize"))).to.equal(false);
     }));
 
-  it("refuses a log that is a link to an unmounted disk, and changes nothing", function () {
+  it("rejects a log that is a symlink to an unmounted disk and changes nothing", function () {
     skipUnless(this, "symlinks");
     return split(async (data, log) => {
       renameSync(join(log, "log.1"), join(log, "../moved"));
@@ -347,7 +347,7 @@ describe("recovery and its folders", () => {
     });
   });
 
-  it("warns if the folder of the logs is missing although there are snapshots", () =>
+  it("warns if the log directory is missing although snapshots exist", () =>
     split(async (data, log) => {
       const { lastZxid, warnings } = await start(data, join(log, "../off/version-2"));
       expect(lastZxid).to.equal("0x7a");
@@ -356,7 +356,7 @@ describe("recovery and its folders", () => {
       );
     }));
 
-  it("warns of a missing log directory if the only snapshot is snapshot.0", () =>
+  it("warns about a missing log directory if the only snapshot is snapshot.0", () =>
     split(async (data, log) => {
       for (const name of readdirSync(data)) if (name !== "snapshot.0") rmSync(join(data, name));
       rmSync(log, { recursive: true });
@@ -377,7 +377,7 @@ describe("recovery and its folders", () => {
         );
     }));
 
-  it("starts with an empty database if the first start has left only an incomplete snapshot.0", () =>
+  it("starts with an empty database if the first start left only an incomplete snapshot.0", () =>
     split(async (data) => {
       const folder = join(data, "../new/version-2");
       mkdirSync(folder, { recursive: true });
@@ -394,7 +394,7 @@ describe("recovery and its folders", () => {
       expect((await start(folder)).error).to.include({ code: "DAMAGED_SNAPSHOT" });
     }));
 
-  it("reads a backup by its content, and gives it the name by which Apache reads it", () =>
+  it("detects a backup's compression from its content and renames it so ZooKeeper can read it", () =>
     split(async (data) => {
       for (const [name, compression, renamed] of [
         ["snapshot.c63", "gz", "snapshot.c63.gz"],
@@ -418,7 +418,7 @@ describe("recovery and its folders", () => {
       }
     }));
 
-  it("does not replace another file by a backup that it renames", () =>
+  it("does not overwrite another file when renaming a backup", () =>
     split(async (data) => {
       const folder = join(data, "../two");
       mkdirSync(folder);
@@ -429,7 +429,7 @@ describe("recovery and its folders", () => {
     }));
 
   for (const { what, bytes, cause } of badBackups())
-    it(`refuses ${what} in place of a snapshot, and says why`, () =>
+    it(`rejects ${what} as a snapshot and reports the cause`, () =>
       split(async (data) => {
         const folder = join(data, "../restored");
         mkdirSync(folder);
@@ -439,7 +439,7 @@ describe("recovery and its folders", () => {
         expect(error?.message).to.match(cause);
       }));
 
-  it("warns of a backup that it does not read because of its name", () =>
+  it("warns about a backup that it ignores because of its name", () =>
     split(async (data) => {
       const folder = join(data, "../unnamed");
       mkdirSync(folder);

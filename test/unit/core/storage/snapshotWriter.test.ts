@@ -18,7 +18,7 @@ import { diskError, SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
 const directory = "/data/version-2";
 const aclList = vector(ACL);
 
-/** Writes again what a sink has taken in, so many nodes a slice. */
+/** A snapshot source that replays the contents of a sink, three nodes per slice. */
 class EchoSource implements SnapshotSource {
   readonly zxid: bigint;
   slices = 0;
@@ -113,7 +113,7 @@ describe("writeSnapshot", () => {
     ["fuzzy/data/version-2/snapshot.17d7", 0x17d7n, plain],
   ];
   for (const [path, zxid, options] of files) {
-    it(`${path}: is written in slices with the bytes that Apache wrote`, async () => {
+    it(`${path}: is written incrementally and matches ZooKeeper's file byte for byte`, async () => {
       const sink = await load(goldenDiskPath(path));
       const disk = await emptyDisk();
       const source = new EchoSource(sink, zxid);
@@ -133,7 +133,7 @@ describe("writeSnapshot", () => {
     expect(gunzipSync(await contentOf(disk, name))).to.deep.equal(expected);
   });
 
-  it("compresses with snappy, which reads back the same", async () => {
+  it("round-trips a snapshot with snappy compression", async () => {
     const disk = await emptyDisk();
     const sink = await load(goldenDiskPath("snap_checked/data/version-2/snapshot.59"));
     const name = await write(disk, new EchoSource(sink, 0x59n), { ...plain, compression: "snappy" });
@@ -143,7 +143,7 @@ describe("writeSnapshot", () => {
     expect((await contentOf(disk, name)).length).to.be.lessThan(20_000);
   });
 
-  it("gives the file its final name only after it is synced, and then syncs the folder", async () => {
+  it("syncs the file, renames it into place and then syncs the directory", async () => {
     const disk = await emptyDisk();
     const sink = await load(goldenDiskPath("all_txns/data/version-2/snapshot.0"));
     const operations: string[] = [];
@@ -168,7 +168,7 @@ describe("writeSnapshot", () => {
 });
 
 describe("snappy", () => {
-  it("returns the original bytes after compression", () => {
+  it("round-trips arbitrary bytes", () => {
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 5000 }),
       fc.array(fc.constantFrom(1, 2), { maxLength: 32768 }).map((values) => Uint8Array.from(values)),
@@ -182,7 +182,7 @@ describe("snappy", () => {
     );
   });
 
-  it("refuses anything else with SnappyError", () => {
+  it("throws only SnappyError on invalid input", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (input) => {
         try {

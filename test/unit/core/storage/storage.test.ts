@@ -30,9 +30,9 @@ interface Bench {
   readonly storage: Storage;
   readonly model: StorageModel;
   readonly said: string[];
-  /** Lets slices of a snapshot go on; there is none while it is held. */
+  /** Lets a held snapshot proceed. No slice is written while the snapshot is held. */
   release(): void;
-  /** Of each slice of a snapshot so far, whether somebody waited for it. */
+  /** For each snapshot slice so far, whether a caller was waiting for the snapshot. */
   readonly awaited: boolean[];
   append(zxid: bigint): void;
 }
@@ -80,7 +80,7 @@ const names = async (disk: SimulatedDisk): Promise<string[]> =>
   ((await disk.list(folder)) ?? []).map(({ name }) => name).sort();
 
 describe("Storage", () => {
-  it("removes transactions after a zxid for good, even if a snapshot has them and the power then fails", async () => {
+  it("durably truncates transactions after a zxid, even if a snapshot contains them", async () => {
     for (let seed = 1; seed <= 30; seed++) {
       const { storage, append, model, disk } = await bench();
       await storage.takeSnapshot(new ModelSource(model));
@@ -93,7 +93,7 @@ describe("Storage", () => {
     }
   });
 
-  it("does not remove transactions if a snapshot from a leader would be lost with them", async () => {
+  it("refuses to truncate if that would lose a snapshot received from a leader", async () => {
     const { storage, append, model, disk } = await bench();
     await storage.takeSnapshot(new ModelSource(model));
     for (const zxid of [1n, 2n, 3n]) append(zxid);
@@ -107,7 +107,7 @@ describe("Storage", () => {
     expect((await bench(disk)).model.lastZxid).to.equal(2n);
   });
 
-  it("keeps a write that follows a restore if the old log was still open", async () => {
+  it("persists a write that follows a restore if the old log was still open", async () => {
     const { storage, append, model, disk, said } = await bench();
     await storage.takeSnapshot(new ModelSource(model));
     const restored = new StorageModel();
@@ -123,7 +123,7 @@ describe("Storage", () => {
     expect((await bench(disk)).model.lastZxid).to.equal(0x100000001n);
   });
 
-  it("never overwrites a log that was hidden at the start, and finds it at the next start", async () => {
+  it("never overwrites a log that was not visible at startup, and finds it on the next start", async () => {
     const { storage, append, model, disk } = await bench();
     await storage.takeSnapshot(new ModelSource(model));
     for (const zxid of [1n, 2n, 3n]) append(zxid);
@@ -140,7 +140,7 @@ describe("Storage", () => {
     expect((await bench(disk)).model.lastZxid).to.equal(3n);
   });
 
-  it("asks for a snapshot after half of snapCount, and then rolls the log", async () => {
+  it("requests a snapshot after half of snapCount transactions and then rolls the log", async () => {
     const { storage, said, append, disk, model } = await bench();
     for (let zxid = 1n; zxid <= 5n; zxid++) append(zxid);
     expect(said).to.deep.equal([]);
@@ -154,7 +154,7 @@ describe("Storage", () => {
     expect(await names(disk)).to.deep.equal(["log.1", "log.7", "snapshot.7"]);
   });
 
-  it("writes one snapshot at a time, asks for none meanwhile, and waits for it before it closes", async () => {
+  it("allows only one snapshot at a time and waits for it before closing", async () => {
     const { storage, said, append, disk, model, release } = await bench(new SimulatedDisk(), true);
     append(1n);
     const first = storage.takeSnapshot(new ModelSource(model));
@@ -172,7 +172,7 @@ describe("Storage", () => {
     expect(said.at(-1)).to.equal("synced 20");
   });
 
-  it("writes a snapshot slowly to leave time to others, but hurries once something waits for it", async () => {
+  it("paces a background snapshot but speeds up once a caller is waiting for it", async () => {
     const { storage, append, model, release, awaited } = await bench(new SimulatedDisk(), true);
     for (let zxid = 1n; zxid <= 20n; zxid++) append(zxid);
     const snapshot = storage.takeSnapshot(new ModelSource(model), false);
@@ -184,7 +184,7 @@ describe("Storage", () => {
     expect(awaited.slice(1)).to.include(true).and.not.include(false);
   });
 
-  it("computes the size of the logs without asking the disk", async () => {
+  it("tracks the size of the logs without querying the disk", async () => {
     for (const preAllocBytes of [0, 4096]) {
       const { storage, append, disk } = await bench(new SimulatedDisk(), false, { preAllocBytes });
       for (let zxid = 1n; zxid <= 30n; zxid++) {
@@ -198,7 +198,7 @@ describe("Storage", () => {
     }
   });
 
-  it("reads what a learner lacks from the logs, unless that is too much to hold in memory", async () => {
+  it("reads a learner's missing transactions from the logs unless they exceed the memory limit", async () => {
     const { storage, append, disk, model } = await bench();
     for (let zxid = 1n; zxid <= 9n; zxid++) append(zxid);
     await storage.takeSnapshot(new ModelSource(model));
@@ -212,7 +212,7 @@ describe("Storage", () => {
     expect(await told(4n, bytes * 4)).to.equal(null);
   });
 
-  it("reads no history across a snapshot from a leader, because the logs lack what is before it", async () => {
+  it("returns no history across a leader's snapshot, because the logs have a gap before it", async () => {
     const { storage, append, disk, model } = await bench();
     for (const zxid of [1n, 2n, 3n]) append(zxid);
     await storage.rest();
@@ -229,7 +229,7 @@ describe("Storage", () => {
     expect(await told(epoch + 1n)).to.deep.equal([epoch + 1n, epoch + 2n]);
   });
 
-  it("reports a snapshot that cannot be written with exit code 10", async () => {
+  it("fails with exit code 10 if a snapshot cannot be written", async () => {
     const { storage, disk, model } = await bench();
     disk.fault = ({ name, path }) => (name === "rename" ? diskError("ENOSPC", path) : null);
     const error: unknown = await storage
@@ -240,7 +240,7 @@ describe("Storage", () => {
     expect(await storage.takeSnapshot(new ModelSource(model))).to.equal(true);
   });
 
-  it("finishes a snapshot before it lists the files again", async () => {
+  it("marks a snapshot as finished before listing the files again", async () => {
     const { storage, append, disk, model } = await bench();
     append(1n);
     storage.flush();
@@ -252,12 +252,13 @@ describe("Storage", () => {
       taken.push(storage.takeSnapshot(new ModelSource(model)));
       return disk.list(directory);
     };
-    // It takes the place of the one before, so that its size alone does not say what there is.
+    // This snapshot replaces the previous one, so the total size cannot be derived from its size alone and
+    // the directory is listed again.
     await storage.takeSnapshot(new ModelSource(model));
     expect(await Promise.all(taken)).to.deep.equal([true]);
   });
 
-  it("purges old files, reports the sizes, and starts again from the rest", async () => {
+  it("purges old files, updates the sizes and recovers from the remaining files", async () => {
     const { storage, append, disk, model, said } = await bench();
     for (let zxid = 1n; zxid <= 40n; zxid++) {
       append(zxid);
@@ -272,7 +273,7 @@ describe("Storage", () => {
         (sum, { name, size }) => sum + (name.startsWith(kind) ? size : 0),
         0,
       );
-    // One that takes the place of another counts once.
+    // A snapshot that replaces another one is counted only once.
     for (let i = 0; i < 2; i++) await storage.takeSnapshot(new ModelSource(model));
     expect(storage.sizes().snapshots).to.equal(await sizeOf("snapshot."));
     await storage.close();
@@ -289,7 +290,7 @@ describe("Storage", () => {
     expect(again.said).to.deep.equal([]);
   });
 
-  it("keeps the snapshot that it was loaded from, and its logs, if newer ones could not be used", async () => {
+  it("does not purge the loaded snapshot or its logs if newer snapshots were unusable", async () => {
     const { storage, append, disk, model } = await bench();
     for (let zxid = 1n; zxid <= 6n; zxid++) {
       append(zxid);
@@ -297,7 +298,8 @@ describe("Storage", () => {
       await storage.takeSnapshot(new ModelSource(model));
     }
     await storage.close();
-    // Whole at its end, and damaged at its beginning: only a load shows it.
+    // Corrupt the start of each file and leave its end intact, so that only a full load detects the
+    // corruption.
     for (const name of ["snapshot.4", "snapshot.5", "snapshot.6"]) {
       const file = await disk.open(`${folder}/${name}`, "r+");
       file.write(new Uint8Array(8), 0, () => undefined);
@@ -313,7 +315,7 @@ describe("Storage", () => {
 });
 
 describe("SnapshotTrigger", () => {
-  it("waits for half of the count and a random part of the other half", () => {
+  it("fires after half of the count plus a random share of the other half", () => {
     for (const [random, due] of [
       [0, 51],
       [0.5, 76],
@@ -326,7 +328,7 @@ describe("SnapshotTrigger", () => {
     }
   });
 
-  it("respects the limit in bytes", () => {
+  it("respects the size limit in bytes", () => {
     const trigger = new SnapshotTrigger(100_000, 1000, () => 0);
     expect([trigger.add(400), trigger.add(100), trigger.add(1)]).to.deep.equal([false, false, true]);
     trigger.reset();
@@ -335,7 +337,7 @@ describe("SnapshotTrigger", () => {
 });
 
 describe("MemoryStorage", () => {
-  it("counts flushed transactions as synced", async () => {
+  it("reports flushed transactions as synced", async () => {
     const synced: [bigint, number, number][] = [];
     const storage = new MemoryStorage({ onSynced: (...told) => void synced.push(told) });
     appendTxn(storage, 1n, new Uint8Array(10));

@@ -10,7 +10,10 @@ const directory = "/log/version-2";
 const bodyBytes = 33 + 107;
 const recordBytes = 12 + bodyBytes + 1;
 
-/** A log of `count` records of 153 bytes, changed by `damage`, and what becomes of it. */
+/**
+ * Writes a log of `count` 153-byte records, applies `damage` to it, and describes how the result is
+ * classified.
+ */
 async function judge(count: number, damage: (bytes: Uint8Array) => Uint8Array | void): Promise<string> {
   const disk = new SimulatedDisk();
   await disk.makeDirectory(directory);
@@ -30,8 +33,8 @@ async function judge(count: number, damage: (bytes: Uint8Array) => Uint8Array | 
 
 const recordAt = (index: number): number => 16 + index * recordBytes;
 
-describe("the end of a log", () => {
-  it("is damaged by any flipped bit of a record before others, although its data looks like a lost sector", async () => {
+describe("log tail classification", () => {
+  it("reports any flipped bit in a mid-log record as corruption, even if it resembles a lost sector", async () => {
     const disk = new SimulatedDisk();
     await disk.makeDirectory(directory);
     const options = { directory, preAllocBytes: 0, forceSync: true, sizeLimitBytes: 0 };

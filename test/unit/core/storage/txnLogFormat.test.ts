@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { adler32 } from "../../../../protocol/checksums.ts";
 import { endOfRecord, recordHeadBytes, viewRecord } from "../../../../src/core/storage/txnLogFormat.ts";
 
-describe("a record that is longer than jute.maxbuffer allows", () => {
+describe("a record that exceeds jute.maxbuffer", () => {
   const bodyBytes = 100;
 
   function record(): Buffer {
@@ -17,11 +17,11 @@ describe("a record that is longer than jute.maxbuffer allows", () => {
     return viewRecord(bytes, 0, bytes.length, bytes.length, bodyBytesMax).kind;
   }
 
-  it("counts if it is complete, because the limit was higher when it was written", () => {
+  it("is accepted if it is complete, because the limit was higher when it was written", () => {
     expect(kindOf(record(), bodyBytes - 1)).to.equal("record");
   });
 
-  it("is not taken for a torn end if it is incomplete, because that would be cut off", () => {
+  it("is not treated as a torn tail if it is incomplete, because a torn tail would be truncated", () => {
     const wrongMark = record();
     wrongMark[wrongMark.length - 1] = 0;
     const wrongByte = record();

@@ -2,7 +2,10 @@ import { expect } from "chai";
 import { ZabraError } from "../../../../src/core/zabraError.ts";
 import { ZxidOrder } from "../../../../src/core/storage/zxidOrder.ts";
 
-/** Feeds zxids (negative type -1 marks an error transaction) and says which are new, or what was refused. */
+/**
+ * Feeds zxids to a `ZxidOrder` and reports which are new and which are rejected. A type of -1 marks an error
+ * transaction.
+ */
 function feed(snapshot: bigint, ...zxids: (bigint | [bigint, number])[]): string {
   const warnings: string[] = [];
   const order = new ZxidOrder(snapshot, (message) => void warnings.push(message));

@@ -11,20 +11,20 @@ describe("ConnectionThrottle", () => {
     return new ConnectionThrottle({ ...connectionThrottleDefaults, ...settings }, 0);
   }
 
-  /** How many connects of weight 1 pass at that moment. */
+  /** Returns the number of weight-1 connection requests admitted at `nowMs`. */
   function passing(subject: ConnectionThrottle, nowMs: number): number {
     let count = 0;
     while (count < 1000 && subject.checkLimit(1, nowMs, 0.999)) count++;
     return count;
   }
 
-  it("accepts every connection if no tokens are set", () => {
+  it("accepts every connection if no token limit is configured", () => {
     const subject = throttle({});
     expect(passing(subject, 0)).to.equal(1000);
     expect([subject.deficit, subject.dropChance]).to.deep.equal([0, 0]);
   });
 
-  it("starts full, and gets whole tokens back after more than the fill time", () => {
+  it("starts full and refills whole tokens once the fill time is exceeded", () => {
     const subject = throttle({ maxTokens: 10, fillTimeMs: 100, fillCount: 3 });
     expect(passing(subject, 0)).to.equal(10);
     expect(subject.deficit).to.equal(10);
@@ -36,7 +36,7 @@ describe("ConnectionThrottle", () => {
     expect(passing(subject, 100000)).to.equal(10);
   });
 
-  it("takes all the tokens that a connect needs, or none", () => {
+  it("takes either all of the tokens that a connection needs or none", () => {
     const subject = throttle({ maxTokens: 5, fillTimeMs: 1000 });
     expect(subject.checkLimit(3, 0, 0)).to.equal(true);
     expect(subject.checkLimit(3, 0, 0)).to.equal(false);
@@ -44,7 +44,7 @@ describe("ConnectionThrottle", () => {
     expect(subject.checkLimit(2, 0, 0)).to.equal(true);
   });
 
-  it("takes a fill time of 0 as 1", () => {
+  it("treats a fill time of 0 as 1", () => {
     const subject = throttle({ maxTokens: 2, fillTimeMs: 0, fillCount: 0 });
     expect(passing(subject, 0)).to.equal(2);
     expect(passing(subject, 50)).to.equal(0);
@@ -63,18 +63,19 @@ describe("ConnectionThrottle", () => {
     subject.checkLimit(1, 30, 0.99);
     subject.checkLimit(1, 50, 0.99);
     expect(subject.dropChance).to.equal(1);
-    // Full again: the chance falls first, then decides before any token is looked at.
+    // The bucket is full again. The drop chance is lowered first, and then applied before any tokens are
+    // checked.
     expect(subject.checkLimit(1, 2000, 0.89)).to.equal(false);
     expect(subject.dropChance).to.equal(0.9);
     expect(subject.deficit).to.equal(0);
     expect(subject.checkLimit(1, 2005, 0.9)).to.equal(true);
     expect(subject.deficit).to.equal(1);
-    // One token is missing: neither empty nor full.
+    // One token is missing, so the bucket is neither empty nor full.
     subject.checkLimit(1, 2030, 0.1);
     expect(subject.dropChance).to.equal(0.9);
   });
 
-  it("counts the bucket as full if no more than the ratio is missing, rounded half up", () => {
+  it("treats the bucket as full if the deficit is within the decrease ratio, rounded half up", () => {
     const subject = throttle({
       maxTokens: 3,
       fillTimeMs: 1000,
@@ -87,14 +88,14 @@ describe("ConnectionThrottle", () => {
     passing(subject, 0);
     subject.checkLimit(1, 11, 0.99);
     expect(subject.dropChance).to.equal(0.5);
-    // One token has come back, two of three are missing: round(1.5) = 2.
+    // One token has been refilled, so two of three are missing. The threshold is round(1.5) = 2.
     expect(subject.checkLimit(1, 1500, 0)).to.equal(true);
     expect(subject.dropChance).to.equal(0);
   });
 });
 
 describe("connection weights", () => {
-  it("depend on the kind of connect", () => {
+  it("depend on the type of connection request", () => {
     expect(connectTokens(null, true, true)).to.equal(1);
     expect(connectTokens(connectionWeightDefaults, true, true)).to.equal(2);
     expect(connectTokens(connectionWeightDefaults, false, true)).to.equal(1);

@@ -5,7 +5,7 @@ import {
 } from "../../../../src/core/throttle/largeRequestLimit.ts";
 
 describe("LargeRequestLimit", () => {
-  it("is off with a threshold of -1 or any other value below 1", () => {
+  it("is disabled with a threshold of -1 or any other value below 1", () => {
     for (const thresholdBytes of [-1, 0, -7]) {
       const limit = new LargeRequestLimit(thresholdBytes, 10);
       expect(limit.mayReceive(1e6)).to.equal(true);
@@ -14,7 +14,7 @@ describe("LargeRequestLimit", () => {
     }
   });
 
-  it("counts only requests above the threshold, and allows exactly the maximum", () => {
+  it("counts only requests above the threshold and allows exactly the maximum", () => {
     const limit = new LargeRequestLimit(100, 250);
     expect(limit.admit(100)).to.equal(0);
     expect(limit.admit(101)).to.equal(101);

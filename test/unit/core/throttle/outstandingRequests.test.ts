@@ -5,7 +5,7 @@ import {
 } from "../../../../src/core/throttle/outstandingRequests.ts";
 
 describe("OutstandingRequests", () => {
-  it("stops reading beyond the limit, and reads again when the connection or the server has room", () => {
+  it("pauses reading above the limit and resumes when the connection or the server has capacity", () => {
     const requests = new OutstandingRequests(2);
     const connection = { outstandingCount: 0 };
     requests.inProcess = 2;
@@ -21,7 +21,7 @@ describe("OutstandingRequests", () => {
     expect(connection.outstandingCount).to.equal(1);
   });
 
-  it("accepts a few small requests of each connection, but only one large one, while the server is full", () => {
+  it("accepts a few small requests or one large request per connection while the server is full", () => {
     const requests = new OutstandingRequests(100);
     requests.inProcess = 101;
     const connection = { outstandingCount: 0 };
@@ -51,7 +51,7 @@ describe("OutstandingRequests", () => {
     expect(connection.outstandingCount).to.equal(0);
   });
 
-  it("shares the limit among the servers of an ensemble", () => {
+  it("divides the limit among the servers of an ensemble", () => {
     const shares = [1, 2, 3, 5, 8].map((quorumSize) => globalOutstandingLimitShare(1000, quorumSize));
     expect(shares).to.deep.equal([1000, 1000, 500, 250, 142]);
   });

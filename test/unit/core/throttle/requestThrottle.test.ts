@@ -25,7 +25,7 @@ describe("RequestThrottle", () => {
     return new RequestThrottle({ ...requestThrottleDefaults, ...settings }).decide(whole, inProcess, nowMs);
   }
 
-  it("submits every request if there is no limit, stale or not", () => {
+  it("submits every request, even a stale one, if there is no limit", () => {
     expect(decide({}, {}, 1e6, 1e9)).to.equal(SUBMIT);
     expect(decide({}, { connection: closed })).to.equal(SUBMIT);
     expect(decide({}, { connection: null })).to.equal(SUBMIT);
@@ -37,7 +37,7 @@ describe("RequestThrottle", () => {
     expect(decide({}, { connection: invalid, type: OpCode.closeSession })).to.equal(DROP);
   });
 
-  it("stalls requests at the limit, not before", () => {
+  it("stalls requests only once the limit is reached", () => {
     expect(decide({ maxRequests: 3 }, {}, 2)).to.equal(SUBMIT);
     expect(decide({ maxRequests: 3 }, {}, 3)).to.equal(STALL);
     expect(decide({ maxRequests: 3 }, { connection: null }, 4)).to.equal(STALL);
@@ -53,7 +53,7 @@ describe("RequestThrottle", () => {
     expect(decide({ maxRequests: 3 }, { connection: closed, type: OpCode.closeSession }, 0)).to.equal(SUBMIT);
   });
 
-  it("treats old requests as stale only if it is told to, and only beyond the session timeout", () => {
+  it("treats requests older than the session timeout as stale only if the check is enabled", () => {
     const settings = { maxRequests: 3, staleLatencyCheck: true };
     expect(decide(settings, { createTimeMs: 1000 }, 0, 5000)).to.equal(SUBMIT);
     expect(decide(settings, { createTimeMs: 1000 }, 0, 5001)).to.equal(DROP_STALE);
@@ -61,7 +61,7 @@ describe("RequestThrottle", () => {
     expect(decide(settings, { connection: null }, 0, 1e9)).to.equal(SUBMIT);
   });
 
-  it("marks a request that has waited longer than throttled_op_wait_time, except session requests and pings", () => {
+  it("marks requests that exceed throttled_op_wait_time, except session requests and pings", () => {
     const settings = { throttledOpWaitTimeMs: 50 };
     expect(decide(settings, { queueTimeMs: 100 }, 0, 150)).to.equal(SUBMIT);
     expect(decide(settings, { queueTimeMs: 100 }, 0, 151)).to.equal(SUBMIT_THROTTLED);
@@ -71,7 +71,7 @@ describe("RequestThrottle", () => {
     expect(decide({}, {}, 0, 1e9)).to.equal(SUBMIT);
   });
 
-  it("recognises stale requests without a limit, too, so that they can be counted", () => {
+  it("detects stale requests even without a limit so that they can be counted", () => {
     const subject = new RequestThrottle(requestThrottleDefaults);
     const request = { type: OpCode.create, createTimeMs: 0, queueTimeMs: 0 };
     expect(subject.isStale({ ...request, connection: closed }, 0)).to.equal(true);

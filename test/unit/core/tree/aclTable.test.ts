@@ -16,7 +16,7 @@ function written(table: AclTable): [bigint, ACL[] | null][] {
 }
 
 describe("AclTable", () => {
-  it("stores each ACL once, until its last use is gone", () => {
+  it("stores each ACL once and removes it when its last reference is released", () => {
     const table = new AclTable();
     expect(table.use(list(1))).to.equal(1);
     expect(table.use(list(2))).to.equal(2);
@@ -52,7 +52,7 @@ describe("AclTable", () => {
     expect(table.size).to.equal(0);
   });
 
-  it("loads ACLs from a snapshot, and drops those that no znode uses", () => {
+  it("loads ACLs from a snapshot and drops those that no znode uses", () => {
     const table = new AclTable();
     table.load(4, list(4));
     table.load(9, list(9));
@@ -66,7 +66,7 @@ describe("AclTable", () => {
     expect(table.size).to.equal(2);
   });
 
-  it("denies everything for an id without an ACL, and gives that id to no other ACL", () => {
+  it("denies all access for an ID without an ACL and never reassigns that ID", () => {
     const table = new AclTable();
     table.load(1, list(1));
     table.addUse(3);
@@ -75,7 +75,7 @@ describe("AclTable", () => {
     expect(table.use(list(7))).to.equal(4);
   });
 
-  it("does not return a released ACL from its memory of the last one", () => {
+  it("does not return a released ACL from its last-used cache", () => {
     const table = new AclTable();
     const id = table.use(list(5));
     table.release(id);

@@ -2,11 +2,13 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect } from "chai";
 
 const sources = new URL("../../../../src/", import.meta.url);
-/** What others may import from src/core/tree: its type, and the numbers that stand for znodes. */
+/**
+ * The modules in src/core/tree that other code may import: the tree's type and the numeric znode references.
+ */
 const open = ["tree.ts", "nodeRef.ts"];
 
 describe("src/core/tree", () => {
-  it("is used through one type, and only a start, a restore and tools create a tree", () => {
+  it("is accessed through one type and instantiated only by startup, restore and CLI code", () => {
     const inside: string[] = [];
     const files = readdirSync(sources, { recursive: true, encoding: "utf8" })
       .map((file) => file.replaceAll("\\", "/"))

@@ -84,7 +84,7 @@ for (const [charset, hex] of Object.entries(javaBytes))
       expect(tree.hasNonAsciiPaths()).to.equal(false);
     });
 
-    it("matches a snapshot, unless a znode has other data", () => {
+    it("matches a snapshot unless a znode's data differs", () => {
       const tree = newTree();
       create(tree, `/${characters}`, 1n);
       const digest = digestInCharset(tree, encode);

@@ -7,7 +7,10 @@ import { NodeTable } from "../../../../src/core/tree/nodeTable.ts";
 
 const acl = -1;
 
-/** Asks for the names behind something else in the same answer, as replies to several clients follow each other. */
+/**
+ * Returns the child names of `path`. They are written after other data in the same buffer, as happens when
+ * several replies follow each other.
+ */
 function ask(table: NodeTable, path: string): string[] {
   const writer = new JuteWriter();
   writer.writeInt(7);
@@ -26,14 +29,14 @@ function namesNow(table: NodeTable, path: string): string[] {
 }
 
 describe("ChildLists", () => {
-  it("returns the current names of many children, and encodes only few of them after a change", () => {
+  it("returns the current names of many children and re-encodes only a few after a change", () => {
     const table = new NodeTable();
     table.add("", noNode, null, acl);
     const parents = ["/one", "/other"];
     for (const path of parents) table.add(path, table.find(""), null, acl);
     const add = (path: string, name: string): unknown =>
       table.add(`${path}/${name}`, table.find(path), null, acl);
-    // The last ones make the table double.
+    // The last additions make the table double in size.
     for (let i = 0; i < 2 * inPiecesMin; i++) for (const path of parents) add(path, `ä${i}`);
     let written = 0;
     const { names } = table;
@@ -64,7 +67,7 @@ describe("ChildLists", () => {
     askAll();
   });
 
-  it("keeps a list of a thousand long names, and forgets the oldest of too many such lists", () => {
+  it("caches lists of a thousand long names and evicts the oldest when there are too many", () => {
     const table = new NodeTable();
     table.add("", noNode, null, acl);
     const parents = Array.from({ length: 10 }, (_, i) => `/p${i}`);
@@ -86,7 +89,7 @@ describe("ChildLists", () => {
     expect(written).to.equal(1000);
   });
 
-  it("returns the current names, even if the list was requested many times before a change", () => {
+  it("returns the current names even if the list was requested many times before a change", () => {
     const table = new NodeTable();
     table.add("", noNode, null, acl);
     const parents = Array.from({ length: 300 }, (_, i) => `/p${i}`);

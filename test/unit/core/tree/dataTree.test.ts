@@ -13,7 +13,7 @@ const plain = { extendedTypesEnabled: false, emulate353TTLNodes: false, digestEn
 const extended = { ...plain, extendedTypesEnabled: true };
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** Zxid and time of each change are counted up, so that a stat tells which change wrote it. */
+/** Applies changes with increasing zxids and times, so that a stat identifies the change that wrote it. */
 class Changes {
   readonly tree: DataTree;
   zxid = 0n;
@@ -56,7 +56,7 @@ class Changes {
 }
 
 describe("DataTree", () => {
-  it("starts as Apache's does: four nodes, digest 0x51c6d660, and the same stats", () => {
+  it("starts with the same four nodes, stats and digest (0x51c6d660) as ZooKeeper", () => {
     const changes = new Changes();
     const { tree } = changes;
     expect(tree.digest()).to.equal(0x51c6d660n);
@@ -74,7 +74,7 @@ describe("DataTree", () => {
     ]);
   });
 
-  it("keeps the right stat of a node through its life", () => {
+  it("maintains a node's stat throughout its lifecycle", () => {
     const changes = new Changes();
     changes.create("/a", 0n, bytes("xyz"));
     const made = { czxid: 1n, mzxid: 1n, ctime: 1000n, mtime: 1000n, pzxid: 1n, ephemeralOwner: 0n };
@@ -95,7 +95,7 @@ describe("DataTree", () => {
     changes.create("/a/b");
     expect(changes.stat("/a")).to.deep.equal({ ...guarded, cversion: 1, pzxid: 3n, numChildren: 1 });
     changes.delete("/a/b");
-    // One for the create and one for the delete: 2 * creates - children.
+    // The create and the delete each add one: cversion = 2 * creates - children.
     expect(changes.stat("/a")).to.deep.equal({ ...guarded, cversion: 2, pzxid: 4n, numChildren: 0 });
     changes.delete("/a");
     expect(changes.tree.find("/a")).to.equal(-1);
@@ -103,7 +103,7 @@ describe("DataTree", () => {
     expect(changes.tree.acls.size).to.equal(1);
   });
 
-  it("answers requests for missing nodes, and changes nothing", () => {
+  it("returns an error and changes nothing if a node is missing or already exists", () => {
     const changes = new Changes();
     expect(changes.create("/a/b")).to.equal(ErrorCode.NONODE);
     expect(changes.delete("/a")).to.equal(ErrorCode.NONODE);
@@ -117,7 +117,7 @@ describe("DataTree", () => {
     expect(treeFaults(changes.tree)).to.deep.equal([]);
   });
 
-  it("only raises cversion and pzxid of a parent", () => {
+  it("never decreases a parent's cversion or pzxid", () => {
     const { tree } = new Changes();
     tree.create("/a", null, openAcl, 0n, 1, 1n, 0n);
     tree.create("/a/new", null, openAcl, 0n, 5, 20n, 0n);
@@ -137,11 +137,11 @@ describe("DataTree", () => {
     expect(tree.digest()).to.equal(digestFromScratch(tree));
   });
 
-  it("recognises the kind of an owner by the rules in force", () => {
+  it("classifies the ephemeral owner according to the configured rules", () => {
     const session = 0x1000_0000_0000_0001n;
     const old353 = containerOwner | 5000n;
     const owners: [bigint, string, string, string][] = [
-      // owner, plain, extended, extended with emulate353TTLNodes
+      // Columns: owner, then its kind with plain rules, with extended types, and with emulate353TTLNodes.
       [0n, "void", "void", "void"],
       [session, "normal", "normal", "normal"],
       [containerOwner, "container", "container", "container"],
@@ -170,7 +170,7 @@ describe("DataTree", () => {
     }
   });
 
-  it("finds expired containers and TTL nodes, in the order of a HashSet", () => {
+  it("finds expired containers and TTL nodes in HashSet order", () => {
     const changes = new Changes(extended);
     const { tree } = changes;
     changes.create("/unused", containerOwner); // mtime 1000
@@ -190,7 +190,7 @@ describe("DataTree", () => {
     expect(tree.expiredContainers(9001, 0), "setData starts the time anew").to.not.include("/ttl");
   });
 
-  it("counts sizes and descendants as Apache does", () => {
+  it("counts sizes and descendants like ZooKeeper", () => {
     const changes = new Changes();
     const { tree } = changes;
     const before = tree.approximateDataSize;
@@ -226,7 +226,8 @@ describe("DataTree", () => {
     changes.create("/p");
     for (const name of ["c", "b", "a"]) changes.create(`/p/${name}`);
     expect(changes.childrenInOrder("/p")).to.deep.equal(["a", "b", "c"]);
-    // Both fall into bucket 0 of 8, in order of arrival; of 16 they have 0 and 8.
+    // With 8 buckets, both names are in bucket 0 in insertion order. With 16 buckets, "p" is in bucket 0 and
+    // "h" is in bucket 8.
     changes.create("/q");
     for (const name of ["h", "p"]) changes.create(`/q/${name}`);
     expect(changes.childrenInOrder("/q")).to.deep.equal(["h", "p"]);
@@ -236,7 +237,7 @@ describe("DataTree", () => {
     expect(changes.childrenInOrder("/q")).to.deep.equal(["p", "h"]);
   });
 
-  it("reuses the slot of a deleted node without any trace of it", () => {
+  it("reuses the slot of a deleted node without leaking its state", () => {
     const changes = new Changes();
     changes.create("/a", 5n, bytes("old"), [{ perms: 1, id: { scheme: "ip", id: "1.2.3.4" } }]);
     changes.create("/keep");
@@ -256,7 +257,7 @@ describe("DataTree", () => {
     }
   });
 
-  it("compares zxids as signed 64-bit values when it raises pzxid", () => {
+  it("compares zxids as signed 64-bit values when advancing pzxid", () => {
     const changes = new Changes();
     const { tree } = changes;
     tree.create("/n", null, openAcl, 0n, -1, 0x1_ffff_ffffn, 0n);
@@ -270,7 +271,7 @@ describe("DataTree", () => {
     expect(tree.pzxid(tree.find("/n"))).to.equal(0x2_8000_0000n);
   });
 
-  it("joins gaps in parts while znodes change and a snapshot is written", () => {
+  it("compacts incrementally while znodes change and a snapshot is being written", () => {
     const changes = new Changes();
     const { tree } = changes;
     const data = (i: number): Uint8Array => new Uint8Array(1000).fill(i);
@@ -297,7 +298,7 @@ describe("DataTree", () => {
     expect(tree.compact().next()).to.deep.equal({ value: 0, done: true });
   });
 
-  it("writes a snapshot in small parts even if most znodes are deleted meanwhile", () => {
+  it("writes a snapshot in small chunks even if most znodes are deleted concurrently", () => {
     const changes = new Changes();
     const nodes = 100;
     const dataBytes = 50_000;
@@ -316,7 +317,7 @@ describe("DataTree", () => {
     expect(total).to.be.within(nodes * dataBytes, nodes * (dataBytes + 200));
   });
 
-  it("gives up a snapshot that can wait and would keep more than there is room for, and no other one", () => {
+  it("abandons only a deferrable snapshot when it would retain more memory than allowed", () => {
     const changes = new Changes();
     const { tree } = changes;
     for (let i = 0; i < 100; i++) changes.create(`/n${i}`, 0n, new Uint8Array(10_000).fill(i));

@@ -25,7 +25,7 @@ function childNames(table: NodeTable, path: string): string[] {
   return names;
 }
 
-/** Some names that are short, of every kind of text, and longer than a cell. */
+/** Generates short names, arbitrary Unicode names, and names too long for a storage slot. */
 const name = fc.oneof(
   fc.nat(9).map(String),
   fc.string({ unit: "binary" }).map((text) => text.replaceAll("/", "")),
@@ -33,7 +33,7 @@ const name = fc.oneof(
 );
 
 describe("NodeTable", () => {
-  it("finds a znode by its path, and a path by its znode, for any names and seed", () => {
+  it("maps paths to znodes and back, for any names and seed", () => {
     fc.assert(
       fc.property(fc.integer(), fc.array(fc.tuple(fc.nat(), name), { maxLength: 60 }), (seed, steps) => {
         const table = newTable(seed);
@@ -86,7 +86,7 @@ describe("NodeTable", () => {
     expect(table.looks).to.be.at.most(4);
   });
 
-  it("writes names and paths as jute strings, and computes the checksums of paths as text", () => {
+  it("writes names and paths as jute strings and checksums paths as text", () => {
     const table = newTable();
     for (const path of ["/a", "/a/b", "/ä", "/ä/b", "/ä/\u20ac", "/a/b/\ud83d\ude00"]) {
       const slot = add(table, path);
@@ -109,11 +109,11 @@ describe("NodeTable", () => {
     expect(table.names.pathOf(table.find(path))).to.equal(path);
   });
 
-  it("finds every path while it grows over several blocks, announced or not, and after half of them were deleted", () => {
+  it("finds every path after growing over several blocks and replacing half of the znodes", () => {
     const count = 30_000;
     const table = newTable(7);
     const slots = Array.from({ length: count }, (_, i) => {
-      // Far more than there are, some more, and fewer.
+      // Mix the size hints: far above the current size, slightly above it, and below an earlier hint.
       if (i % 5000 === 0) table.expect(i === 5000 ? 17_000 : i + 1000);
       return add(table, `/n${i}`);
     });
@@ -128,7 +128,7 @@ describe("NodeTable", () => {
     expect(table.size).to.equal(count + 1);
   });
 
-  it("does not find a frequently used path after it was deleted, and finds its new slot after it was recreated", () => {
+  it("does not return a stale slot for a frequently used path that is deleted and recreated", () => {
     const table = newTable();
     const paths = Array.from({ length: 10_000 }, (_, i) => `/hot/${i}`);
     add(table, "/hot");
@@ -136,7 +136,7 @@ describe("NodeTable", () => {
     const find = (path: string): NodeRef[] => [1, 2, 3].map(() => table.find(path));
     paths.forEach((path, i) => expect(find(path)).to.deep.equal([slots[i], slots[i], slots[i]]));
     for (const slot of slots.slice(5000)) table.remove(slot);
-    // The slots that have become free are given to others.
+    // The freed slots are reused by other znodes.
     const others = paths.slice(5000).map((path) => add(table, `${path}-other`));
     paths.slice(5000).forEach((path, i) => {
       expect(find(path)).to.deep.equal([noNode, noNode, noNode]);
@@ -148,7 +148,7 @@ describe("NodeTable", () => {
     expect(find(paths[9999])).to.deep.equal([again, again, again]);
   });
 
-  it("distinguishes paths that differ in one bit, so that nobody can overfill a bucket", () => {
+  it("hashes paths that differ in one bit differently, so that clients cannot flood a bucket", () => {
     for (const bit of [0x8000, 0x4000, 0x80, 0x40, 0x20, 1]) {
       for (const [seed, begin] of [0, 1, 0x12345678].flatMap((one) =>
         ["/", "/x"].map((two) => [one, two] as const),
@@ -166,7 +166,7 @@ describe("NodeTable", () => {
   });
 });
 
-describe("children of a znode", () => {
+describe("the children of a znode", () => {
   interface Recording {
     capacity: number;
     names: string[];
@@ -179,7 +179,7 @@ describe("children of a znode", () => {
   );
 
   for (const { names, steps, orders } of recordings) {
-    it(`are in the order that the JVM recorded: ${names.length} names from ${names[0]} on`, () => {
+    it(`match the JVM's recorded order: ${names.length} names starting with ${names[0]}`, () => {
       const table = newTable();
       const recorded = new Map(orders.map(([i, order]) => [i, order.map((n) => names[n])]));
       for (const [i, step] of steps.entries()) {
@@ -193,7 +193,7 @@ describe("children of a znode", () => {
     });
   }
 
-  it("have the order of a HashSet that was once as large as they were", () => {
+  it("match the order of a HashSet with the same peak size", () => {
     for (const count of [6, 7, 4096, 4097, 6000]) {
       const table = newTable();
       const set = new JavaHashSet(8);
@@ -209,7 +209,7 @@ describe("children of a znode", () => {
     }
   });
 
-  it("have the order of a HashSet after any adds and deletes", () => {
+  it("match the order of a HashSet after any adds and deletes", () => {
     const child = fc.oneof(fc.stringMatching(/^(Aa|BB){4}$/), fc.integer({ min: 0, max: 300 }).map(String));
     fc.assert(
       fc.property(fc.array(fc.tuple(fc.boolean(), child), { maxLength: 400 }), (steps) => {

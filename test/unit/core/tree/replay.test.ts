@@ -15,7 +15,7 @@ import { allPaths, dumpTree, treeFaults } from "../../../support/treeDump.ts";
 
 const rules = { ...plainPrep, extendedTypesEnabled: true };
 
-/** A snapshot in the making: some nodes at a time, while the history goes on. */
+/** A snapshot in progress, written a few nodes at a time while the tree keeps changing. */
 class SlowSnapshot {
   readonly source: SnapshotSource;
   readonly #head = new JuteWriter();
@@ -68,7 +68,7 @@ function newLoader(sumsLate = false): {
   return { tree, timeouts, reports, loader };
 }
 
-/** A random history with a snapshot that is written in small slices in its middle. */
+/** Generates a random history, with a snapshot written in small slices partway through. */
 function history(seed: number): { clients: RandomClients; snapshot: SlowSnapshot; atBegin: unknown } {
   const clients = new RandomClients(seed);
   const { harness, random } = clients;
@@ -86,7 +86,7 @@ function history(seed: number): { clients: RandomClients; snapshot: SlowSnapshot
 }
 
 describe("replay", () => {
-  it("of a whole log gives the same tree, digests and sessions, and a consistent tree", () => {
+  it("of the full log yields a consistent tree with the same nodes, digests and sessions", () => {
     fc.assert(
       fc.property(fc.integer(), (seed) => {
         const { clients } = history(seed);
@@ -104,7 +104,7 @@ describe("replay", () => {
     );
   });
 
-  it("needs no log after a snapshot to get the tree of its zxid, whatever changed while it was written", () => {
+  it("is not needed to restore a snapshot's exact state, despite concurrent changes", () => {
     fc.assert(
       fc.property(fc.integer(), fc.boolean(), (seed, sumsLate) => {
         const { snapshot, atBegin } = history(seed);
@@ -118,7 +118,7 @@ describe("replay", () => {
     );
   });
 
-  it("after a snapshot makes the same tree, from its zxid and from any before it", () => {
+  it("on top of a snapshot yields the same tree, starting from its zxid or any earlier one", () => {
     fc.assert(
       fc.property(fc.integer(), fc.nat(30), fc.boolean(), (seed, overlap, sumsLate) => {
         const { clients, snapshot } = history(seed);
@@ -136,7 +136,7 @@ describe("replay", () => {
     );
   });
 
-  it("deletes newer children with their parent, because a snapshot with them could not be loaded", () => {
+  it("deletes newer children with their parent, since a snapshot with orphans could not be loaded", () => {
     const tree = new DataTree(rules);
     const create = (path: string, zxid: bigint): unknown => tree.create(path, null, null, 0n, -1, zxid, 1n);
     create("/a", 5n);
@@ -148,14 +148,14 @@ describe("replay", () => {
     const left = (of: DataTree): string[] => allPaths(of).filter((path) => !path.startsWith("/zookeeper"));
     expect(left(tree)).to.deep.equal(["", "/b"]);
     expect(treeFaults(tree)).to.deep.equal([]);
-    // It began before that.
+    // The snapshot started before the delete.
     snapshot.finish();
     const { tree: loaded, loader } = newLoader();
     snapshot.loadInto(loader);
     expect(left(loaded)).to.deep.equal(["", "/a", "/a/newer", "/a/newer/still", "/b"]);
   });
 
-  it("computes postponed digests with the same result as immediate ones", () => {
+  it("yields the same digests whether they are computed lazily or immediately", () => {
     fc.assert(
       fc.property(fc.integer(), fc.integer({ min: 1, max: 9 }), (seed, nodesAtOnce) => {
         const { clients, snapshot } = history(seed);
@@ -181,7 +181,7 @@ describe("replay", () => {
     );
   });
 
-  it("of transactions that the tree already has changes nothing", () => {
+  it("of transactions that were already applied changes nothing", () => {
     fc.assert(
       fc.property(fc.integer(), fc.nat(60), (seed, count) => {
         const { clients } = history(seed);

@@ -14,8 +14,8 @@ function grown(): ValueStore {
   return store;
 }
 
-describe("values of znodes", () => {
-  it("stores null, empty values, and values of every size up to the largest cell and beyond", () => {
+describe("ValueStore", () => {
+  it("stores null, empty values, and values both below and above the largest slot size", () => {
     const store = grown();
     expect(store.get(0)).to.equal(null);
     store.set(0, new Uint8Array(0));
@@ -33,7 +33,7 @@ describe("values of znodes", () => {
     expect(store.lengthOf(1)).to.equal(0);
   });
 
-  it("separates neighbours of every size", () => {
+  it("keeps adjacent values of every size from overlapping", () => {
     const store = grown();
     const sizes = Array.from({ length: 2800 }, (_, i) => i * 8);
     sizes.forEach((length, slot) => store.set(slot, filled(length, slot & 0xff)));
@@ -55,7 +55,7 @@ describe("values of znodes", () => {
     expect(store.get(0)).to.deep.equal(filled(10, 1));
   });
 
-  it("accepts a view of its own memory, even for the same value", () => {
+  it("accepts a view of its own memory, even of the value being replaced", () => {
     const store = grown();
     store.set(0, filled(40, 7));
     store.set(0, store.get(0));
@@ -64,7 +64,7 @@ describe("values of znodes", () => {
     expect(store.get(0)).to.deep.equal(filled(8, 7));
   });
 
-  it("continues if it cannot get more blocks", () => {
+  it("keeps working when it cannot allocate more blocks", () => {
     const store = new ValueStore(1);
     store.grow();
     for (let i = 0; i < 100; i++) store.set(i, filled(2000 + i, i));
@@ -83,7 +83,7 @@ describe("values of znodes", () => {
     expect([...writer.view()]).to.deep.equal([255, 255, 255, 255, 0, 0, 0, 2, 9, 9]);
   });
 
-  it("releases blocks when their values are gone", () => {
+  it("releases blocks once their values are removed", () => {
     const store = grown();
     for (let slot = 0; slot < blockEntries; slot++) store.set(slot, filled(100, slot & 0xff));
     const before = store.blockCount;
@@ -95,7 +95,7 @@ describe("values of znodes", () => {
       expect(store.get(slot)).to.deep.equal(filled(300, slot & 0xff));
   });
 
-  it("releases blocks whose values fit into the gaps of others", () => {
+  it("releases blocks whose values fit into the gaps of other blocks", () => {
     const store = grown();
     for (let slot = 0; slot < blockEntries; slot++) store.set(slot, filled(1000, slot & 0xff));
     const before = store.blockCount;
@@ -105,7 +105,7 @@ describe("values of znodes", () => {
     expect(store.thinOut(before), "too few").to.equal(0);
     const chosen = store.thinOut();
     expect(chosen).to.be.within(before * 0.75, before * 0.81);
-    // Other changes between two parts of the work.
+    // Simulate other changes between two phases of the compaction.
     store.set(1, filled(1000, 1));
     store.set(5, null);
     for (let slot = 0; slot < blockEntries; slot++) store.move(slot);
@@ -117,14 +117,14 @@ describe("values of znodes", () => {
     expect(store.thinOut()).to.equal(0);
   });
 
-  it("behaves as a map from slots to bytes for any operations in any order", () => {
+  it("behaves like a map from slots to bytes for any sequence of operations", () => {
     const value = fc.oneof(
       fc.constant(null),
       fc.integer({ min: 0, max: 300 }),
       fc.integer({ min: 4000, max: 4200 }),
       fc.integer({ min: 20_000, max: 22_000 }),
     );
-    // Half of the changes are followed by a part of a compaction.
+    // Half of the changes are followed by a compaction step.
     const changes = fc.array(fc.tuple(fc.nat(60), value, fc.nat(511)), { minLength: 1, maxLength: 1500 });
     fc.assert(
       fc.property(changes, (list) => {

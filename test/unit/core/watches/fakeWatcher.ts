@@ -1,7 +1,7 @@
 import type { EventType } from "../../../../protocol/flags.ts";
 import type { Watcher, WatchSink } from "../../../../src/core/watches/watcher.ts";
 
-/** A connection with a name, for readable failures. */
+/** A fake connection with a name that makes test failures readable. */
 export class FakeWatcher implements Watcher {
   readonly name: string;
   stale = false;
@@ -12,7 +12,7 @@ export class FakeWatcher implements Watcher {
   }
 }
 
-/** Writes each event down as `name type path acl`, and each count as `type xN`. */
+/** Records each event as `name type path acl` and each count as `type xN`. */
 export class RecordingSink implements WatchSink<FakeWatcher, string> {
   readonly events: string[] = [];
   readonly counts: string[] = [];
@@ -25,7 +25,7 @@ export class RecordingSink implements WatchSink<FakeWatcher, string> {
     this.counts.push(`${type} x${count}`);
   }
 
-  /** What was recorded since the last call. */
+  /** Returns the events recorded since the last call. */
   take(): string[] {
     return this.events.splice(0);
   }

@@ -9,7 +9,7 @@ const { STANDARD, PERSISTENT, PERSISTENT_RECURSIVE } = WatcherMode;
 const empty = { dataWatches: [], existWatches: [], childWatches: [] };
 
 describe("setWatches", () => {
-  // Zxids: /old changed at 5 (children at 6), /new at 20 (21); the root also answers to "".
+  // /old has mzxid 5 and pzxid 6, and /new has mzxid 20 and pzxid 21. "" is an alias for the root.
   const mzxids: Record<string, bigint> = { "/old": 5n, "/new": 20n, "": 0n, "/": 0n };
   const pzxids: Record<string, bigint> = { "/old": 6n, "/new": 21n, "": 30n, "/": 30n };
   const lookup = {
@@ -39,21 +39,21 @@ describe("setWatches", () => {
     expect(tables.watchCount).to.equal(2);
   });
 
-  it("sends missed events for exist watches, where any existing node counts as created", () => {
+  it("sends missed events for exist watches, treating any existing node as created", () => {
     const { tables, watcher, events } = run({ existWatches: ["/gone", "/new", "/old", ""] });
     expect(events).to.deep.equal(["1 /new", "1 /old", "1 "]);
     expect(tables.data.contains("/gone", watcher, STANDARD)).to.equal(true);
     expect(tables.watchCount).to.equal(1);
   });
 
-  it("sends missed events for child watches, by pzxid", () => {
+  it("sends missed events for child watches based on pzxid", () => {
     const { tables, watcher, events } = run({ childWatches: ["/gone", "/new", "/old", ""] });
     expect(events).to.deep.equal(["2 /gone", "4 /new", "4 "]);
     expect(tables.child.contains("/old", watcher, STANDARD)).to.equal(true);
     expect(tables.watchCount).to.equal(1);
   });
 
-  it("treats an equal zxid as no change, and only sets watches for a relativeZxid in the future", () => {
+  it("sends no events if relativeZxid is equal to or greater than the node's zxid", () => {
     expect(run({ relativeZxid: 20n, dataWatches: ["/new"] }).events).to.deep.equal([]);
     expect(run({ relativeZxid: 19n, dataWatches: ["/new"] }).events).to.deep.equal(["3 /new"]);
     expect(
@@ -61,7 +61,7 @@ describe("setWatches", () => {
     ).to.deep.equal([]);
   });
 
-  it("sets persistent watches in both tables and recursive ones in the data table, without missed events", () => {
+  it("restores persistent and recursive watches in the right tables without sending events", () => {
     const { tables, watcher, events } = run({
       persistentWatches: ["/new", null],
       persistentRecursiveWatches: ["/gone"],
@@ -74,12 +74,12 @@ describe("setWatches", () => {
     expect(tables.child.contains("/gone", watcher, null)).to.equal(false);
   });
 
-  it("handles the lists in order, and may send several events for the same path", () => {
+  it("processes the lists in order and can send several events for the same path", () => {
     const lists = { dataWatches: ["/new"], existWatches: ["/new"], childWatches: ["/new"] };
     expect(run(lists).events).to.deep.equal(["3 /new", "1 /new", "4 /new"]);
   });
 
-  it("ends at a null list, and keeps what came before", () => {
+  it("stops at a null list and keeps the effects of the preceding lists", () => {
     const all: SetWatchesLists = {
       relativeZxid: 10n,
       dataWatches: ["/new"],
@@ -103,7 +103,7 @@ describe("setWatches", () => {
     }
   });
 
-  it("ends at a null path in the first three lists", () => {
+  it("stops at a null path in any of the first three lists", () => {
     for (const list of ["dataWatches", "existWatches", "childWatches"]) {
       const { code, events } = run({ [list]: ["/gone", null, "/new"] });
       expect(code, list).to.equal(ErrorCode.MARSHALLINGERROR);

@@ -28,14 +28,14 @@ describe("WatchManager", () => {
     return sink.take().map((event) => event.split(" ")[0]);
   }
 
-  it("uses a standard watch up and keeps the persistent ones", () => {
+  it("consumes a standard watch and keeps persistent watches", () => {
     table.add("/n", a, STANDARD);
     table.add("/n", b, PERSISTENT);
     expect(fire("/n")).to.deep.equal(["a", "b"]);
     expect(fire("/n")).to.deep.equal(["b"]);
   });
 
-  it("tells a connection once, however many of its modes match", () => {
+  it("notifies a connection only once, even if several of its watches match", () => {
     for (const mode of modes) table.add("/p/n", a, mode);
     table.add("/p", a, PERSISTENT_RECURSIVE);
     table.add("/", a, PERSISTENT_RECURSIVE);
@@ -44,7 +44,7 @@ describe("WatchManager", () => {
     expect(table.contains("/p/n", a, PERSISTENT)).to.equal(true);
   });
 
-  it("tells recursive watches of the path itself and of whole path components above it", () => {
+  it("triggers recursive watches on the path itself and on its ancestors", () => {
     table.add("/a", a, PERSISTENT_RECURSIVE);
     table.add("/", b, PERSISTENT_RECURSIVE);
     expect(fire("/a")).to.deep.equal(["a", "b"]);
@@ -53,7 +53,7 @@ describe("WatchManager", () => {
     expect(fire("/")).to.deep.equal(["b"]);
   });
 
-  it("does not tell standard and persistent watches on an ancestor", () => {
+  it("does not trigger standard or persistent watches on an ancestor", () => {
     table.add("/a", a, STANDARD);
     table.add("/a", a, PERSISTENT);
     table.add("/a", b, PERSISTENT_RECURSIVE);
@@ -61,7 +61,7 @@ describe("WatchManager", () => {
     expect(table.contains("/a", a, STANDARD)).to.equal(true);
   });
 
-  it("keeps the empty path separate, and never sends events for it", () => {
+  it("treats the empty path as distinct and never sends events for it", () => {
     table.add("", a, STANDARD);
     table.add("", b, PERSISTENT_RECURSIVE);
     expect(fire("/")).to.deep.equal([]);
@@ -70,7 +70,7 @@ describe("WatchManager", () => {
     expect(table.watchCount).to.equal(2);
   });
 
-  it("counts a connection that carries the trigger's number without telling it", () => {
+  it("counts but does not notify a connection that this trigger has already notified", () => {
     table.add("/n", a, STANDARD);
     table.add("/n", b, STANDARD);
     a.lastTriggerNumber = 1e9;
@@ -79,13 +79,13 @@ describe("WatchManager", () => {
     expect(table.watchCount).to.equal(0);
   });
 
-  it("ignores watches of a closed connection", () => {
+  it("ignores watches from a closed connection", () => {
     a.stale = true;
     expect(table.add("/n", a, STANDARD)).to.equal(false);
     expect(table.watchCount).to.equal(0);
   });
 
-  it("allows a connection to be removed while it is being told", () => {
+  it("allows a connection to be removed while it is being notified", () => {
     table.add("/n", a, STANDARD);
     table.add("/n", b, PERSISTENT);
     const dropping = {
@@ -100,7 +100,7 @@ describe("WatchManager", () => {
     expect(fire("/n")).to.deep.equal([]);
   });
 
-  it("counts a connection whose watches have all fired, but not one that has removed them", () => {
+  it("counts a connection whose watches have all fired, but not one that removed them", () => {
     table.add("/n", a, STANDARD);
     fire("/n");
     expect([table.watchCount, table.pathCount, table.watcherCount]).to.deep.equal([0, 0, 1]);
@@ -110,8 +110,8 @@ describe("WatchManager", () => {
     expect(table.watcherCount).to.equal(0);
   });
 
-  it("shows paths in the order of Apache's recorded wchp and wchc", () => {
-    // golden/4lw/leader and golden/4lw/follower.
+  it("lists paths in the same order as ZooKeeper's recorded wchp and wchc output", () => {
+    // See golden/4lw/leader and golden/4lw/follower.
     table.add("/rec/s2/none", a, STANDARD);
     table.add("/rec/s2/a", a, STANDARD);
     table.add("/rec/s0/a", b, STANDARD);
@@ -201,7 +201,10 @@ describe("WatchManager", () => {
   });
 });
 
-/** Who hears of a change, by looking at every entry; standard modes on the path itself go away. */
+/**
+ * Reference model that scans every entry and returns the watchers to notify of a change. Standard watches on
+ * the path itself are removed.
+ */
 function fireModel(model: Map<string, number>, path: string): string[] {
   const told = new Set<string>();
   for (const [key, had] of model) {
@@ -222,12 +225,12 @@ function dumped(byWatcher: Iterable<[FakeWatcher, readonly WatchPath[]]>): strin
   return [...byWatcher].flatMap(([w, paths]) => paths.map((p) => `${w.name} ${p ?? "(null)"}`)).toSorted();
 }
 
-/** Each connection with its paths, without the pauses. */
+/** Returns each connection with its paths, skipping the iterator's pauses. */
 function watchersOf(table: WatchManager<FakeWatcher>): [FakeWatcher, WatchPath[]][] {
   return Array.from(table.byWatcher(), ([watcher, paths]) => [watcher, withoutPauses(paths)]);
 }
 
-/** Each path with its connections, without the pauses. */
+/** Returns each path with its connections, skipping the iterator's pauses. */
 function pathsOf(table: WatchManager<FakeWatcher>): [WatchPath, Iterable<FakeWatcher>][] {
   return withoutPauses(table.byPath());
 }

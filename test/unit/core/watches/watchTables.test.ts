@@ -57,7 +57,7 @@ describe("removeWatches, checkWatches and addWatch", () => {
     expect([tables.watchCount, tables.data.watcherCount, tables.child.watcherCount]).to.deep.equal([0, 0, 0]);
   });
 
-  it("answers MARSHALLINGERROR for unknown types and modes", () => {
+  it("returns MARSHALLINGERROR for unknown types and modes", () => {
     const watcher = new FakeWatcher("a");
     const tables = tablesWith("data", "/n", watcher);
     for (const type of [0, 6, -1]) {
@@ -70,14 +70,14 @@ describe("removeWatches, checkWatches and addWatch", () => {
     expect(tables.watchCount).to.equal(1);
   });
 
-  it("forgets a closed connection in both tables", () => {
+  it("removes a closed connection from both tables", () => {
     const watcher = new FakeWatcher("a");
     const tables = tablesWith("persistent", "/n", watcher);
     tables.removeWatcher(watcher);
     expect(tables.watchCount).to.equal(0);
   });
 
-  it("removes a million watches of closed connections in portions, and sends them no events meanwhile", () => {
+  it("removes a closed connection's watches in batches and sends it no further events", () => {
     const tables = new WatchTables<FakeWatcher>();
     const [gone, other] = [new FakeWatcher("gone"), new FakeWatcher("other")];
     const count = 3 * removedAtOnceMax;
@@ -88,7 +88,8 @@ describe("removeWatches, checkWatches and addWatch", () => {
     tables.removeWatcher(gone);
     expect(tables.data.pathCount).to.equal(count + 1 - removedAtOnceMax);
     expect([tables.watchCount, tables.isRemoving]).to.deep.equal([1, true]);
-    // One fires, one is watched by somebody else as well, one has only its former watcher.
+    // Of the three paths that fire, one had a second watcher before the close, one gains it now, and one has
+    // only the closed watcher.
     tables.data.add(`/${count - 2}`, other, WatcherMode.STANDARD);
     const sink = new RecordingSink();
     for (const i of [1, 2, 3]) new WatchTriggers(tables, sink).dataChanged(`/${count - i}`, "");

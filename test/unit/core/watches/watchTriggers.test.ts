@@ -20,7 +20,7 @@ describe("watch triggers", () => {
     b = new FakeWatcher("b");
   });
 
-  it("a create tells data watches of the path, then child watches of the parent, each with its own ACL", () => {
+  it("a create triggers data watches, then the parent's child watches, each with its own ACL", () => {
     tables.child.add("/p", a, STANDARD);
     tables.data.add("/p/n", b, STANDARD);
     tables.data.add("/p/n", a, STANDARD);
@@ -30,7 +30,7 @@ describe("watch triggers", () => {
     expect(tables.watchCount).to.equal(0);
   });
 
-  it("a delete tells a connection with a data and a child watch once, uses up both, then tells the parent", () => {
+  it("a delete consumes data and child watches with one event, then triggers the parent's watches", () => {
     tables.data.add("/p/n", a, STANDARD);
     tables.child.add("/p/n", a, STANDARD);
     tables.child.add("/p/n", b, STANDARD);
@@ -41,14 +41,14 @@ describe("watch triggers", () => {
     expect(tables.watchCount).to.equal(0);
   });
 
-  it("a delete does not tell a connection again that was told through a recursive watch", () => {
+  it("a delete does not notify a connection again after notifying it through a recursive watch", () => {
     tables.addWatch("/p", a, AddWatchMode.PERSISTENT_RECURSIVE);
     tables.child.add("/p/n", a, STANDARD);
     new WatchTriggers(tables, sink).deleted("/p/n", "own", "parent");
     expect(sink.events).to.deep.equal(["a 2 /p/n own"]);
   });
 
-  it("only persistent watches get NodeChildrenChanged, recursive ones do not", () => {
+  it("persistent watches receive NodeChildrenChanged, but recursive watches do not", () => {
     tables.addWatch("/p", a, AddWatchMode.PERSISTENT_RECURSIVE);
     tables.addWatch("/p", b, AddWatchMode.PERSISTENT);
     new WatchTriggers(tables, sink).created("/p/n", "own", "parent");
@@ -68,7 +68,7 @@ describe("watch triggers", () => {
     expect(sink.events).to.deep.equal(["a 4 / parent"]);
   });
 
-  it("a setData tells data watches only", () => {
+  it("a setData triggers only data watches", () => {
     tables.data.add("/n", a, STANDARD);
     tables.child.add("/n", b, STANDARD);
     new WatchTriggers(tables, sink).dataChanged("/n", "own");

@@ -16,7 +16,7 @@ const creates: TxnOp[] = [
   { type: OpCode.createTTL, record: { ...node, ttl: 5n } },
 ];
 
-/** /p with cversion 3, and /p/c made by zxid 3. */
+/** Returns a tree in which /p has cversion 3 and /p/c was created at zxid 3. */
 function treeWithChild(): DataTree {
   const tree = new DataTree({ ...plainPrep, extendedTypesEnabled: true });
   tree.create("/p", null, openAcl, 0n, -1, 1n, 0n);
@@ -25,7 +25,7 @@ function treeWithChild(): DataTree {
 }
 
 describe("applyTxn", () => {
-  it("raises the parent's cversion when replay creates a node that exists, for every kind of create", () => {
+  it("advances the parent's cversion when any kind of create is replayed on an existing node", () => {
     for (const create of creates) {
       for (const op of [create, { type: OpCode.multi, record: [create] } as const]) {
         const tree = treeWithChild();
@@ -37,7 +37,7 @@ describe("applyTxn", () => {
     }
   });
 
-  it("changes nothing for an error, a multi that contains one, or a createTTL without a ttl", () => {
+  it("changes nothing for an error, a multi that contains one, or a createTTL without a TTL", () => {
     const refused: TxnOp = { type: OpCode.error, record: { err: ErrorCode.NONODE } };
     const remove: TxnOp = { type: OpCode.delete, record: { path: "/p/c" } };
     const withoutTtl: TxnOp = { type: OpCode.createTTL, record: { ...node, path: "/p/new", ttl: -1n } };
@@ -49,7 +49,7 @@ describe("applyTxn", () => {
     }
   });
 
-  it("deletes the paths of a closeSession, and everything else that the session still owns", () => {
+  it("deletes the paths listed in a closeSession and any other nodes that the session owns", () => {
     const tree = treeWithChild();
     tree.create("/mine", null, openAcl, 9n, -1, 4n, 0n);
     tree.create("/other", null, openAcl, 8n, -1, 5n, 0n);

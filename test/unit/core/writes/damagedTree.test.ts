@@ -7,7 +7,7 @@ import { statBytes } from "../../../../src/core/znode/statLayout.ts";
 import { openAcl } from "../../../support/coreClient.ts";
 import { CoreHarness } from "../../../support/coreHarness.ts";
 
-/** A znode as a snapshot has it, without data, with the open ACL. */
+/** Builds a znode as it would be stored in a snapshot, with no data and the open ACL. */
 function stored(path: string): StoredNode {
   const writer = new JuteWriter(256);
   writer.writeString(path);
@@ -19,8 +19,8 @@ function stored(path: string): StoredNode {
   return node;
 }
 
-describe("a tree from a damaged snapshot", () => {
-  it("serves writes around znodes that the snapshot has twice", () => {
+describe("a tree loaded from a corrupt snapshot", () => {
+  it("keeps serving writes if the snapshot contains duplicate znodes", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     const other = harness.session();
@@ -29,7 +29,7 @@ describe("a tree from a damaged snapshot", () => {
     client.create("/a/mine", null, 1);
     for (const path of ["/a", "/a/x", "/a/mine"])
       expect(harness.server.tree.load(stored(path)), path).to.equal(true);
-    // Each znode is there twice, so that the second deletion finds one, too.
+    // Each znode exists twice, so the second delete also finds a node.
     const paths = ["/a/x", "/a/x", "/a/mine", "/a/mine", "/a", "/a"];
     const deletions = paths.map((path) => other.send(OpCode.delete, { path, version: -1 }));
     client.send(OpCode.closeSession, {});

@@ -6,7 +6,7 @@ import { noNode } from "../../../../src/core/tree/nodeRef.ts";
 import { StatBlock, StatOffset } from "../../../../src/core/znode/statLayout.ts";
 
 describe("PendingEphemerals", () => {
-  it("forgets changes after they were applied to the tree", () => {
+  it("discards changes once they are applied to the tree", () => {
     const owned = new PendingEphemerals();
     const stat = new StatBlock(1);
     stat.setLong(StatOffset.ephemeralOwner, 5n);
@@ -24,7 +24,7 @@ describe("PendingEphemerals", () => {
     expect(left()).to.deep.equal([]);
   });
 
-  it("looks only at the changes of the session that is asked about", () => {
+  it("considers only the changes of the requested session", () => {
     const owned = new PendingEphemerals();
     for (let number = 1; number <= 100; number++) {
       const stat = new StatBlock(1);

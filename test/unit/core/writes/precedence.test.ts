@@ -24,8 +24,11 @@ const nullIdAcl: ACL[] = [{ perms: 31, id: { scheme: "digest", id: null } }];
 const two = new Uint8Array(2);
 
 /**
- * /plain, /plain/kid, /eph (ephemeral); /locked, which anyone may only read, with /locked/kid; /shut, which
- * only another address may touch; /full with a hard quota of one node and two bytes, full.
+ * Creates the following znodes:
+ * - /plain, /plain/kid and the ephemeral /eph
+ * - /locked, which is read-only for everyone, and /locked/kid
+ * - /shut, which is accessible only from another address
+ * - /full, which has reached its hard quota of one node and two bytes
  */
 function fixture(options: HarnessOptions = {}): { harness: CoreHarness; client: CoreClient } {
   const harness = new CoreHarness({ ...options, prep: { enforceQuota: true, ...options.prep } });
@@ -87,7 +90,7 @@ const createRows: Row<CreateRequest>[] = [
   ["again", {}, "NODEEXISTS"],
 ];
 
-describe("precedence of errors", () => {
+describe("error precedence", () => {
   it("create, create2 and createContainer", () => {
     for (const type of [OpCode.create, OpCode.create2, OpCode.createContainer] as const) {
       const { client } = fixture();
@@ -95,7 +98,7 @@ describe("precedence of errors", () => {
     }
   });
 
-  it("createTTL, with extended types on", () => {
+  it("createTTL with extended types enabled", () => {
     const { client, harness } = fixture({ prep: { extendedTypesEnabled: true } });
     const good: CreateTTLRequest = { path: "/t", data: null, acl: openAcl, flags: 5, ttl: 1n };
     check(client, OpCode.createTTL, good, [
@@ -115,7 +118,7 @@ describe("precedence of errors", () => {
     expect(harness.server.tree.ownerKind(harness.server.tree.find("/long"))).to.equal("ttl");
   });
 
-  it("createTTL, with extended types off", () => {
+  it("createTTL with extended types disabled", () => {
     const { client } = fixture();
     const good: CreateTTLRequest = { path: "/t", data: null, acl: openAcl, flags: 5, ttl: 1n };
     check(client, OpCode.createTTL, good, [
@@ -182,7 +185,7 @@ describe("precedence of errors", () => {
     ]);
   });
 
-  it("check, inside a multi", () => {
+  it("check inside a multi", () => {
     const { client } = fixture();
     const rows: [string, string, number, number][] = [
       ["path rule", "/plain/", 0, ErrorCode.BADARGUMENTS],
@@ -199,7 +202,7 @@ describe("precedence of errors", () => {
     }
   });
 
-  it("deleteContainer that a member forwards for its client needs the DELETE permission", () => {
+  it("deleteContainer requires DELETE permission when a learner forwards it for a client", () => {
     const { harness, client } = fixture({ role: leaderRole() });
     client.ok(OpCode.createContainer, { path: "/box", data: null, acl: openAcl, flags: 4 });
     client.create("/box/x");
@@ -226,7 +229,7 @@ describe("precedence of errors", () => {
       expect(errorOf(path), path).to.equal(expected);
   });
 
-  it("reconfig on a lone server", () => {
+  it("reconfig on a standalone server", () => {
     const body = { joiningServers: null, leavingServers: "1", newMembers: null, curConfigId: -1n };
     const off = fixture().client;
     expect(off.call(OpCode.reconfig, body).err).to.equal(ErrorCode.RECONFIGDISABLED);
@@ -234,7 +237,7 @@ describe("precedence of errors", () => {
     expect(on.call(OpCode.reconfig, body).err).to.equal(ErrorCode.UNIMPLEMENTED);
   });
 
-  it("while memory is short, refuses writes that need more of it, and no others", () => {
+  it("low memory rejects only the writes that need more memory", () => {
     const { client, harness } = fixture({ prep: { enforceQuota: false } });
     harness.server.memoryIs({ level: "short", spareBytes: 1e9 });
     const create = { path: "/new", data: null, acl: openAcl, flags: 0 };
@@ -248,7 +251,7 @@ describe("precedence of errors", () => {
     expect(client.call(OpCode.create, create).err).to.equal(0);
   });
 
-  it("soft quotas, and hard ones that are not enforced, only cause a warning", () => {
+  it("soft quotas only log a warning, and unenforced quotas allow the write", () => {
     const { client, harness } = fixture();
     const soft = new TextEncoder().encode("count=1,bytes=2");
     client.ok(OpCode.setData, { path: "/zookeeper/quota/full/zookeeper_limits", data: soft, version: -1 });
@@ -262,7 +265,7 @@ describe("precedence of errors", () => {
     expect(free.harness.effects.filter((effect) => effect.tag === "report")).to.deep.equal([]);
   });
 
-  it("unreadable limits refuse every write, with or without counts", () => {
+  it("malformed quota limits fail every write, with or without a stats node", () => {
     const { client } = fixture();
     client.ok(OpCode.delete, { path: "/zookeeper/quota/full/zookeeper_stats", version: -1 });
     for (const data of [new TextEncoder().encode("count="), null]) {
@@ -275,7 +278,7 @@ describe("precedence of errors", () => {
     client.ok(OpCode.setData, { path: "/full", data: new Uint8Array(9), version: -1 });
   });
 
-  it("the reply to a created zookeeper_stats has the Stat from before its counts were written", () => {
+  it("creating zookeeper_stats returns the Stat from before its counts are written", () => {
     const { client } = fixture();
     const path = "/zookeeper/quota/full/zookeeper_stats";
     client.ok(OpCode.delete, { path, version: -1 });
@@ -289,7 +292,7 @@ describe("precedence of errors", () => {
     expect(created.record).to.have.nested.property("stat.dataLength", two.length);
   });
 
-  it("a setACL in flight counts: the requests after it are checked against the new list", () => {
+  it("requests that follow an in-flight setACL are checked against the new ACL", () => {
     const { client, harness } = fixture();
     const change = client.send(OpCode.setACL, { path: "/plain", acl: readable, version: -1 });
     const create = client.send(OpCode.create, { path: "/plain/x", data: null, acl: openAcl, flags: 0 });
@@ -298,7 +301,7 @@ describe("precedence of errors", () => {
     expect(client.takeReply(create).err).to.equal(ErrorCode.NOAUTH);
   });
 
-  it("a body that does not parse takes no zxid; a multi that does not parse takes one", () => {
+  it("a malformed body consumes a zxid only if the request is a multi", () => {
     const { client, harness } = fixture();
     const { server } = harness;
     const before = server.lastProcessedZxid;
@@ -329,7 +332,7 @@ describe("multi", () => {
   const remove = (path: string): MultiRequestOp => ({ type: OpCode.delete, record: { path, version: -1 } });
   const failing = remove("/missing");
 
-  it("answers 0 before the failed operation, then its code, then -2, under a header without an error", () => {
+  it("returns 0 before the failed operation, its error code, then -2, with no error in the header", () => {
     const { client, harness } = fixture();
     const before = harness.server.tree.digest();
     const results = client.ok(OpCode.multi, [create("/x"), create("/x/y"), failing, create("/z"), failing]);
@@ -340,7 +343,7 @@ describe("multi", () => {
     expect(harness.server.tree.find("/x")).to.equal(-1);
   });
 
-  it("leaves no trace when it is refused as a whole: a delete right after it finds no child", () => {
+  it("leaves no pending changes behind when it is rejected as a whole", () => {
     const { client, harness } = fixture();
     client.ok(OpCode.create, { path: "/bare", data: null, acl: openAcl, flags: 0 });
     const nullId: MultiRequestOp = {
@@ -357,7 +360,7 @@ describe("multi", () => {
     expect(logged.map(({ digest }) => digest)).to.deep.equal([null, harness.server.tree.digest()]);
   });
 
-  it("refuses a child of a container with an ephemeral mode in the same multi, but not afterwards", () => {
+  it("rejects a child of an ephemeral-mode container in the same multi, but not in a later one", () => {
     const { client } = fixture();
     const container: MultiRequestOp = {
       type: OpCode.createContainer,
@@ -372,7 +375,7 @@ describe("multi", () => {
     client.ok(OpCode.multi, [create("/odd/kid")]);
   });
 
-  it("checks the permission of every operation, wherever it stands", () => {
+  it("checks the permission for every operation, regardless of its position", () => {
     const { client } = fixture();
     const refused = [create("/locked/x"), remove("/locked/kid")];
     for (const [at, op] of [0, 1, 2, 3].flatMap((at) => refused.map((op) => [at, op] as const))) {
@@ -383,7 +386,7 @@ describe("multi", () => {
     }
   });
 
-  it("restores sequence counters, versions and digests when it fails, with many writes in flight", () => {
+  it("rolls back sequence counters, versions and digests on failure with many writes in flight", () => {
     const { client, harness } = fixture();
     client.create("/seq");
     const first = client.send(OpCode.create, { path: "/seq/n-", data: null, acl: openAcl, flags: 2 });
@@ -403,7 +406,7 @@ describe("multi", () => {
     expect(client.takeReply(version).err).to.equal(0);
   });
 
-  it("lets operations see those before them, and answers each with the state right after it", () => {
+  it("lets each operation see the earlier ones and returns the state right after each", () => {
     const { client, harness } = fixture();
     const set = (version: number): MultiRequestOp => ({
       type: OpCode.setData,
@@ -432,7 +435,7 @@ describe("multi", () => {
     for (const { czxid, mzxid } of states) expect([czxid, mzxid]).to.deep.equal([zxid, zxid]);
   });
 
-  it("is refused as a whole if it contains an unknown operation", () => {
+  it("is rejected as a whole if it contains an unsupported or malformed operation", () => {
     const { client } = fixture();
     const read: MultiRequestOp = { type: OpCode.getData, record: { path: "/plain", watch: false } };
     const refused: [string, MultiRequestOp[]][] = [
@@ -452,7 +455,7 @@ describe("multi", () => {
     }
   });
 
-  it("follows the mode of a create, not its opcode", () => {
+  it("derives the node type from the create mode, not the opcode", () => {
     const { client } = fixture({ prep: { extendedTypesEnabled: true } });
     const ttl = (path: string, flags: number): MultiRequestOp => ({
       type: OpCode.createTTL,
@@ -469,7 +472,7 @@ describe("multi", () => {
     );
   });
 
-  it("is refused as a whole for a TTL mode without a ttl, and without a zxid for a missing ACL", () => {
+  it("is rejected as a whole for a missing TTL, which consumes a zxid, or a null ACL, which does not", () => {
     const { client, harness } = fixture({ prep: { extendedTypesEnabled: true } });
     const before = harness.server.lastProcessedZxid;
     const refused = { err: ErrorCode.MARSHALLINGERROR, body: null };
@@ -485,14 +488,14 @@ describe("multi", () => {
     });
   });
 
-  it("takes a zxid also when it is empty", () => {
+  it("consumes a zxid even when it is empty", () => {
     const { client, harness } = fixture();
     const before = harness.server.lastProcessedZxid;
     const reply = client.call(OpCode.multi, []);
     expect([reply.err, reply.zxid, reply.body]).to.deep.equal([0, before + 1n, []]);
   });
 
-  it("checks quotas against the applied tree: two creates fit into room for one", () => {
+  it("checks quotas against the applied tree, so two creates pass when there is capacity for one", () => {
     const { client } = fixture();
     const limits = new TextEncoder().encode("count=-1,bytes=-1=;countHardLimit=2");
     client.ok(OpCode.setData, { path: "/zookeeper/quota/full/zookeeper_limits", data: limits, version: -1 });

@@ -11,7 +11,10 @@ import { CoreHarness, plainPrep } from "../../../support/coreHarness.ts";
 import { RandomClients } from "../../../support/randomClients.ts";
 import { digestFromScratch, dumpTree } from "../../../support/treeDump.ts";
 
-/** Applies a log to an empty tree; the digests it carries must be those of the tree after each record. */
+/**
+ * Replays the log onto an empty tree and asserts that each record's digest matches the tree's digest after
+ * that record.
+ */
 function followDigests(
   { log, server }: CoreHarness,
   rules = { ...plainPrep, extendedTypesEnabled: true },
@@ -28,8 +31,8 @@ function followDigests(
   return tree;
 }
 
-describe("the digest that prep predicts", () => {
-  it("equals that of the tree after the transaction, with many writes in flight and some refused", () => {
+describe("the digest predicted by the prep stage", () => {
+  it("matches the tree after each transaction, with many writes in flight and some rejected", () => {
     fc.assert(
       fc.property(fc.integer(), fc.boolean(), (seed, closeSessionTxnEnabled) => {
         const clients = new RandomClients(seed, { prep: { closeSessionTxnEnabled } });
@@ -56,7 +59,8 @@ describe("the digest that prep predicts", () => {
       client.send(OpCode.delete, { path: "/dir/gone", version: -1 });
       client.send(OpCode.create, { path: "/dir/plain", data: null, acl: openAcl, flags: 0 });
       client.send(OpCode.closeSession, {});
-      // Straight behind it, on a tree that has none of this yet: the node is free again, its parent empty but for one.
+      // These requests follow immediately, before the tree has applied any of the writes above. They must
+      // already see that the ephemeral path is free and that /empty-soon has no children.
       const again = other.send(OpCode.create, { path: "/dir/under-way", data: null, acl: openAcl, flags: 1 });
       const parent = other.send(OpCode.delete, { path: "/empty-soon", version: -1 });
       harness.settle();
@@ -77,8 +81,8 @@ describe("the digest that prep predicts", () => {
     }
   });
 
-  it("lists the paths of a closed session in the order of Apache's set, with a recreated node last", () => {
-    // Java has one hash for both paths.
+  it("lists a closed session's paths in ZooKeeper's set order, with a recreated node last", () => {
+    // Both paths have the same Java hash code.
     const [first, second] = ["/Aa", "/BB"];
     const made = (path: string): CreateRequest => ({ path, data: null, acl: openAcl, flags: 1 });
     const closed = (underWay: (client: CoreClient) => void, before: readonly string[]): unknown => {
@@ -109,8 +113,8 @@ describe("the digest that prep predicts", () => {
     expect(refused).to.deep.equal({ paths2Delete });
   });
 
-  it("stays right if the tree takes an ephemeral node for a TTL node", () => {
-    // As Apache's 3.5.3 did: of servers with a high id, sessions look like times to live.
+  it("stays correct if the tree treats an ephemeral node as a TTL node", () => {
+    // As in ZooKeeper 3.5.3, session IDs from servers with a high ID look like TTL values.
     const emulate353TTLNodes = true;
     const prep = { extendedTypesEnabled: true, emulate353TTLNodes, closeSessionTxnEnabled: false };
     const harness = new CoreHarness({ sessionServerId: 200, emulate353TTLNodes, prep });
@@ -126,8 +130,8 @@ describe("the digest that prep predicts", () => {
     expect(children()).to.deep.equal({ children: ["zookeeper"] });
   });
 
-  it("stays right when a closeSession cannot list all ephemerals, and lists one for each parent", () => {
-    // Four for the length of each, and ten letters of two bytes behind the slash.
+  it("stays correct when a closeSession has too many ephemerals and lists only one per parent", () => {
+    // Each path takes four bytes for its length, one for the slash, and two for each of its ten letters.
     const pathBytes = 4 + 1 + 20;
     for (const [count, listedCount] of [
       [16, 16],
@@ -152,7 +156,7 @@ describe("the digest that prep predicts", () => {
     }
   });
 
-  it("keeps nodes that other sessions have recreated after a closeSession that does not list them", () => {
+  it("keeps nodes that other sessions recreate after a closeSession that does not list them", () => {
     const harness = new CoreHarness({ prep: { txnBytesMax: 48 } });
     const [client, other] = [harness.session(), harness.session()];
     const paths = Array.from({ length: 9 }, (_, i) => `/${i}`);
@@ -166,7 +170,7 @@ describe("the digest that prep predicts", () => {
     followDigests(harness, plainPrep);
   });
 
-  it("keeps a node for the session that recreated it after a delete in flight", () => {
+  it("keeps a node that another session recreated after an in-flight delete", () => {
     const harness = new CoreHarness();
     const [client, other] = [harness.session(), harness.session()];
     const ephemeral = (path: string) => ({ path, data: null, acl: openAcl, flags: 1 });
@@ -191,14 +195,14 @@ describe("the digest that prep predicts", () => {
     followDigests(harness, plainPrep);
   });
 
-  it("is left out of the log when digests are off", () => {
+  it("is omitted from the log when digests are disabled", () => {
     const harness = new CoreHarness({ prep: { digestEnabled: false } });
     harness.session().create("/a");
     for (const { body } of harness.log)
       expect(readTxn(new JuteReader(new Uint8Array(body))).digest).to.equal(null);
   });
 
-  it("follows the owner that is stored for createContainer and for create with a container flag", () => {
+  it("uses the stored owner for createContainer and for create with a container flag", () => {
     const harness = new CoreHarness();
     const client = harness.session();
     client.ok(OpCode.createContainer, { path: "/container", data: null, acl: openAcl, flags: 0 });

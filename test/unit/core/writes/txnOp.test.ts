@@ -29,7 +29,7 @@ const ops: TxnOp[] = [
   { type: OpCode.error, record: { err: -101 } },
 ];
 
-/** Types that a multi may hold, as Apache's DataTree.processTxn has them. */
+/** Operation types that a multi can contain, according to ZooKeeper's DataTree.processTxn. */
 const multiTypes = new Set<number>([
   OpCode.create,
   OpCode.create2,
@@ -53,7 +53,7 @@ function encoded(op: TxnOp, digest: bigint | null): Uint8Array {
   return new Uint8Array(writer.view());
 }
 
-/** Views of Node's buffers and plain arrays compare as equal. */
+/** Converts byte arrays to plain arrays so that Buffer views and Uint8Arrays compare as equal. */
 function plain(value: unknown): unknown {
   if (value instanceof Uint8Array) return [...value];
   if (Array.isArray(value)) return value.map(plain);
@@ -68,7 +68,7 @@ describe("readTxn", () => {
     { type: OpCode.multi, record: ops.filter(({ type }) => multiTypes.has(type)) },
   ];
 
-  it("reads every operation back, with and without a digest after it", () => {
+  it("round-trips every operation, with and without a trailing digest", () => {
     for (const op of all) {
       for (const digest of [null, 0n, 0x51c6d660n, (1n << 64n) - 1n]) {
         const txn = readTxn(new JuteReader(encoded(op, digest)));
@@ -79,7 +79,7 @@ describe("readTxn", () => {
     }
   });
 
-  it("reads creates of version 0, which have no parentCVersion", () => {
+  it("reads version 0 creates, which have no parentCVersion", () => {
     const whole = encoded(ops[0], null);
     const { op } = readTxn(new JuteReader(whole.subarray(0, whole.length - 4)));
     expect(plain(op)).to.deep.equal(
@@ -87,7 +87,7 @@ describe("readTxn", () => {
     );
   });
 
-  it("refuses types that no log has, and lengths that exceed the multi around them", () => {
+  it("rejects unknown types and lengths that exceed the enclosing multi", () => {
     const reader = (bytes: number[]): JuteReader => new JuteReader(Uint8Array.from(bytes));
     expect(() => readTxnOp(reader([]), 999)).to.throw(JuteError);
     const sub = [0, 0, 0, 1, 0, 0, 0, 2];
@@ -102,11 +102,11 @@ describe("readTxn", () => {
     }
   });
 
-  it("keeps an operation of a multi within its own bytes", () => {
+  it("does not let an operation in a multi read past its own bytes", () => {
     const writer = new JuteWriter();
     writeTxnOp(writer, { type: OpCode.multi, record: [ops[4], ops[5]] });
     const bytes = new Uint8Array(writer.view());
-    // The first path claims the bytes of the second operation.
+    // Make the first path's length extend into the second operation.
     bytes[15] = 12;
     expect(() => readTxnOp(new JuteReader(bytes), OpCode.multi)).to.throw(JuteError);
   });

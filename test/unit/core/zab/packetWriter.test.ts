@@ -7,7 +7,7 @@ import { writeRequest } from "../../../../src/core/zab/packetWriter.ts";
 describe("a request to the leader", () => {
   const request = { sessionId: -5n, cxid: 7, type: OpCode.create, body: Buffer.from("what was asked") };
 
-  it("has the bytes of any other packet", () => {
+  it("is encoded exactly like a generic quorum packet", () => {
     for (const authinfo of [null, [], [{ scheme: "ip", id: "10.0.0.1" }]]) {
       const out = new JuteWriter();
       writeRequest(out, request.sessionId, request.cxid, request.type, request.body, authinfo);
@@ -17,7 +17,7 @@ describe("a request to the leader", () => {
     }
   });
 
-  it("carries the identities of its own client, whoever sent the request before", () => {
+  it("carries its own client's identities, regardless of who sent the previous request", () => {
     const [alice, bob] = ["alice", "bob"].map((id) => [{ scheme: "digest", id }]);
     for (const authIds of [alice, alice, bob, null, bob, alice]) {
       const out = new JuteWriter();

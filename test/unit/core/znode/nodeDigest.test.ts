@@ -22,7 +22,7 @@ interface DecodedTxn {
 }
 
 describe("nodeDigest", () => {
-  it("equals the digests that Apache logged, record by record", () => {
+  it("matches the digests that ZooKeeper logged, record by record", () => {
     const tree = new DataTree({ ...plainPrep, extendedTypesEnabled: true });
     const loader = new TreeLoader(tree, new Map(), true, 1 << 20, () => undefined);
     const log = new Uint8Array(readFileSync(goldenDiskPath("all_txns/data/version-2/log.1")));
@@ -33,7 +33,7 @@ describe("nodeDigest", () => {
     expect(rows.length).to.be.greaterThan(50);
     let compared = 0;
     for (const { at, len, zxid, digest } of rows) {
-      // Behind the checksum and the length of the record.
+      // Skip the record's checksum and length.
       const start = at + 12;
       const { header } = readTxn(new JuteReader(log, start, start + len));
       expect(formatHex(header.zxid)).to.equal(zxid);
@@ -47,7 +47,7 @@ describe("nodeDigest", () => {
     expect(loader.mismatchCount).to.equal(0);
   });
 
-  it("reports a digest in the log that differs from the tree's, at most ten times", () => {
+  it("reports at most ten mismatches between logged digests and the tree", () => {
     const log = new Uint8Array(readFileSync(goldenDiskPath("all_txns/data/version-2/log.1")));
     const reports: string[] = [];
     const loader = new TreeLoader(new DataTree(plainPrep), new Map(), true, 1 << 20, ({ message }) => {
@@ -56,7 +56,7 @@ describe("nodeDigest", () => {
     const rows = goldenText("disk/all_txns/decoded.jsonl")
       .split("\n")
       .filter((line) => line.includes('"txn"'));
-    // Without the first create every digest behind it is another.
+    // Skipping the first create makes every later digest differ.
     rows.slice(2).forEach((line) => {
       const { at, len } = JSON.parse(line) as DecodedTxn;
       loader.txn(log, at + 12, at + 12 + len);
@@ -75,7 +75,7 @@ describe("nodeDigest", () => {
       .filter((line) => line.includes('"txn"') && line.includes('"treeDigest"'))
       .map((line) => JSON.parse(line) as DecodedTxn);
     const [first, second] = rows;
-    // The digest is what a record ends with.
+    // The digest is the last field of a record.
     log[first.at + 12 + first.len - 1] ^= 1;
     loader.txn(log, first.at + 12, first.at + 12 + first.len);
     expect(loader.fitsDigest).to.equal(false);
@@ -83,7 +83,7 @@ describe("nodeDigest", () => {
     expect([loader.fitsDigest, loader.mismatchCount]).to.deep.equal([true, 1]);
   });
 
-  it("ignores a wrong digest of a snapshot that Apache wrote within a transaction, if the next one matches", () => {
+  it("ignores the wrong digest in a mid-transaction ZooKeeper snapshot if the next digest matches", () => {
     const log = new Uint8Array(readFileSync(goldenDiskPath("all_txns/data/version-2/log.1")));
     const rows = goldenText("disk/all_txns/decoded.jsonl")
       .split("\n")
@@ -94,7 +94,10 @@ describe("nodeDigest", () => {
     const loader = new TreeLoader(tree, new Map(), true, 1 << 20, ({ details }) =>
       reports.push(details?.["zxid"]),
     );
-    /** A snapshot without nodes whose digest is wrong, and of the last of `count` transactions behind it. */
+    /**
+     * Loads an empty snapshot with a wrong digest, recorded for the last of the `count` transactions that
+     * follow it. Then replays `count + further` transactions.
+     */
     const load = (count: number, further: number): void => {
       loader.reset();
       loader.digest(BigInt(rows[count - 1].zxid), 2, 1n);
@@ -111,7 +114,7 @@ describe("nodeDigest", () => {
     expect([loader.fitsDigest, loader.mismatchCount, reports]).to.deep.equal([false, 1, [rows[2].zxid]]);
   });
 
-  it("is 0 below /zookeeper/, and equal for / and the empty path", () => {
+  it("is 0 under /zookeeper/, and the same for / and the empty path", () => {
     const stat = new Uint8Array(60).fill(7);
     expect(nodeDigest("/zookeeper/x", null, stat, 0)).to.equal(0);
     expect(nodeDigest("/zookeeper", null, stat, 0)).to.not.equal(0);
@@ -153,7 +156,7 @@ describe("nodeDigest", () => {
 });
 
 describe("DigestSum", () => {
-  it("adds, subtracts and replaces as 64-bit values that wrap", () => {
+  it("adds, subtracts and replaces with 64-bit wraparound", () => {
     const digest = fc.nat(0xffffffff);
     fc.assert(
       fc.property(fc.array(fc.tuple(digest, digest), { maxLength: 200 }), (steps) => {

@@ -4,10 +4,10 @@ import { GssLogins } from "../../../../src/node/gss/gssLogins.ts";
 import { GssThread, waitingCallsMax, type GssOutcome } from "../../../../src/node/gss/gssThread.ts";
 import { withPlatform } from "../../../support/platform.ts";
 
-describe("the thread for calls of the GSSAPI", () => {
-  it("fails a call whose client has left before its turn, so that the server can forget the client", async () => {
+describe("the GSSAPI worker thread", () => {
+  it("fails a queued call whose client has disconnected, so that the server can release the client", async () => {
     const thread = new GssThread({});
-    // Without Kerberos on this machine, this one fails. It takes the first turn in any case.
+    // This call fails if Kerberos is not installed. Either way, it is first in the queue.
     const first = thread.ask({ call: "release", login: 1 });
     const outcome = await new Promise<GssOutcome>((resolve) =>
       thread.run({ call: "release", login: 2 }, resolve, () => false),
@@ -29,7 +29,7 @@ describe("the thread for calls of the GSSAPI", () => {
     expect(error).to.include("Kerberos is supported only on Linux, with the MIT Kerberos library");
   });
 
-  it("refuses calls when too many wait, but forgets each login that is over", async () => {
+  it("rejects calls when the queue is full, but still releases finished logins", async () => {
     const thread = new GssThread({});
     for (let i = 0; i <= waitingCallsMax; i++)
       thread.run(

@@ -7,7 +7,7 @@ const decrypt = (asked: string): string =>
 
 const own = { principal: "zk/a@R", keyTab: "/etc/zk.keytab" };
 
-describe("the reason of a failed login by Kerberos", () => {
+describe("the error message for a Kerberos authentication failure", () => {
   for (const [words, expected] of [
     [`${general}Clock skew too great`, /^Clock skew too great; set the clocks/],
     [decrypt("b"), /^the other end asks for zk\/b@R, and this server is zk\/a@R; the host must be/],
@@ -23,6 +23,6 @@ describe("the reason of a failed login by Kerberos", () => {
     ["No key table entry found for zk/a@R", /the ticket's encryption type; .*klist -ke \/etc\/zk/],
     ["Invalid token was supplied", /^Invalid token was supplied$/],
   ] as const)
-    it(`says what to do about ${words.slice(-40)}`, () =>
+    it(`suggests a fix for ${words.slice(-40)}`, () =>
       expect(kerberosAdvice(words, own).join("; ")).to.match(expected));
 });

@@ -13,7 +13,7 @@ describe("jute: strings in a browser", () => {
   const inBrowser = ({ buffer, byteOffset, byteLength }: Uint8Array) =>
     browserBuffer.from(buffer, byteOffset, byteLength);
 
-  it("are read as in Node", () => {
+  it("are decoded the same way as in Node", () => {
     const texts = fc.string({ unit: "binary" }).map((text) => Buffer.from(text));
     fc.assert(
       fc.property(fc.oneof(texts, fc.uint8Array({ maxLength: 40 })), (bytes) => {
@@ -23,7 +23,7 @@ describe("jute: strings in a browser", () => {
     );
   });
 
-  it("are written as in Node", () => {
+  it("are encoded the same way as in Node", () => {
     const units = fc.array(fc.integer({ min: 0, max: 0xffff }), { maxLength: 40 });
     fc.assert(
       fc.property(

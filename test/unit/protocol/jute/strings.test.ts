@@ -20,11 +20,13 @@ const encode = (text: string) => {
   return toHex(bytes.subarray(0, encodeString(bytes, text, 0)));
 };
 
-/** Long enough to leave the path for short texts. */
+/** Long enough to bypass the fast path for short strings. */
 const long = "/a-path-of-more-than-24-characters/";
 const longHex = Buffer.from(long).toString("hex");
 
-/** Bytes and what `new String(bytes, UTF_8)` of Java 17 makes of them; f stands for U+FFFD. */
+/**
+ * Input bytes and the result of `new String(bytes, UTF_8)` in Java 17. In the result, f represents U+FFFD.
+ */
 const reading: readonly (readonly [string, string])[] = [
   ["", ""],
   ["00", "\0"],
@@ -33,7 +35,7 @@ const reading: readonly (readonly [string, string])[] = [
   ["ee8080 efbfbd", "\ue000\ufffd"],
   ["f09f9880", "😀"],
   ["f48fbfbf", "\u{10ffff}"],
-  // Overlong forms, bytes that never occur, lone continuations: one each.
+  // Overlong encodings, invalid bytes and stray continuation bytes: one U+FFFD per byte.
   ["c080", "ff"],
   ["c1bf", "ff"],
   ["ff", "f"],
@@ -44,12 +46,12 @@ const reading: readonly (readonly [string, string])[] = [
   ["e08080", "fff"],
   ["f0808080", "ffff"],
   ["f4908080", "ffff"],
-  // A surrogate in three bytes is one piece, where WHATWG makes three.
+  // A three-byte surrogate yields one U+FFFD, whereas WHATWG yields three.
   ["eda080", "f"],
   ["edbfbf", "f"],
   ["eda0bdedb880", "ff"],
   ["eda0bd61edb880", "faf"],
-  // Cut short: what could have gone on is one piece.
+  // Truncated sequences: a valid prefix yields a single U+FFFD.
   ["c3", "f"],
   ["e2", "f"],
   ["e282", "f"],
@@ -57,7 +59,7 @@ const reading: readonly (readonly [string, string])[] = [
   ["f0", "f"],
   ["f09f", "f"],
   ["f09f98", "f"],
-  // Broken off by another character.
+  // Sequences interrupted by another character.
   ["c341", "fA"],
   ["e241", "fA"],
   ["e28241", "fA"],
@@ -67,7 +69,7 @@ const reading: readonly (readonly [string, string])[] = [
   ["e282f09f9880", "f😀"],
 ];
 
-/** Text and the bytes of it: each UTF-16 unit on its own. */
+/** Strings and their encoded bytes. Each UTF-16 code unit is encoded separately. */
 const writing: readonly (readonly [string, string])[] = [
   ["", ""],
   ["\0", "00"],
@@ -85,26 +87,26 @@ describe("strings", () => {
     const expected = text.replaceAll("f", "\ufffd");
     const bytes = hex.replaceAll(" ", "");
 
-    it(`read ${hex === "" ? "no bytes" : hex} as a JVM does`, () => {
+    it(`decode ${hex === "" ? "no bytes" : hex} as a JVM does`, () => {
       expect(decode(bytes)).to.equal(expected);
       expect(decode(longHex + bytes)).to.equal(long + expected);
     });
   }
 
   for (const [text, hex] of writing) {
-    it(`write ${JSON.stringify(text)} as a JVM does`, () => {
+    it(`encode ${JSON.stringify(text)} as a JVM does`, () => {
       expect(encode(text)).to.equal(hex);
       expect(encode(long + text)).to.equal(longHex + hex);
     });
   }
 
-  it("are read only from their own part of a block", () => {
+  it("are decoded only from the given range of the buffer", () => {
     const bytes = asBytes(fromHex("ff41e282ac42ff"));
     expect(decodeString(bytes, 1, 6)).to.equal("A€B");
     expect(decodeString(bytes, 1, 4)).to.equal("A\ufffd");
   });
 
-  it("are equal after encoding and decoding if they have no surrogates", () => {
+  it("round-trip unchanged if they contain no surrogates", () => {
     const unit = fc.oneof(fc.integer({ min: 0, max: 0xd7ff }), fc.integer({ min: 0xe000, max: 0xffff }));
     fc.assert(
       fc.property(fc.array(unit, { maxLength: 60 }), (units) => {
@@ -114,7 +116,7 @@ describe("strings", () => {
     );
   });
 
-  it("are read as UTF-8 if they are well formed", () => {
+  it("are decoded as UTF-8 if they are well-formed", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary", maxLength: 60 }), (text) => {
         expect(decode(Buffer.from(text, "utf8").toString("hex"))).to.equal(text);
@@ -122,7 +124,7 @@ describe("strings", () => {
     );
   });
 
-  it("always decode, and stay the same from the second round on", () => {
+  it("decode from any bytes and are stable after one round trip", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         const text = decodeString(asBytes(bytes), 0, bytes.length);
@@ -135,7 +137,7 @@ describe("strings", () => {
 });
 
 describe("JuteWriter", () => {
-  it("shows only written bytes, even after its block has grown several times", () => {
+  it("exposes only the written bytes, even after its buffer has grown several times", () => {
     const writer = new JuteWriter(1);
     const expected: number[] = [];
     for (let i = 0; i < 3000; i++) {
@@ -167,9 +169,9 @@ describe("JuteWriter", () => {
   });
 });
 
-describe("repeated texts", () => {
-  it("are decoded from their own bytes, whichever text was in their place before", () => {
-    // Few letters and lengths, so that most texts find another one that ends alike, or the same one.
+describe("repeated strings", () => {
+  it("are decoded from their own bytes, regardless of what was in their cache slot before", () => {
+    // Use a small alphabet and few lengths, so that most strings match another string or share its suffix.
     const texts = fc.array(fc.string({ unit: fc.constantFrom("a", "b", "/", "ÿ", "😀"), maxLength: 12 }));
     fc.assert(
       fc.property(texts, (all) => {

@@ -5,7 +5,9 @@ import { allocateBytes, asBytes, decodeString, encodeString } from "../../../../
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { toHex } from "../roundTrip.ts";
 
-/** Texts that differ in few places, so that most share theirs among those that are known, and some are not ASCII. */
+/**
+ * Strings that differ in only a few positions, so that most of them collide in the cache. Some are not ASCII.
+ */
 const text = fc
   .tuple(
     fc.constantFrom("", "/", "/a/very/long/path/that/is/not/remembered".repeat(4), "/path/of/a/znode"),
@@ -14,8 +16,8 @@ const text = fc
   )
   .map((parts) => parts.join(""));
 
-describe("recent texts", () => {
-  it("are read and written like all others, whatever came before them", () => {
+describe("cached strings", () => {
+  it("are encoded and decoded like uncached strings, regardless of what preceded them", () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(text, fc.nat(3)), { maxLength: 40 }), (texts) => {
         for (const [each, start] of texts) {
@@ -35,7 +37,7 @@ describe("recent texts", () => {
     );
   });
 
-  it("never hide that bytes are ill-formed", () => {
+  it("never mask malformed bytes", () => {
     fc.assert(
       fc.property(
         fc.array(fc.constantFrom(0x2f, 0x61, 0x80, 0xef, 0xbf, 0xbd), { maxLength: 12 }),

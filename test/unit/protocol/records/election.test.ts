@@ -21,13 +21,13 @@ describe("election messages", () => {
   };
   const vote = { state: 2, leader: 3n, zxid: 0x500000007n, electionEpoch: 9n };
 
-  it("read a first number that is not negative as the server id of a server before 3.5", () => {
+  it("treat a non-negative first number as the ID of a pre-3.5 server", () => {
     const old = { protocolVersion: null, sid: 7n, addresses: null };
     expect(InitialMessage.decode(fromHex("0000000000000007"))).to.deep.equal(old);
     expect(roundTrip(fromHex("0000000000000007"), [InitialMessage])).to.equal(same);
   });
 
-  it("refuse unknown versions and lengths outside 1..2048", () => {
+  it("reject unknown versions and lengths outside 1..2048", () => {
     expect(roundTrip(fromHex("fffffffffffefffe"), [InitialMessage])).to.equal(
       "VALUE InitialMessage.protocolVersion at 0",
     );
@@ -38,7 +38,7 @@ describe("election messages", () => {
     expect(roundTrip(initial(9).subarray(0, 28), [InitialMessage])).to.match(/^EOF InitialMessage/);
   });
 
-  it("take the epoch from the zxid in a vote of 28 bytes", () => {
+  it("derive the epoch from the zxid in a 28-byte vote", () => {
     expect(Notification.decode(notification(28))).to.deep.equal({
       ...vote,
       peerEpoch: 5n,
@@ -47,20 +47,20 @@ describe("election messages", () => {
     });
   });
 
-  it("read a vote of 40 bytes as version 0, whatever version it has", () => {
+  it("treat a 40-byte vote as version 0, regardless of its version field", () => {
     const bytes = notification(40, (writer) => writer.writeInt(1));
     expect(Notification.decode(bytes)).to.deep.equal({ ...vote, peerEpoch: 6n, version: 0, config: "" });
     expect(Notification.encode(Notification.decode(bytes))).to.have.length(40);
   });
 
-  it("refuse shorter votes, and lengths between the known forms", () => {
+  it("reject votes that are too short or whose length is between the known formats", () => {
     for (const size of [0, 27, 29, 36, 39]) {
       const bytes = notification(size, (writer) => writer.writeInt(1));
       expect(roundTrip(bytes, [Notification]), `${size} bytes`).to.match(/^EOF Notification/);
     }
   });
 
-  it("refuse a config length that is negative or goes past the end", () => {
+  it("reject a config length that is negative or extends past the end", () => {
     const withLength = (length: number) =>
       notification(60, (writer) => {
         writer.writeInt(2);

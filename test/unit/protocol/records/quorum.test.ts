@@ -5,7 +5,7 @@ import { fromHex, roundTrip, same } from "../roundTrip.ts";
 describe("LearnerInfo", () => {
   const whole = fromHex("000000000000000500010000000000010000000b");
 
-  it("reads the three sizes that peers of all releases send", () => {
+  it("decodes all three sizes that peers of different releases send", () => {
     expect(LearnerInfo.decode(whole)).to.deep.equal({
       sid: 5n,
       protocolVersion: 0x10000,
@@ -23,19 +23,19 @@ describe("LearnerInfo", () => {
     });
   });
 
-  it("reads sizes between them as the next shorter one", () => {
+  it("decodes an intermediate size as the next smaller one", () => {
     expect(LearnerInfo.decode(whole, 0, 19)).to.deep.equal(LearnerInfo.decode(whole, 0, 12));
     expect(LearnerInfo.decode(whole, 0, 11)).to.deep.equal(LearnerInfo.decode(whole, 0, 8));
   });
 
-  it("writes the value that it has read", () => {
+  it("encodes a decoded value back to the same bytes", () => {
     for (const size of [8, 12, 20]) expect(roundTrip(whole.slice(0, size), [LearnerInfo])).to.equal(same);
     expect(roundTrip(whole.slice(0, 7), [LearnerInfo])).to.equal("EOF LearnerInfo at 0");
   });
 });
 
 describe("TouchTable", () => {
-  it("reads entries up to the end, and refuses an incomplete one", () => {
+  it("reads entries to the end of the input and rejects an incomplete entry", () => {
     const bytes = fromHex("0100001d1788000000001f40ffffffffffffffff00000001");
     expect(TouchTable.decode(bytes)).to.deep.equal([
       { sessionId: 0x100001d17880000n, timeout: 8000 },
@@ -47,7 +47,7 @@ describe("TouchTable", () => {
 });
 
 describe("packetTypeName", () => {
-  it("returns the names of known types, and the number of any other", () => {
+  it("returns the name of a known type and the number of an unknown type", () => {
     expect([1, 15, 19, 20, -1].map(packetTypeName)).to.deep.equal([
       "REQUEST",
       "SNAP",

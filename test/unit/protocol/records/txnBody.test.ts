@@ -16,7 +16,7 @@ import { fromHex, roundTrip, same } from "../roundTrip.ts";
 const acl = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 const node = { path: "/a", data: Uint8Array.of(1), acl };
 
-/** A header of this type in front of a body. */
+/** Prepends a transaction header of the given type to a body. */
 function txn(type: number, ...body: Uint8Array[]): Uint8Array {
   const header = TxnHeader.encode({ clientId: 0x100000000000000n, cxid: 2, zxid: 3n, time: 4n, type });
   return new Uint8Array(Buffer.concat([header, ...body]));
@@ -25,7 +25,7 @@ function txn(type: number, ...body: Uint8Array[]): Uint8Array {
 const digest = fromHex("00000002fffffffffffffffe");
 
 describe("decodeTxn", () => {
-  it("reads a create without parentCVersion as the oldest form, but no other type", () => {
+  it("falls back to the oldest format, without parentCVersion, only for create", () => {
     const v0 = CreateTxnV0.encode({ ...node, ephemeral: true });
     const { op } = decodeTxn(txn(OpCode.create, v0));
     expect(plain(op)).to.equal(plain({ type: 1, record: { ...node, ephemeral: true, parentCVersion: -1 } }));
@@ -49,7 +49,7 @@ describe("decodeTxn", () => {
     }
   });
 
-  it("reads the paths of a closeSession even if they take as many bytes as a digest", () => {
+  it("reads the paths of a closeSession even if they are the same size as a digest", () => {
     const paths = fromHex("00000001000000042f616263");
     const { op, digest: none } = decodeTxn(txn(OpCode.closeSession, paths));
     expect([op, none]).to.deep.equal([{ type: -11, record: { paths2Delete: ["/abc"] } }, null]);
@@ -59,7 +59,7 @@ describe("decodeTxn", () => {
     });
   });
 
-  it("ignores what is too short for a digest, and everything after a digest", () => {
+  it("ignores trailing bytes that are too short for a digest or that follow a digest", () => {
     const error = fromHex("ffffff9b");
     expect(decodeTxn(txn(OpCode.error, error, digest.subarray(0, 11))).digest).to.equal(null);
     const longer = txn(OpCode.error, error, digest, digest);
@@ -67,7 +67,7 @@ describe("decodeTxn", () => {
     expect(decodeTxn(longer, 0, 36).digest).to.equal(null);
   });
 
-  it("refuses types that no log has", () => {
+  it("rejects types that never appear in a log", () => {
     for (const type of [0, 3, 9, 12, 22, 100, -2, -12]) {
       expect(() => decodeTxn(txn(type, digest))).to.throw(JuteError, `transaction type ${type}`);
     }
@@ -87,7 +87,7 @@ describe("a multi in a log", () => {
     digest: null,
   } as const;
 
-  it("is a MultiTxn whose records are decoded, too", () => {
+  it("is a MultiTxn whose nested records are also decoded", () => {
     const bytes = encodeTxn(multi);
     const txns = [
       { type: 1, data: CreateTxn.encode({ ...node, ephemeral: false, parentCVersion: 1 }) },
@@ -98,7 +98,7 @@ describe("a multi in a log", () => {
     expect(plain(decodeTxn(bytes))).to.equal(plain(multi));
   });
 
-  it("keeps every operation within its own length, and skips the bytes that its record leaves", () => {
+  it("confines each operation to its declared length and skips unread bytes", () => {
     const tooShort = MultiTxn.encode({
       txns: [
         { type: 2, data: fromHex("000000022f") },
@@ -127,7 +127,7 @@ describe("a multi in a log", () => {
     });
   });
 
-  it("contains only operations that Apache applies", () => {
+  it("may contain only operations that ZooKeeper applies", () => {
     for (const type of [3, 7, 14, 16, -10, -11]) {
       const bytes = MultiTxn.encode({
         txns: [
@@ -142,7 +142,7 @@ describe("a multi in a log", () => {
     }
   });
 
-  it("refuses lengths that are negative or go past the end", () => {
+  it("rejects lengths that are negative or extend past the end", () => {
     for (const length of [-1, 1, 2 ** 31 - 1]) {
       const writer = new JuteWriter();
       writer.writeInt(1);
@@ -161,7 +161,7 @@ describe("a multi in a log", () => {
     }
   });
 
-  it("is appended to the bytes that a writer already has", () => {
+  it("is appended to a writer's existing contents", () => {
     const writer = new JuteWriter(1);
     writer.writeByte(7);
     writeTxnOp(writer, { type: OpCode.multi, record: [{ type: OpCode.delete, record: { path: "/" } }] });

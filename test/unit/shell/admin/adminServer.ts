@@ -7,18 +7,18 @@ import { createLog } from "../../../../src/shell/log/log.ts";
 import { askHttp, type HttpAnswer, type HttpQuestion } from "../../../support/askHttp.ts";
 import { join } from "../../../support/portablePaths.ts";
 
-/** A line of the server's log. */
+/** One line of the server's log. */
 export interface LogRecord extends Readonly<Record<string, unknown>> {
   readonly level: string;
   readonly msg: string;
 }
 
-/** A standalone server with a zoo.cfg and an AdminServer, in a folder of its own. */
+/** A standalone server with a zoo.cfg and an AdminServer, running in its own directory. */
 export class AdminTestServer {
   readonly server: Server;
-  /** Warnings and errors in its log. */
+  /** The warnings and errors in the server's log. */
   readonly lines: readonly string[];
-  /** All lines of its log, with their fields. */
+  /** All log lines, with their fields. */
   readonly records: readonly LogRecord[];
   readonly folder: string;
   readonly adminPort: number;
@@ -41,8 +41,8 @@ export class AdminTestServer {
   }
 
   /**
-   * @param keys Lines of its zoo.cfg, beside the usual ones. `<DIR>` stands for its folder.
-   * @param files Texts of files in the folder, by name.
+   * @param keys Lines to add to the default zoo.cfg. `<DIR>` is replaced with the server's directory.
+   * @param files Contents of files to create in that directory, by name.
    */
   static async start(
     keys: readonly string[] = [],
@@ -77,7 +77,7 @@ export class AdminTestServer {
     return this.server.address.port;
   }
 
-  /** Resolves to the first line of the log with this field, now or later. */
+  /** Resolves to the first log record that has this field, waiting for one if necessary. */
   async recordWith(field: string): Promise<LogRecord> {
     for (;;) {
       const found = this.records.find((record) => record[field] !== undefined);

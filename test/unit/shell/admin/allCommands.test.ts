@@ -6,13 +6,13 @@ import { AdminTestServer } from "./adminServer.ts";
 
 const type = { create: 1, exists: 3 };
 
-/** Commands that Apache's releases do not have, or that are compared elsewhere. */
+/** Commands that are not in any ZooKeeper release, or that are compared in other tests. */
 const comparedElsewhere = /^(hash|monitor|restore|shed_connections|snapshot|system_properties)$/;
 
-/** Commands that Apache 3.9 does not have. */
+/** Commands that ZooKeeper 3.9 does not have. */
 const ownCommands = /hot_paths|log_level|shed_connections|top_clients/;
 
-/** DIFFERS: what Apache answers with a stack trace, or does not know yet. */
+/** DIFFERS: requests that ZooKeeper responds to with a stack trace, or does not support yet. */
 const better: Readonly<Record<string, readonly [status: number, type: string]>> = {
   "POST ruok": [405, "application/json"],
   "GET shed": [401, "application/json"],
@@ -20,7 +20,7 @@ const better: Readonly<Record<string, readonly [status: number, type: string]>> 
   "POST shed_connections": [401, "application/json"],
 };
 
-describe("commands of a standalone AdminServer", () => {
+describe("standalone AdminServer commands", () => {
   let server: AdminTestServer;
   let client: RawClient;
 
@@ -40,14 +40,14 @@ describe("commands of a standalone AdminServer", () => {
     await server.stop();
   });
 
-  it("give the recorded fields", async () => {
+  it("return the recorded fields", async () => {
     for (const command of recordedCommands("standalone").filter((name) => !comparedElsewhere.test(name))) {
       const { status, body } = await server.ask(`/commands/${command}?traceMask=127`);
       expect(status, command).to.equal(200);
       const [ours, recorded] = [shapeOf(body), shapeOf(recordedAnswer("standalone", command))];
-      // This text is another zoo.cfg.
+      // The recording used a different zoo.cfg.
       if (command === "initial_configuration") continue;
-      // Apache's order of these fields differs between runs.
+      // ZooKeeper's order of these fields varies between runs.
       if (command.startsWith("stat") || command === "server_stats")
         expect(sorted(ours), command).to.deep.equal(sorted(recorded));
       else expect(ours, command).to.deep.equal(recorded);
@@ -80,7 +80,7 @@ describe("commands of a standalone AdminServer", () => {
   });
 });
 
-/** Sorts fields at all depths. */
+/** Sorts fields recursively. */
 function sorted(shape: unknown): unknown {
   if (!Array.isArray(shape)) return shape;
   return shape.map(sorted).sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));

@@ -10,14 +10,14 @@ const from = (remoteAddress: string, headers: IncomingMessage["headers"] = {}): 
 };
 
 describe("the client of an HTTP request", () => {
-  it("is on this machine if its address is of the loopback", () => {
+  it("is local if it has a loopback address", () => {
     for (const address of ["127.0.0.1", "127.8.9.1", "::1", "::ffff:127.0.0.1"])
       expect(callerOf(from(address), false).isLocal, address).to.equal(true);
     for (const address of ["10.0.0.7", "::ffff:10.0.0.7", "fe80::1", "2001:db8::1"])
       expect(callerOf(from(address), false).isLocal, address).to.equal(false);
   });
 
-  it("is not on this machine if a proxy here names another address, trusted or not", () => {
+  it("is not local if a local proxy reports another address, whether or not the proxy is trusted", () => {
     for (const headers of [
       { "x-forwarded-for": "10.0.0.7" },
       { "x-forwarded-for": "10.0.0.7, 127.0.0.1" },
@@ -32,7 +32,7 @@ describe("the client of an HTTP request", () => {
     expect(callerOf(from("127.0.0.1", { "x-forwarded-for": "127.0.0.1" }), false).isLocal).to.equal(true);
   });
 
-  it("is on another machine, whatever it writes into X-Forwarded-For", () => {
+  it("cannot appear local by spoofing X-Forwarded-For", () => {
     const headers = { "x-forwarded-for": "127.0.0.1" };
     for (const isTrusted of [false, true])
       expect(callerOf(from("10.0.0.7", headers), isTrusted)).to.include({

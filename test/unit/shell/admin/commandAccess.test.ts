@@ -15,14 +15,14 @@ const superDigest = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEE
 const superUser = { authorization: "digest super:test" };
 const bob = "bob:fyVmFCwVbTJYrznoSu1koqYEYF0=";
 
-/** What a proxy on this machine adds for a client on another one. */
+/** The header that a local proxy adds for a remote client. */
 const outside = { "x-forwarded-for": "10.9.8.7" };
-/** A page whose name leads to this server (DNS rebinding). */
+/** Headers from a page whose host name resolves to this server (DNS rebinding). */
 const rebound = { host: "rebound.example:8080", origin: "http://rebound.example:8080" };
-/** An image on a page of another site. */
+/** Headers for an image embedded in a page on another site. */
 const image = { "sec-fetch-site": "cross-site", "sec-fetch-mode": "no-cors", "sec-fetch-dest": "image" };
 
-/** Commands that change something, and need no login. */
+/** Commands that change state but do not require authentication. */
 const changing = [
   "stat_reset",
   "srst",
@@ -31,7 +31,7 @@ const changing = [
   "set_trace_mask?traceMask=0",
 ];
 
-describe("the AdminServer lets in", () => {
+describe("AdminServer access control", () => {
   let server: AdminTestServer;
   afterEach(() => server.stop());
 
@@ -56,7 +56,7 @@ describe("the AdminServer lets in", () => {
     server = await AdminTestServer.start(["admin.rateLimiterIntervalInMS=0", ...keys]);
   };
 
-  it("everybody on this machine, as Apache does, but from another machine only who has a name", async () => {
+  it("allows any local client, as ZooKeeper does, but requires a named user from remote clients", async () => {
     await start(superDigest);
     const [ip, anybody] = [{ authorization: "ip" }, { authorization: "digest any:body" }];
     expect(await Promise.all([ip, anybody].map(statusOf))).to.deep.equal([200, 200]);
@@ -78,7 +78,7 @@ describe("the AdminServer lets in", () => {
     }
   });
 
-  it("from another machine those whom the ACL of / names, not those whom it lets in with everybody", async () => {
+  it("allows a remote client that the root ACL names, but not one that only matches world:anyone", async () => {
     await start();
     await grant(["world", "anyone"], ["ip", "10.9.8.7"], ["digest", bob]);
     expect(await statusOf({ authorization: "digest bob:secret", ...outside })).to.equal(200);
@@ -86,19 +86,19 @@ describe("the AdminServer lets in", () => {
     expect(await statusOf({ authorization: "ip", ...outside })).to.equal(403);
   });
 
-  it("nobody from another machine for skipACL=yes alone", async () => {
+  it("does not allow remote clients just because skipACL=yes is set", async () => {
     await start("skipACL=yes");
     expect(await statusOf({ authorization: "ip" })).to.equal(200);
     expect(await statusOf({ authorization: "ip", ...outside })).to.equal(403);
   });
 
-  it("everybody with admin.openToAnyone=true", async () => {
+  it("allows any client with admin.openToAnyone=true", async () => {
     await start("admin.openToAnyone=true");
     expect(await statusOf({ authorization: "ip", ...outside })).to.equal(200);
     expect(await statusOf({ authorization: "ip", ...outside, ...rebound })).to.equal(403);
   });
 
-  it("and tells those whom it refuses what to do", async () => {
+  it("explains the fix to a rejected client", async () => {
     await start();
     const refusal = await errorOf(snapshot({ authorization: "ip", ...outside }));
     expect(refusal).to.match(
@@ -107,7 +107,7 @@ describe("the AdminServer lets in", () => {
     expect(await errorOf(snapshot({ authorization: "ip", ...rebound }))).to.include("admin.hostNames");
   });
 
-  it("no web page that has turned its own name to this server", async () => {
+  it("rejects a web page that uses DNS rebinding", async () => {
     await start(superDigest);
     expect(await statusOf({ authorization: "ip", ...rebound })).to.equal(403);
     expect(await statusOf({ authorization: "digest super:guess", ...rebound })).to.equal(403);
@@ -119,7 +119,7 @@ describe("the AdminServer lets in", () => {
     }
   });
 
-  it("no page of another site that changes something, but every reader", async () => {
+  it("rejects cross-site requests that change state, but allows reads", async () => {
     await start();
     const pages: readonly Headers[] = [
       image,
@@ -135,7 +135,7 @@ describe("the AdminServer lets in", () => {
     }
   });
 
-  it("a person who follows a link in the list of commands, or types its address", async () => {
+  it("allows a user who follows a link in the command list or types the URL", async () => {
     await start();
     const host = `127.0.0.1:${server.adminPort}`;
     for (const headers of [
@@ -149,7 +149,7 @@ describe("the AdminServer lets in", () => {
     expect(list.headers["content-security-policy"]).to.include("frame-ancestors 'none'");
   });
 
-  it("requests for every name of this server, and for those in admin.hostNames", async () => {
+  it("allows any of this server's host names and the names in admin.hostNames", async () => {
     await start("admin.hostNames=ops.example, Zoo.Example:443");
     const machine = hostname();
     const names = ["localhost", "127.0.0.1", "[::1]", "10.1.2.3", "127.1", machine];
@@ -169,7 +169,7 @@ describe("the AdminServer lets in", () => {
     expect((await server.ask("/commands/stat_reset", byPage)).status).to.equal(200);
   });
 
-  it("HTTP/1.0 without a Host", async () => {
+  it("allows HTTP/1.0 requests without a Host header", async () => {
     await start();
     const socket = connect(server.adminPort, "127.0.0.1");
     await once(socket, "connect");
@@ -177,7 +177,7 @@ describe("the AdminServer lets in", () => {
     expect(await textOf(socket)).to.match(/^HTTP\/1\.1 200 /);
   });
 
-  it("no request that a browser asks leave for", async () => {
+  it("does not approve CORS preflight requests", async () => {
     await start();
     const headers = {
       origin: "http://evil.example",

@@ -7,7 +7,7 @@ import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
 import type { ServerConfig } from "../../../../src/shell/config/serverConfig.ts";
 import { join } from "../../../support/portablePaths.ts";
 
-describe("names of a server in the header Host", () => {
+describe("server names accepted in the Host header", () => {
   let folder: string;
   let config: ServerConfig;
 
@@ -28,7 +28,7 @@ describe("names of a server in the header Host", () => {
 
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("include those of all members, their client ports and the AdminServer", () => {
+  it("include the hosts of all members, their client ports and the AdminServer", () => {
     for (const name of ["zoo1.example", "zoo2.example", "clients.example", "admin.example"])
       expect(isServerName(`${name}:8080`, config, []), name).to.equal(true);
     expect(isServerName("zoo3.example:8080", config, [])).to.equal(false);
@@ -49,7 +49,7 @@ describe("names of a server in the header Host", () => {
     ]);
   });
 
-  it("include those of members that have joined since the start", () => {
+  it("include the hosts of members that joined after startup", () => {
     const joined = parseQuorumServer(3n, "zoo3.example:2888:3888;2181");
     expect(isServerName("zoo3.example:8080", config, [joined])).to.equal(true);
   });

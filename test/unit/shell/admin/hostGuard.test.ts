@@ -16,7 +16,9 @@ const readPaths = ["/", "/place.json", "/commands", "/commands/environment", "/c
 const healthPaths = ["/livez", "/readyz"];
 const reboundHosts = ["rebound.example:8080", `${hostname().split(".")[0]}.rebound.example:8080`];
 
-/** Each is the only sign of a browser that may be left in a request. */
+/**
+ * Each entry has just one sign that the request comes from a browser, which may be the only sign available.
+ */
 const browsers: readonly Headers[] = [
   { referer: "http://rebound.example:8080/" },
   { origin: "http://rebound.example:8080" },
@@ -32,14 +34,14 @@ const programs: readonly Headers[] = [
   { "user-agent": "node", "accept-language": "*", "sec-fetch-mode": "cors" },
 ];
 
-describe("this machine's host name with any domain", () => {
+describe("this machine's host name under an arbitrary domain", () => {
   const isTrusted = (remoteAddress: string, headers: Headers): boolean =>
     isRemoteProgramUsingFqdn({
       socket: { remoteAddress } as Socket,
       headers: { host: reboundHosts[1], ...headers },
     });
 
-  it("is trusted for changes only from a program on another machine", function () {
+  it("is trusted for state changes only from a remote non-browser client", function () {
     if (reboundHosts[1].startsWith("localhost.")) this.skip();
     for (const headers of programs) expect(isTrusted("192.0.2.1", headers)).to.equal(true);
     for (const headers of browsers) expect(isTrusted("192.0.2.1", headers)).to.equal(false);
@@ -48,7 +50,7 @@ describe("this machine's host name with any domain", () => {
   });
 });
 
-describe("the Host check of read-only routes", () => {
+describe("the Host check on read-only routes", () => {
   let server: AdminTestServer;
   afterEach(() => server.stop());
 
@@ -101,7 +103,7 @@ describe("the Host check of read-only routes", () => {
       await expectStatus(200, readPaths, host, browsers);
   });
 
-  it("applies admin.hostNames to the metrics port when the AdminServer is off", async () => {
+  it("applies admin.hostNames to the metrics port when the AdminServer is disabled", async () => {
     await start("127.0.0.1", "admin.hostNames=zk.corp.example", "admin.enableServer=false");
     await expectStatus(200, ["/metrics"], "zk.corp.example", programs);
   });

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { jsonLines, type Field, type Json } from "../../../../src/shell/admin/json.ts";
 import { recordedAnswer, recordedCommands } from "../../../support/adminGolden.ts";
 
-/** Numbers that are written with a fraction, as the reader of JSON does not tell them from others. */
+/** Fields that are written with a fractional part. JSON.parse cannot distinguish them from integers. */
 const doubles = /^(avg_.*|connection_drop_probability)$/;
 
 function fieldsOf(object: object): Field[] {
@@ -18,18 +18,18 @@ function jsonOf(value: unknown, name: string): Json {
 
 const written = (fields: Iterable<Field | undefined>): string => Array.from(jsonLines(fields)).join("");
 
-describe("JSON of the AdminServer", () => {
-  it("has the recorded blanks and line ends", () => {
+describe("AdminServer JSON output", () => {
+  it("matches the recorded whitespace and line breaks", () => {
     for (const role of ["standalone", "leader"])
       for (const command of recordedCommands(role)) {
         const text = recordedAnswer(role, command);
-        // In `connections`, the mean is a whole number. Long numbers would lose digits here.
+        // In `connections`, the average is an integer. Longs would lose precision here.
         if (command === "connections" || /\d{17}/.test(text)) continue;
         expect(written(fieldsOf(JSON.parse(text) as object)), `${role} ${command}`).to.equal(text);
       }
   });
 
-  it("keeps all digits of a long, and the fraction of a double", () => {
+  it("preserves all digits of a long and the fractional part of a double", () => {
     const fields: Field[] = [
       ["session", 72057936000778241n],
       ["zero", { double: 0 }],
@@ -40,14 +40,14 @@ describe("JSON of the AdminServer", () => {
     );
   });
 
-  it("keeps the pauses of long walks, so that other clients are served meanwhile", () => {
+  it("preserves the yield points in long traversals, so that other clients can be served", () => {
     const fields: Field[] = [["list", { elements: [1, undefined, undefined, 2] }]];
     const lines = Array.from(jsonLines(fields));
     expect(lines.filter((line) => line === "")).to.have.length(2);
     expect(lines.join("")).to.equal('{\n  "list" : [ 1, 2 ]\n}');
   });
 
-  it("escapes what a client may have stored", () => {
+  it("escapes strings that a client may have stored", () => {
     expect(written([["paths", { elements: ['/"quoted"\n'] }]])).to.equal(
       '{\n  "paths" : [ "/\\"quoted\\"\\n" ]\n}',
     );

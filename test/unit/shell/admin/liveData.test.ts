@@ -16,7 +16,7 @@ describe("snapshot and restore over HTTP", () => {
   let server: AdminTestServer;
   afterEach(() => server.stop());
 
-  /** Sends one request as a client of ZooKeeper, and returns the error code. */
+  /** Sends one request as a ZooKeeper client and returns the error code. */
   async function once(kind: number, ...body: readonly Buffer[]): Promise<number> {
     const client = await RawClient.open(server.port);
     await client.connect();
@@ -31,7 +31,7 @@ describe("snapshot and restore over HTTP", () => {
   const restore = (body: Buffer | string): Promise<HttpAnswer> =>
     ask("/commands/restore", { method: "POST", body });
 
-  it("bring back what a snapshot has, with the headers and fields of Apache", async () => {
+  it("restore the contents of a snapshot, using ZooKeeper's headers and fields", async () => {
     server = await AdminTestServer.start(["admin.rateLimiterIntervalInMS=0"]);
     await once(type.create, createBody("/kept"));
     const taken = await ask("/commands/snapshot");
@@ -47,7 +47,7 @@ describe("snapshot and restore over HTTP", () => {
     expect([await exists("/kept"), await exists("/lost")]).to.deep.equal([0, noNode]);
   });
 
-  it("send only the headers with streaming=false, and to HEAD", async () => {
+  it("send only the headers for streaming=false and for HEAD requests", async () => {
     server = await AdminTestServer.start(["admin.rateLimiterIntervalInMS=0"]);
     const { headers, body } = await ask("/commands/snapshot?streaming=false");
     expect(headers).to.include.keys("last_zxid", "snapshot_size");
@@ -55,7 +55,7 @@ describe("snapshot and restore over HTTP", () => {
     expect((await ask("/commands/snap", { method: "HEAD" })).headers).to.include.keys("last_zxid");
   });
 
-  it("refuse a body that is no snapshot with 400, and take the right one at once", async () => {
+  it("reject an invalid snapshot with 400 and accept a valid one immediately afterward", async () => {
     server = await AdminTestServer.start();
     const { bytes } = await ask("/commands/snapshot");
     const refusal = await restore("no snapshot");
@@ -66,7 +66,7 @@ describe("snapshot and restore over HTTP", () => {
     expect(JSON.parse(body)).to.include({ restore_error_count: 1, cnt_restore_time: 1 });
   });
 
-  it("refuse a parameter that is none, so that nobody restores one server instead of all", async () => {
+  it("reject an invalid parameter, so that a typo cannot restore one server instead of all", async () => {
     server = await AdminTestServer.start();
     const { bytes } = await ask("/commands/snapshot");
     const restoreWith = (query: string): Promise<HttpAnswer> =>
@@ -78,7 +78,7 @@ describe("snapshot and restore over HTTP", () => {
     expect((await restoreWith("ensemble=TRUE")).status).to.equal(200);
   });
 
-  it("tell of a snapshot that cannot be written, and count it", async () => {
+  it("report and count a failure to write a snapshot", async () => {
     server = await AdminTestServer.start();
     await rm(join(server.folder, "data", "version-2"), { recursive: true });
     const { status, body } = await ask("/commands/snapshot");
@@ -87,7 +87,7 @@ describe("snapshot and restore over HTTP", () => {
     expect(JSON.parse(monitor.body)).to.include({ snapshot_error_count: 1 });
   });
 
-  it("break a snapshot off before its length if its file cannot be read to the end", async () => {
+  it("abort the download if the snapshot file cannot be read to the end", async () => {
     server = await AdminTestServer.start();
     const client = await RawClient.open(server.port);
     await client.connect();
@@ -103,7 +103,7 @@ describe("snapshot and restore over HTTP", () => {
       ...login,
     });
     asking.end();
-    // More than sockets hold waits until the answer is read.
+    // The snapshot is larger than the socket buffers, so the server waits until the response is read.
     const [response] = (await event(asking, "response")) as [IncomingMessage];
     const zxid = String(response.headers["last_zxid"]).slice(2);
     await truncate(join(server.folder, "data", "version-2", `snapshot.${zxid}`), 1000);
@@ -116,7 +116,7 @@ describe("snapshot and restore over HTTP", () => {
     expect(JSON.parse(monitor.body)).to.include({ snapshot_error_count: 1 });
   });
 
-  it("are limited to one in an interval, and count what they refuse", async () => {
+  it("are rate-limited to one per interval, and count rejected requests", async () => {
     server = await AdminTestServer.start(["admin.rateLimiterIntervalInMS=2000000000"]);
     const { bytes } = await ask("/commands/snapshot");
     expect((await restore(bytes)).status).to.equal(200);
@@ -126,7 +126,7 @@ describe("snapshot and restore over HTTP", () => {
     expect(JSON.parse(body)).to.include({ snapshot_rate_limited_count: 1, restore_rate_limited_count: 1 });
   });
 
-  it("answer 503 if they are turned off", async () => {
+  it("respond with 503 if they are disabled", async () => {
     server = await AdminTestServer.start(["admin.snapshot.enabled=false", "admin.restore.enabled=false"]);
     expect([(await ask("/commands/snapshot")).status, (await restore("")).status]).to.deep.equal([503, 503]);
   });

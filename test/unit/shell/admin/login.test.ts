@@ -8,7 +8,7 @@ const type = { setAcl: 7 };
 const allPerms = 31;
 const readOnly = 1;
 
-/** Asks for something harmless that needs every permission on `/`. */
+/** Sends a harmless command that requires all permissions on `/`. */
 async function shed(server: AdminTestServer, question: HttpQuestion = {}): Promise<[number, unknown]> {
   const { status, body } = await server.ask("/commands/shed", {
     method: "POST",
@@ -22,7 +22,7 @@ const as = (authorization: string, more: Record<string, string> = {}): HttpQuest
   headers: { authorization, ...more },
 });
 
-/** Lets only this identity do things at `/`, with these permissions. */
+/** Sets the ACL of `/` so that it grants the given permissions to this identity only. */
 async function own(server: AdminTestServer, scheme: string, id: string, perms = allPerms): Promise<void> {
   const client = await RawClient.open(server.port);
   await client.connect();
@@ -32,11 +32,11 @@ async function own(server: AdminTestServer, scheme: string, id: string, perms = 
   expect(err).to.equal(0);
 }
 
-describe("logins at the AdminServer", () => {
+describe("AdminServer authentication", () => {
   let server: AdminTestServer;
   afterEach(() => server.stop());
 
-  it("are refused with 401 if they are missing or wrong, and with 403 if the ACL of / grants too little", async () => {
+  it("fails with 401 for missing or bad credentials, and with 403 if the root ACL denies access", async () => {
     server = await AdminTestServer.start();
     expect(await shed(server)).to.deep.equal([401, "Auth info is missing for the command"]);
     for (const header of ["digest", "nosuch a:b", "digest a b", "world anyone"])
@@ -49,8 +49,8 @@ describe("logins at the AdminServer", () => {
     expect(await shed(server, as("digest anyone:x"))).to.deep.equal([403, "Not authorized"]);
   });
 
-  it("by digest need the password of the ACL, or the super user's", async () => {
-    // The hashes of super:test and, below, of owner:secret.
+  it("with digest requires the password from the ACL or the super user's password", async () => {
+    // The hash of super:test. The hash further down is for owner:secret.
     const digest = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
     server = await AdminTestServer.start([digest]);
     await own(server, "digest", "owner:Vj++wdU3sMAbt+g9TyKj1BT+usI=");
@@ -59,7 +59,7 @@ describe("logins at the AdminServer", () => {
     expect((await shed(server, as("digest super:test")))[0]).to.equal(200);
   });
 
-  it("by ip take the socket's address, whatever X-Forwarded-For says", async () => {
+  it("with ip uses the socket address and ignores X-Forwarded-For", async () => {
     server = await AdminTestServer.start();
     await own(server, "ip", "127.0.0.1");
     expect((await shed(server, as("ip", { "x-forwarded-for": "10.9.8.7" })))[0]).to.equal(200);
@@ -67,18 +67,18 @@ describe("logins at the AdminServer", () => {
     expect((await shed(server, as("ip", { "x-forwarded-for": "10.9.8.7" })))[0]).to.equal(403);
   });
 
-  it("by ip take the last address of X-Forwarded-For with usexforwardedfor", async () => {
+  it("with ip uses the last X-Forwarded-For address if usexforwardedfor is set", async () => {
     server = await AdminTestServer.start(["IPAuthenticationProvider.usexforwardedfor=true"]);
     await own(server, "ip", "10.9.8.7");
     const via = (addresses: string): HttpQuestion => as("ip", { "x-forwarded-for": addresses });
     expect((await shed(server, via("1.2.3.4, 10.9.8.7")))[0]).to.equal(200);
-    // The client itself may have written the first one.
+    // The first address may have been supplied by the client.
     expect((await shed(server, via("10.9.8.7, 1.2.3.4")))[0]).to.equal(403);
     expect((await shed(server, as("ip")))[0]).to.equal(403);
   });
 });
 
-describe("HTTPS of the AdminServer", () => {
+describe("AdminServer HTTPS", () => {
   const own = makeCertificate({ name: "server" });
   const operator = makeCertificate({ name: "operator" });
   const stranger = makeCertificate({ name: "stranger" });
@@ -103,14 +103,14 @@ describe("HTTPS of the AdminServer", () => {
     cert: certPem,
   });
 
-  it("answers HTTP and HTTPS on one port with portUnification, and counts what is not encrypted", async () => {
+  it("serves HTTP and HTTPS on one port with portUnification, and counts unencrypted requests", async () => {
     await start("admin.portUnification=true");
     expect((await server.ask("/commands/ruok", tls)).status).to.equal(200);
     const { body } = await server.ask("/commands/monitor");
     expect(JSON.parse(body)).to.include({ insecure_admin_count: 1 });
   });
 
-  it("answers HTTPS only with forceHttps", async () => {
+  it("serves only HTTPS with forceHttps", async () => {
     await start("admin.forceHttps=true", "admin.portUnification=true");
     expect((await server.ask("/commands/ruok", tls)).status).to.equal(200);
     const plain = await server.ask("/commands/ruok").catch((error: unknown) => error);
@@ -118,7 +118,7 @@ describe("HTTPS of the AdminServer", () => {
     expect(server.lines.at(-1)).to.match(/^AdminServer: TLS connection .* needs https:/);
   });
 
-  it("serves only clients with a trusted certificate with needClientAuth, and knows them by it", async () => {
+  it("requires a trusted client certificate with needClientAuth, and uses it as the identity", async () => {
     await start("admin.forceHttps=true", "admin.needClientAuth=true");
     expect(await server.ask("/commands/ruok", tls).catch(String)).to.be.a("string");
     expect(server.lines.at(-1)).to.match(
@@ -133,7 +133,7 @@ describe("HTTPS of the AdminServer", () => {
     expect(await shed(server, known)).to.deep.equal([200, null]);
   });
 
-  it("takes a certificate as a name if it is that of the super user", async () => {
+  it("accepts a remote client's certificate as a named user if it is the super user's", async () => {
     const elsewhere = { "x-forwarded-for": "10.9.8.7" };
     const known = { ...certified(operator), ...as("x509", elsewhere) };
     await start("admin.forceHttps=true", "admin.needClientAuth=true");
@@ -144,7 +144,7 @@ describe("HTTPS of the AdminServer", () => {
     expect((await shed(server, known))[0]).to.equal(200);
   });
 
-  it("stays closed with a warning if it has no usable certificate", async () => {
+  it("logs a warning and does not listen if there is no usable certificate", async () => {
     server = await AdminTestServer.start(["admin.forceHttps=true"]);
     expect(server.adminPort).to.equal(-1);
     expect(server.lines.filter((line) => line.includes("AdminServer"))).to.deep.equal([

@@ -6,7 +6,7 @@ import { AdminTestServer } from "./adminServer.ts";
 const create = 1;
 const login = { headers: { authorization: "digest operator:x" } };
 
-describe("commands that Apache 3.9 does not have", () => {
+describe("commands that ZooKeeper 3.9 does not have", () => {
   let server: AdminTestServer;
   before(async () => {
     server = await AdminTestServer.start();
@@ -23,7 +23,7 @@ describe("commands that Apache 3.9 does not have", () => {
     return clients;
   }
 
-  it("shed_connections disconnects the wanted share of the clients, whose sessions live on", async () => {
+  it("shed_connections disconnects the requested percentage of clients but keeps their sessions", async () => {
     const clients = await sessions(4);
     expect(await parsed(post("shed_connections", '{"percentage": 50}'))).to.deep.equal({
       connections_shed: 2,
@@ -39,7 +39,7 @@ describe("commands that Apache 3.9 does not have", () => {
     again.close();
   });
 
-  it("shed_connections refuses everything but a percentage, with a sentence", async () => {
+  it("shed_connections rejects anything but a valid percentage with a descriptive error", async () => {
     const refusals = [
       ["", "Request body is required"],
       ["{", 'Invalid JSON; send a body such as {"percentage": 50}'],
@@ -58,7 +58,7 @@ describe("commands that Apache 3.9 does not have", () => {
     }
   });
 
-  it("hot_paths and top_clients show who causes the load", async () => {
+  it("hot_paths and top_clients show the source of the load", async () => {
     const [client] = await sessions(1);
     for (let i = 0; i < 50; i++) await client.ask(i + 1, create, createBody(`/hot${i}`));
     client.close();
@@ -69,7 +69,7 @@ describe("commands that Apache 3.9 does not have", () => {
     expect(clients.addresses.map(({ address }) => address)).to.deep.equal(["127.0.0.1"]);
   });
 
-  it("log_level shows the level to everybody, and sets it after a login", async () => {
+  it("log_level shows the level to anyone but requires authentication to change it", async () => {
     expect(await parsed(server.ask("/commands/log_level"))).to.include({ level: "info", error: null });
     expect((await server.ask("/commands/log_level?level=error", { method: "POST" })).status).to.equal(401);
     expect((await post("log_level?level=loud")).status).to.equal(400);

@@ -7,12 +7,12 @@ import { freePort } from "../../../support/freePorts.ts";
 import { logTo } from "../../../support/logTo.ts";
 import { AdminTestServer } from "./adminServer.ts";
 
-/** The line about the key that the test server has already set. */
+/** Matches the warning about overriding a setting that the test server already defines. */
 const repeated = /replaces the value/;
 
 const warningsOf = ({ lines }: AdminTestServer): string[] => lines.filter((line) => !repeated.test(line));
 
-/** Runs something while another program has a port. */
+/** Runs `run` while another listener holds a port. */
 async function withTakenPort(run: (port: number) => Promise<void>): Promise<void> {
   const other = createServer();
   other.listen(0, "127.0.0.1");
@@ -24,11 +24,11 @@ async function withTakenPort(run: (port: number) => Promise<void>): Promise<void
   }
 }
 
-describe("port of the AdminServer", () => {
+describe("the AdminServer port", () => {
   let server: Pick<AdminTestServer, "stop">;
   afterEach(() => server.stop());
 
-  it("costs a warning with the remedy if another program has it, and not the start", () =>
+  it("logs a warning with the fix, without failing startup, if the port is in use", () =>
     withTakenPort(async (port) => {
       const started = await AdminTestServer.start([`admin.serverPort=${port}`]);
       server = started;
@@ -40,7 +40,7 @@ describe("port of the AdminServer", () => {
       expect(more).to.deep.equal([]);
     }));
 
-  it("costs a short warning if nobody has chosen it, as with two servers on one machine", () =>
+  it("logs a short warning if the default port is in use, as with two servers on one machine", () =>
     withTakenPort(async (port) => {
       const { config } = loadConfig({
         keys: { "admin.enableServer": "true" },
@@ -57,7 +57,7 @@ describe("port of the AdminServer", () => {
       ]);
     }));
 
-  it("stays closed if another setting of this server claims it", async () => {
+  it("stays closed if another setting of this server uses the same port", async () => {
     const port = await freePort();
     const started = await AdminTestServer.start([`clientPort=${port}`, `admin.serverPort=${port}`]);
     server = started;
@@ -68,7 +68,7 @@ describe("port of the AdminServer", () => {
     );
   });
 
-  it("answers commands below admin.commandURL, and health below the root", async () => {
+  it("serves commands under admin.commandURL and health checks under the root", async () => {
     const started = await AdminTestServer.start(["admin.commandURL=/ops"]);
     server = started;
     const statuses = ["/ops/ruok", "/ops", "/commands/ruok", "/readyz"].map((path) => started.ask(path));

@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { shownValue, withoutSecrets } from "../../../../src/shell/admin/secrets.ts";
 import { AdminTestServer } from "./adminServer.ts";
 
-describe("secrets in answers of the AdminServer", () => {
-  it("are replaced in every way of writing them", () => {
+describe("secret redaction in AdminServer responses", () => {
+  it("covers every syntax for writing a secret", () => {
     const lines = [
       "ssl.keyStore.password=planted",
       "  ssl.trustStore.password : planted",
@@ -20,14 +20,14 @@ describe("secrets in answers of the AdminServer", () => {
     expect(shown.match(/\*\*\*/g)).to.have.length(lines.length);
   });
 
-  it("leave everything else as it is written", () => {
+  it("leaves all other text unchanged", () => {
     const text =
       "# a comment\r\n\ntickTime = 2000\r\nssl.keyStore.passwordPath=/run/pw\ndataDir=/a\\\n/b\n# \\u00\n";
     expect(withoutSecrets(text)).to.equal(text);
     expect(shownValue("zookeeper.ssl.keyStore.passwordPath", "/run/pw")).to.equal("/run/pw");
   });
 
-  it("do not appear in any answer of a server", async () => {
+  it("keeps secrets out of every response from a running server", async () => {
     const server = await AdminTestServer.start([
       "ssl.keyStore.password=planted",
       "DigestAuthenticationProvider.superDigest=super:planted",

@@ -5,14 +5,14 @@ import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { sendJson } from "../../../../src/shell/admin/json.ts";
 
-/** 30 MB in all, more than the buffers of two sockets take. */
+/** 30 MB in total, which is more than the buffers of both sockets can hold. */
 const elementCount = 30_000;
 const element = "x".repeat(1000);
 
-describe("long answers of the AdminServer", () => {
+describe("large AdminServer responses", () => {
   let made = 0;
   let isClosed = false;
-  /** Turns of the event loop in which the answer was made. */
+  /** Number of event-loop iterations that it took to generate the response. */
   let turns = 0;
   let sent: Promise<void> | null = null;
 
@@ -52,14 +52,14 @@ describe("long answers of the AdminServer", () => {
     return response;
   }
 
-  it("are made in pieces, between which other clients are served", async () => {
+  it("are generated in chunks, so that other clients are served in between", async () => {
     const body = await text(await ask());
     expect((JSON.parse(body) as { list: string[] }).list).to.have.length(elementCount);
-    // A piece has at least 64 KB.
+    // Each chunk is at least 64 KB.
     expect(turns).to.be.greaterThan(100);
   });
 
-  it("are not made for a client that does not read, and end when it leaves", async () => {
+  it("pause while the client is not reading, and stop when it disconnects", async () => {
     const response = await ask();
     response.pause();
     await untilStill(() => made);
@@ -71,7 +71,7 @@ describe("long answers of the AdminServer", () => {
   });
 });
 
-/** Resolves when a number has stayed the same for many turns of the event loop. */
+/** Resolves once a value has been unchanged for many event-loop iterations. */
 async function untilStill(read: () => number): Promise<void> {
   let last = -1;
   for (let still = 0; still < 1000; still++) {

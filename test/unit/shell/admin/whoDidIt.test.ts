@@ -14,7 +14,7 @@ const superDigest = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEE
 const superUser = { authorization: "digest super:test" };
 const outside = { "x-forwarded-for": "10.9.8.7" };
 
-describe("what the AdminServer says of its clients", () => {
+describe("AdminServer reporting of client activity", () => {
   let server: AdminTestServer;
   afterEach(() => server.stop());
 
@@ -26,13 +26,13 @@ describe("what the AdminServer says of its clients", () => {
   const restore = (body: Buffer | string): Promise<HttpAnswer> =>
     server.ask("/commands/restore", { method: "POST", body, headers: superUser });
 
-  /** The fields of the lines about data that was taken or replaced. */
+  /** Returns the fields of the log records for snapshots and restores. */
   const dataLines = (): unknown[] =>
     server.records.flatMap(({ level, command, address, scheme, user, bytes, status }) =>
       command === undefined ? [] : [[level, command, address, scheme, user, bytes, status]],
     );
 
-  it("names who has taken or replaced the data, with its size and the outcome", async () => {
+  it("logs who took a snapshot or restored one, with the size and the outcome", async () => {
     await start();
     const { bytes } = await snapshot("digest super:test");
     await snapshot("ip");
@@ -50,11 +50,11 @@ describe("what the AdminServer says of its clients", () => {
     expect(JSON.stringify(server.records)).not.to.match(/a-password-alone|super:test|D\/InIHSb/);
   });
 
-  it("tells if a client has left before it had all data", async () => {
+  it("logs when a client disconnects before it has received all data", async () => {
     await start();
     const client = await RawClient.open(server.port);
     await client.connect();
-    // More than the buffers of two sockets hold.
+    // More than the buffers of both sockets can hold.
     for (let i = 0; i < 20; i++)
       await client.ask(i, type.create, createBody(`/${i}`, Buffer.alloc(1_000_000)));
     client.close();
@@ -70,7 +70,7 @@ describe("what the AdminServer says of its clients", () => {
     expect(await server.recordWith("command")).to.include({ level: "warn", status: "the client has left" });
   });
 
-  it("has a line in the audit log for each", async () => {
+  it("writes an audit log entry for each snapshot and restore", async () => {
     await start("audit.enable=true", "audit.file=<DIR>/audit.log");
     const { bytes } = await snapshot("digest super:test");
     await restore(bytes);
@@ -86,13 +86,13 @@ describe("what the AdminServer says of its clients", () => {
     ]);
   });
 
-  it("warns of guesses at a password, and refuses many at a time until a right one comes", async () => {
+  it("warns about password guessing and rejects concurrent attempts until one succeeds", async () => {
     await start("IPAuthenticationProvider.usexforwardedfor=true");
     const guess = async (): Promise<number> => (await snapshot("digest super:guess", outside)).status;
     for (let i = 0; i < 5; i++) expect(await guess()).to.equal(403);
     const many = await Promise.all(Array.from({ length: 10 }, guess));
     expect(many.filter((status) => status === 429).length).to.be.within(6, 9);
-    // Neither others nor requests without a password are concerned.
+    // Other clients and requests without a password are not affected.
     expect((await snapshot("digest super:test", { "x-forwarded-for": "10.9.8.6" })).status).to.equal(200);
     expect((await server.ask("/readyz")).status).to.equal(200);
     expect((await snapshot("digest super:test", outside)).status).to.equal(200);
@@ -101,7 +101,7 @@ describe("what the AdminServer says of its clients", () => {
     expect(warnings).to.deep.equal(["AdminServer: wrong or refused logins: 1 from 10.9.8.7"]);
   });
 
-  it("warns of clients whose address does not suffice, but not of logins at a proxy", async () => {
+  it("warns about failed ip authentication, but not about credentials meant for a proxy", async () => {
     await start();
     expect((await snapshot("Basic abc", outside)).status).to.equal(401);
     expect(server.lines.filter((line) => line.includes("refused logins"))).to.deep.equal([]);
@@ -109,13 +109,13 @@ describe("what the AdminServer says of its clients", () => {
     expect(server.lines.at(-1)).to.equal("AdminServer: wrong or refused logins: 1 from a proxy at 127.0.0.1");
   });
 
-  it("warns of a wrong password for the super user that the ACL does not need, and lets it in", async () => {
+  it("warns about a wrong super user password, but allows the request if the ACL permits it", async () => {
     await start();
     for (let i = 0; i < 8; i++) expect((await snapshot("digest super:guess")).status).to.equal(200);
     expect(server.lines.filter((line) => line.includes("refused logins"))).to.have.length(1);
   });
 
-  it("names no znode in hot_paths that its reader cannot list", async () => {
+  it("omits znodes from hot_paths that the caller is not allowed to list", async () => {
     await start();
     const client = await RawClient.open(server.port);
     await client.connect();
@@ -147,7 +147,7 @@ describe("what the AdminServer says of its clients", () => {
       ["/closed 0", "/closed/hidden/name 3", ...open],
       ["/closed 3", "/closed/hidden 3", "/open 0"],
     ]);
-    // What was a secret is none of those who read the next znode of that name.
+    // Hidden paths must stay hidden from clients that can read a later znode with the same name.
     await client.ask(10, type.delete, text("/closed"), int(-1));
     await client.ask(11, type.create, createBody("/closed"));
     client.close();

@@ -3,7 +3,7 @@ import { LoginPace, WrongLoginLines } from "../../../../src/shell/admin/wrongLog
 
 const guesser = "10.0.0.7";
 
-describe("guesses at a password", () => {
+describe("password guesses", () => {
   let pace: LoginPace;
   let waits: number[];
   beforeEach(() => {
@@ -17,7 +17,7 @@ describe("guesses at a password", () => {
   };
   const turn = (address: string, nowMs: number): Promise<boolean> => pace.turn(address, nowMs, pause);
 
-  /** Guesses one after the other, each as soon as the one before is answered. */
+  /** Makes `count` sequential guesses, each as soon as the previous one gets its response. */
   async function guess(count: number, address = guesser, startMs = 0): Promise<number> {
     let nowMs = startMs;
     for (let i = 0; i < count; i++) {
@@ -29,7 +29,7 @@ describe("guesses at a password", () => {
     return nowMs;
   }
 
-  it("are answered at once five times, and then once a second", async () => {
+  it("are not delayed for the first five attempts, then are limited to one per second", async () => {
     expect(await guess(5)).to.equal(0);
     expect(await guess(3)).to.equal(3000);
   });
@@ -39,35 +39,35 @@ describe("guesses at a password", () => {
     expect([await turn("10.0.0.8", 0), waits.length]).to.deep.equal([true, 1]);
   });
 
-  it("are slowed down for a whole IPv6 network, which one client may have", async () => {
+  it("are throttled per IPv6 network, because a single client may own a whole network", async () => {
     await guess(5, "2001:db8:0:1:0:0:0:1");
     await turn("2001:db8:0:1:5:6:7:8", 0);
     await turn("2001:db8:0:2:0:0:0:1", 0);
     expect(waits).to.deep.equal([1000]);
   });
 
-  it("are refused if several come at a time", async () => {
+  it("are rejected if too many arrive concurrently", async () => {
     await guess(5);
     const turns = await Promise.all(Array.from({ length: 20 }, () => turn(guesser, 0)));
     expect(turns.filter(Boolean)).to.have.length(3);
     expect(waits).to.deep.equal([1000, 2000, 3000]);
   });
 
-  it("are over after a right login, and after a minute", async () => {
+  it("are forgotten after a successful authentication or after a minute", async () => {
     await guess(6);
     pace.right(guesser);
     expect(await guess(5, guesser, 2000)).to.equal(2000);
     expect(await guess(5, guesser, 62_001)).to.equal(62_001);
   });
 
-  it("are remembered for a thousand addresses", async () => {
+  it("are tracked for at most 1,000 addresses", async () => {
     await guess(5);
     for (let i = 0; i < 1000; i++) pace.wrong(`10.1.${i >> 8}.${i & 255}`, 1);
     await turn(guesser, 1);
     expect(waits).to.deep.equal([]);
   });
 
-  it("cost one line at once, and then one in ten seconds with their number", () => {
+  it("are logged once immediately, then summarized with counts every ten seconds", () => {
     const lines: string[] = [];
     const later: (() => void)[] = [];
     let isOver = false;

@@ -9,7 +9,7 @@ const data = Buffer.from("data");
 const stat = Buffer.alloc(68);
 const get = getRequest("/n", data);
 
-/** What the server says to the first request of a session, xid 1. */
+/** Starts a fake server that sends `reply` in response to a session's first request (xid 1). */
 async function answering(reply: Buffer): Promise<Server> {
   const session = frame(int(0), int(10_000), long(1n), int(16), Buffer.alloc(16), Buffer.of(0));
   const server = createServer((socket) => {
@@ -37,7 +37,7 @@ async function asked(reply: Buffer, request = get): Promise<string> {
 
 const header = (xid: number, err = 0): Buffer => Buffer.concat([int(xid), long(5n), int(err)]);
 
-describe("a load generator's client", () => {
+describe("the load generator client", () => {
   it("accepts a correct reply", async () => {
     expect(await asked(frame(header(1), int(4), data, stat))).to.equal("fine");
   });
@@ -50,19 +50,19 @@ describe("a load generator's client", () => {
     "no whole header": frame(int(1)),
   };
   for (const [what, reply] of Object.entries(lies)) {
-    it(`refuses ${what}`, async () => {
+    it(`rejects a bad reply: ${what}`, async () => {
       expect(await asked(reply)).to.match(
         /getData \/n was answered|which is out of order|a reply has 4 bytes/,
       );
     });
   }
 
-  it("refuses a reply with another path than the created one", async () => {
+  it("rejects a create reply with the wrong path", async () => {
     const reply = frame(header(1), int(2), Buffer.from("/x"));
     expect(await asked(reply, createRequest("/n", data))).to.match(/other bytes/);
   });
 
-  it("ends at once if its time is over before it begins", async () => {
+  it("returns immediately if the deadline has already passed", async () => {
     const server = await answering(Buffer.alloc(0));
     const { port } = server.address() as AddressInfo;
     const client = await LoadClient.open({ host: "127.0.0.1", port });

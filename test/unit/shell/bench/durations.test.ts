@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { Durations } from "../../../../src/shell/bench/durations.ts";
 
-describe("latencies", () => {
-  it("gives quantiles to about a percent", () => {
+describe("Durations", () => {
+  it("estimates quantiles to within about 1%", () => {
     const latencies = new Durations();
     for (let i = 1; i <= 1000; i++) latencies.add(i / 10);
     expect(latencies.quantileMs(0.5)).to.be.closeTo(50, 0.8);
@@ -11,7 +11,7 @@ describe("latencies", () => {
     expect(latencies.maxMs).to.equal(100);
   });
 
-  it("return NaN without values, accept values out of range, and can be merged", () => {
+  it("returns NaN when empty, accepts out-of-range values, and supports merging", () => {
     const one = new Durations();
     expect(Number.isNaN(one.quantileMs(0.5))).to.equal(true);
     const other = new Durations();

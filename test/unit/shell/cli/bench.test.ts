@@ -35,7 +35,7 @@ async function childrenOf({ port }: StartedServer, path: string): Promise<string
   return Buffer.from(children).toString();
 }
 
-/** Long after it has begun, and long before a minute is over. */
+/** Aborts well after the benchmark has started, but well before its 60 seconds are up. */
 function stopSoon(): AbortSignal {
   return AbortSignal.timeout(300);
 }
@@ -51,7 +51,7 @@ describe("zabra bench", () => {
     await server.stop();
   });
 
-  it("runs every workload on a running server, and deletes its znodes", async () => {
+  it("runs every workload against a live server and deletes its znodes", async () => {
     const works = ["get", "exists", "children", "set", "create", "mix", "multi"];
     const address = `127.0.0.1:${server.port}`;
     const { exitCode, printed } = await bench({ ...quick, server: `${address},${address},`, works });
@@ -70,7 +70,7 @@ describe("zabra bench", () => {
       .and.not.include("zabra-bench");
   });
 
-  it("creates its znodes below the path that --server names", async () => {
+  it("creates its znodes under the chroot path in --server", async () => {
     const client = await LoadClient.open({ host: "127.0.0.1", port: server.port });
     await client.ask(createRequest("/app", Buffer.of(0)));
     await client.close();
@@ -83,7 +83,7 @@ describe("zabra bench", () => {
     expect(wrong.told).to.match(/create \/nowhere\/zabra-bench-\S+ was answered with NONODE\n$/);
   });
 
-  it("stops when it is told to, prints its results so far, and deletes its znodes", async () => {
+  it("prints partial results and deletes its znodes when it is interrupted", async () => {
     const options = { ...quick, seconds: 60, server: `127.0.0.1:${server.port}`, works: ["create", "get"] };
     const { exitCode, printed } = await bench(options, stopSoon());
     expect(exitCode).to.equal(0);
@@ -92,7 +92,7 @@ describe("zabra bench", () => {
     expect(await childrenOf(server, "/")).to.not.include("zabra-bench");
   });
 
-  it("ends quietly when its output is closed, and deletes its znodes", async () => {
+  it("exits quietly and deletes its znodes when its output is closed", async () => {
     const words = ["--server", `127.0.0.1:${server.port}`, "--warm-up", "0", "--connections", "1"];
     const child = spawn(process.execPath, [...programWords, "bench", ...words, "--seconds", "1"]);
     const told = text(child.stderr);
@@ -103,7 +103,7 @@ describe("zabra bench", () => {
     expect(await childrenOf(server, "/")).to.not.include("zabra-bench");
   }).timeout(20_000);
 
-  it("deletes its znodes when a request is refused", async () => {
+  it("deletes its znodes when a request is rejected", async () => {
     const small = await startServer({ config: { "jute.maxbuffer": 5000 } });
     const options = { ...quick, bytes: 1000, server: `127.0.0.1:${small.port}`, works: ["create", "multi"] };
     const { exitCode, told } = await bench(options);
@@ -114,7 +114,7 @@ describe("zabra bench", () => {
     expect(left).to.not.include("zabra-bench");
   });
 
-  it("says what to do if a server accepts fewer connections", async () => {
+  it("suggests a fix if the server does not accept enough connections", async () => {
     const narrow = await startServer({ config: { maxClientCnxns: 2 } });
     const { exitCode, told } = await bench({ ...quick, server: `127.0.0.1:${narrow.port}`, works: ["get"] });
     await narrow.stop();
@@ -122,7 +122,7 @@ describe("zabra bench", () => {
     expect(told).to.match(/connection 3 of 3 was refused: .*; maxClientCnxns may allow no more/);
   });
 
-  it("refuses data so large that a multi cannot hold ten of them", async () => {
+  it("rejects a data size at which ten operations would not fit in a multi", async () => {
     const { exitCode, told } = await bench({ ...quick, bytes: 100_001, server: "127.0.0.1:1", works: [] });
     expect(exitCode).to.equal(2);
     expect(told).to.match(/a multi with ten times --bytes 100001 is longer than servers accept/);
@@ -135,7 +135,7 @@ describe("zabra bench", () => {
     expect(printed).to.match(/^get +[\d,]+ /m);
   });
 
-  it("names a server that does not answer", async () => {
+  it("reports the address of an unreachable server", async () => {
     const other = await startServer();
     await other.stop();
     const gone = `127.0.0.1:${other.port}`;
@@ -146,20 +146,20 @@ describe("zabra bench", () => {
   });
 
   for (const wrong of ["nonsense:x", "host:70000", "a:1,:2"]) {
-    it(`refuses --server ${wrong}`, async () => {
+    it(`rejects --server ${wrong}`, async () => {
       const { exitCode, told } = await bench({ ...quick, server: wrong, works: [] });
       expect(exitCode).to.equal(2);
       expect(told).to.equal(`zabra bench: --server ${wrong} is not a list of host:port\n`);
     });
   }
 
-  it("refuses an unknown workload", async () => {
+  it("rejects an unknown workload", async () => {
     const { exitCode, told } = await bench({ ...quick, server: "127.0.0.1:1", works: ["fly"] });
     expect(exitCode).to.equal(2);
     expect(told).to.match(/unknown work fly; known are get, /);
   });
 
-  it("accepts its options on the command line", async () => {
+  it("parses its command-line options", async () => {
     const words =
       "bench --server a:1 --connections 2 --outstanding 3 --seconds 4 --warm-up 0 --bytes 5 --json get set";
     expect(await parseCommand(words.split(" "))).to.deep.equal({

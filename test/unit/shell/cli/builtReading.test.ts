@@ -21,7 +21,7 @@ interface Printed {
   readonly stderr: string;
 }
 
-/** Has the built program print a configuration. */
+/** Runs the built program with `--print-config`. */
 function printBuilt(folder: string): Promise<Printed> {
   return new Promise((resolve) => {
     const words = [program, "--print-config", "zoo.cfg"];
@@ -31,7 +31,7 @@ function printBuilt(folder: string): Promise<Printed> {
   });
 }
 
-/** What the sources print for the same file. */
+/** Returns what the unbundled source code prints for the same file. */
 function printSource(): Printed {
   try {
     return { exitCode: 0, stdout: printedConfig(loadConfig({ file: "zoo.cfg", env })), stderr: "" };
@@ -41,8 +41,8 @@ function printSource(): Printed {
   }
 }
 
-/** The program that users start reads files as the sources do, whatever script they are written in. */
-describe("the built program reads a configuration like the sources", () => {
+/** The shipped program must read files exactly as the source code does, in any writing system. */
+describe("the built program parses a configuration the same way as the source code", () => {
   const before = process.cwd();
   let folder: string;
 
@@ -83,7 +83,7 @@ describe("the built program reads a configuration like the sources", () => {
     });
   }
 
-  it("keeps the names of folders and znodes", async () => {
+  it("preserves non-ASCII directory and znode names", async () => {
     const paths = ["/ключ", "/数据", "/مفتاح", "/clé"];
     writeFileSync("zoo.cfg", "dataDir=данные\nclientPort=0\nclientPortAddress=127.0.0.1\n");
     const server = spawn(process.execPath, [program, "zoo.cfg"], {

@@ -12,7 +12,7 @@ const program = fileURLToPath(new URL("../../../../dist/bin/zabra.js", import.me
 const folder = dirname(program);
 const golden = fileURLToPath(new URL("../../../golden/disk/all_txns/data/version-2/", import.meta.url));
 
-/** The program as `npm ci` leaves it: joined into one file, in which nothing may be missing. */
+/** Tests the program as built by `npm ci`. It is bundled into a single file, which must be complete. */
 describe("the built program", () => {
   before(() => {
     if (!existsSync(program)) throw new Error("dist/bin/zabra.js is missing: run npm run build");
@@ -25,12 +25,13 @@ describe("the built program", () => {
     expect(snapshot.stdout).to.include("/zookeeper/quota");
   });
 
-  it("starts with compiled code from the build", async function () {
+  it("starts with the V8 code cache from the build", async function () {
     if (programChecksum(new Uint8Array(0)) === null) {
       process.stdout.write("skipped: only Node 20.15 and later tell whose the compiled code is\n");
       return this.skip();
     }
-    // Elsewhere than here, where other tests may have changed flags of V8, for which code is compiled.
+    // Use a separate process. The code cache depends on V8 flags, which other tests may have changed in this
+    // one.
     const look = `
       const { readFileSync } = require("node:fs");
       const { Script } = require("node:vm");
@@ -48,7 +49,7 @@ describe("the built program", () => {
     );
   });
 
-  it("runs a tool without the program of the server, also after -D words", async () => {
+  it("runs a CLI tool without the server bundle, even after -D arguments", async () => {
     const copy = mkdtempSync(join(tmpdir(), "zabra-bundle-"));
     try {
       cpSync(folder, copy, { recursive: true });
@@ -60,7 +61,7 @@ describe("the built program", () => {
     }
   });
 
-  it("says that an older Node is too old, in code that Node 12 can read", async () => {
+  it("reports an unsupported Node version, using only syntax that Node 12 can parse", async () => {
     const old = `Object.defineProperty(process.versions, "node", { value: "18.19.0" }); require("./zabra.js");`;
     const failure: unknown = await run(process.execPath, ["-e", old], { cwd: folder }).catch(
       (error: unknown) => error,
@@ -69,14 +70,14 @@ describe("the built program", () => {
     expect(readFileSync(program, "utf8")).to.not.match(/\?\?|\?\.[\w[(]|require\("node:|\s#\w/);
   });
 
-  it("cannot be imported by an older Node, which says why", async () => {
+  it("fails with a clear error when it is imported on an unsupported Node version", async () => {
     const old = `Object.defineProperty(process.versions, "node", { value: "18.19.0" });
       import("../package/index.js").catch((error) => console.log(error.message));`;
     const { stdout } = await run(process.execPath, ["-e", old], { cwd: folder });
     expect(stdout).to.equal("Zabra needs Node 20 or later; this is Node 18.19.0\n");
   });
 
-  it("uses no compiled code of another version of Node, which could end the process", () => {
+  it("ignores a code cache from another Node version, which could crash the process", () => {
     const source = new Uint8Array([1, 2, 3]);
     const here = programChecksum(source);
     const { version } = process;
@@ -88,7 +89,7 @@ describe("the built program", () => {
     }
   });
 
-  it("uses no compiled code of another program of the same length, and works without any", async () => {
+  it("ignores a code cache from a different program of the same length, and runs without a cache", async () => {
     const copy = mkdtempSync(join(tmpdir(), "zabra-bundle-"));
     try {
       cpSync(folder, copy, { recursive: true });

@@ -19,7 +19,7 @@ import { fileURLToPath, join, toForwardSlashes } from "../../../support/portable
 
 const tls = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));
 
-/** What a check or a start ends with. */
+/** The exit code and message of a configuration check or a server start. */
 interface Outcome {
   readonly code: number;
   readonly message: string;
@@ -29,7 +29,7 @@ describe("checkStart", function () {
   this.timeout(60_000);
   let folder = "";
   let file = "";
-  /** The first of ten free ports in a row. */
+  /** The first of ten consecutive free ports. */
   let port = 0;
 
   let lookup: { forget(): void };
@@ -51,7 +51,9 @@ describe("checkStart", function () {
     return loadConfig({ file }).config;
   }
 
-  /** Three servers, of which this one is the first, at `own`. */
+  /**
+   * Returns the settings for a three-server ensemble in which this server is server 1, at the address `own`.
+   */
   function member(own: string): string[] {
     writeFileSync(join(folder, "data", "myid"), "1\n");
     const others = [2, 3].map((sid) => `server.${sid}=127.0.0.1:${port + 2 * sid}:${port + 2 * sid + 1}`);
@@ -70,7 +72,7 @@ describe("checkStart", function () {
     }
   }
 
-  /** Of the check and of the start, which have to be equal. */
+  /** Runs both the check and a real start, asserts that their outcomes are equal, and returns the outcome. */
   async function outcome(config: ServerConfig): Promise<Outcome> {
     const checked = await outcomeOf(() => checkStart(config));
     const started = await outcomeOf(async () => (await runServer(config, { log: logTo([]) })).stop());
@@ -179,7 +181,7 @@ describe("checkStart", function () {
     ],
   ];
   for (const [name, lines, code, message] of cases) {
-    it(`agrees with the start: ${name}, ${code}`, async function () {
+    it(`matches a real start: ${name}, exit code ${code}`, async function () {
       if (lines(port).some((line) => line.endsWith("=127.0.0.2"))) skipUnless(this, "loopbackRange");
       const seen = await outcome(load(lines(port)));
       expect(seen.code).to.equal(code);
@@ -187,7 +189,7 @@ describe("checkStart", function () {
     });
   }
 
-  it("ignores ports that other programs use", async () => {
+  it("ignores ports that are in use by other programs", async () => {
     const holder = createServer().listen(0, "127.0.0.1");
     await once(holder, "listening");
     const { port: taken } = holder.address() as AddressInfo;
@@ -202,7 +204,7 @@ describe("checkStart", function () {
     }
   });
 
-  it("warns if a port is also set for a feature that does not exist yet", async () => {
+  it("only warns if the AdminServer port conflicts with the client port", async () => {
     const config = load([`clientPort=${port}`, `admin.serverPort=${port}`]);
     expect((await checkStart(config)).join()).to.match(
       /clientPort=.* and .*admin\.serverPort=.* ask for one port/,
@@ -210,7 +212,7 @@ describe("checkStart", function () {
     expect((await outcome(config)).code).to.equal(0);
   });
 
-  it("warns of an AdminServer and of metrics at an address that this machine lacks", async () => {
+  it("warns if the AdminServer or metrics address does not belong to this machine", async () => {
     const lines = [
       `clientPort=${port}`,
       `admin.serverPort=${port + 1}`,
@@ -229,7 +231,7 @@ describe("checkStart", function () {
     );
   });
 
-  it("agrees with the start on random configurations", async () => {
+  it("matches a real start for random configurations", async () => {
     const codes = new Set<number>();
     for (let seed = 1; seed <= 50; seed++) {
       const lines = madeUp(new SeededRandom(seed));
@@ -237,7 +239,7 @@ describe("checkStart", function () {
       try {
         config = load(lines);
       } catch (error) {
-        // Both refuse it by the same function.
+        // The check and the start use the same function to reject this configuration.
         if (error instanceof ZabraError) continue;
         throw error;
       }
@@ -253,7 +255,10 @@ describe("checkStart", function () {
   const texts = ["", "x", "SHA-256", "gz", "need", "none", "TLSv1.2", "digest"];
   const saslProvider = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
 
-  /** Ports and addresses that often clash, and some keys with values that may be wrong. */
+  /**
+   * Generates a configuration with ports and addresses that often conflict, plus a few settings whose values
+   * may be invalid.
+   */
   function madeUp(random: SeededRandom): string[] {
     const pick = (list: readonly string[]): string => list[random.below(list.length)];
     const ports = [0, 0, port, port + 1, port + 2].map(String);
@@ -281,7 +286,9 @@ describe("checkStart", function () {
   }
 });
 
-/** Without those that `madeUp` writes itself, and without a log file of gigabytes. */
+/**
+ * Excludes the settings that `madeUp` writes itself, and those that could create a multi-gigabyte log file.
+ */
 const keysToTry = KEYS.filter(
   ({ name, kind }) =>
     ["cfg", "prop", "jvm", "cfg+prop"].includes(kind) &&

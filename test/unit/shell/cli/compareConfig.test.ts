@@ -15,7 +15,8 @@ import { skipUnless } from "../../../support/platform.ts";
 const built = fileURLToPath(new URL("../../../../dist/bin/zabra.js", import.meta.url));
 const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
 
-// A shell with the arguments of a JVM stands in for Apache. compat/ensemble/compareSettings.ts uses the real one.
+// A shell process with JVM arguments stands in for ZooKeeper. compat/ensemble/compareSettings.ts uses a real
+// ZooKeeper server.
 describe("--check-config --compare", function () {
   this.timeout(60_000);
   before(function () {
@@ -91,7 +92,7 @@ describe("--check-config --compare", function () {
     expect(await compare(pid, flags)).to.equal("");
   });
 
-  it("fails if the charset cannot be determined, until the user states or ignores it", async () => {
+  it("fails if the charset cannot be determined, unless the user specifies or ignores it", async () => {
     const pid = await start([], { LANG: "de_CH.UTF-8" }, []);
     for (const flags of ["", "-Dfile.encoding=US-ASCII"])
       expect(await compare(pid, flags)).to.match(/^error: cannot determine .* --compare-charset <name>/);
@@ -101,12 +102,12 @@ describe("--check-config --compare", function () {
     expect(codes).to.deep.equal([2, 2, 0, 0]);
   });
 
-  it("does not let a stated charset override the real one", async () => {
+  it("does not let a user-specified charset override the detected one", async () => {
     const pid = await start(["-Dfile.encoding=US-ASCII"]);
     expect((await zabra("--compare", pid, "--compare-charset", "UTF-8")).code).to.equal(2);
   });
 
-  it("fails with an alternative on other systems than Linux", async () => {
+  it("fails and suggests an alternative on platforms other than Linux", async () => {
     const { platform } = process;
     Object.defineProperty(process, "platform", { value: "darwin" });
     const outcome = inspectApache("1").then(() => "passed", String);
@@ -153,7 +154,7 @@ describe("--check-config --compare", function () {
     ["-Dzookeeper.audit.logger=INFO", "", /^warn: [^\n]*$/],
   ];
   for (const [theirs, ours, expected] of cases)
-    it(`judges "${theirs}" against "${ours}"`, async () => {
+    it(`compares "${theirs}" with "${ours}"`, async () => {
       expect(await compare(await start([theirs]), ours)).to.match(expected);
     });
 
@@ -164,12 +165,12 @@ describe("--check-config --compare", function () {
     ["authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider", /^$/],
     ["serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory", /^$/],
   ] as const)
-    it(`checks that Zabra implements a class that both sides name: ${line}`, async () => {
+    it(`checks that Zabra implements a class that both sides configure: ${line}`, async () => {
       configure(line);
       expect(await compare(await start([]))).to.match(expected);
     });
 
-  it("compares the properties that the JAAS file and its path refer to, as secrets", async () => {
+  it("compares properties referenced by the JAAS file and its path, treating them as secrets", async () => {
     const jaas = 'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_a="${pw}"; };';
     writeFileSync(join(directory, "a.conf"), jaas);
     writeFileSync(join(directory, "b.conf"), jaas);
@@ -182,7 +183,7 @@ describe("--check-config --compare", function () {
       .and.not.include("hunter");
   });
 
-  it("fails if a link or directory on the way to a file has been replaced since the start", async () => {
+  it("fails if a symlink or directory in a file's path was replaced after the JVM started", async () => {
     const at = (name: string): string => join(directory, name);
     mkdirSync(at("release/conf"), { recursive: true });
     mkdirSync(at("release/other"));
@@ -194,7 +195,7 @@ describe("--check-config --compare", function () {
     const pid = await start([]);
     expect(await compare(pid)).to.equal("");
     async function repeatUntilReported(name: string, change: () => void): Promise<void> {
-      // The start time of a process is known to a second.
+      // A process's start time has a resolution of one second.
       do change();
       while (!(await compare(pid)).includes(`/${name} changed after the JVM started`));
     }
@@ -213,13 +214,13 @@ describe("--check-config --compare", function () {
     }
   });
 
-  it("compares the zoo.cfg that Apache was started with, as Apache reads it", async () => {
+  it("compares the zoo.cfg that ZooKeeper was started with, as ZooKeeper interprets it", async () => {
     configure("maxClientCnxns=7\njute.maxbuffer=5000000");
     const findings = await compare(await start([]), "", configure("jute.maxbuffer=5000000", "other.cfg"));
     expect(findings).to.include("error: maxClientCnxns differs").and.include("error: jute.maxbuffer differs");
   });
 
-  it("finds a property that only the AdminServer shows", async () => {
+  it("finds a property that only the AdminServer reports", async () => {
     await serveProperties({ "sun.java.command": `${MAIN} ${file}`, "zookeeper.superUser": "ann" });
     expect(await compare(await start([]))).to.match(
       /^error: superUser differs: .* ann \(system_properties\)[^\n]*$/,
@@ -233,22 +234,22 @@ describe("--check-config --compare", function () {
     );
   });
 
-  it("fails if a file has changed since the start", async () => {
+  it("fails if a file was changed after the JVM started", async () => {
     const pid = await start([]);
-    // The start time of a process is known to a second.
+    // A process's start time has a resolution of one second.
     let findings = "";
     while (findings === "") findings = await compare(pid, "", configure(""));
     expect(findings).to.match(/^error: .*zoo\.cfg changed after the JVM started/);
   });
 
-  it("exits with 2 for a lost password and does not print it", async () => {
+  it("exits with code 2 for a missing password and does not print it", async () => {
     const pid = await start(["-Dzookeeper.ssl.keyStore.password=hunter2"]);
     const { code, output } = await zabra("--check-config", "--compare", pid);
     expect(code).to.equal(2);
     expect(output).to.include("ssl.keyStore.password differs").and.not.include("hunter2");
   });
 
-  it("exits with 0 and names its evidence if nothing differs", async () => {
+  it("exits with code 0 and lists its sources if nothing differs", async () => {
     const { code, output } = await zabra("--compare", await start([]));
     expect(code).to.equal(0);
     expect(output).to.match(
@@ -256,7 +257,7 @@ describe("--check-config --compare", function () {
     );
   });
 
-  it("exits with 2 if there is no server to compare with", async () => {
+  it("exits with code 2 if there is no server to compare with", async () => {
     for (const [pid, reason] of [
       ["", "is not a process ID"],
       ["99999999", "no such process"],

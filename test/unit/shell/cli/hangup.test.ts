@@ -8,8 +8,8 @@ import { skipUnless } from "../../../support/platform.ts";
 
 const main = fileURLToPath(new URL("../../../../src/main.ts", import.meta.url));
 
-/** The program `script` of util-linux gives a command a terminal of its own, which closes when it is killed. */
-describe("a terminal that closes", function () {
+/** `script` from util-linux runs a command in its own terminal. Killing `script` closes that terminal. */
+describe("closing the terminal", function () {
   this.timeout(30_000);
   let terminal: ChildProcess;
 

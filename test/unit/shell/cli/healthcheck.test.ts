@@ -16,7 +16,7 @@ describe("zabra healthcheck", () => {
   let port: number;
   let respond: RequestListener;
 
-  /** The answer of the standalone server that `config` describes, with changes. */
+  /** Responds like the standalone server that `config` describes, with `changes` applied. */
   const answer = (changes: object = {}): RequestListener => {
     const own = { ready: true, reasons: [], codes: [], serverId: 0, clientPort: 2181, secureClientPort: -1 };
     return (_request, response) => response.end(JSON.stringify({ ...own, ...changes }));
@@ -62,7 +62,7 @@ describe("zabra healthcheck", () => {
     expect(url).to.equal("/livez?format=json");
   });
 
-  it("refuses a host without a port if the configuration tells none", async () => {
+  it("rejects a host without a port if the configuration does not provide one", async () => {
     const lines = [`dataDir=${folder}`, "clientPort=2181", "admin.enableServer=false"];
     const [code, text] = await checkWith(lines, { host: "127.0.0.1" });
     expect([code, text]).to.deep.equal([2, text]);
@@ -70,12 +70,12 @@ describe("zabra healthcheck", () => {
     expect(await checkWith(lines, { host: "127.0.0.1", port })).to.deep.equal([0, "ready\n"]);
   });
 
-  it("fails with the reasons", async () => {
+  it("fails and prints the reasons if the server is not ready", async () => {
     respond = answer({ ready: false, reasons: ["no leader: looking for 12 s", "read-only mode"] });
     expect(await check()).to.deep.equal([1, "not ready\nno leader: looking for 12 s\nread-only mode\n"]);
   });
 
-  it("succeeds with the reasons if the server is ready all the same, but not in read-only mode", async () => {
+  it("succeeds and prints the reasons if the server is degraded but ready, unless it is read-only", async () => {
     respond = answer({ codes: ["memory_short"], reasons: ["memory is short"] });
     expect(await check()).to.deep.equal([0, "ready\nmemory is short\n"]);
     respond = answer({ codes: ["read_only"], reasons: ["only reads are served"], role: "read-only" });
@@ -85,7 +85,7 @@ describe("zabra healthcheck", () => {
     expect(await check([], true)).to.deep.equal([0, "live\n"]);
   });
 
-  it("does not believe another server on the same port", async () => {
+  it("fails if a different server responds on the port", async () => {
     respond = answer({ serverId: 2 });
     const [code, text] = await check();
     expect(code).to.equal(1);
@@ -98,13 +98,13 @@ describe("zabra healthcheck", () => {
     expect((await check())[0]).to.equal(1);
   });
 
-  it("does not believe another program on that port", async () => {
+  it("fails if a different program responds on the port", async () => {
     respond = (_request, response) => response.writeHead(200).end('{"ready":true}');
     const [code, text] = await check();
     expect([code, /another program has that port/.test(text)]).to.deep.equal([1, true]);
   });
 
-  it("does not wait for a server that hangs", async () => {
+  it("times out if the server hangs", async () => {
     respond = () => undefined;
     const [code, text] = await check();
     expect([
@@ -113,14 +113,14 @@ describe("zabra healthcheck", () => {
     ]).to.deep.equal([1, true]);
   });
 
-  it("tells that nothing listens, and that a configuration is unusable", async () => {
+  it("reports a closed port and an invalid configuration", async () => {
     await new Promise((resolve) => admin.close(resolve));
     const [code, text] = await check();
     expect([code, /nothing listens there/.test(text)]).to.deep.equal([1, true]);
     expect((await check(["tickTime=never"]))[0]).to.equal(2);
   });
 
-  /** Writes a certificate, and returns the lines that let a port show and trust it. */
+  /** Writes a certificate and returns the settings that make a port present and trust it. */
   async function storesFor(prefix: string, name: string): Promise<string[]> {
     const { pem, certPem } = makeCertificate({ name });
     const [own, trusted] = [join(folder, `${name}.pem`), join(folder, `${name}-ca.pem`)];
@@ -128,7 +128,7 @@ describe("zabra healthcheck", () => {
     return [`${prefix}.keyStore.location=${own}`, `${prefix}.trustStore.location=${trusted}`];
   }
 
-  it("shows the server's own certificate to an AdminServer that wants one, and else asks as a client", async () => {
+  it("presents the server's certificate if the AdminServer requires one, or uses the client port", async () => {
     const stores = await storesFor("ssl.quorum", "server");
     const secure = ["admin.forceHttps=true", "admin.needClientAuth=true"];
     const server = await AdminTestServer.start([...secure, ...stores]);
@@ -144,7 +144,7 @@ describe("zabra healthcheck", () => {
     }
   });
 
-  it("asks a server that has no port without TLS", async () => {
+  it("checks a server that has only a TLS port", async () => {
     const stores = await storesFor("ssl", "server");
     const config = Object.fromEntries(stores.map((line) => line.split("=")));
     const server = await startServer({ config: { secureClientPort: 0, ...config } });
@@ -157,7 +157,7 @@ describe("zabra healthcheck", () => {
     }
   });
 
-  it("asks the client port if the AdminServer is off, and tells what that proves", async () => {
+  it("falls back to the client port if the AdminServer is disabled, and explains the limitation", async () => {
     const server = await startServer();
     try {
       const [code, text] = await check(["admin.enableServer=false", `clientPort=${server.port}`]);

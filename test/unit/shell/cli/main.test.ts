@@ -24,7 +24,7 @@ function zabra(...args: string[]): Promise<Outcome> {
   });
 }
 
-describe("the program zabra", function () {
+describe("the zabra command", function () {
   this.timeout(20_000);
   let folder = "";
   let file = "";
@@ -36,14 +36,14 @@ describe("the program zabra", function () {
 
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("accepts a valid configuration: prints warnings and exits with 0", async () => {
+  it("prints warnings and exits with code 0 for a valid configuration", async () => {
     writeFileSync(file, `dataDir=${folder}/data\nclientPort=2181\ntickTimee=1\n`);
     const { code, stdout, stderr } = await zabra(file, "--check-config");
     expect({ code, stderr }).to.deep.equal({ code: 0, stderr: "" });
     expect(stdout).to.match(/^warn: .*zoo\.cfg line 3: unknown key tickTimee.*\n$/);
   });
 
-  it("refuses an invalid configuration: prints one line and exits with 2", async () => {
+  it("prints one line and exits with code 2 for an invalid configuration", async () => {
     writeFileSync(file, `dataDir=${folder}/data\nclientPort=2181\ntickTime=soon\n`);
     const { code, stdout, stderr } = await zabra(file, "--check-config");
     expect({ code, stdout }).to.deep.equal({ code: 2, stdout: "" });
@@ -52,9 +52,9 @@ describe("the program zabra", function () {
     );
   });
 
-  describe("--check-config opens the same files as a start", () => {
+  describe("--check-config opens the same files as a real start", () => {
     const tls = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));
-    /** A member of an ensemble, with a folder of its own. */
+    /** Returns the configuration of an ensemble member with its own data directory. */
     const member = (more: string): string => {
       mkdirSync(join(folder, "member"), { recursive: true });
       writeFileSync(join(folder, "member", "myid"), "1");
@@ -112,7 +112,7 @@ describe("the program zabra", function () {
       });
     }
 
-    it("prints the warnings of stores, and needs no free port", async () => {
+    it("prints key store and trust store warnings and does not need a free port", async () => {
       const holder = createServer().listen(0, "127.0.0.1");
       await once(holder, "listening");
       const { port } = holder.address() as AddressInfo;
@@ -131,7 +131,7 @@ describe("the program zabra", function () {
     });
   });
 
-  it("has one exit code for damaged data, and another for a port that is in use", async () => {
+  it("uses different exit codes for corrupt data and for a port that is in use", async () => {
     const holder = createServer().listen(0, "127.0.0.1");
     await once(holder, "listening");
     const { port } = holder.address() as AddressInfo;
@@ -148,7 +148,7 @@ describe("the program zabra", function () {
   });
 
   for (const alias of ["start", "serve"])
-    it(`accepts ${alias} before the arguments of a server`, async () => {
+    it(`accepts ${alias} before the server arguments`, async () => {
       writeFileSync(file, `dataDir=${folder}/data\nclientPort=2345\n`);
       for (const words of [[file], ["--memory", "--port", "2345"], ["2345", `${folder}/data`]]) {
         const { code, stdout, stderr } = await zabra(alias, ...words, "--print-config");
@@ -157,14 +157,14 @@ describe("the program zabra", function () {
       }
     });
 
-  it("explains a word that is neither a command nor a file", async () => {
+  it("explains an argument that is neither a command nor a file", async () => {
     const [typo, stop] = await Promise.all([zabra("docter"), zabra("stop")]);
     expect([typo.code, stop.code]).to.deep.equal([2, 2]);
     expect(typo.stderr).to.match(/^zabra: docter is neither a command nor a file; run zabra --help/);
     expect(stop.stderr).to.contain("zkServer.sh stop");
   });
 
-  it("prints values and where they come from, but no secret", async () => {
+  it("prints each value with its origin and redacts secrets", async () => {
     writeFileSync(
       file,
       `dataDir=${folder}/data\nclientPort=2181\nssl.keyStore.location=/k\nssl.keyStore.password=geheim\n`,
@@ -179,13 +179,13 @@ describe("the program zabra", function () {
     expect(stdout).not.to.contain("geheim");
   });
 
-  it("exits with 2 for an unknown option", async () => {
+  it("exits with code 2 for an unknown option", async () => {
     const { code, stderr } = await zabra("--bogus");
     expect(code).to.equal(2);
     expect(stderr).to.contain("--bogus");
   });
 
-  it("ends a health check that cannot ask anybody with 2", async () => {
+  it("exits with code 2 if a health check has no valid target", async () => {
     for (const words of [["--nonsense"], ["--port", "x"], ["nowhere.cfg"], ["1", "2", "3", "4", "5"]]) {
       const { code, stdout, stderr } = await zabra("healthcheck", ...words);
       expect([code, stdout], stderr).to.deep.equal([2, ""]);
@@ -193,7 +193,7 @@ describe("the program zabra", function () {
     }
   });
 
-  it("prints help and version and exits with 0", async () => {
+  it("prints the help and the version and exits with code 0", async () => {
     const [help, version] = await Promise.all([zabra("--help"), zabra("--version")]);
     expect([help.code, version.code]).to.deep.equal([0, 0]);
     expect(help.stdout).to.contain("--data-dir");

@@ -25,7 +25,7 @@ const log = (set: string, name = "log.1"): string => goldenDiskPath(`${set}/data
 
 describe("zabra txnlog", () => {
   for (const set of ["all_txns", "legacy_flags", "fuzzy"]) {
-    it(`${set}: JSON lines equal what decode.py read, field by field`, async () => {
+    it(`${set}: JSON lines match the output of decode.py, field by field`, async () => {
       const rows = decodedRows(set);
       const first = rows.findIndex(({ file }) => file?.startsWith("log."));
       const name = rows[first].file ?? "";
@@ -42,7 +42,7 @@ describe("zabra txnlog", () => {
     });
   }
 
-  it("prints one line for each transaction on a terminal", async () => {
+  it("prints one line per transaction in text mode", async () => {
     const { exitCode, lines } = await print(runTxnlog, [log("all_txns")], false);
     expect(exitCode).to.equal(0);
     expect(lines[0]).to.match(/log\.1: transaction log, 16400 bytes$/);
@@ -53,7 +53,7 @@ describe("zabra txnlog", () => {
     expect(lines.at(-1)).to.match(/^57 transactions, the last ends at offset \d+$/);
   });
 
-  it("accepts a torn end, and reports damage with exit code 1", async () => {
+  it("accepts a torn final record but reports corruption with exit code 1", async () => {
     const torn = await print(runTxnlog, [log("damaged_torn_cut")], false);
     expect([torn.exitCode, torn.lines.at(-1)]).to.deep.equal([
       0,
@@ -74,13 +74,13 @@ describe("zabra txnlog", () => {
     expect(damaged.lines).to.have.lengthOf(1 + 4 + 1 + 1 + 57 + 1);
   });
 
-  it("reports a complete record with a wrong length as damage", async () => {
+  it("reports a complete record with a wrong length as corruption", async () => {
     const { exitCode, lines } = await print(runTxnlog, [log("damaged_len_beyond")], false);
     expect(exitCode).to.equal(1);
     expect(lines.at(-1)).to.include("damaged at offset");
   });
 
-  it("asks for files if it gets a folder", async () => {
+  it("asks for files if it is given a directory", async () => {
     for (const run of [runTxnlog, runSnapshot]) {
       const { exitCode, lines } = await print(run, [tmpdir()], false);
       expect(exitCode).to.equal(1);
@@ -88,7 +88,7 @@ describe("zabra txnlog", () => {
     }
   });
 
-  it("names a file that is missing or no log, and continues with the next", async () => {
+  it("reports a file that is missing or not a log, and continues with the next file", async () => {
     const { exitCode, lines } = await print(runTxnlog, [log("all_txns", "log.none"), log("all_txns")], false);
     expect(exitCode).to.equal(1);
     expect(lines[0]).to.match(/log\.none: cannot open it: ENOENT/);
@@ -100,7 +100,7 @@ describe("zabra txnlog", () => {
     ]);
   });
 
-  it("ends quietly when its output is closed", async () => {
+  it("exits quietly when its output is closed", async () => {
     const out = new PassThrough();
     out.destroy(Object.assign(new Error("write EPIPE"), { code: "EPIPE" }));
     expect(await runTxnlog([log("all_txns")], { json: true }, out)).to.equal(0);
@@ -114,7 +114,7 @@ describe("zabra snapshot", () => {
     ["snap_snappy", "snapshot.59.snappy"],
     ["legacy_flags", "snapshot.31"],
   ]) {
-    it(`${set}: summarises ${name} as decode.py does`, async () => {
+    it(`${set}: summarizes ${name} as decode.py does`, async () => {
       const row = decodedRows(set).find(({ file }) => file === name);
       const { exitCode, lines } = await print(runSnapshot, [log(set, name)]);
       const rows = lines.map((line) => JSON.parse(line) as Record<string, unknown>);
@@ -137,7 +137,7 @@ describe("zabra snapshot", () => {
     });
   }
 
-  it("prints nodes for a terminal", async () => {
+  it("prints nodes in text mode", async () => {
     const { lines } = await print(runSnapshot, [log("all_txns", "snapshot.0")], false);
     expect(lines).to.include(
       '/zookeeper data 0 bytes "" aclId -1 czxid 0x0 mzxid 0x0 ctime 0 mtime 0 version 0 cversion 0 aversion 0 ' +
@@ -155,7 +155,7 @@ describe("zabra snapshot", () => {
     expect((await print(runSnapshot, [log("snap_gz", "none")])).exitCode).to.equal(1);
   });
 
-  describe("of a backup under any name", () => {
+  describe("with an arbitrarily named backup", () => {
     let folder = "";
     before(() => void (folder = mkdtempSync(join(tmpdir(), "zabra-backup-"))));
     after(() => rmSync(folder, { recursive: true }));
@@ -166,7 +166,7 @@ describe("zabra snapshot", () => {
       return { exitCode, last: lines.at(-1) ?? "" };
     }
 
-    it("knows the compression from the content", async () => {
+    it("detects the compression from the content", async () => {
       for (const bytes of Object.values(goodBackups()))
         for (const name of ["backup", "backup.gz", "backup.snappy"]) {
           const { exitCode, last } = await check(bytes, name);
@@ -176,7 +176,7 @@ describe("zabra snapshot", () => {
     });
 
     for (const { what, bytes, cause } of badBackups())
-      it(`ends with 1 for ${what}`, async () => {
+      it(`exits with code 1 for ${what}`, async () => {
         const { exitCode, last } = await check(bytes, "backup");
         expect(exitCode).to.equal(1);
         expect(last)

@@ -8,7 +8,7 @@ import { skipUnless } from "../../../support/platform.ts";
 
 const built = fileURLToPath(new URL("../../../../dist/bin/zabra.js", import.meta.url));
 
-describe("the name of a server's process", () => {
+describe("the server's process title", () => {
   const words = ["/etc/zoo.cfg"];
   const cases: [string, number, string | null][] = [
     [
@@ -23,11 +23,11 @@ describe("the name of a server's process", () => {
   for (const [title, room, expected] of cases)
     it(title, () => expect(processTitle("/usr/bin/zabra", words, room)).to.equal(expected));
 
-  it("can be found by pgrep, and by the name of Node", async function () {
+  it("can be found by pgrep and by Node's process name", async function () {
     skipUnless(this, "linux");
     const server = spawn(process.execPath, [built, "--port", "0", "--memory"]);
     try {
-      // By its first line, the server has its name.
+      // The title is set before the server prints its first line.
       await once(server.stdout, "data");
       const read = (file: string): string => readFileSync(`/proc/${server.pid}/${file}`, "utf8");
       expect(read("cmdline").replace(/\0*$/, "")).to.match(/^zabra\.js .*QuorumPeerMain --port 0 --memory$/);

@@ -25,11 +25,11 @@ describe("zabra purge", () => {
     return { code, out: await text(out), errors: await text(errors) };
   }
 
-  it("keeps complete snapshots and their logs in both folders, and prints what it deletes", async () => {
+  it("keeps complete snapshots and their logs across both directories, and prints what it deletes", async () => {
     const [snapshots, logs] = ["data", "log"].map((name) => join(folder, name, "version-2"));
     for (const path of [snapshots, logs]) mkdirSync(path, { recursive: true });
     for (const zxid of [10, 20, 30, 40]) copyFileSync(snapshot, join(snapshots, `snapshot.${zxid}`));
-    // A server is writing it.
+    // Simulates a snapshot that a server is still writing.
     writeFileSync(join(snapshots, "snapshot.50"), "ZKSN");
     for (const zxid of [1, 11, 21, 31]) writeFileSync(join(logs, `log.${zxid}`), "");
     const removed = [join(logs, "log.1"), join(snapshots, "snapshot.10")];
@@ -44,7 +44,7 @@ describe("zabra purge", () => {
     expect(readdirSync(logs).toSorted()).to.deep.equal([11, 21, 31].map((zxid) => `log.${zxid}`));
   });
 
-  it("refuses a folder that is not there, or has no data of a server", async () => {
+  it("rejects a directory that does not exist or contains no server data", async () => {
     mkdirSync(join(folder, "data", "version-2"), { recursive: true });
     writeFileSync(join(folder, "zoo.cfg"), "");
     const cases: [string, RegExp][] = [

@@ -3,7 +3,7 @@ import { ExitCode } from "../../../../src/shell/exitCodes.ts";
 import type { ServerEnd } from "../../../../src/shell/running/lifecycle.ts";
 import { serve, type ServerModule } from "../../../../src/shell/cli/serve.ts";
 
-/** A command line that starts, without a line on the tests' output. */
+/** A command that starts a server without writing to the test output. */
 const command = {
   kind: "serve" as const,
   positional: [],
@@ -20,7 +20,7 @@ describe("serve", () => {
       stops: 0,
       started: new Promise<void>((resolve) => (announce = resolve)),
       async runServer() {
-        // Once whoever called knows of the server.
+        // Defer until the caller has received the server handle.
         setImmediate(announce);
         return {
           closed,
@@ -35,7 +35,7 @@ describe("serve", () => {
   }
 
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
-    it(`stops on ${signal} with 0 and removes its signal handlers`, async () => {
+    it(`stops on ${signal} with exit code 0 and removes its signal handlers`, async () => {
       const before = process.listenerCount(signal);
       const server = stoppable();
       const ended = serve(command, async () => server);
@@ -47,7 +47,7 @@ describe("serve", () => {
     });
   }
 
-  it("exits with the code of a server that has ended by itself", async () => {
+  it("exits with the server's exit code if the server stops on its own", async () => {
     const closed = Promise.resolve({ exitCode: ExitCode.TXNLOG_WRITE_FAILED });
     const loadServer = async (): Promise<ServerModule> => ({
       runServer: async () => ({ closed, async stop() {} }),

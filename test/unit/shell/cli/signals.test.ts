@@ -14,7 +14,7 @@ const main = fileURLToPath(new URL("../../../../src/main.ts", import.meta.url));
 const stalledDisk = new URL("../../../support/stalledDisk.ts", import.meta.url).href;
 const createType = 1;
 
-/** The program with a disk that hangs as soon as it is told to. */
+/** Runs the program with a disk that hangs once `stall` is called. */
 class Program {
   readonly #child: ChildProcessByStdio<null, Readable, Readable>;
   readonly #waiting: { readonly part: string; readonly found: (line: string) => void }[] = [];
@@ -37,7 +37,7 @@ class Program {
     for (const { part, found } of this.#waiting) if (line.includes(part)) found(line);
   }
 
-  /** The first line, past or to come, that contains the text. */
+  /** Resolves to the first output line that contains `part`, waiting for it if necessary. */
   said(part: string): Promise<string> {
     const past = this.#lines.find((line) => line.includes(part));
     if (past !== undefined) return Promise.resolve(past);
@@ -52,7 +52,7 @@ class Program {
     this.#child.kill(signal);
   }
 
-  /** The exit code, or the signal that ended it. */
+  /** Resolves to the exit code, or to the signal that terminated the process. */
   async end(): Promise<number | string> {
     const [code, signal] = (await once(this.#child, "close")) as [number | null, string | null];
     return code ?? signal ?? "";
@@ -63,7 +63,7 @@ class Program {
   }
 }
 
-describe("signals to the program", function () {
+describe("signal handling", function () {
   this.timeout(30_000);
   before(function () {
     skipUnless(this, "signals");
@@ -84,7 +84,9 @@ describe("signals to the program", function () {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** A write in flight whose sync never ends, so that a stop, which waits for it, does not either. */
+  /**
+   * Starts a write whose fsync never completes, so that a shutdown, which waits for the write, hangs as well.
+   */
   async function holdOpen(): Promise<void> {
     const { port } = JSON.parse(await program.said("ready: ")) as { port: number };
     const client = await RawClient.open(port);
@@ -100,7 +102,7 @@ describe("signals to the program", function () {
     ["SIGINT", "SIGINT", 130],
     ["SIGTERM", "SIGINT", 130],
   ] as const) {
-    it(`a second signal, ${second} after ${first}, ends a hanging stop at once with ${code}`, async () => {
+    it(`a second signal (${second} after ${first}) aborts a hung shutdown with exit code ${code}`, async () => {
       await holdOpen();
       program.send(first);
       await program.said(`${first}: stopping`);
@@ -110,7 +112,7 @@ describe("signals to the program", function () {
     });
   }
 
-  it("SIGHUP does not stop a server without a terminal, as nohup expects", async () => {
+  it("SIGHUP does not stop a server that has no terminal, as with nohup", async () => {
     const { port } = JSON.parse(await program.said("ready: ")) as { port: number };
     program.send("SIGHUP");
     await program.said("SIGHUP: ignored");
@@ -123,7 +125,7 @@ describe("signals to the program", function () {
     expect(await ended).to.equal(0);
   });
 
-  it("SIGHUP opens a log file again that was moved", async () => {
+  it("SIGHUP reopens a log file that was moved", async () => {
     await program.said("ready: ");
     program.kill();
     const file = join(folder, "audit.log");
@@ -138,7 +140,7 @@ describe("signals to the program", function () {
     expect(readFileSync(file, "utf8")).to.match(/operation=serverStop/);
   });
 
-  it("a signal ends a slow start with 0", async () => {
+  it("a signal aborts a slow startup with exit code 0", async () => {
     program.stall();
     await program.said("stalled");
     const ended = program.end();

@@ -21,7 +21,7 @@ describe("tellServiceManager", () => {
 
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("tells systemd through its own program", async () => {
+  it("notifies systemd by running systemd-notify", async () => {
     const lines: string[] = [];
     await tellServiceManager(logTo(lines), { PATH: folder, NOTIFY_SOCKET: "/run/n", CODE: "0" });
     expect(readFileSync(join(folder, "told"), "utf8")).to.equal("--ready /run/n\n");
@@ -37,7 +37,7 @@ describe("tellServiceManager", () => {
     ["is missing", { PATH: "/nowhere" }],
     ["fails", { CODE: "1" }],
   ] as const) {
-    it(`warns if that program ${name}`, async () => {
+    it(`warns if systemd-notify ${name}`, async () => {
       const lines: string[] = [];
       await tellServiceManager(logTo(lines), { PATH: folder, NOTIFY_SOCKET: "/run/n", ...env });
       expect(lines.join()).to.match(/write Type=exec/);

@@ -6,7 +6,7 @@ const edges = [2n ** 31n, 2n ** 32n, 2n ** 53n, 2n ** 63n - 1n, -1n, -(2n ** 63n
 
 describe("printed transactions", () => {
   for (const value of edges) {
-    it(`show the 64-bit value ${value} exactly, as zxid, session, time and ttl`, () => {
+    it(`show the 64-bit value ${value} exactly as a zxid, session ID, time and TTL`, () => {
       const record = { path: "/a", data: null, acl: null, parentCVersion: 1, ttl: value };
       const header = { clientId: value, cxid: 1, zxid: value, time: value, type: OpCode.createTTL };
       const row = txnRow({ header, op: { type: OpCode.createTTL, record }, digest: null }, 16, 60);

@@ -4,7 +4,7 @@ import { expect } from "chai";
 const path = (name: string): string => new URL(`../../../../src/shell/${name}`, import.meta.url).href;
 
 describe("logProcessErrors", () => {
-  it("logs a warning of Node and an error that nothing catches, and ends the process with 1", () => {
+  it("logs Node warnings and uncaught errors, and exits with code 1 on an uncaught error", () => {
     const program = `
       import { logProcessErrors } from ${JSON.stringify(path("cli/uncaughtErrors.ts"))};
       import { programLog } from ${JSON.stringify(path("log/programLog.ts"))};

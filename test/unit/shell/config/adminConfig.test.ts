@@ -7,7 +7,7 @@ function admin(keys: Readonly<Record<string, string>>): AdminConfig | null {
 }
 
 describe("admin.*", () => {
-  it("is off when embedded, unless a key asks for it", () => {
+  it("is disabled in an embedded server unless a setting enables it", () => {
     expect(admin({})).to.equal(null);
     expect(admin({ "admin.idleTimeout": "5" })).to.equal(null);
     expect(admin({ "admin.serverPort": "0" })?.address).to.deep.equal({ host: "127.0.0.1", port: 0 });
@@ -15,14 +15,14 @@ describe("admin.*", () => {
     expect(admin({ "admin.enableServer": "false", "admin.serverPort": "0" })).to.equal(null);
   });
 
-  it("opens the port to the network only where the address is written down", () => {
+  it("exposes the port to the network only if the address is set explicitly", () => {
     const asked = { "admin.serverPort": "0" };
     expect(admin({ ...asked, "admin.serverAddress": "0.0.0.0" })?.address.host).to.equal(null);
-    // A template with an unset variable.
+    // An empty value, as produced by a template with an unset variable.
     expect(admin({ ...asked, "admin.serverAddress": "" })?.address.host).to.equal("127.0.0.1");
   });
 
-  it("warns of admin.openToAnyone where others can reach the port", () => {
+  it("warns about admin.openToAnyone if the port is reachable from other machines", () => {
     const warnings = (keys: Readonly<Record<string, string>>): readonly string[] => {
       const open = { "admin.serverPort": "0", "admin.openToAnyone": "true", ...keys };
       const loaded = loadConfig({ keys: open, overrides: { port: "0", memory: true } });
@@ -39,7 +39,7 @@ describe("admin.*", () => {
     expect(admin({ "admin.serverPort": "0" })?.openToAnyone).to.equal(false);
   });
 
-  it("has more names of the server in lower case and without ports or trailing dots", () => {
+  it("lowercases extra host names and strips their ports and trailing dots", () => {
     const hostNames = " Ops.example.:443, ,zoo.";
     expect(admin({ "admin.serverPort": "0", "admin.hostNames": hostNames })?.hostNames).to.deep.equal([
       "ops.example",
@@ -48,19 +48,19 @@ describe("admin.*", () => {
     expect(admin({ "admin.serverPort": "0" })?.hostNames).to.deep.equal([]);
   });
 
-  it("has the path of the commands without a slash at its end", () => {
+  it("strips the trailing slash from the command URL", () => {
     const urls = ["/commands/", "ops", "/", "/a/b"].map(
       (url) => admin({ "admin.serverPort": "0", "admin.commandURL": url })?.commandUrl,
     );
     expect(urls).to.deep.equal(["/commands", "/ops", "", "/a/b"]);
   });
 
-  it("limits snapshots a thousand times less than restores, as Apache does", () => {
+  it("rate-limits snapshots at 1/1000 of the restore interval, as ZooKeeper does", () => {
     const { restoreIntervalMs, snapshotIntervalMs } = admin({ "admin.serverPort": "0" }) ?? {};
     expect([restoreIntervalMs, snapshotIntervalMs]).to.deep.equal([300_000, 300]);
   });
 
-  it("takes HTTPS from ssl.quorum.*, and plain HTTP only with portUnification", () => {
+  it("configures HTTPS from ssl.quorum.* and allows plain HTTP only with portUnification", () => {
     const asked = { "admin.serverPort": "0", "ssl.quorum.keyStore.location": "/keys.pem" };
     expect(admin(asked)?.tls).to.equal(null);
     const both = admin({ ...asked, "admin.portUnification": "true", "admin.needClientAuth": "true" })?.tls;

@@ -8,7 +8,7 @@ describe("the console", () => {
     return loadConfig({ ...input, overrides: memory }).config.admin?.console === true;
   };
 
-  it("is on by itself for the program without a zoo.cfg, and on the loopback only", () => {
+  it("is enabled by default only when zabra runs without a zoo.cfg and on loopback", () => {
     expect(isOn({})).to.equal(true);
     expect(isOn({ overrides: { port: "2200" } })).to.equal(true);
     expect(isOn({ overrides: { host: "0.0.0.0" } })).to.equal(false);
@@ -18,13 +18,13 @@ describe("the console", () => {
     expect(isOn({ args: ["2181", "data"] })).to.equal(false);
   });
 
-  it("is off in a server of another program, unless its config asks for it", () => {
+  it("is disabled in an embedded server unless the configuration enables it", () => {
     expect(isOn({ keys: {} })).to.equal(false);
     expect(loadConfig({ keys: {}, overrides: { memory: true } }).config.admin).to.equal(null);
     expect(isOn({ keys: { "zabra.console": "true" } })).to.equal(true);
   });
 
-  it("takes another port only if nobody wrote one down", () => {
+  it("falls back to another port only if no port is configured", () => {
     const mayMove = (keys: Record<string, string>): boolean | undefined =>
       loadConfig({ keys, overrides: { memory: true } }).config.admin?.mayMove;
     expect(mayMove({ "zabra.console": "true" })).to.equal(true);

@@ -11,7 +11,7 @@ import { Settings } from "../../../../src/shell/config/typedValues.ts";
 import { join } from "../../../support/portablePaths.ts";
 import { skipUnless } from "../../../support/platform.ts";
 
-describe("folders without permissions", () => {
+describe("inaccessible data directories", () => {
   let folder: string;
   beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "zabra-rights-"))));
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
@@ -24,7 +24,7 @@ describe("folders without permissions", () => {
     if (path === resolve(folder, forbidden)) throw Object.assign(new Error("denied"), { code: "EACCES" });
   };
 
-  it("a dataDir that cannot be read is named with its line and the reason", () => {
+  it("reports an unreadable dataDir with its line number and the reason", () => {
     const settings = new Settings(new Map(), new ConfigNotices());
     settings.byName.set("dataDir", { value: "/closed/data", origin: "zoo.cfg line 2" });
     const denied = (): never => {
@@ -37,7 +37,7 @@ describe("folders without permissions", () => {
       .with.property("exitCode", ExitCode.UNABLE_TO_ACCESS_DATADIR);
   });
 
-  it("a folder that cannot be written or created is named with its key, and nothing is written", () => {
+  it("reports the setting for a directory that cannot be written or created, and writes nothing", () => {
     mkdirSync(join(folder, "data/version-2"), { recursive: true });
     const config = load("dataDir=F/data\ndataLogDir=F/logs/x\nclientPort=1");
     const before = readdirSync(folder, { recursive: true });
@@ -51,7 +51,7 @@ describe("folders without permissions", () => {
     expect(readdirSync(folder, { recursive: true })).to.deep.equal(before);
   });
 
-  it("a folder below a file cannot be created", function () {
+  it("rejects a directory whose parent is a file", function () {
     skipUnless(this, "posix");
     expect(() => load("dataDir=F/zoo.cfg/x\nclientPort=1")).to.throw(/a part of its path is a file/);
   });

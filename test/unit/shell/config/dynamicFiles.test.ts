@@ -55,13 +55,13 @@ describe("dynamic configuration files", () => {
     return readFileSync(join(folder, name), "utf8");
   }
 
-  it("replace the lines of zoo.cfg once a configuration is in force", () => {
+  it("replace the server lines in zoo.cfg once a configuration is committed", () => {
     const config = QuorumConfig.fromText(lines.join("\n")).withVersion(0x100000000n);
     files().saveProposed(config);
     expect(content("zoo.cfg.dynamic.next")).to.equal([...lines, "version=100000000"].join("\n"));
     files().saveCommitted(config, true);
     expect(content("zoo.cfg.dynamic.100000000")).to.equal(lines.join("\n"));
-    // In the order of Apache's hash table.
+    // The order matches ZooKeeper's hash table.
     expect(content("zoo.cfg").split("\n")).to.deep.equal([
       `dataDir=${folder}`,
       "tickTime=200",
@@ -76,7 +76,7 @@ describe("dynamic configuration files", () => {
     expect(readdirSync(folder).sort()).to.deep.equal(["myid", "zoo.cfg", "zoo.cfg.dynamic.100000000"]);
   });
 
-  it("are read at the next start, with the proposed configuration", () => {
+  it("are read on the next start, including the proposed configuration", () => {
     const committed = QuorumConfig.fromText(withClients.join("\n")).withVersion(0x100000005n);
     const proposed = QuorumConfig.fromText(withClients.slice(1).join("\n")).withVersion(0x100000009n);
     files().saveProposed(committed);
@@ -91,7 +91,7 @@ describe("dynamic configuration files", () => {
     expect(loadConfig({ file }).config.ensemble?.lastSeenConfig).to.equal(null);
   });
 
-  it("do not stop a server whose folder is not writable", () => {
+  it("do not stop a server whose configuration directory is not writable", () => {
     const nowhere = new DynamicFiles(
       join(folder, "missing", "zoo.cfg"),
       2n,
@@ -102,12 +102,15 @@ describe("dynamic configuration files", () => {
     nowhere.saveProposed(QuorumConfig.fromText(lines.join("\n")));
   });
 
-  describe("are also kept in dataDir", () => {
+  describe("when a copy is stored in dataDir", () => {
     const first = (): string => readFileSync(`${file}.first`, "utf8");
     const saved = QuorumConfig.fromText(withClients.slice(1).join("\n")).withVersion(0x100000005n);
     const sids = (): bigint[] => [...(loadConfig({ file }).config.ensemble?.config.servers.keys() ?? [])];
 
-    /** The server has written its list, and zoo.cfg is as it was before. */
+    /**
+     * Moves zoo.cfg to its own directory, saves the original for the tests to restore, and has the server
+     * commit its member list.
+     */
     beforeEach(() => {
       mkdirSync(join(folder, "conf"));
       renameSync(file, join(folder, "conf", "zoo.cfg"));
@@ -121,7 +124,7 @@ describe("dynamic configuration files", () => {
       expect(readdirSync(folder).sort()).to.deep.equal(["conf", "myid", "zoo.cfg.dynamic.100000005"]);
     });
 
-    it("and count if a template brings back the first list, or an older one of the server's", () => {
+    it("take precedence if a template restores the initial member list or an older generated one", () => {
       expect(loadConfig({ file }).warnings.join()).not.to.contain("older list");
       writeFileSync(file, first());
       expect(sids()).to.deep.equal([2n, 3n]);
@@ -131,14 +134,14 @@ describe("dynamic configuration files", () => {
       expect(sids()).to.deep.equal([2n, 3n]);
     });
 
-    it("and count without a word if zoo.cfg has the same members", () => {
+    it("take precedence without a warning if zoo.cfg lists the same members", () => {
       writeFileSync(file, `${first().replaceAll(/^server.*$/gm, "")}\n${withClients.slice(1).join("\n")}`);
       const { config, warnings } = loadConfig({ file });
       expect(config.ensemble?.config.version).to.equal(0x100000005n);
       expect(warnings.join()).not.to.match(/older list|other members/);
     });
 
-    it("but zoo.cfg keeps its own if the new one lacks this server, which goes on by its own line", () => {
+    it("leave zoo.cfg unchanged if this server was removed, so that it keeps using its own line", () => {
       writeFileSync(file, first());
       const without = QuorumConfig.fromText(lines[0]).withVersion(0x100000009n);
       new DynamicFiles(
@@ -150,7 +153,7 @@ describe("dynamic configuration files", () => {
       ).saveCommitted(without, true);
       expect(readFileSync(file, "utf8")).to.equal(first());
       const { config, warnings } = loadConfig({ file });
-      // Not alone, though there is one voter.
+      // The server is not standalone, even though there is only one voter.
       expect(config.ensemble?.config.text).to.equal(without.text);
       expect(config.ensemble?.addresses).to.deep.equal([
         { host: "127.0.0.1", quorumPort: 2002, electionPort: 3002 },
@@ -159,7 +162,7 @@ describe("dynamic configuration files", () => {
       expect(warnings.join()).not.to.contain("older list");
     });
 
-    it("but not if somebody writes the first list again by hand, without reconfigEnabled", () => {
+    it("are overridden if the initial member list is restored by hand without reconfigEnabled", () => {
       writeFileSync(file, first().replace("reconfigEnabled=true", "reconfigEnabled=false"));
       expect(sids()).to.deep.equal([1n, 2n, 3n]);
       rmSync(`${file}.dynamic.100000005`);
@@ -167,7 +170,7 @@ describe("dynamic configuration files", () => {
     });
   });
 
-  describe("in a data directory whose zoo.cfg names a dynamic file", () => {
+  describe("in a data directory whose zoo.cfg refers to a dynamic file", () => {
     const moved = lines.map((line) => line.replace("127.0.0.1", "127.0.0.9"));
     const configure = (servers: string[], name: string): void => {
       writeFileSync(join(folder, "conf", name), servers.join("\n"));
@@ -195,7 +198,7 @@ describe("dynamic configuration files", () => {
     });
 
     for (const name of ["zoo.cfg.dynamic", "zoo.cfg.dynamic.100000000"]) {
-      it(`are rejected if the data was copied from an ensemble with another ${name}`, () => {
+      it(`are rejected if the data was copied from an ensemble with a different ${name}`, () => {
         configure(lines, name);
         commit(lines, 0x200000000n);
         configure(moved, name);
@@ -216,11 +219,11 @@ describe("dynamic configuration files", () => {
     }
   });
 
-  describe("are kept in dataDir if the folder of zoo.cfg cannot be written", () => {
+  describe("when the directory of zoo.cfg is not writable", () => {
     const committed = QuorumConfig.fromText(withClients.slice(1).join("\n")).withVersion(0x100000005n);
     let warnings: string[] = [];
 
-    /** A folder in the place of each file that is to be written stops even root. */
+    /** Creates a directory in place of each file to be written, which blocks writes even for root. */
     beforeEach(() => {
       const conf = join(folder, "conf");
       mkdirSync(conf);
@@ -239,7 +242,7 @@ describe("dynamic configuration files", () => {
       return new DynamicFiles(file, 2n, log as unknown as Log, undefined, folder);
     }
 
-    it("and count at the next start, with the client port that they name", () => {
+    it("are stored in dataDir and used on the next start, including their client port", () => {
       unwritable().saveCommitted(committed, true);
       expect(warnings.join()).to.match(/zoo\.cfg .*: it is in .*, where the next start finds it/);
       const other = readFileSync(file, "utf8").replace("clientPort=4002", "clientPort=4009");
@@ -250,7 +253,7 @@ describe("dynamic configuration files", () => {
       expect(told.join()).to.match(/counts instead of the older list/);
     });
 
-    it("with the proposed ones", () => {
+    it("are stored in dataDir along with the proposed configuration", () => {
       const proposed = QuorumConfig.fromText(withClients.join("\n")).withVersion(0x100000009n);
       unwritable().saveProposed(proposed);
       unwritable().saveCommitted(committed, false);
@@ -260,14 +263,14 @@ describe("dynamic configuration files", () => {
       expect(loadConfig({ file }).config.ensemble?.config.version).to.equal(0x100000009n);
     });
 
-    it("and saving throws if dataDir cannot be written either", () => {
+    it("throw on save if dataDir is not writable either", () => {
       const log = createLog({ level: "silent", terminal: false });
       const files = new DynamicFiles(file, 2n, log, undefined, join(folder, "missing"));
       expect(() => files.saveProposed(committed)).to.throw(/cannot be kept beside .*, nor in /);
       expect(() => files.saveCommitted(committed, true)).to.throw(/cannot be kept beside .*, nor in /);
     });
 
-    it("until somebody changes the members in zoo.cfg", () => {
+    it("are overridden once the members in zoo.cfg are edited", () => {
       unwritable().saveCommitted(committed, true);
       writeFileSync(file, `${readFileSync(file, "utf8")}\nserver.4=127.0.0.1:2004:3004:participant`);
       const { config, warnings: told } = loadConfig({ file });
@@ -275,14 +278,14 @@ describe("dynamic configuration files", () => {
       expect(told.join()).to.match(/has other members .*; remove .*zoo\.cfg\.dynamic\.100000005/);
     });
 
-    it("and the server starts without a copy of zoo.cfg", () => {
+    it("only log a warning if zoo.cfg cannot be backed up", () => {
       const log = { warn: (text: string) => warnings.push(text) };
       backUpConfig(file, log as unknown as Log);
       expect(warnings.join()).to.match(/zoo\.cfg\.bak cannot be written/);
     });
   });
 
-  it("are written completely or not at all: a full disk keeps the old file, and nothing else", () => {
+  it("are written atomically, so that a full disk leaves only the old file", () => {
     const before = content("zoo.cfg");
     let room = 100;
     const fillUp: WriteSome = (fd, bytes, offset, length, at) => {
@@ -301,7 +304,7 @@ describe("dynamic configuration files", () => {
     expect(content("zoo.cfg")).to.equal(text.toString());
   });
 
-  it("prevent a start if the proposed configuration or myid exists but cannot be read", function () {
+  it("prevent startup if the proposed configuration or myid exists but cannot be read", function () {
     skipUnless(this, "symlinks");
     const config = QuorumConfig.fromText(withClients.join("\n")).withVersion(0x100000005n);
     files().saveCommitted(config, true);
@@ -317,7 +320,7 @@ describe("dynamic configuration files", () => {
     );
   });
 
-  it("have their version in their name, if they have one", () => {
+  it("carry their version, if any, in the file name", () => {
     expect(versionOfFile("/etc/zoo.cfg.dynamic.10000000a")).to.equal(0x10000000an);
     expect(versionOfFile("zoo.cfg.dynamic")).to.equal(null);
   });

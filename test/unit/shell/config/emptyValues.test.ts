@@ -7,8 +7,8 @@ import type { ListenAddress } from "../../../../src/shell/config/serverConfig.ts
 import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
 import { escapedPath } from "../../../../src/shell/config/correctedPath.ts";
 
-/** What is left of a template whose variable is unset. */
-describe("empty values of zoo.cfg", () => {
+/** Empty values typically come from a template with an unset variable. */
+describe("empty values in zoo.cfg", () => {
   let folder: string;
   const before = process.cwd();
 
@@ -35,25 +35,25 @@ describe("empty values of zoo.cfg", () => {
 
   const loopback: ListenAddress = { host: "127.0.0.1", port: 2181 };
 
-  it("clientPortAddress means the loopback, with a warning", () => {
+  it("clientPortAddress falls back to loopback, with a warning", () => {
     const { config, warnings } = load("clientPort=2181\nclientPortAddress=");
     expect(config.network.clientAddress).to.deep.equal(loopback);
     expect(warnings).to.have.length(1);
     expect(warnings[0]).to.match(/line 3: clientPortAddress= is empty.*write the address/);
   });
 
-  it("secureClientPortAddress means the loopback", () => {
+  it("secureClientPortAddress falls back to loopback", () => {
     const { config } = load("secureClientPort=2181\nsecureClientPortAddress=");
     expect(config.network.secureClientAddress).to.deep.equal(loopback);
   });
 
-  it("--host means the loopback, with its defaults", () => {
+  it("--host falls back to loopback and uses the loopback defaults", () => {
     const { config } = loadConfig({ overrides: { host: "", memory: true } });
     expect(config.network.clientAddress).to.deep.equal(loopback);
     expect(config.fourLetterWords.whitelist).to.equal("*");
   });
 
-  it("the client's host in a line server.N means the loopback", () => {
+  it("the client host in a server.N line falls back to loopback", () => {
     fill("data");
     writeFileSync(join(folder, "data", "myid"), "1");
     const { config, warnings } = load("server.1=h:2888:3888;:2181");
@@ -61,7 +61,7 @@ describe("empty values of zoo.cfg", () => {
     expect(warnings.join("\n")).to.match(/line 2: server.1=.* has an empty host/);
   });
 
-  it("dataDir and dynamicConfigFile are refused with their line", () => {
+  it("dataDir and dynamicConfigFile are rejected with their line number", () => {
     expect(() => load("clientPort=1\ndataDir=")).to.throw(/line 3: dataDir=: is empty; write/);
     expect(() => load("clientPort=1\ndynamicConfigFile=")).to.throw(
       /line 3: dynamicConfigFile=: is empty; write/,
@@ -71,18 +71,18 @@ describe("empty values of zoo.cfg", () => {
   describe("dataLogDir", () => {
     const text = "clientPort=1\ndataLogDir=";
 
-    it("is refused with its line, also beside data in dataDir", () => {
+    it("is rejected with its line number, even if dataDir contains data", () => {
       expect(() => load(text)).to.throw(/line 3: dataLogDir=: is empty; write the folder/);
       fill("data", "snapshot.0", "log.1");
       expect(() => load(text)).to.throw(/line 3: dataLogDir=: is empty; write the folder/);
     });
 
-    it("is refused with a hint to the logs if dataDir has only snapshots", () => {
+    it("is rejected with a hint about where the logs are if dataDir contains only snapshots", () => {
       fill("data", "snapshot.0");
       expect(() => load(text)).to.throw(/snapshots without logs.*the directory that it was started from/);
     });
 
-    it("means the working directory if an earlier release has put the logs there, with a warning", () => {
+    it("resolves to the working directory, with a warning, if an earlier release wrote logs there", () => {
       fill("data", "snapshot.0");
       fill("cwd", "log.1");
       const { config, warnings } = load(text);
@@ -91,7 +91,7 @@ describe("empty values of zoo.cfg", () => {
       expect(warnings[0]).to.include(`write dataLogDir=${escapedPath(folder)}/cwd`);
     });
 
-    it("means dataDir if that is the working directory and has logs, with a warning", () => {
+    it("resolves to dataDir, with a warning, if that is the working directory and contains logs", () => {
       fill("data", "snapshot.0", "log.1");
       process.chdir(join(folder, "data"));
       const { config, warnings } = load(text);
@@ -99,7 +99,7 @@ describe("empty values of zoo.cfg", () => {
       expect(warnings).to.have.length(1);
     });
 
-    it("is refused if both folders have logs, and both are named", () => {
+    it("is rejected with both paths if both directories contain logs", () => {
       fill("data", "snapshot.0", "log.1");
       fill("cwd", "log.1");
       expect(() => load(text))
@@ -108,12 +108,12 @@ describe("empty values of zoo.cfg", () => {
         .that.includes(resolve(folder, "data/version-2"));
     });
 
-    it("is refused if the working directory is the data folder of another server", () => {
+    it("is rejected if the working directory is another server's data directory", () => {
       fill("cwd", "snapshot.0", "log.1");
       expect(() => load(text)).to.throw(/is empty; write the folder/);
     });
 
-    it("does not matter without a disk", () => {
+    it("is ignored in memory-only mode", () => {
       const { config } = loadConfig({ keys: { dataLogDir: "" }, overrides: { memory: true } });
       expect(config.disk.memoryOnly).to.equal(true);
     });

@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { join } from "../../../support/portablePaths.ts";
 
-describe("keys that only members of an ensemble use", () => {
+describe("ensemble-only settings", () => {
   let folder: string;
 
   beforeEach(() => {
@@ -25,13 +25,13 @@ describe("keys that only members of an ensemble use", () => {
     return loadConfig({ file });
   }
 
-  it("set the port for observers of a follower, and the delay of an observer", () => {
+  it("set the observer master port and the observer reconnect delay", () => {
     const { ensemble } = load(3, "observerMasterPort=2191").config;
     expect([ensemble?.observerMasterPort, ensemble?.observerReconnectDelayMs]).to.deep.equal([2191, 0]);
     expect(load(3, "observerMasterPort=0").config.ensemble?.observerMasterPort).to.equal(null);
   });
 
-  it("limit how many learners synchronise at once, with a minimum of one", () => {
+  it("limit how many learners synchronize concurrently, with a minimum of one", () => {
     const told = (text: string): unknown => load(3, text).config.ensemble?.concurrentSyncsMax;
     expect(told("")).to.deep.equal({ SNAP: 10, DIFF: 100 });
     expect(told("leader.maxConcurrentSnapSyncs=3\nmaxConcurrentDiffSyncs=0")).to.deep.equal({
@@ -40,7 +40,7 @@ describe("keys that only members of an ensemble use", () => {
     });
   });
 
-  it("set how often and how fast a learner dials its leader", () => {
+  it("set the limit and retry delay for a learner connecting to its leader", () => {
     const told = (text: string): unknown[] => {
       const { ensemble } = load(3, text).config;
       return [ensemble?.connectLimit, ensemble?.connectDelayMs];
@@ -49,7 +49,7 @@ describe("keys that only members of an ensemble use", () => {
     expect(told("connectToLearnerMasterLimit=2\nleaderConnectDelayDuringRetryMs=30")).to.deep.equal([2, 30]);
   });
 
-  it("set an oracle for two voters, and cause a warning for more", () => {
+  it("set an oracle for two voters and cause a warning if there are more", () => {
     const warns = (text: string): boolean => /oraclePath has no effect among 3 voters/.test(text);
     const two = load(2, "oraclePath=/o");
     expect(two.config.ensemble?.oraclePath).to.equal("/o");
@@ -65,15 +65,15 @@ describe("keys that only members of an ensemble use", () => {
     expect(load(2, "").warnings.join()).to.include("there are two voters, and neither may fail");
   });
 
-  it("reject a negative weight, which allows two quorums at once", () => {
+  it("reject a negative weight, which would allow two quorums at the same time", () => {
     expect(() => load(3, "group.1=1:2:3\nweight.1=-1")).to.throw(/weight\.1 is negative/);
   });
 
-  it("reject weights that are all 0, with which no leader can be elected", () => {
+  it("reject all-zero weights, with which no leader could be elected", () => {
     expect(() => load(2, "group.1=1:2\nweight.1=0\nweight.2=0")).to.throw(/the voters have no weight/);
   });
 
-  it("refuse an oracle together with groups, which it would override", () => {
+  it("reject an oracle combined with groups, which it would override", () => {
     expect(() => load(2, "oraclePath=/o\ngroup.1=1:2")).to.throw(
       /oraclePath=\/o.* cannot be combined with group\.N/,
     );

@@ -9,20 +9,20 @@ const golden = readFileSync(new URL("../../../golden/keys.tsv", import.meta.url)
   .split("\n")
   .slice(1);
 
-describe("the table of keys", () => {
+describe("the settings table", () => {
   it("has exactly the rows of keys.tsv", () => {
     const rows = KEYS.map((key) => [key.name, key.kind, key.defaultText].join("\t"));
     expect(rows.toSorted()).to.deep.equal(golden.toSorted());
   });
 
-  it("gives a reason for every key that is refused or has no effect", () => {
+  it("gives a reason for every setting that is rejected or has no effect", () => {
     const silent = KEYS.filter(
       (key) => (key.keyClass === "W" || key.keyClass === "R") && key.reason === undefined,
     );
     expect(silent.map((key) => key.name)).to.deep.equal([]);
   });
 
-  it("has no effective key that the code never reads", () => {
+  it("has no supported setting that the code never reads", () => {
     const folder = new URL("../../../../src/", import.meta.url);
     const tables = /config\/(findKey|keyTable)\.ts$/;
     const source = readdirSync(folder, { recursive: true, encoding: "utf8" })
@@ -31,13 +31,14 @@ describe("the table of keys", () => {
       .join("\n");
     const unread = KEYS.filter(({ name, keyClass, reason }) => {
       if (keyClass !== "H" || reason !== undefined) return false;
-      // Names with a number or a name in them, and those that stand for TLS on two ports, are put together where they are read.
+      // Names that contain a number or a name, and TLS names that apply to two ports, are built dynamically
+      // where they are read.
       return !/\.[NX]$|^ssl\.|^superUser$/.test(name) && !source.includes(`"${name}"`);
     });
     expect(unread.map(({ name }) => name)).to.deep.equal([]);
   });
 
-  it("has no value in ServerConfig that nothing outside this folder uses", () => {
+  it("has no ServerConfig field that is unused outside the config directory", () => {
     const folder = new URL("../../../../src/", import.meta.url);
     const source = readdirSync(folder, { recursive: true, encoding: "utf8" })
       .filter((name) => name.endsWith(".ts") && !name.startsWith("shell/config/"))
@@ -53,7 +54,7 @@ describe("the table of keys", () => {
     expect(fields.filter((field) => !new RegExp(`\\b${field}\\b`).test(source))).to.deep.equal([]);
   });
 
-  it("warns if a key is set that has no effect", () => {
+  it("warns if a setting that has no effect is set", () => {
     const keys = {
       "observer.syncEnabled": "false",
       "multiAddress.reachabilityCheckTimeoutMs": "200",
@@ -81,7 +82,7 @@ describe("the table of keys", () => {
     ]);
   });
 
-  it("recognises the patterns that stand for many keys", () => {
+  it("recognizes patterns that match a family of settings", () => {
     expect(findKey("server.3")?.name).to.equal("server.N");
     expect(findKey("group.1")?.name).to.equal("group.N");
     expect(findKey("weight.1")?.name).to.equal("weight.N");
@@ -89,20 +90,20 @@ describe("the table of keys", () => {
     expect(findKey("serverX")).to.equal(undefined);
   });
 
-  it("distinguishes a server's keys from other names", () => {
+  it("distinguishes server settings from other names", () => {
     expect(findKey("clientPortAddress")?.kind).to.equal("cfg");
     expect(findKey("sasl.client")).to.equal(undefined);
     expect(isForeignKey("sasl.client")).to.equal(true);
     expect(isForeignKey("clientPort")).to.equal(false);
   });
 
-  it("returns the Java property of a key", () => {
+  it("returns the Java property name of a setting", () => {
     expect(propertyName(knownKey("snapCount"))).to.equal("zookeeper.snapCount");
     expect(propertyName(knownKey("jute.maxbuffer"))).to.equal("jute.maxbuffer");
     expect(propertyName(knownKey("authProvider.1"), "authProvider.1")).to.equal("zookeeper.authProvider.1");
   });
 
-  it("maps every documented alias to a property, and no alias is a key itself", () => {
+  it("maps every documented alias to a property, and has no alias that is also a setting", () => {
     for (const [alias, name] of DOCUMENTED_ALIASES) {
       expect(findKey(name)?.kind, name).to.equal("prop");
       expect(findKey(alias), alias).to.equal(undefined);

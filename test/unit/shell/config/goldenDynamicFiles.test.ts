@@ -17,14 +17,14 @@ interface Expected {
   readonly tree: Readonly<Record<string, { readonly data: string }>>;
 }
 
-/** What the transactions of Apache's log say of the members, in their order. */
+/** Returns the member lists from the reconfig transactions in ZooKeeper's log, in order. */
 function reconfigurations(): string[] {
   const log = goldenText(`disk/${set}/decoded.jsonl`).split("\n");
   const texts = log.flatMap((line) => /"type": "reconfig", .*?"data": "([0-9a-f]+)"/.exec(line)?.[1] ?? []);
   return [...new Set(texts)].map((hex) => Buffer.from(hex, "hex").toString());
 }
 
-describe("configuration files that Apache has written for members", () => {
+describe("ensemble configuration files written by ZooKeeper", () => {
   let folder: string;
 
   beforeEach(() => {
@@ -33,7 +33,10 @@ describe("configuration files that Apache has written for members", () => {
 
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-  /** As Apache has left it, or a file that it had begun with, for a server whose folder this is. */
+  /**
+   * Returns a file as ZooKeeper left it (or as it was before ZooKeeper started), with paths pointing to the
+   * test directory.
+   */
   function golden(sid: number, name: string): string {
     return goldenText(`disk/${set}/conf${sid}/${name}`).replaceAll("${ROOT}", folder);
   }
@@ -48,7 +51,7 @@ describe("configuration files that Apache has written for members", () => {
   for (const sid of [1, 2, 3]) {
     const names = readdirSync(goldenDiskPath(`${set}/conf${sid}`)).sort();
 
-    it(`are read: server ${sid}`, () => {
+    it(`are read correctly for server ${sid}`, () => {
       for (const name of names) writeFileSync(join(folder, name), golden(sid, name));
       const { tree } = JSON.parse(goldenText(`disk/${set}/expect.json`)) as Expected;
       const { config, sid: own, lastSeenConfig } = load(sid);
@@ -57,7 +60,7 @@ describe("configuration files that Apache has written for members", () => {
       expect(lastSeenConfig).to.equal(null);
     });
 
-    it(`are written with the same bytes after the same changes: server ${sid}`, function () {
+    it(`are reproduced byte for byte after the same changes for server ${sid}`, function () {
       skipUnless(this, "posix");
       const file = join(folder, "zoo.cfg");
       writeFileSync(file, golden(sid, "zoo.cfg.bak"));

@@ -8,7 +8,7 @@ import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/load
 import type { ServerConfig } from "../../../../src/shell/config/serverConfig.ts";
 import { join } from "../../../support/portablePaths.ts";
 
-describe("the warning about a setting without effect names the setting to use", () => {
+describe("the warning about an ineffective setting", () => {
   let folder: string;
 
   beforeEach(() => {
@@ -22,7 +22,7 @@ describe("the warning about a setting without effect names the setting to use", 
     return loadConfig({ file, env });
   }
 
-  /** Returns the warnings, or the refusal. */
+  /** Returns the warnings, or the error message if the configuration is rejected. */
   function outcome(text: string): string {
     try {
       return load(text).warnings.join();
@@ -34,7 +34,7 @@ describe("the warning about a setting without effect names the setting to use", 
   const user = "fips-mode=false\nsasl.user.a=b\n";
   const sasl = `authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n${user}`;
   const enforced = ({ auth }: ServerConfig): unknown => auth.enforceAuthEnabled && auth.enforceAuthSchemes;
-  /** What was written, what the warning proposes, and what that does. */
+  /** Each case has the original text, the fix that the warning suggests, and the effect of that fix. */
   const cases: [string, string[], (config: ServerConfig) => unknown, unknown][] = [
     [`${sasl}requireClientAuthScheme=sasl`, ["sessionRequireClientSASLAuth=true"], enforced, ["sasl"]],
     [
@@ -65,7 +65,7 @@ describe("the warning about a setting without effect names the setting to use", 
     ["hbase.zookeeper.property.tickTime=77", ["tickTime=77"], (c) => c.sessions.tickTimeMs, 77],
   ];
   for (const [text, remedies, pick, expected] of cases) {
-    it(`${text.split("\n").at(-1)}: ${remedies.join(", ")}`, () => {
+    it(`for ${text.split("\n").at(-1)} suggests ${remedies.join(", ")}`, () => {
       const before = load(text);
       expect(before.warnings).to.have.length(1);
       for (const remedy of remedies) expect(before.warnings[0]).to.include(remedy);
@@ -76,7 +76,7 @@ describe("the warning about a setting without effect names the setting to use", 
     });
   }
 
-  it("DigestAuthenticationProvider.superDigest: a hash instead of the password", () => {
+  it("suggests a hash instead of a password for DigestAuthenticationProvider.superDigest", () => {
     const key = "DigestAuthenticationProvider.superDigest";
     const hashOf = (algorithm: string): string =>
       createHash(algorithm).update("super:secret").digest("base64");
@@ -115,7 +115,7 @@ describe("the warning about a setting without effect names the setting to use", 
     ["metricsProvider.clasName", "metricsProvider.className"],
   ];
   for (const [name, key] of names)
-    it(`${name}: ${key}`, () => {
+    it(`for ${name} suggests ${key}`, () => {
       const end = /^(ssl|4lw|clientSecure)/.test(name) ? "; correct the setting or remove it" : "";
       expect(outcome(`${name}=5`)).to.match(new RegExp(`did you mean ${key}\\?${end}$`));
     });
@@ -131,7 +131,7 @@ describe("the warning about a setting without effect names the setting to use", 
     ["request.warningthresholdms=0.5s", "request.warningthresholdms=500"],
   ];
   for (const [text, line] of numbers)
-    it(`${text}: ${line}`, () => {
+    it(`for ${text} suggests ${line}`, () => {
       expect(outcome(text)).to.match(new RegExp(`; write ${line}$`));
       expect(outcome(line)).to.equal("");
     });
@@ -144,22 +144,22 @@ describe("the warning about a setting without effect names the setting to use", 
     ["preAllocSize=67108864", "preAllocSize=65536"],
   ];
   for (const [text, line] of otherUnits)
-    it(`${text.split("\n").at(-1)}: the unit of the key, and ${line}`, () => {
+    it(`for ${text.split("\n").at(-1)} states the unit and suggests ${line}`, () => {
       expect(outcome(text)).to.match(new RegExp(` counts \\w+; if \\w+ are meant, write ${line}$`));
       expect(outcome(line)).to.equal("");
     });
 
-  it("and no number for a value with a unit that does not divide", () => {
+  it("suggests no number for a value whose unit cannot be converted", () => {
     for (const text of ["initLimit=10s", "tickTime=2 apples"])
       expect(outcome(text), text).to.match(/whole number$/);
   });
 
-  it("a key that only Zabra has: not what Apache would do with its value", () => {
+  it("does not mention ZooKeeper's behavior for a Zabra-only setting", () => {
     expect(outcome("request.warningthresholdms=x")).to.match(/; 1000 is used$/);
     expect(outcome("snapCount=x")).to.match(/; 100000 is used, as by Apache$/);
   });
 
-  it("a key store that no port uses: what turns TLS on", () => {
+  it("explains how to enable TLS for a key store that no port uses", () => {
     expect(outcome("ssl.keyStore.location=/a.p12")).to.match(/has no effect: .*; set secureClientPort$/);
     writeFileSync(join(folder, "myid"), "1");
     const members = [1, 2, 3].map((id) => `server.${id}=127.0.0.1:${id}:${id}0`);
@@ -168,42 +168,42 @@ describe("the warning about a setting without effect names the setting to use", 
     for (const more of ["sslQuorum=true", "admin.forceHttps=true"]) expect(outcome(text + more)).to.equal("");
   });
 
-  it("a switch whose word is neither yes nor no: what counts", () => {
+  it("states the effective value of a flag that is neither yes nor no", () => {
     expect(outcome("skipACL=nope")).to.match(/skipACL=nope is not yes or no; no is used, as by Apache$/);
     expect(outcome("forceSync=nope")).to.match(/is not yes or no; yes is used, as by Apache$/);
   });
 
-  it("a line without a name: key=value in one line", () => {
+  it("explains the key=value syntax for a line without a key", () => {
     expect(load("= true").warnings.join()).to.match(/line 3: there is no key before the =; write key=value/);
   });
 
-  it("a client port in the line of another number: the file myid", () => {
+  it("points to the myid file if the client port is on another server's line", () => {
     const file = join(folder, "zoo.cfg");
     writeFileSync(join(folder, "myid"), "5");
     writeFileSync(file, `dataDir=${folder}\nserver.1=localhost:2888:3888;2181\n`);
     expect(() => loadConfig({ file })).to.throw(/server\.1 has one, but the file myid in dataDir has 5/);
   });
 
-  it("a user without a password: the whole line", () => {
+  it("shows the complete syntax for a user without a password", () => {
     expect(outcome("sasl.user.bob=")).to.match(/has no password; write sasl\.user\.<name>=<password>$/);
     expect(outcome("sasl.user.=a"))
       .to.match(/has no name; write/)
       .and.not.include("=a");
   });
 
-  it("a line of a shell: the file that the start scripts run", () => {
+  it("points to the file that the start scripts source for a line of shell syntax", () => {
     for (const text of ['export JVMFLAGS="-Xmx1g"', "JVMFLAGS=-Xmx1g"])
       expect(load(text).warnings.join(), text)
         .to.include(`write export JVMFLAGS=… into ${resolve(folder, "java.env")}`)
         .and.not.include("Xmx1g");
   });
 
-  it("and no setting for a name that is like none", () => {
+  it("suggests nothing for a name that resembles no known setting", () => {
     for (const name of ["my.app.port", "client.id", "region", "vendor.option"])
       expect(load(`${name}=5`).warnings.join(), name).to.match(/which nothing reads$/);
   });
 
-  it("but only if the setting is really without effect", () => {
+  it("is not logged for a setting that does take effect", () => {
     for (const text of [
       `${sasl}sessionRequireClientSASLAuth=true\nrequireClientAuthScheme=sasl`,
       "skipACL=no",
@@ -216,23 +216,23 @@ describe("the warning about a setting without effect names the setting to use", 
     expect(load("zookeeper.connect=a:2181").warnings.join()).to.match(/broker of Kafka/);
   });
 
-  describe("for the variables of a container image", () => {
+  describe("for container image environment variables", () => {
     const env = { ZOO_TICK_TIME: "2000", ZOOKEEPER_MAX_CLIENT_CNXNS: "7", ZOO_CFG_EXTRA: "snapCount=9" };
 
-    it("unless their values are in effect", () => {
+    it("is logged unless their values are already in effect", () => {
       expect(load("", env).warnings.join()).to.match(
         /^ZOO_TICK_TIME, ZOOKEEPER_MAX_CLIENT_CNXNS, ZOO_CFG_EXTRA: .*: tickTime=2000, maxClientCnxns=7, snapCount=9$/,
       );
       expect(load("tickTime=2000\nmaxClientCnxns=7\nsnapCount=9", env).warnings).to.deep.equal([]);
     });
 
-    it("that stand for several keys, or have yes and no", () => {
+    it("handles variables that map to several settings or use yes and no", () => {
       const { warnings } = load("", { ZOO_ENABLE_AUTH: "yes", ZOO_LISTEN_ALLIPS_ENABLED: "no" });
       expect(warnings.join()).to.match(/: sessionRequireClientSASLAuth=true, sasl\.user\.<name>=<password>$/);
       expect(load("admin.enableServer=no", { ZOO_ADMINSERVER_ENABLED: "no" }).warnings).to.have.length(1);
     });
 
-    it("that name another number than myid", () => {
+    it("reports a server ID that differs from myid", () => {
       const members = [1, 2, 3].map((id) => `server.${id}=127.0.0.1:${id}:${id}0`);
       const list = `initLimit=5\nsyncLimit=2\n${members.join("\n")}`;
       writeFileSync(join(folder, "myid"), "1");
@@ -243,12 +243,12 @@ describe("the warning about a setting without effect names the setting to use", 
         );
     });
 
-    it("without the passwords in them", () => {
+    it("redacts passwords", () => {
       const { warnings } = load("", { ZOO_CFG_EXTRA: "ssl.keyStore.password=b" });
       expect(warnings.join()).to.match(/: ssl\.keyStore\.password=…$/);
     });
 
-    it("but not for the variables that Kubernetes sets for a service", () => {
+    it("is not logged for the variables that Kubernetes sets for a service", () => {
       const service = { ZOOKEEPER_CLIENT_PORT: "tcp://10.0.0.1:2181", ZOOKEEPER_PORT: "tcp://10.0.0.1:2181" };
       expect(load("", { ...service, ZOOKEEPER_SERVICE_HOST: "10.0.0.1" }).warnings).to.deep.equal([]);
     });

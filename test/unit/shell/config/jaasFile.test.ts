@@ -8,7 +8,7 @@ import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
 
 const provider = "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
 
-describe("the JAAS file of a server", () => {
+describe("the server's JAAS file", () => {
   let folder: string;
   let jaas: string;
   beforeEach(() => {
@@ -34,7 +34,7 @@ describe("the JAAS file of a server", () => {
     ["a Java property", () => "${conf}${/}jaas.conf"],
     ["a variable of the environment", () => "${CONF}/jaas.conf"],
   ] as const) {
-    it(`may be named by ${name}`, () => {
+    it(`can be specified with ${name}`, () => {
       const { config, warnings } = load(form(jaas));
       expect(toForwardSlashes(config.sasl.jaasFile ?? "")).to.equal(jaas);
       expect(warnings).to.deep.equal([]);
@@ -46,10 +46,10 @@ describe("the JAAS file of a server", () => {
     ["${none}/jaas.conf", /login\.config=.*nothing replaces \$\{none\} here; write the path/],
     ["http://host/jaas.conf", /login\.config=http.*only files can be read/],
   ] as const) {
-    it(`is refused if it is ${written}`, () => expect(() => load(written)).to.throw(message));
+    it(`is rejected if its location is ${written}`, () => expect(() => load(written)).to.throw(message));
   }
 
-  it("causes a warning in fips-mode, where Apache refuses these logins and this server accepts them", () => {
+  it("causes a warning in fips-mode, where ZooKeeper rejects DIGEST-MD5 but Zabra accepts it", () => {
     for (const [mode, start] of [
       ["", /^fips-mode is on by default: clients can log in by DIGEST-MD5 here .*set fips-mode=false/],
       ["fips-mode=true", /^.*zoo\.cfg line \d+: fips-mode=true: clients can log in/],
@@ -66,7 +66,7 @@ describe("the JAAS file of a server", () => {
     }
   });
 
-  it("gives the users of another vendor's module, such as Kafka's", () => {
+  it("provides the users of a third-party login module, such as Kafka's", () => {
     const module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
     writeFileSync(jaas, `Server {\n  ${module}\n  username="admin"\n  password="c"\n  user_admin＝“c”；\n};`);
     const { config, warnings } = load(jaas);
@@ -75,7 +75,7 @@ describe("the JAAS file of a server", () => {
     expect(sasl?.decide(null, new Uint8Array(0)).state).not.to.equal(null);
   });
 
-  it("causes a warning for an empty password, and for a user in another form", () => {
+  it("causes a warning for an empty password and for a misspelled user entry", () => {
     writeFileSync(jaas, 'Server { x.Digest required user_a="" User_b="c" username="d" useKeyTab="e"; };');
     const { warnings } = load(jaas);
     expect(warnings).to.have.length(2);
@@ -94,7 +94,7 @@ describe("the JAAS file of a server", () => {
     ["the section names none", "Server { x.Y required; };", /section Server of .*jaas\.conf names none/],
   ];
   for (const [name, text, message] of unknown) {
-    it(`causes a warning if clients should log in and ${name}`, () => {
+    it(`causes a warning if client authentication is enabled and ${name}`, () => {
       if (text !== null) writeFileSync(jaas, text);
       expect(load(text === null ? null : jaas).warnings.join("\n")).to.match(message);
       expect(load(null, "").warnings).to.deep.equal([]);

@@ -31,7 +31,7 @@ describe("readAssignments", () => {
     });
   }
 
-  it("names the assignments that only a shell could evaluate", () => {
+  it("reports the lines that only a shell could evaluate", () => {
     const { unread } = readAssignments(
       ". /etc/default/zk\necho hi\nif true; then\n  A=1\nfi\nulimit -n 9",
       () => undefined,
@@ -44,7 +44,7 @@ describe("readAssignments", () => {
     ]);
   });
 
-  it("ends for any input", () => {
+  it("terminates on any input", () => {
     for (const text of [
       "A='",
       'A="',

@@ -6,7 +6,7 @@ import { loadCommandConfig } from "../../../../src/shell/cli/commandConfig.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
 
-describe("options of Java", () => {
+describe("JVM options", () => {
   let folder: string;
 
   beforeEach(() => {
@@ -29,7 +29,7 @@ describe("options of Java", () => {
 
   const sizeOf = ({ config }: LoadedConfig): number => config.limits.juteMaxBufferBytes;
 
-  it("are read from java.env and zookeeper-env.sh beside zoo.cfg", () => {
+  it("are read from java.env and zookeeper-env.sh next to zoo.cfg", () => {
     writeFileSync(join(folder, "zookeeper-env.sh"), `SERVER_JVMFLAGS="-Dzookeeper.snapCount=77"`);
     const loaded = load(
       `export JVMFLAGS="-Djute.maxbuffer=4194304 -Djava.security.auth.login.config=$ZOOCFGDIR/jaas.conf $JVMFLAGS"`,
@@ -40,13 +40,13 @@ describe("options of Java", () => {
     expect(loaded.warnings).to.deep.equal([]);
   });
 
-  it("in java.env give way to those in JVMFLAGS and zoo.cfg", () => {
+  it("in java.env are overridden by JVMFLAGS and zoo.cfg", () => {
     const text = `export JVMFLAGS="-Djute.maxbuffer=1 -Dzookeeper.snapCount=5"`;
     const loaded = load(text, { JVMFLAGS: "-Djute.maxbuffer=2000" });
     expect([sizeOf(loaded), loaded.config.disk.snapCount]).to.deep.equal([2000, 5]);
   });
 
-  it("are named if only a shell could evaluate them", () => {
+  it("are reported if only a shell could evaluate them", () => {
     const { warnings } = load(
       `. /etc/default/zk\nexport JVMFLAGS="-Dzookeeper.snapCount=$(nproc --all) -Djute.maxbuffer=900"\nJAVA_HOME=$(x)`,
     );
@@ -61,7 +61,7 @@ describe("options of Java", () => {
   });
 
   for (const name of ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"])
-    it(`have an effect in ${name}, which every JVM reads`, () => {
+    it(`take effect in ${name}, which every JVM reads`, () => {
       const loaded = load("", {
         [name]: "-javaagent:/a.jar -Dfile.encoding=UTF-8 -Djute.maxbuffer=3000 -Dx=1",
       });
@@ -80,7 +80,7 @@ describe("options of Java", () => {
     [["x-windows-949", "MS949", "Big5", "Big5-HKSCS", "EUC-JP-LINUX"], /is only partly supported/],
     [["GB2312", "TIS-620", "MS936", "8859_1", "ISO8859_1", "SJIS", "Cp1252"], /^$/],
   ] as const)
-    it(`accept the charsets ${names.join(", ")} with a warning only where support is incomplete`, () => {
+    it(`accept the charsets ${names.join(", ")} and warn only if support is incomplete`, () => {
       for (const name of names)
         expect(load("", { SERVER_JVMFLAGS: `-Dfile.encoding=${name}` }).warnings.join(), name).to.match(
           warning,
@@ -92,7 +92,7 @@ describe("options of Java", () => {
     expect(load("", { SERVER_JVMFLAGS }).warnings).to.deep.equal([]);
   });
 
-  it("have an effect in KAFKA_OPTS if Kafka's own file is used, and cause a warning otherwise", () => {
+  it("take effect in KAFKA_OPTS with Kafka's zookeeper.properties, and cause a warning otherwise", () => {
     const env = { KAFKA_OPTS: "-Djute.maxbuffer=3000" };
     expect(sizeOf(load("", env, "zookeeper.properties"))).to.equal(3000);
     const other = load("", env);
@@ -103,7 +103,7 @@ describe("options of Java", () => {
     expect(load("", { ...env, SERVER_JVMFLAGS: "-Djute.maxbuffer=4000" }).warnings).to.deep.equal([]);
   });
 
-  it("are named if they set what only zoo.cfg has, or nearly have the name of an option", () => {
+  it("are reported if they set a zoo.cfg-only setting or misspell a known option", () => {
     const warningsOf = (word: string): string => load("", { SERVER_JVMFLAGS: word }).warnings.join();
     expect(warningsOf("-DclientPort=5")).to.match(/clientPort is read from zoo\.cfg alone/);
     expect(warningsOf("-Djute.maxBuffer=5")).to.match(/did you mean jute\.maxbuffer\?$/);
@@ -112,7 +112,7 @@ describe("options of Java", () => {
       expect(warningsOf(word), word).to.equal("");
   });
 
-  it("for other products are named only if a server has such an option", () => {
+  it("for other products are reported only if they match a server option", () => {
     const env = {
       SOLR_OPTS: "-DzkHost=a -Djute.maxbuffer=5",
       JAVA_OPTS: "-Dx=1",
@@ -121,7 +121,7 @@ describe("options of Java", () => {
     expect(load("", env).warnings.map((text) => text.split(" ")[0])).to.deep.equal(["SOLR_OPTS"]);
   });
 
-  describe("for the heap limit the memory", () => {
+  describe("that set the memory limit", () => {
     const gigabyte = 1024 ** 3;
     const cases: [string, string, Record<string, string>, number | null][] = [
       ["nowhere", "", {}, null],
@@ -147,7 +147,7 @@ describe("options of Java", () => {
       it(name, () => expect(load(shellFile, env).config.memoryLimit?.bytes ?? null).to.equal(bytes));
     }
 
-    it("nothing that is no size, with a warning whose remedy works", () => {
+    it("ignore an invalid size, with a warning that suggests a working fix", () => {
       for (const name of ["SERVER_JVMFLAGS", "ZK_SERVER_HEAP"]) {
         const { config, warnings } = load("", { [name]: name === "ZK_SERVER_HEAP" ? "much" : "-Xmxmuch" });
         expect(config.memoryLimit).to.equal(null);
@@ -157,25 +157,25 @@ describe("options of Java", () => {
       }
     });
 
-    it("KAFKA_HEAP_OPTS, for Kafka's own file", () => {
+    it("include KAFKA_HEAP_OPTS if Kafka's zookeeper.properties is used", () => {
       const { config } = load("", { KAFKA_HEAP_OPTS: "-Xmx1G -Xms1G" }, "zookeeper.properties");
       expect(config.memoryLimit?.bytes).to.equal(gigabyte);
     });
 
-    it("as a share of the machine", () => {
+    it("can specify a percentage of the machine's memory", () => {
       const limitOf = (share: number): number =>
         load("", { JVMFLAGS: `-XX:MaxRAMPercentage=${share}` }).config.memoryLimit?.bytes ?? 0;
       expect(limitOf(50) / limitOf(25)).to.be.closeTo(2, 0.001);
     });
   });
 
-  it("are not read from files that a start script has run", () => {
+  it("are not read from files that a start script has already sourced", () => {
     const env = { ZABRA_ENV_FILES: "done", JVMFLAGS: "-Djute.maxbuffer=3000" };
     const loaded = load("if true; then export JVMFLAGS=-Djute.maxbuffer=$(echo 5); fi", env);
     expect([sizeOf(loaded), loaded.warnings]).to.deep.equal([3000, []]);
   });
 
-  describe("for other programs, in variables that they share", () => {
+  describe("in variables shared with other programs", () => {
     const commandOf = (): Parameters<typeof loadCommandConfig>[0] => ({
       kind: "serve",
       positional: [writeConfig()],
@@ -184,7 +184,7 @@ describe("options of Java", () => {
     });
     const harmful = "-Djava.security.auth.login.config=/nowhere/client.conf";
 
-    it("are ignored if they would prevent a start, and the others are kept", async () => {
+    it("are ignored if they would prevent startup, while the remaining options still apply", async () => {
       const env = {
         JAVA_TOOL_OPTIONS: `${harmful} -Djute.maxbuffer=3000 -Dzookeeper.ssl.context.supplier.class=my.Own`,
       };
@@ -208,7 +208,7 @@ describe("options of Java", () => {
       expect([sizeOf(loaded), loaded.warnings]).to.deep.equal([3000, []]);
     });
 
-    it("prevent the start if the variable is for this server only", async () => {
+    it("are not ignored if the variable is specific to this server", async () => {
       const loaded = await loadCommandConfig(commandOf(), { SERVER_JVMFLAGS: harmful });
       expect(loaded.config.sasl.jaasFile).to.equal("/nowhere/client.conf");
     });

@@ -20,7 +20,7 @@ describe("loadConfig", () => {
 
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-  /** Loads a zoo.cfg that has a dataDir and a port unless the text is `raw`. */
+  /** Loads a zoo.cfg with the given text. A dataDir and a client port are prepended unless `raw` is set. */
   function load(text: string, input: Partial<ConfigInput> & { raw?: boolean } = {}): LoadedConfig {
     const base = input.raw === true ? "" : `dataDir=${folder}/data\nclientPort=2181\n`;
     writeFileSync(file, `${base}${text}`);
@@ -137,13 +137,13 @@ describe("loadConfig", () => {
       ],
     ];
     for (const [text, pick, expected] of cases) {
-      it(`${JSON.stringify(text)} gives ${JSON.stringify(expected)} for ${String(pick)}`, () => {
+      it(`${JSON.stringify(text)} yields ${JSON.stringify(expected)} for ${String(pick)}`, () => {
         expect(pick(load(text).config)).to.deep.equal(expected);
       });
     }
   });
 
-  describe("refusals", () => {
+  describe("errors", () => {
     const cases: [string, string, RegExp][] = [
       ["no dataDir", "!clientPort=1", /dataDir is not set/],
       ["no port at all", "!dataDir=/d", /clientPort: not set/],
@@ -227,20 +227,20 @@ describe("loadConfig", () => {
       expect(failure(ensemble).message).to.match(
         /myid: "one" is not a number; write the number of this server$/,
       );
-      // A server alone needs none. Debian installs a text that asks for the number.
+      // A standalone server does not need a myid. Debian installs placeholder text that asks for the number.
       expect(load("").warnings.join("\n")).to.match(
         /myid: "one" is not a number.* or remove it\. A server alone needs no myid/,
       );
     });
 
-    it("unusable data folders, with exit code 3", () => {
+    it("unusable data directories, with exit code 3", () => {
       writeFileSync(join(folder, "data"), "");
       expect(failure("")).to.include({ exitCode: ExitCode.UNABLE_TO_ACCESS_DATADIR });
       rmSync(join(folder, "data"));
       expect(failure("datadir.autocreate=false")).to.include({ exitCode: ExitCode.UNABLE_TO_ACCESS_DATADIR });
     });
 
-    it("a Kerberos login without a key, but only in the server's section", () => {
+    it("a Kerberos login without a keytab, but only in the server's section", () => {
       const jaas = join(folder, "jaas.conf");
       const krb = "com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true;";
       writeFileSync(jaas, `Client { ${krb} };\nServer { x.DigestLoginModule required user_a="};"; };`);
@@ -264,14 +264,14 @@ describe("loadConfig", () => {
       expect(load("", input).config.sasl.jaasFile).to.equal(jaas);
     });
 
-    it("contain no secret", () => {
+    it("do not contain secrets", () => {
       const error = failure("tickTime=0\nDigestAuthenticationProvider.superDigest=super:x");
       expect(error.message).not.to.contain("super:x");
     });
   });
 
   describe("order of precedence", () => {
-    it("zoo.cfg over -D, the command line over JVMFLAGS over SERVER_JVMFLAGS", () => {
+    it("prefers zoo.cfg, then command-line -D options, then JVMFLAGS, then SERVER_JVMFLAGS", () => {
       const input = {
         defines: ["-Dzookeeper.snapCount=10", "-Dzookeeper.maxCnxns=1"],
         env: {
@@ -289,13 +289,13 @@ describe("loadConfig", () => {
       expect(origins.get("tickTime")).to.equal("default");
     });
 
-    it("keys with a name of their own come only from zoo.cfg", () => {
+    it("reads settings that are not Java properties only from zoo.cfg", () => {
       const { config, warnings } = load("", { defines: ["-Dzookeeper.tickTime=1"] });
       expect(config.sessions.tickTimeMs).to.equal(3000);
       expect(warnings.join()).to.match(/tickTime is read from zoo.cfg alone/);
     });
 
-    it("full property names work in zoo.cfg, give way to -D, and are reported", () => {
+    it("accepts full property names in zoo.cfg with a notice, but prefers -D", () => {
       const { config, notices, warnings } = load(
         "jute.maxbuffer=100\nreadonlymode.enabled=true\nznode.container.checkIntervalMs=7",
       );
@@ -310,7 +310,7 @@ describe("loadConfig", () => {
       ).to.equal(200);
     });
 
-    it("documented names that Apache ignores work, but give way to those that it reads", () => {
+    it("accepts documented names that ZooKeeper ignores, but prefers the names that it reads", () => {
       const { config, notices } = load("connectionMaxTokens=7\nthrottledOpWaitTime=8");
       expect([config.throttle.connections.tokens, config.throttle.throttledOpWaitTimeMs]).to.deep.equal([
         7, 8,
@@ -325,7 +325,7 @@ describe("loadConfig", () => {
       ).to.equal(4);
     });
 
-    it("fsync.warningthresholdms with and without the prefix", () => {
+    it("accepts fsync.warningthresholdms with and without the prefix", () => {
       expect(
         load("", { defines: ["-Dfsync.warningthresholdms=5"] }).config.disk.fsyncWarningThresholdMs,
       ).to.equal(5);
@@ -335,7 +335,7 @@ describe("loadConfig", () => {
       ).to.equal(6);
     });
 
-    it("options over zoo.cfg", () => {
+    it("prefers command-line options to zoo.cfg", () => {
       const { config, origins } = load("", { overrides: { port: "0", host: "::1", dataDir: "/x" } });
       expect(config.network.clientAddress).to.deep.equal({ host: "::1", port: 0 });
       expect(config.disk.dataDir).to.equal("/x");
@@ -352,15 +352,15 @@ describe("loadConfig", () => {
       expect(failure(text).advice).to.match(/^mount its volume\..*can lose acknowledged writes$/);
     });
 
-    it("ZOO_DATADIR_AUTOCREATE_DISABLE as the start script sets it", () => {
+    it("honors ZOO_DATADIR_AUTOCREATE_DISABLE as the start script sets it", () => {
       expect(() => load("", { env: { ZOO_DATADIR_AUTOCREATE_DISABLE: "1" } })).to.throw(
         /autocreate is false/,
       );
     });
   });
 
-  describe("one server.N line alone", () => {
-    it("uses the client address of its own line, as in Apache's container", () => {
+  describe("a single server.N line", () => {
+    it("provides the client address, as in the official ZooKeeper container", () => {
       mkdirSync(join(folder, "data"));
       writeFileSync(join(folder, "data/myid"), "1\n");
       const { config, notices, origins } = load(`dataDir=${folder}/data\nserver.1=localhost:2888:3888;2182`, {
@@ -375,7 +375,7 @@ describe("loadConfig", () => {
       );
     });
 
-    it("reads the lines of a dynamic file, which may contain nothing else", () => {
+    it("can come from a dynamic file, which must not contain other settings", () => {
       const dynamic = join(folder, "zoo.cfg.dynamic");
       writeFileSync(dynamic, "server.1=[::1]:1:2:participant;[::1]:3\n");
       expect(load(`dynamicConfigFile=${dynamic}`).config.ensemble).to.equal(null);
@@ -438,7 +438,7 @@ describe("loadConfig", () => {
       ]);
     });
 
-    it("properties for the security of a JVM, with the keys that take their place", () => {
+    it("JVM security properties, with the settings that replace them", () => {
       for (const [name, advice] of [
         ["ocsp.enable", "write ssl.ocsp=true"],
         ["com.sun.security.enableCRLDP", "write ssl.crl=true"],
@@ -454,7 +454,7 @@ describe("loadConfig", () => {
       }
     });
 
-    it("an agent for metrics, with the keys that take its place", () => {
+    it("a metrics agent, with the settings that replace it", () => {
       const agent = "-javaagent:/opt/jmx_prometheus_javaagent-1.0.jar";
       for (const [name, words, port] of [
         ["SERVER_JVMFLAGS", `${agent}=127.0.0.1:9404:/etc/rules.yml -server`, 9404],
@@ -472,7 +472,7 @@ describe("loadConfig", () => {
       }
     });
 
-    it("a property without its prefix or with one too many", () => {
+    it("a property with a missing or extra prefix", () => {
       const { warnings } = load("", {
         defines: ["-DsnapCount=5", "-Dzookeeper.jute.maxbuffer=5", "-Djava.io.tmpdir=/t"],
       });
@@ -483,7 +483,7 @@ describe("loadConfig", () => {
   });
 
   describe("without a zoo.cfg", () => {
-    it("uses convenient defaults on the loopback", () => {
+    it("uses convenient defaults on loopback", () => {
       const { config, warnings } = loadConfig({});
       expect(config.network.clientAddress).to.deep.equal({ host: "localhost", port: 2181 });
       expect(config.disk.dataDir).to.equal("./zabra-data");
@@ -500,13 +500,13 @@ describe("loadConfig", () => {
       expect(warnings).to.have.length(1);
     });
 
-    it("prefers -D options and keys to the convenient defaults", () => {
+    it("prefers -D options and explicit settings to the convenient defaults", () => {
       const defines = ["-Dzookeeper.4lw.commands.whitelist=ruok"];
       expect(loadConfig({ defines }).config.fourLetterWords.whitelist).to.equal("ruok");
       expect(loadConfig({ keys: { tickTime: "500" } }).config.sessions.tickTimeMs).to.equal(500);
     });
 
-    it("takes <port> <dataDir> [tickTime] [maxClientCnxns] with ServerConfig's defaults", () => {
+    it("accepts <port> <dataDir> [tickTime] [maxClientCnxns] with ServerConfig's defaults", () => {
       const two = loadConfig({ args: ["2182", "/d"] }).config;
       expect(two.network.clientAddress).to.deep.equal({ host: null, port: 2182 });
       expect([two.disk.dataDir, two.sessions.tickTimeMs, two.limits.maxClientCnxns]).to.deep.equal([
@@ -523,7 +523,7 @@ describe("loadConfig", () => {
       );
     });
 
-    it("needs no folder if it runs in memory", () => {
+    it("needs no data directory in memory-only mode", () => {
       const { config } = load("clientPort=1", { raw: true, overrides: { memory: true } });
       expect(config.disk.memoryOnly).to.equal(true);
     });

@@ -6,7 +6,7 @@ import { applyLogback } from "../../../../src/shell/cli/applyLogback.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
 
-/** The parts of Apache's own file, with its two file appenders in use. */
+/** The relevant parts of ZooKeeper's default logback.xml, with both file appenders enabled. */
 const logback = `<configuration>
   <property name="zookeeper.log.threshold" value="INFO" />
   <!--property name="zookeeper.log.dir" value="/nowhere" /-->
@@ -37,7 +37,7 @@ const logback = `<configuration>
   </root>
 </configuration>`;
 
-describe("a logback.xml beside zoo.cfg", () => {
+describe("a logback.xml next to zoo.cfg", () => {
   let folder: string;
   let logs: string;
   beforeEach(() => {
@@ -60,7 +60,7 @@ describe("a logback.xml beside zoo.cfg", () => {
       .map(({ text }) => toForwardSlashes(text).replaceAll(folder, ""))
       .filter((text) => text.includes("log"));
 
-  it("is named if another file was meant that does not exist", () => {
+  it("is used with a warning if logback.configurationFile points to a missing file", () => {
     const named = (name: string): string => {
       const env = { SERVER_JVMFLAGS: `-Dlogback.configurationFile=${name}` };
       return load(logback, [], env).warnings.join();
@@ -71,7 +71,7 @@ describe("a logback.xml beside zoo.cfg", () => {
     expect(named("logback.xml")).to.equal("");
   });
 
-  it("gives the log its file, the way in which it rolls, its lines and its level", () => {
+  it("sets the log's file, rotation policy, pattern and level", () => {
     const loaded = load(logback);
     expect(loaded.config.log).to.deep.equal({
       format: null,
@@ -82,7 +82,7 @@ describe("a logback.xml beside zoo.cfg", () => {
         olderFilesMax: 4,
         olderPattern: join(logs, "old.%i.log"),
       },
-      // The threshold of the appender is higher than the level of the root logger.
+      // The appender's threshold is higher than the root logger's level.
       level: "info",
     });
     expect(loaded.config.audit.file).to.equal(null);
@@ -91,13 +91,13 @@ describe("a logback.xml beside zoo.cfg", () => {
     ]);
   });
 
-  it("gives the audit log its file if that is on", () => {
+  it("sets the audit log file if auditing is enabled", () => {
     const { audit } = load(logback, ["audit.enable=true"]).config;
     expect(audit).to.deep.include({ enabled: true, file: join(logs, "audit.log") });
     expect(audit.appender).to.include({ fileBytesMax: 10 * 1024 * 1024, olderPattern: null });
   });
 
-  it("gives way to the keys of zoo.cfg", () => {
+  it("is overridden by settings in zoo.cfg", () => {
     const { config } = load(logback, [
       "audit.enable=true",
       "audit.file=/tmp/a",
@@ -109,7 +109,7 @@ describe("a logback.xml beside zoo.cfg", () => {
     expect(config.log.file).to.deep.include({ path: "/tmp/b", pattern: null });
   });
 
-  it("may name its file by what logback and Java know by themselves", () => {
+  it("can use built-in logback and Java variables in the log file name", () => {
     const { username } = userInfo();
     const year = String(new Date().getFullYear());
     writeFileSync(join(folder, "more.properties"), "place=rack\\u0037\n");
@@ -139,7 +139,7 @@ describe("a logback.xml beside zoo.cfg", () => {
     );
   });
 
-  it("is named with the keys to use if it has no file, or one that cannot be used", () => {
+  it("causes a notice that suggests settings if it defines no usable log file", () => {
     const used = '<appender-ref ref="ROLLINGFILE" />';
     for (const [xml, notice] of [
       [logback.replace(used, ""), /^\/logback\.xml is not followed; log\.format=apache .*log\.file=/],
@@ -159,13 +159,13 @@ describe("a logback.xml beside zoo.cfg", () => {
     }
   });
 
-  it("is followed with Apache's own lines if its pattern is not known", () => {
+  it("falls back to ZooKeeper's default pattern if its pattern is unsupported", () => {
     const loaded = load(logback.replace("%-5p", "%highlight(%p)"));
     expect(loaded.config.log.file?.pattern).to.match(/^%d\{ISO8601\} \[myid:/);
     expect(loaded.warnings.at(-1)).to.match(/the pattern .*highlight.* is not known here/);
   });
 
-  it("has no effect if log4j.properties of an older Apache lies there alone, which the start says", () => {
+  it("cannot be replaced by a legacy log4j.properties, which causes a startup notice", () => {
     const file = join(folder, "zoo.cfg");
     writeFileSync(file, `dataDir=${folder}/data\nclientPort=0\n`);
     writeFileSync(join(folder, "log4j.properties"), "log4j.rootLogger=INFO, ROLLINGFILE\n");
@@ -208,7 +208,7 @@ describe("a logback.xml beside zoo.cfg", () => {
       }
     });
 
-    it("takes the level and the file of the logger org.apache.zookeeper", () => {
+    it("uses the level and file of the org.apache.zookeeper logger", () => {
       const logger = `<logger name="org.apache.zookeeper" additivity="false"><level value="WARN"/>${refs("a")}</logger>`;
       const { config, warnings } = loadBody(appender("a") + appender("b") + logger + root("b"));
       expect([config.log.file?.path, config.log.level, warnings]).to.deep.equal([
@@ -266,14 +266,14 @@ describe("a logback.xml beside zoo.cfg", () => {
         expect(warnings.filter((text) => text.includes("logback.xml")).join()).to.match(warning);
       });
 
-    it("reports the retention of the audit log only if that log is on", () => {
+    it("reports the audit log's retention only if auditing is enabled", () => {
       const body = `${rolling(byTime)}<logger name="org.apache.zookeeper.audit.Slf4jAuditLogger">${refs("a")}</logger>`;
       expect(loadBody(body).warnings).to.deep.equal([]);
       expect(loadBody(body, ["audit.enable=true"]).warnings.join()).to.include("<maxhistory> 365");
     });
   });
 
-  it("refuses an unknown form", () => {
+  it("rejects an unknown log format", () => {
     expect(() => load("", ["log.format=xml"])).to.throw(
       /log\.format=xml: is no form; write one of json, text, apache/,
     );

@@ -42,7 +42,7 @@ describe("settings that a migration could lose", () => {
       "defaultAcl=creator",
       "audit.log.enable=true",
     ])
-      it(`stops the start if it concerns security: ${line}`, () => {
+      it(`prevents startup if it is security-related: ${line}`, () => {
         expect(() => load(line))
           .to.throw(
             /a security setting would be ignored: .*zoo\.cfg line 3: .*correct the setting or remove it$/,
@@ -56,7 +56,7 @@ describe("settings that a migration could lose", () => {
       "-Dzookeeper.sslQuorum=true",
       "-Denforce.auth.enabled=true",
     ])
-      it(`stops the start as a JVM option: ${option}`, () => {
+      it(`prevents startup when passed as a JVM option: ${option}`, () => {
         expect(() => load("", { SERVER_JVMFLAGS: option })).to.throw(
           /a security setting .* in SERVER_JVMFLAGS/,
         );
@@ -74,7 +74,7 @@ describe("settings that a migration could lose", () => {
       "audit.log.dir=/a",
       "security.logger=INFO",
     ])
-      it(`gives a warning if ignoring it removes no protection: ${JSON.stringify(line)}`, () => {
+      it(`causes only a warning if ignoring it does not weaken security: ${JSON.stringify(line)}`, () => {
         expect(load(line).warnings.join()).to.include("zoo.cfg line 3");
       });
 
@@ -91,7 +91,7 @@ describe("settings that a migration could lose", () => {
       expect(warnings).to.deep.equal([]);
     });
 
-    it("gives a warning in a variable that other Java programs read too", () => {
+    it("causes only a warning in a variable that other Java programs also read", () => {
       const { warnings } = load("", {
         JAVA_TOOL_OPTIONS: "-Dzookeeper.ssl.future=a -Dzookeeper.sasl.client=false",
       });
@@ -102,18 +102,18 @@ describe("settings that a migration could lose", () => {
   });
 
   describe("an argument file", () => {
-    it("is split as by the java launcher", () => {
+    it("is split into arguments as the java launcher does", () => {
       const text = `# -Dx\r\n-Da=b\\c -Dd="e \\\n   f\\t#" '-Dg="h"' # i\n"-Dj k\n-Dl`;
       expect(parseArgumentFile(text)).to.deep.equal(["-Da=b\\c", "-Dd=e f\t#", '-Dg="h"', "-Dj k", "-Dl"]);
     });
 
     for (const prefix of ["@", "-XX:VMOptionsFile="])
-      it(`is read if ${prefix} names it`, () => {
+      it(`is read when referenced with ${prefix}`, () => {
         const JVMFLAGS = prefix + write("jvm.options", "-Dzookeeper.enforceQuota=true\n");
         expect(load("", { JVMFLAGS }).config.tree.enforceQuota).to.equal(true);
       });
 
-    it("stops the start if it is missing, unless it may be for another program", () => {
+    it("prevents startup if it is missing, unless it could be meant for another program", () => {
       const option = `@${directory}/missing`;
       expect(() => load("", { JVMFLAGS: option })).to.throw(
         /JVMFLAGS: the argument file .*missing cannot be read/,
@@ -122,10 +122,10 @@ describe("settings that a migration could lose", () => {
     });
   });
 
-  describe("an option in a script that is not run", () => {
+  describe("an option in a start script that is not run", () => {
     const check = (text = ""): string => checkStartScripts(load(text), {}).join();
 
-    it("stops the start if it concerns security, until the setting has a value", () => {
+    it("prevents startup if it is security-related, unless the setting is configured", () => {
       write("bin/zkEnv.sh", '\nJVMFLAGS="-Dzookeeper.DigestAuthenticationProvider.superDigest=a:b"\n');
       expect(check).to.throw(
         /zkEnv\.sh line 2: .* lose -Dzookeeper\.DigestAuthenticationProvider\.superDigest; set/,
@@ -133,7 +133,7 @@ describe("settings that a migration could lose", () => {
       expect(check("DigestAuthenticationProvider.superDigest=a:c")).to.equal("");
     });
 
-    it("gives a warning otherwise", () => {
+    it("causes a warning if it is not security-related", () => {
       write("bin/zkServer.sh", "java -Djute.maxbuffer=5000000\n");
       expect(check()).to.match(/zkServer\.sh line 1: .* lose -Djute\.maxbuffer; set/);
     });
@@ -150,7 +150,7 @@ describe("settings that a migration could lose", () => {
       'JVMFLAGS="$(cat "$ZOOCFGDIR/extra")"',
       'JVMFLAGS="$JVMFLAGS ${ZK_AUTH}"',
     ])
-      it(`is found behind ${JSON.stringify(line)}`, () => {
+      it(`is found through ${JSON.stringify(line)}`, () => {
         write("conf/extra", auth);
         write("conf/nested", ". $ZOOCFGDIR/nested\n. $ZOOCFGDIR/extra");
         write("conf/java.env", `ZK_AUTH="${auth}"\nZK_AUTH="$ZK_AUTH -Da"`);
@@ -166,18 +166,18 @@ describe("settings that a migration could lose", () => {
       expect(checkWithVariable).to.throw(lost);
     });
 
-    it("is found in a variable that zkEnv.sh has set, unless it is for clients", () => {
+    it("is found in a variable set by zkEnv.sh, unless it is meant for clients", () => {
       const env = { ZABRA_ZKENV: write("bin/zkEnv.sh", `ZK_AUTH="${auth}"`), ZK_AUTH: auth };
       expect(() => checkStartScripts(load(""), env)).to.throw(lost);
       expect(checkStartScripts(load(""), { ...env, CLIENT_JVMFLAGS: auth })).to.deep.equal([]);
     });
 
-    it("gives a warning for a file that cannot be located", () => {
+    it("causes a warning for a file that cannot be located", () => {
       write("bin/zkServer.sh", '. "$ZOOBINDIR"/zkEnv.sh\n"${CMD[@]}" "$@"\n. "$(site)/extra"');
       expect(check()).to.match(/^[^,]*zkServer\.sh line 3: .* cannot be checked for JVM options/);
     });
 
-    it("is ignored in comments, help texts and client options", () => {
+    it("is ignored in comments, help text and client options", () => {
       const option = "-Dzookeeper.ssl.keyStore.location=/a";
       const lines = [
         `# ${option}`,
@@ -193,7 +193,7 @@ describe("settings that a migration could lose", () => {
     });
   });
 
-  it("reads a java.env with a no-break space", () => {
+  it("reads a java.env that contains a non-breaking space", () => {
     write(
       "conf/java.env",
       'export JVMFLAGS="-Dzookeeper.enforceQuota=true"\u00a0\nexport\u3000A=-Db=hunter2\n',

@@ -18,7 +18,7 @@ function load(keys: Readonly<Record<string, string>>): {
 }
 
 describe("metricsProvider.*", () => {
-  it("exports nothing by default, nor with a provider that does not", () => {
+  it("exports nothing by default or with a non-exporting provider", () => {
     for (const keys of [
       {},
       { className: `${metricsPackage}impl.DefaultMetricsProvider` },
@@ -27,7 +27,7 @@ describe("metricsProvider.*", () => {
       expect(load(keys)).to.deep.equal({ metrics: null, warnings: [] });
   });
 
-  it("has Apache's defaults", () => {
+  it("uses ZooKeeper's defaults", () => {
     expect(load({ className }).metrics).to.deep.equal({
       ports: [{ key: "metricsProvider.httpPort", address: { host: null, port: 7000 }, tls: null }],
       exportJvmInfo: true,
@@ -35,7 +35,7 @@ describe("metricsProvider.*", () => {
     });
   });
 
-  it("takes address, port and exportJvmInfo; tuning of Java's threads is accepted", () => {
+  it("reads the address, port and exportJvmInfo, and tolerates Java thread tuning", () => {
     const keys = { httpHost: "127.0.0.1", httpPort: "7001", exportJvmInfo: "false", numWorkerThreads: "0" };
     expect(load({ className, ...keys })).to.deep.equal({
       metrics: {
@@ -47,7 +47,7 @@ describe("metricsProvider.*", () => {
     });
   });
 
-  it("has a port with TLS, alone, beside the other one, or as the same one", () => {
+  it("supports a TLS port on its own, alongside the plain port, or shared with it", () => {
     const stores = { "ssl.keyStore.location": "/k.pem", "ssl.trustStore.location": "/t.pem" };
     const portsOf = (keys: Readonly<Record<string, string>>): unknown =>
       load({ className, ...stores, ...keys }).metrics?.ports.map(({ address, tls }) => [

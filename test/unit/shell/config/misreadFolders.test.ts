@@ -7,8 +7,10 @@ import { DynamicFiles } from "../../../../src/shell/config/dynamicFiles.ts";
 import { createLog } from "../../../../src/shell/log/log.ts";
 import { skipUnless } from "../../../support/platform.ts";
 
-/** An earlier release, as Apache, took these values letter by letter, and put the data there. */
-describe("data in the folder of an earlier release that read a value differently", () => {
+/**
+ * An earlier release, like ZooKeeper, took these values literally and stored the data at the resulting path.
+ */
+describe("data stored by an earlier release that parsed the path differently", () => {
   before(function () {
     skipUnless(this, "posix");
   });
@@ -46,7 +48,7 @@ describe("data in the folder of an earlier release that read a value differently
     ["a no-break space at the end", (at) => [`${at}/x\u00a0`, `${at}/xÂ`, `${at}/x`]],
   ];
   for (const [name, make] of cases) {
-    it(`${name}: the one folder with data is used, and two are refused`, () => {
+    it(`${name}: uses the directory that has data, and fails if both do`, () => {
       const [written, literal, meant] = make(folder);
       const text = `dataDir=${written}\nclientPort=1\n`;
       fill(literal, "log.1", "snapshot.0");
@@ -55,7 +57,7 @@ describe("data in the folder of an earlier release that read a value differently
       expect(resolve(config.disk.dataDir)).to.equal(resolve(literal));
       expect(resolve(config.disk.dataLogDir)).to.equal(resolve(literal));
       const advice = /write dataDir=(.*), or stop the server/.exec(warnings.join("\n"))?.[1];
-      // What the warning says to write is taken as it is, by Apache as well.
+      // The value that the warning suggests is taken literally, by ZooKeeper as well.
       const clean = load(`dataDir=${advice}\nclientPort=1\n`);
       expect([resolve(clean.config.disk.dataDir), clean.warnings]).to.deep.equal([resolve(literal), []]);
 
@@ -70,7 +72,7 @@ describe("data in the folder of an earlier release that read a value differently
     });
   }
 
-  it("dataLogDir on a line that an earlier release did not read: the logs are in dataDir", () => {
+  it("is found in dataDir if the earlier release ignored the dataLogDir line", () => {
     fill("data", "log.1", "snapshot.0");
     const text = `\ufeffdataLogDir=${folder}/logs\ndataDir=${folder}/data\nclientPort=1\n`;
     const { config, warnings } = load(text);
@@ -99,7 +101,7 @@ describe("data in the folder of an earlier release that read a value differently
     });
   });
 
-  it("an empty dataLogDir: a rewritten zoo.cfg names the working directory, which has the logs", () => {
+  it("is still found in the working directory after a zoo.cfg with an empty dataLogDir is rewritten", () => {
     fill(".", "log.1");
     mkdirSync("data");
     writeFileSync("data/myid", "1");
@@ -119,7 +121,7 @@ describe("data in the folder of an earlier release that read a value differently
     expect(loadConfig({ file: "../zoo.cfg" }).config.disk.dataLogDir).to.equal(folder);
   });
 
-  it("values of options are used unchanged", () => {
+  it("does not affect values passed as options, which are used verbatim", () => {
     fill("x", "log.1");
     const config = loadConfig({ keys: { dataDir: '"x"' } }).config;
     expect(config.disk.dataDir).to.equal('"x"');

@@ -93,24 +93,24 @@ describe("parseJavaProperties", () => {
     it(name, () => expect(pairs(text)).to.deep.equal(expected));
   }
 
-  it("names the lines that a duplicate key replaces", () => {
+  it("reports the lines that a duplicate key overrides", () => {
     const [entry] = parseJavaProperties(Buffer.from("a=1\na=2\na=3"));
     expect(entry.replacedLines).to.deep.equal([1, 2]);
   });
 
   for (const text of ["b=c\na=\\u12", "b=c\na=\\u12x4", "b=c\na\\u=1"]) {
-    it(`refuses ${JSON.stringify(text)}`, () => {
+    it(`rejects ${JSON.stringify(text)}`, () => {
       expect(() => pairs(text))
         .to.throw(ZabraError)
         .with.property("line", 2);
     });
   }
 
-  it("shows no part of a refused value, which may be a password", () => {
+  it("does not reveal any part of a rejected value, which may be a password", () => {
     expect(() => pairs("password=open\\usesame")).to.throw(ZabraError, /^(?!.*sesa)/);
   });
 
-  it("returns any key and value that were escaped", () => {
+  it("round-trips any escaped key and value", () => {
     const escape = (text: string) =>
       text.replace(/[^a-z]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
     fc.assert(

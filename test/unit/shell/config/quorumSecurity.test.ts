@@ -19,7 +19,7 @@ describe("authentication between servers", () => {
 
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-  /** @param jaas Null: the configuration names no file. */
+  /** @param jaas Contents of the JAAS file, or null to configure no JAAS file. */
   function load(text: string, { host = "127.0.0.1", jaas = both as string | null } = {}): LoadedConfig {
     const file = join(folder, "zoo.cfg");
     const lines = [1, 2, 3].map((sid) => `server.${sid}=${host}:${sid * 2}:${sid * 2 + 1}`);
@@ -32,12 +32,12 @@ describe("authentication between servers", () => {
     return loadConfig({ file });
   }
 
-  it("is off by default", () => {
+  it("is disabled by default", () => {
     const { ensemble } = load("ssl.quorum.keyStore.location=/k.pem").config;
     expect([ensemble?.tls, ensemble?.sasl]).to.deep.equal([null, null]);
   });
 
-  it("is read from ssl.quorum.*, with other defaults than for clients", () => {
+  it("is read from ssl.quorum.*, with different defaults than for clients", () => {
     const tls = load(
       "sslQuorum=true\nsslQuorumReloadCertFiles=true\nssl.quorum.keyStore.location=/k.p12\nssl.quorum.keyStore.password=p\n" +
         "ssl.quorum.clientAuth=want\nssl.quorum.handshakeDetectionTimeoutMillis=9\nssl.keyStore.location=/other",
@@ -81,7 +81,7 @@ describe("authentication between servers", () => {
     });
   });
 
-  it("ignores fips-mode on servers that log in nowhere", () => {
+  it("ignores fips-mode on servers that do not authenticate to other servers", () => {
     expect(load("quorum.auth.enableSasl=true").config.ensemble?.sasl?.learner).to.equal(null);
   });
 
@@ -98,7 +98,7 @@ describe("authentication between servers", () => {
     [`${enabled}quorum.auth.learnerRequireSasl=true`, true],
     [required, false],
   ] as const) {
-    it(`${warns ? "warns" : "does not warn"} about ports that others can reach with ${JSON.stringify(text)}`, () => {
+    it(`${warns ? "warns" : "does not warn"} about externally reachable ports with ${JSON.stringify(text)}`, () => {
       const { warnings } = load(text, { host: "192.0.2.1" });
       expect(warnings.filter((warning) => open.test(warning))).to.have.length(warns ? 1 : 0);
       expect(
@@ -108,7 +108,7 @@ describe("authentication between servers", () => {
     });
   }
 
-  it("may be by Kerberos, also in fips-mode, at one end alone", () => {
+  it("can use Kerberos, even in fips-mode or on only one side", () => {
     const krb = (name: string): string =>
       "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true " +
       `keyTab="/${name}" principal="${name}/_HOST@R";`;
@@ -162,7 +162,7 @@ QuorumLearner { ${krb("learner")} };
       /learnerRequireSasl=true: .*set fips-mode=false/,
     ],
   ] as const) {
-    it(`refuses logins ${name}`, () => {
+    it(`rejects a SASL configuration ${name}`, () => {
       expect(() => load(text, { jaas }))
         .to.throw(message)
         .and.not.match(/secret/);

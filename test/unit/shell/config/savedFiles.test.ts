@@ -12,7 +12,7 @@ const lines = (change: (line: string) => string) => (text: string) =>
   Buffer.from(text.split("\n").map(change).join("\n"));
 const utf16 = (text: string) => Buffer.from(text, "utf16le");
 
-/** The ways in which editors, shells, spreadsheets and disks save one text. */
+/** Different ways in which editors, shells, spreadsheets and disks may save the same text. */
 const savings: [string, (text: string) => Uint8Array][] = [
   ["as it is", (text) => Buffer.from(text)],
   ["with a UTF-8 mark", (text) => Buffer.from(`\ufeff${text}`)],
@@ -32,7 +32,7 @@ const savings: [string, (text: string) => Uint8Array][] = [
   ["with ^Z at its end", (text) => Buffer.from(`${text}\x1a`)],
 ];
 
-describe("files that were saved in other ways give the same result as a clean file", () => {
+describe("files with unusual encodings or whitespace parse the same as clean files", () => {
   let folder: string;
 
   beforeEach(() => {
@@ -47,7 +47,7 @@ describe("files that were saved in other ways give the same result as a clean fi
     writeFileSync(join(folder, name), content);
     return join(folder, name);
   };
-  /** All that a start goes by, and what it would say. */
+  /** Returns the configuration that the server would start with, and the warnings that it would log. */
   const loaded = (text: string | Uint8Array): unknown => {
     const { config, warnings } = loadConfig({ file: write("zoo.cfg", text) });
     return { ...config, source: null, warnings };
@@ -110,14 +110,14 @@ describe("values that Java would read differently", () => {
   });
 
   const env = { HOME: "/home/zoe", PORT: "2999" };
-  /** `F` stands for the test's folder. */
+  /** `F` is replaced with the test directory. */
   const load = (text: string): ReturnType<typeof loadConfig> => {
     writeFileSync("zoo.cfg", text.replaceAll("F/", `${folder}/`));
     return loadConfig({ file: "zoo.cfg", env });
   };
 
   for (const [text, dataDir, warning] of meantFolders) {
-    it(`${JSON.stringify(text)} means ${dataDir}`, () => {
+    it(`${JSON.stringify(text)} is read as ${dataDir}`, () => {
       const { config, warnings } = load(`${text}\nclientPort=1`);
       expect(config.disk.dataDir).to.equal(dataDir.replace("F/", `${folder}/`));
       expect(warnings.join("\n")).to.match(warning);
@@ -129,13 +129,13 @@ describe("values that Java would read differently", () => {
   });
 
   for (const [text, port] of meantPorts) {
-    it(`${JSON.stringify(text)} means ${port}`, () => {
+    it(`${JSON.stringify(text)} is read as ${port}`, () => {
       const { config } = load(`dataDir=F/x\n${text}`);
       expect(config.network.clientAddress?.port).to.equal(port);
     });
   }
 
-  it("a line server.N may have spaces, a comment and separators at its end", () => {
+  it("allows spaces, a comment and trailing separators in a server.N line", () => {
     writeFileSync("myid", "1");
     const limits = "dataDir=F/\ninitLimit=9\nsyncLimit=9\n";
     const clean = load(`${limits}server.1=a:1:2;3\nserver.2=b:1:2\ngroup.1=1:2`).config.ensemble?.config.text;
@@ -144,10 +144,10 @@ describe("values that Java would read differently", () => {
   });
 
   for (const [text, message] of refusedTexts) {
-    it(`refuses ${JSON.stringify(text)}`, () => expect(() => load(text)).to.throw(message));
+    it(`rejects ${JSON.stringify(text)}`, () => expect(() => load(text)).to.throw(message));
   }
 
-  it("a variable in an unimportant value is kept as text, with a warning", () => {
+  it("keeps a variable in a non-critical value as literal text, with a warning", () => {
     const text = "dataDir=F/x\nclientPort=1\njmx.log4j.mbean=$JDK/bean\nssl.keyStore.location=${STORE}";
     const { config, warnings } = load(text);
     expect(config.tls.settings.keyStore?.location).to.equal("${STORE}");
@@ -159,12 +159,12 @@ describe("values that Java would read differently", () => {
     );
   });
 
-  it("IPv6 addresses stay unchanged", () => {
+  it("leaves IPv6 addresses unchanged", () => {
     const { config, warnings } = load("dataDir=F/x\nclientPort=1\nclientPortAddress=::1");
     expect([config.network.clientAddress?.host, warnings]).to.deep.equal(["::1", []]);
   });
 
-  it("a password keeps its quotes and #, with a warning that does not show it", () => {
+  it("keeps quotes and # in a password, and warns without revealing it", () => {
     const { config, warnings } = load('dataDir=F/x\nclientPort=1\nsasl.user.a="se #cret"');
     expect(config.sasl.users.get("a")).to.equal('"se #cret"');
     expect(warnings.join("\n"))
@@ -172,14 +172,14 @@ describe("values that Java would read differently", () => {
       .and.not.match(/cret/);
   });
 
-  it("a refusal includes the warnings that came before it", () => {
+  it("attaches earlier warnings to a configuration error", () => {
     expect(() => load("datadir=/x"))
       .to.throw()
       .with.nested.property("notices[0].text")
       .that.matches(/did you mean/);
   });
 
-  it("errors of groups and weights name the line of their key", () => {
+  it("reports group and weight errors with the line number of the setting", () => {
     writeFileSync("myid", "1");
     const text = "dataDir=F/\nserver.1=a:1:2\nserver.2=b:1:2\ngroup.1=1:2\n";
     expect(() => load(`${text}weight.1=one`)).to.throw(/zoo\.cfg line 5: weight\.1/);

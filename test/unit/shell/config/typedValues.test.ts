@@ -8,7 +8,7 @@ import {
   parseJavaLong,
 } from "../../../../src/shell/config/typedValues.ts";
 
-describe("numbers as Java reads them", () => {
+describe("Java-compatible number parsing", () => {
   const cases: [string, number | undefined, number | undefined][] = [
     ["5", 5, 5],
     ["+5", 5, 5],
@@ -35,7 +35,7 @@ describe("numbers as Java reads them", () => {
     });
   }
 
-  it("reads longs if they are exact, and doubles in their common forms", () => {
+  it("parses longs that can be represented exactly, and doubles in common formats", () => {
     expect(parseJavaLong("4294967296")).to.equal(4294967296);
     expect(parseJavaLong("9007199254740993")).to.equal(undefined);
     expect([" .5 ", "1.", "1e-3", "x", ""].map(parseJavaDouble)).to.deep.equal([
@@ -60,7 +60,7 @@ describe("JVM options", () => {
     it(`splits ${JSON.stringify(text)}`, () => expect(splitShellWords(text)).to.deep.equal(words));
   }
 
-  it("use the last -D option of a name, and an empty text if it has no value", () => {
+  it("uses the last -D option for a name, and an empty string if it has no value", () => {
     const words = ["-Da=1", "-Db", "-Da=2=3"];
     const properties = collectSystemProperties([{ origin: "x", words }], new ConfigNotices());
     expect([...properties].map(([name, { value }]) => [name, value])).to.deep.equal([

@@ -5,7 +5,7 @@ import type { FeedEvent } from "../../../../src/core/stats/feedForm.ts";
 import { sessionPassword } from "../../../../src/core/java/javaRandom.ts";
 import { FeedPage, type FeedHost } from "../../../../src/shell/console/feedPage.ts";
 
-/** A page that reads only when it is told to. */
+/** A fake console socket whose backpressure is controlled by the test. */
 class SlowSocket extends EventEmitter {
   readonly OPEN = 1;
   readonly readyState = 1;
@@ -17,7 +17,7 @@ class SlowSocket extends EventEmitter {
   }
 }
 
-describe("a console that logs in", () => {
+describe("a console page that authenticates", () => {
   const core = { timeouts: new Map([[7n, 4000]]), sessions: new Map() };
   const password = Buffer.from(sessionPassword(7n)).toString("hex");
   let closed: number[];
@@ -42,7 +42,7 @@ describe("a console that logs in", () => {
   const say = (web: EventEmitter, message: object): unknown =>
     web.emit("message", Buffer.from(JSON.stringify(message)), false);
 
-  it("is not joined to the others if it leaves while its login waits", async () => {
+  it("is not added to the feed if it disconnects while authentication is pending", async () => {
     const web = open();
     say(web, { session: "0x7", password, login: "digest super:test" });
     web.readyState = 3;
@@ -52,7 +52,7 @@ describe("a console that logs in", () => {
     expect(joinedCount).to.equal(0);
   });
 
-  it("is closed if it reads no answers to its logins", () => {
+  it("is disconnected if it does not read its authentication responses", () => {
     const web = open();
     say(web, { session: "0x7", password });
     web.bufferedAmount = 1024 * 1024;
@@ -62,8 +62,8 @@ describe("a console that logs in", () => {
   });
 });
 
-describe("a console that does not read", () => {
-  it("gets no more events until it does, and then their number", () => {
+describe("a console page that stops reading", () => {
+  it("receives no events until it catches up, and then the number of missed events", () => {
     const web = new SlowSocket();
     const source = { machines: { core: null } };
     const page = new FeedPage(web as unknown as WebSocket, { source, isFree: true } as unknown as FeedHost);

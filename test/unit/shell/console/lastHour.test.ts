@@ -39,8 +39,8 @@ function txnAt(startMs: number, path: string, parts = 1): WatchedTxn {
   };
 }
 
-describe("The last hour of a server", () => {
-  it("has seconds for ten minutes, then tens of them with their stalls and gaps, and nothing older", () => {
+describe("a server's last hour of history", () => {
+  it("keeps 1 s samples for ten minutes, then 10 s samples with stalls and gaps for up to an hour", () => {
     const hour = new LastHour();
     for (let second = 1; second <= 7200; second++)
       if (second <= 5003 || second > 5033)
@@ -58,7 +58,7 @@ describe("The last hour of a server", () => {
     expect(new Set(kept.map(({ writesPerSecond }) => writesPerSecond))).to.deep.equal(new Set([10]));
   });
 
-  it("has the newest transactions, and a sample that reaches an hour back", () => {
+  it("keeps the newest transactions and a sample that goes back an hour", () => {
     const hour = new LastHour();
     for (let ms = 50; ms <= 3_600_000; ms += 50) hour.addTxn(txnAt(ms, "/app/locks/lock-0000000001"));
     const times = hour.txns.map(({ at }) => at);
@@ -67,7 +67,7 @@ describe("The last hour of a server", () => {
     expect(times.length).to.be.below(3500);
   });
 
-  it("has fewer of them if their paths are long", () => {
+  it("keeps fewer transactions if their paths are long", () => {
     const hour = new LastHour();
     for (let ms = 1000; ms <= 3_600_000; ms += 1000) hour.addTxn(txnAt(ms, "/".padEnd(1000, "x"), 10));
     expect(hour.txns.length * 10 * 1000 * 2).to.be.within(2e6, 3 * 1024 * 1024);

@@ -10,7 +10,7 @@ const setData = (path: string, bytes: number): TxnOp => {
   return { type: OpCode.setData, record: { path, data: new Uint8Array(bytes), version: 1 } };
 };
 
-/** The transaction with a number happens at ten times that number. */
+/** Encodes a log record. Each transaction's timestamp is ten times its zxid. */
 function recordOf(zxid: number, op = setData(`/n${zxid}`, 100)): Buffer {
   const header = { clientId: 7n, cxid: 1, zxid: BigInt(zxid), time: BigInt(zxid * 10), type: op.type };
   const body = encodeTxn({ header, op, digest: null });
@@ -22,7 +22,7 @@ function recordOf(zxid: number, op = setData(`/n${zxid}`, 100)): Buffer {
 const range = (first: number, last: number): number[] =>
   Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
-describe("Pages of the log on disk", () => {
+describe("pages of the on-disk transaction log", () => {
   let folder: string;
   let pages: LogPages;
 
@@ -42,7 +42,7 @@ describe("Pages of the log on disk", () => {
   const zxids = async (place: Partial<LogPlace>): Promise<number[]> =>
     (await read(place)).map(({ zxid }) => Number(zxid));
 
-  it("are found by zxid and by time, in both directions and across files that overlap", async () => {
+  it("are found by zxid and by time, in both directions and across overlapping files", async () => {
     await write(
       1,
       range(1, 1005).map((zxid) => recordOf(zxid)),
@@ -62,7 +62,7 @@ describe("Pages of the log on disk", () => {
     }
   });
 
-  it("cost little more than what they show, once a file has marks", async () => {
+  it("read little more than they return once a file has been indexed", async () => {
     await write(
       1,
       range(1, 20_000).map((zxid) => recordOf(zxid)),
@@ -73,7 +73,7 @@ describe("Pages of the log on disk", () => {
     expect(pages.readBytes - before).to.be.below(100_000);
   });
 
-  it("leave large data unread, also in a multi", async () => {
+  it("skip large payloads without reading them, even in a multi", async () => {
     const multi: TxnOp = { type: OpCode.multi, record: [setData("/a", 400_000), setData("/ü", 400_000)] };
     await write(1, [recordOf(1, setData("/".padEnd(1001, "x"), 900_000)), recordOf(2, multi)]);
     const paths = (await read({})).map(({ parts }) => parts.map(({ path }) => path));
@@ -81,7 +81,7 @@ describe("Pages of the log on disk", () => {
     expect(pages.readBytes).to.be.below(40_000);
   });
 
-  it("end before a record that is being written, and name one that is damaged", async () => {
+  it("stop before a partially written record and report a corrupt record", async () => {
     await write(1, [recordOf(1), recordOf(2).subarray(0, 60)]);
     expect(await zxids({})).to.deep.equal([1]);
     await write(1, [recordOf(1), recordOf(2).fill(7, 60), recordOf(3)]);

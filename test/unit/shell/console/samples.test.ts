@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { TimeSample } from "../../../../src/shell/console/figures.ts";
 
-describe("The times of a second", () => {
-  it("count each time as often as it was measured", () => {
+describe("TimeSample", () => {
+  it("weights each duration by the number of times it was measured", () => {
     const sample = new TimeSample();
     sample.add(8);
     sample.add(0.25, 99);
@@ -10,7 +10,7 @@ describe("The times of a second", () => {
     expect(sample.take()).to.equal(null);
   });
 
-  it("keep the slowest of any number", () => {
+  it("keeps the maximum regardless of the number of samples", () => {
     const sample = new TimeSample();
     sample.add(500);
     for (let i = 0; i < 20_000; i++) sample.add(1);

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import type { OperationsSource } from "../../../../src/shell/http/operationsSource.ts";
 import { serverPicture } from "../../../../src/shell/console/serverPicture.ts";
 
-/** A server that has opened its HTTP port, and has no data yet. */
+/** Fakes a server that has opened its HTTP port but has not loaded its data yet. */
 function starting(): OperationsSource {
   const machines = { core: null, peer: null, metrics: null };
   const clock = { wallMs: 1_700_000_000_000, enter: () => undefined };
@@ -19,8 +19,8 @@ function starting(): OperationsSource {
   return { ...context, view: () => null, health: () => health } as unknown as OperationsSource;
 }
 
-describe("The picture of a server", () => {
-  it("has no last transaction before the data are loaded, and says that they are being loaded", () => {
+describe("the server status shown in the console", () => {
+  it("reports that data is loading and omits the last transaction until it is loaded", () => {
     const picture = serverPicture(starting(), "1.0.0");
     expect(picture.concerns).to.deep.equal(["loading data: 5 znodes of the snapshot so far"]);
     expect(picture.members[0].isStalled).to.equal(true);

@@ -4,8 +4,8 @@ import { errorOp } from "../../../../src/core/writes/txnOp.ts";
 import { TimeSample } from "../../../../src/shell/console/figures.ts";
 import { TxnWatch } from "../../../../src/shell/console/txnWatch.ts";
 
-describe("Transactions that a console follows", () => {
-  it("are shown when the role ends before their commit, and make room for those of the next role", () => {
+describe("transactions tracked by the console", () => {
+  it("are reported if the role ends before they commit, freeing capacity for the next role", () => {
     const watch = new TxnWatch(
       () => null,
       1,
@@ -23,7 +23,7 @@ describe("Transactions that a console follows", () => {
     }
   });
 
-  it("leave no stall unseen that comes after those of a second", () => {
+  it("still reveal a stall that occurs after the per-second limit is reached", () => {
     const clock = { exactMs: 0, monotonicMs: 0 };
     const watch = new TxnWatch(
       () => null,

@@ -5,7 +5,7 @@ import { logTo } from "../../../support/logTo.ts";
 const hourMs = 3_600_000;
 
 describe("Autopurge", () => {
-  it("tries a failed purge again soon, and then goes on at the interval", async () => {
+  it("retries a failed purge soon, then returns to the regular interval", async () => {
     const delays: number[] = [];
     const lines: string[] = [];
     let run = (): void => undefined;

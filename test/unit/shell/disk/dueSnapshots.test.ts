@@ -37,13 +37,13 @@ describe("DueSnapshots", () => {
     });
   });
 
-  /** Runs the timer that waits, and what it starts. */
+  /** Fires the pending timer and waits for the work that it starts. */
   async function later(): Promise<void> {
     timers.shift()?.();
     await new Promise((resolve) => setImmediate(resolve));
   }
 
-  it("postpones a snapshot that does not fit, and writes it when there is room", async () => {
+  it("postpones a snapshot that does not fit and writes it once there is enough space", async () => {
     freeBytes = 55 * megabyte;
     await snapshots.due();
     await later();
@@ -60,7 +60,7 @@ describe("DueSnapshots", () => {
     expect([written, lines.length]).to.deep.equal([1, 0]);
   });
 
-  it("tries again after errors that pass", async () => {
+  it("retries after transient errors", async () => {
     const cause = diskError("ENOSPC", "write");
     errors = [new Error("cannot write a snapshot", { cause }), diskError("EMFILE", "open")];
     await snapshots.due();
@@ -70,7 +70,7 @@ describe("DueSnapshots", () => {
     expect([written, failures.length, timers.length]).to.deep.equal([1, 0, 0]);
   });
 
-  it("tries again after a snapshot that was given up for lack of memory", async () => {
+  it("retries after a snapshot was aborted for lack of memory", async () => {
     errors = [new Error("cannot write a snapshot", { cause: new SnapshotGivenUp() })];
     await snapshots.due();
     expect([written, failures.length, timers.length]).to.deep.equal([0, 0, 1]);
@@ -84,7 +84,7 @@ describe("DueSnapshots", () => {
     expect([written, failures.length, timers.length]).to.deep.equal([0, 1, 0]);
   });
 
-  it("writes nothing after the end of the server", async () => {
+  it("writes nothing after the server has stopped", async () => {
     freeBytes = 0;
     await snapshots.due();
     snapshots.stop();

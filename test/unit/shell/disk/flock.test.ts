@@ -8,14 +8,14 @@ describe("openLocked", () => {
     throw diskError(code, "/data");
   };
 
-  it("asks for an exclusive lock and does not wait for it", () => {
+  it("requests a non-blocking exclusive lock", () => {
     const asked: [string, number][] = [];
     const open = (path: string, flags: number): number => asked.push([path, flags]);
     expect(openLocked("/data", open)).to.equal(1);
     expect(asked).to.deep.equal([["/data", constants.O_NONBLOCK | 0x20]]);
   });
 
-  it("tells a folder that another process has locked from a file system without locks", () => {
+  it("distinguishes a directory locked by another process from a file system without locks", () => {
     expect(openLocked("/data", refusing("EAGAIN"))).to.equal("taken");
     expect(openLocked("/data", refusing("ENOTSUP"))).to.equal(null);
   });

@@ -32,7 +32,10 @@ describe("FolderLock", function () {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** Another process that takes the lock; gives what it says of it. `within` is a command to run it by. */
+  /**
+   * Spawns a process that tries to take the lock, and returns the result that it prints. `within` is an
+   * optional wrapper command.
+   */
   async function other(path: string, ...within: string[]): Promise<{ said: string; child: ChildProcess }> {
     const [command, ...words] = [...within, process.execPath, "--import", "tsx", holder, path];
     const child = spawn(command, words, { stdio: ["pipe", "pipe", "inherit"] });
@@ -51,7 +54,7 @@ describe("FolderLock", function () {
     );
   }
 
-  /** Whether processes here may have networks and mounts of their own. */
+  /** Skips the test unless processes can create their own network and mount namespaces. */
   function needsNamespaces(test: Mocha.Context): void {
     const { status, error } = spawnSync("unshare", ["--net", "--mount", "true"]);
     if (status === 0) return;
@@ -59,7 +62,7 @@ describe("FolderLock", function () {
     test.skip();
   }
 
-  it("is refused while another process has it, and free after that process was killed", async () => {
+  it("is denied while another process holds it, and available after that process is killed", async () => {
     const { said, child } = await other(folder);
     expect(said).to.equal("held");
     expect(await refusal(folder)).to.include(
@@ -73,13 +76,13 @@ describe("FolderLock", function () {
     expect(warnings).to.deep.equal([]);
   });
 
-  it("is refused while a stopped process has it that does not answer", async () => {
+  it("is denied while a suspended, unresponsive process holds it", async () => {
     const { child } = await other(folder);
     child.kill("SIGSTOP");
     expect(await refusal(folder)).to.include(`(process ${child.pid})`);
   });
 
-  it("is refused to a process with its own network, as in another container", async function () {
+  it("is denied to a process in another network namespace, such as another container", async function () {
     needsNamespaces(this);
     const lock = await FolderLock.take([folder], warn);
     expect((await other(folder, "unshare", "--net")).said).to.include(`(process ${process.pid})`);
@@ -89,7 +92,7 @@ describe("FolderLock", function () {
     expect(await refusal(folder)).to.include(`(process ${child.pid})`);
   });
 
-  it("is free for another folder with the same path in another container on the same network", async function () {
+  it("is available for a different directory at the same path in a container on the same network", async function () {
     needsNamespaces(this);
     const place = join(folder, "data");
     for (const name of ["data", "a", "b"]) mkdirSync(join(folder, name));
@@ -106,7 +109,7 @@ describe("FolderLock", function () {
     expect((await other(place, ...mounted("a"))).said).to.include("in use by another server");
   });
 
-  it("is given to only one of many processes that start at once", async () => {
+  it("is granted to only one of many concurrent attempts", async () => {
     for (let round = 0; round < 5; round++) {
       const all = await Promise.allSettled(Array.from({ length: 6 }, () => FolderLock.take([folder], warn)));
       const locks = all.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
@@ -115,12 +118,12 @@ describe("FolderLock", function () {
     }
   });
 
-  describe("without the program flock", () => {
+  describe("without the flock command", () => {
     const path = process.env["PATH"];
     beforeEach(() => void (process.env["PATH"] = "/nowhere"));
     afterEach(() => void (process.env["PATH"] = path));
 
-    it("is refused to a process with its own network", async function () {
+    it("is denied to a process in another network namespace", async function () {
       process.env["PATH"] = path;
       needsNamespaces(this);
       process.env["PATH"] = "/nowhere";
@@ -136,7 +139,7 @@ describe("FolderLock", function () {
       expect(readdirSync(folder)).to.deep.equal([]);
     });
 
-    it("is refused while another process with a network of its own has locked it by flock", async function () {
+    it("is denied while a process in another network namespace holds it with flock", async function () {
       process.env["PATH"] = path;
       needsNamespaces(this);
       const { child } = await other(folder, "unshare", "--net");
@@ -145,7 +148,7 @@ describe("FolderLock", function () {
       expect(readdirSync(folder)).to.deep.equal([]);
     });
 
-    it("is given to only one of many processes that start at once, even if a killed one has left its file", async () => {
+    it("is granted to only one of many concurrent attempts, even with a stale lock file", async () => {
       const { child } = await other(folder, "/usr/bin/env");
       child.kill("SIGKILL");
       await once(child, "exit");
@@ -161,7 +164,7 @@ describe("FolderLock", function () {
       }
     });
 
-    it("warns if a folder accepts no lock file, and still excludes others on this network", async () => {
+    it("warns if no lock file can be created, but still excludes processes on the same network", async () => {
       const lock = await FolderLock.take(["/proc/self/fdinfo"], warn);
       expect(warnings.join()).to.match(/no lock file can be created/);
       expect(await refusal("/proc/self/fdinfo")).to.include("in use by another server");
@@ -169,7 +172,7 @@ describe("FolderLock", function () {
     });
   });
 
-  it("is refused while an earlier release uses the folder", async () => {
+  it("is denied while an earlier release is using the directory", async () => {
     const hash = createHash("sha256").update(folder).digest("hex").slice(0, 40);
     const earlier: Server = createServer((socket) => socket.destroy()).listen(`\0zabra-${hash}`);
     await once(earlier, "listening");
@@ -179,7 +182,7 @@ describe("FolderLock", function () {
     expect(await refusal(folder)).to.equal("taken");
   });
 
-  it("excludes an earlier release", async () => {
+  it("locks out an earlier release", async () => {
     const lock = await FolderLock.take([folder], warn);
     const hash = createHash("sha256").update(folder).digest("hex").slice(0, 40);
     const [error]: unknown[] = await once(createServer().listen(`\0zabra-${hash}`), "error").catch(
@@ -189,7 +192,7 @@ describe("FolderLock", function () {
     lock.release();
   });
 
-  it("works for a folder whose path is longer than a socket's path may be", async () => {
+  it("works for a directory whose path exceeds the socket path limit", async () => {
     const deep = join(folder, "d".repeat(120));
     mkdirSync(deep);
     expect((await other(deep)).said).to.equal("held");

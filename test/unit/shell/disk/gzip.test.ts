@@ -3,7 +3,7 @@ import { expect } from "chai";
 import { gzipDeflater } from "../../../../src/shell/disk/gzip.ts";
 
 describe("gzip streams", () => {
-  it("copy their input at once, because the caller reuses its memory", async () => {
+  it("copy their input immediately, because the caller reuses its buffer", async () => {
     const deflater = gzipDeflater();
     const chunk = Buffer.alloc(1 << 20, "a");
     const pushed = deflater.push(chunk);

@@ -7,7 +7,7 @@ import { join } from "../../../support/portablePaths.ts";
 import { skipUnless } from "../../../support/platform.ts";
 
 const layers = "/var/lib/docker/overlay2";
-/** As proc(5) and fstab(5) have them: root, mount point, type and options of a mount. */
+/** Each mount's root, mount point, type and options, in the formats of proc(5) and fstab(5). */
 const mounted = [
   "22 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw",
   "23 22 0:21 / /dev/shm rw - tmpfs tmpfs rw",
@@ -22,7 +22,7 @@ const mounted = [
 const planned =
   "# disks\nUUID=1 / ext4 defaults 0 1\n/dev/sdc1\t/srv/data/ ext4 nofail 0 2\n/dev/sdb1 /my\\040disk ext4";
 
-describe("data folders that a zoo.cfg names", () => {
+describe("data directories configured in zoo.cfg", () => {
   function noticesFor(
     dataDir: string,
     file: string | null = "/etc/zookeeper/zoo.cfg",
@@ -36,7 +36,7 @@ describe("data folders that a zoo.cfg names", () => {
     return notices.map(({ level, text }) => `${level}: ${text}`);
   }
 
-  it("give a warning with a remedy if they lose their data", function () {
+  it("cause a warning that suggests a fix if they are not persistent", function () {
     skipUnless(this, "posix");
     for (const [dataDir, expected] of [
       ["/tmp/zookeeper", /deleted when the service stops.*backup before you stop/],
@@ -54,7 +54,7 @@ describe("data folders that a zoo.cfg names", () => {
     }
   });
 
-  it("give none if they last, were typed, or go with a zoo.cfg that was made for a test", function () {
+  it("cause no warning if they are persistent, set on the command line, or in a test's zoo.cfg", function () {
     skipUnless(this, "posix");
     for (const dataDir of ["/var/lib/nowhere", "/named", "/router/data", "/my disk/data"])
       expect(noticesFor(dataDir).join()).to.match(/^info: no data in [^,]*$/);
@@ -70,7 +70,7 @@ describe("data folders that a zoo.cfg names", () => {
     expect(noticesFor("/tmp/zookeeper", null)).to.deep.equal([]);
   });
 
-  it("refuse an empty database in the place of a disk that is not mounted", function () {
+  it("prevent starting with an empty database under the mount point of an unmounted disk", function () {
     skipUnless(this, "posix");
     expect(() => noticesFor("/srv/data/zookeeper"))
       .to.throw(
@@ -79,7 +79,7 @@ describe("data folders that a zoo.cfg names", () => {
       .with.property("exitCode", 3);
   });
 
-  it("are compared with those beside zoo.cfg if they are relative and empty", () => {
+  it("are compared with the same path near zoo.cfg if they are relative and empty", () => {
     const folder = mkdtempSync(join(tmpdir(), "zabra-relative-"));
     try {
       mkdirSync(join(folder, "conf"));

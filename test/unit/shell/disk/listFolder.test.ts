@@ -22,7 +22,7 @@ describe("listFolder", () => {
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  /** Node's calls, of which `stat` of log.1 fails so many times. */
+  /** Wraps Node's file system calls so that `stat` of log.1 fails the given number of times. */
   function failing(code: string, times: number, then = (): void => undefined): FolderCalls {
     let left = times;
     return {
@@ -37,24 +37,24 @@ describe("listFolder", () => {
   }
 
   for (const code of ["EIO", "ESTALE", "EACCES", "ENOMEM", "EMFILE"])
-    it(`does not treat a log as missing if the disk answers ${code}`, async () => {
+    it(`does not treat a log as missing if stat fails with ${code}`, async () => {
       const said = await rejection(listFolder(folder, failing(code, 1)));
       expect(said).to.include(`${join(folder, "log.1")} cannot be looked at: ${code}`);
     });
 
-  it("does not treat a log as missing if its name is in the folder, and finds one that was hidden for a moment", async () => {
+  it("retries a listed log that stat cannot find, and fails instead of treating it as missing", async () => {
     const said = await rejection(listFolder(folder, failing("ENOENT", 2)));
     expect(said).to.include(`${join(folder, "log.1")} is listed in its folder but does not exist`);
     const names = (await listFolder(folder, failing("ENOENT", 1)))?.map(({ name }) => name);
     expect(names?.sort()).to.deep.equal(["log.1", "snapshot.0"]);
   });
 
-  it("leaves out a file that has disappeared since the folder was read", async () => {
+  it("omits a file that was deleted after the directory was read", async () => {
     const calls = failing("ENOENT", 1, () => rmSync(join(folder, "log.1")));
     expect(await listFolder(folder, calls)).to.deep.equal([{ name: "snapshot.0", size: 5 }]);
   });
 
-  it("reports a link to an unmounted disk, and a link to itself", async function () {
+  it("reports a symlink to an unmounted disk and a symlink to itself", async function () {
     skipUnless(this, "symlinks");
     renameSync(join(folder, "log.1"), join(folder, "kept"));
     symlinkSync(join(folder, "off/log.1"), join(folder, "log.1"));
@@ -64,7 +64,7 @@ describe("listFolder", () => {
     expect(await rejection(listFolder(folder))).to.match(/log\.1 cannot be looked at: ELOOP/);
   });
 
-  it("ignores broken files that are no data files", async function () {
+  it("ignores broken files that are not data files", async function () {
     skipUnless(this, "symlinks");
     symlinkSync(join(folder, "nowhere"), join(folder, "newest.backup"));
     expect(await listFolder(folder)).to.have.lengthOf(2);

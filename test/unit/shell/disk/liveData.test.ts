@@ -19,7 +19,7 @@ import { createBody, int, RawClient, text } from "../../../support/rawClient.ts"
 
 const ephemeral = 1;
 
-/** A server with its data in `folder`. */
+/** Starts a server with its data in `folder`. */
 async function startOn(folder: string, keys: Record<string, string> = {}): Promise<Server> {
   const overrides = { port: "0", host: "127.0.0.1", dataDir: folder };
   const { config } = loadConfig({ overrides, keys: { "admin.enableServer": "false", ...keys } });
@@ -78,7 +78,7 @@ describe("snapshot and restore of a running server", () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  it("brings the old state back, under a higher zxid, also after a restart", async () => {
+  it("restores the old state under a higher zxid and keeps it across a restart", async () => {
     const before = await clientOf(server);
     await create(before, "/kept", "old");
     await create(before, "/owned", "", ephemeral);
@@ -88,7 +88,7 @@ describe("snapshot and restore of a running server", () => {
 
     const restored = await server.liveData.restore(streamOf(content), content.length);
     expect(restored.zxid > changed.zxid && changed.zxid > zxid).to.equal(true);
-    // A client learns that its session is over, so it keeps nothing of what it knew.
+    // The client sees its session expire, so it discards all cached state.
     expect(await before.next()).to.equal(null);
     const back = await RawClient.open(server.address.port);
     await back.connect(30_000, before.sessionId, before.password);
@@ -116,13 +116,13 @@ describe("snapshot and restore of a running server", () => {
     last.close();
   });
 
-  it("finishes the writes in flight, and restores again and again", async () => {
+  it("completes in-flight writes and supports repeated restores", async () => {
     const { content } = await snapshotOf(server);
     let last = 0n;
     for (let round = 0; round < 3; round++) {
       const client = await clientOf(server);
       const restoring = server.liveData.restore(streamOf(content));
-      // The client writes until it is disconnected. Each reply stands for a write that was on disk.
+      // The client writes until it is disconnected. Each reply confirms a write that reached the disk.
       let count = 0;
       for (; ; count++) {
         client.send(count, OpCode.create, createBody(`/n${count}`));
@@ -137,7 +137,7 @@ describe("snapshot and restore of a running server", () => {
     }
   });
 
-  it("takes compressed streams", async () => {
+  it("accepts compressed streams", async () => {
     const client = await clientOf(server);
     await create(client, "/a");
     const { content } = await snapshotOf(server);
@@ -157,7 +157,7 @@ describe("snapshot and restore of a running server", () => {
     ).to.equal("ZKSN");
   });
 
-  it("refuses broken streams before anything changes", async () => {
+  it("rejects corrupt streams before changing anything", async () => {
     const client = await clientOf(server);
     await create(client, "/a", "x".repeat(100));
     const { content } = await snapshotOf(server);
@@ -181,7 +181,7 @@ describe("snapshot and restore of a running server", () => {
     expect(files.filter((name) => name.endsWith(".tmp"))).to.deep.equal([]);
   });
 
-  it("says what is wrong with a file that is no snapshot, and takes Apache's in each form", async () => {
+  it("explains why a file is not a valid snapshot, and accepts ZooKeeper snapshots in every format", async () => {
     for (const { what, bytes, cause } of badBackups()) {
       const { code, message } = await refusalOf(server.liveData.restore(streamOf(bytes, 3000)));
       expect([what, code]).to.deep.equal([what, "BAD_SNAPSHOT"]);
@@ -191,7 +191,7 @@ describe("snapshot and restore of a running server", () => {
       expect((await server.liveData.restore(streamOf(bytes, 3000))).nodeCount).to.be.greaterThan(5);
   });
 
-  it("gives up a stream that breaks off, and a tree that memory has no room for", async () => {
+  it("aborts if the stream is interrupted or the tree does not fit in memory", async () => {
     const { content } = await snapshotOf(server);
     async function* broken(): AsyncGenerator<Uint8Array> {
       yield content.subarray(0, 200);
@@ -215,7 +215,8 @@ describe("snapshot and restore of a running server", () => {
     };
     const refusal = await refusalOf(restoreLive(host, streamOf(content), 0));
     expect(refusal.message).to.include("there is no memory for the restored tree");
-    // The snapshot of the last restore needs none, and is known when all of it is read.
+    // Repeating the last restore's snapshot needs no memory. The snapshot is recognized once it has been read
+    // completely.
     const wanted = createHash("sha256").update(content).digest("hex");
     const before = { zxid: 9n, nodeCount: 5 };
     const inSeries = {
@@ -228,14 +229,14 @@ describe("snapshot and restore of a running server", () => {
     expect((await refusalOf(restoreLive(inSeries, streamOf(other), 0))).message).to.include("no memory");
   });
 
-  it("refuses a second restore meanwhile", async () => {
+  it("rejects a concurrent second restore", async () => {
     const { content } = await snapshotOf(server);
     const first = server.liveData.restore(streamOf(content));
     expect((await refusalOf(server.liveData.restore(streamOf(content)))).code).to.equal("NOT_NOW");
     await first;
   });
 
-  it("closes the file of a snapshot that nobody reads", async () => {
+  it("closes the file of a snapshot that is never read", async () => {
     const snapshot = await server.liveData.snapshot();
     await snapshot.close();
     await snapshot.close();

@@ -28,7 +28,7 @@ describe("nodeFileSystem", () => {
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  it("writes at positions, in order, syncs, truncates and reads back", async () => {
+  it("writes at offsets in order, syncs, truncates and reads back", async () => {
     const path = join(folder, "a");
     const file = await nodeFileSystem.open(path, "w");
     await write(file, "world", 6);
@@ -47,13 +47,13 @@ describe("nodeFileSystem", () => {
     await reader.close();
   });
 
-  it("writes small data synchronously after a quick sync, and reports errors there, too", async () => {
+  it("writes small buffers synchronously after a fast sync, and still reports errors", async () => {
     const path = join(folder, "a");
     const file = await nodeFileSystem.open(path, "w");
     const text = "x".repeat(100);
     await write(file, text, 0);
     let atOnce = false;
-    // A sync on a busy machine may take its time: one of these is quick.
+    // A sync can be slow on a busy machine, so retry until one is fast.
     for (let turn = 0; turn < 200 && !atOnce; turn++) {
       await datasync(file);
       let returned = false;
@@ -72,9 +72,9 @@ describe("nodeFileSystem", () => {
     expect(error).to.have.property("code", "EBADF");
   });
 
-  /** Syncs again and again until one is done within the call; whether one was. */
+  /** Syncs repeatedly until a sync completes synchronously, and returns whether any did. */
   async function isEverWaitedFor(file: FileHandle): Promise<boolean> {
-    // A sync on a busy machine may take its time: one of these is quick, and the next is waited for.
+    // A sync can be slow on a busy machine, so retry. After a fast sync, the next one runs synchronously.
     for (let turn = 0; turn < 200; turn++) {
       let returned = false;
       const atOnce = await new Promise<boolean>((resolve, reject) => {
@@ -86,7 +86,7 @@ describe("nodeFileSystem", () => {
     return false;
   }
 
-  it("waits synchronously for quick syncs of a log, but never within another one, and reports errors", async () => {
+  it("runs fast log syncs synchronously, except when nested, and reports errors", async () => {
     let mayWait = true;
     const fileSystem = waitingFileSystem(
       () => mayWait,
@@ -94,7 +94,7 @@ describe("nodeFileSystem", () => {
     );
     const log = await fileSystem.open(join(folder, "log.1"), "w");
     expect(await isEverWaitedFor(log)).to.equal(true);
-    // Nobody knows how deep it would go.
+    // Nested synchronous syncs could recurse without bound.
     const inner = await new Promise<string>((resolve) => {
       let isTold = false;
       log.datasync(() => {
@@ -124,7 +124,7 @@ describe("nodeFileSystem", () => {
     expect(error).to.have.property("code", "EBADF");
   });
 
-  it("opens only existing files unless it may create them, which also empties them", async () => {
+  it("opens only existing files unless the mode creates and truncates them", async () => {
     const path = join(folder, "a");
     for (const mode of ["r", "r+"] as const) {
       const error: unknown = await nodeFileSystem.open(path, mode).catch((reason: unknown) => reason);
@@ -135,14 +135,14 @@ describe("nodeFileSystem", () => {
     expect(readFileSync(path, "utf8")).to.equal("");
   });
 
-  it("lists files with their sizes but no folders, and returns null for a missing folder", async () => {
+  it("lists files with their sizes, skips directories, and returns null for a missing directory", async () => {
     writeFileSync(join(folder, "b"), "12345");
     mkdirSync(join(folder, "c"));
     expect(await nodeFileSystem.list(folder)).to.deep.equal([{ name: "b", size: 5 }]);
     expect(await nodeFileSystem.list(join(folder, "d"))).to.equal(null);
   });
 
-  it("creates nested folders, renames over a file, removes files, and syncs folders", async () => {
+  it("creates nested directories, renames over a file, removes files, and syncs directories", async () => {
     const deep = join(folder, "x/y/z");
     await nodeFileSystem.makeDirectory(deep);
     await nodeFileSystem.makeDirectory(deep);
@@ -156,7 +156,7 @@ describe("nodeFileSystem", () => {
     expect(await nodeFileSystem.list(deep)).to.deep.equal([]);
   });
 
-  it("reports folders that cannot be created", async function () {
+  it("reports directories that cannot be created", async function () {
     skipUnless(this, "posix");
     writeFileSync(join(folder, "file"), "");
     symlinkSync(join(folder, "nowhere"), join(folder, "dangling"));
@@ -166,7 +166,7 @@ describe("nodeFileSystem", () => {
       [join(folder, "dangling")]: "EEXIST",
       [join(folder, "dangling", "below")]: "EEXIST",
     };
-    // Where Node's own recursive mkdir would try for ever.
+    // Node's recursive mkdir would retry forever on this path.
     if (existsSync("/proc/self")) faults["/proc/zabra/below"] = "ENOENT";
     for (const [path, code] of Object.entries(faults)) {
       const error: unknown = await nodeFileSystem.makeDirectory(path).catch((reason: unknown) => reason);

@@ -3,7 +3,7 @@ import { expect } from "chai";
 import { slicePace } from "../../../../src/shell/disk/snapshotPace.ts";
 
 describe("slicePace", () => {
-  it("puts fewer znodes into a slice if each takes long, so that clients keep their share of the time", async () => {
+  it("shrinks slices when znodes are slow to process, so that clients keep their share of time", async () => {
     const nodeMs = 0.05;
     const next = slicePace();
     const given: number[] = [];
@@ -12,7 +12,7 @@ describe("slicePace", () => {
       given.push(nodes);
       for (const endMs = performance.now() + nodes * nodeMs; performance.now() < endMs;);
     }
-    // A slow moment of the machine lengthens one slice or two.
+    // A brief slowdown of the machine can lengthen a slice or two.
     expect(Math.min(...given.slice(40))).to.be.lessThan(50);
   });
 });

@@ -13,14 +13,14 @@ describe("CallDelay", () => {
   const measure = (delayMs: number, elapsedMs = 5): Promise<void> =>
     delay.measure(elapsedMs, async () => void (nowMs += delayMs));
 
-  it("takes from a measured time what a call without a disk takes", async () => {
+  it("subtracts the latency of a call without disk I/O from a measured time", async () => {
     expect(delay.without(9)).to.equal(9);
     await measure(4);
     expect(delay.without(9)).to.equal(5);
     expect(delay.without(0.5), "a call that has hardly waited").to.equal(0.5);
   });
 
-  it("takes the rest of a long delay from later times, so that the sum is right", async () => {
+  it("carries the remainder of a long delay over to later measurements, so that the sum is right", async () => {
     await measure(12);
     expect(delay.without(10)).to.equal(0);
     nowMs += 100;
@@ -28,7 +28,7 @@ describe("CallDelay", () => {
     expect([delay.without(8), delay.without(8)]).to.deep.equal([5, 7]);
   });
 
-  it("measures now and then, and never after quick calls", async () => {
+  it("measures only periodically, and never after fast calls", async () => {
     await measure(4);
     await measure(2);
     expect(delay.without(9), "too early").to.equal(5);

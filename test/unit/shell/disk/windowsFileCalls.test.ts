@@ -2,7 +2,10 @@ import { expect } from "chai";
 import { fileCalls, type FileCalls } from "../../../../src/shell/disk/windowsFileCalls.ts";
 import { diskError } from "../../../simulation/simulatedDisk.ts";
 
-/** Calls that write down what is asked, and fail as often as `codes` says, one code a call. */
+/**
+ * Creates fake file calls that record each request. Successive calls fail with the errors in `codes`, one per
+ * call.
+ */
 function recorded(codes: readonly string[]): { calls: FileCalls; asked: string[] } {
   const asked: string[] = [];
   const left = [...codes];
@@ -22,7 +25,7 @@ function recorded(codes: readonly string[]): { calls: FileCalls; asked: string[]
 }
 
 describe("fileCalls", () => {
-  it("opens a file on Windows for writing, so that it can be synced, or for reading if it is read-only", async () => {
+  it("opens files read-write on Windows so that they can be synced, unless they are read-only", async () => {
     const { calls, asked } = recorded([]);
     await fileCalls("win32", calls).open("a", "r");
     await fileCalls("win32", calls).open("a", "wx");
@@ -33,7 +36,7 @@ describe("fileCalls", () => {
     expect(readOnly.asked).to.deep.equal(["open a r+", "open a r"]);
   });
 
-  it("waits on Windows while another program has the file open", async () => {
+  it("retries on Windows while another program has the file open", async () => {
     const { calls, asked } = recorded(["EPERM", "EBUSY"]);
     await fileCalls("win32", calls).rename("a", "b");
     expect(asked).to.deep.equal(["rename a b", "rename a b", "rename a b"]);
@@ -57,7 +60,7 @@ describe("fileCalls", () => {
     ["linux", "EPERM"],
   ];
   for (const [platform, code] of atOnce)
-    it(`fails at once with ${code} on ${platform}`, async () => {
+    it(`fails immediately with ${code} on ${platform}`, async () => {
       const { calls, asked } = recorded([code]);
       const failure: unknown = await fileCalls(platform, calls)
         .rename("a", "b")

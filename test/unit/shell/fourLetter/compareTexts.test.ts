@@ -4,7 +4,7 @@ import { goldenText } from "../../../support/golden.ts";
 
 const recorded = (word: string): string => goldenText(`4lw/standalone/${word}.txt`);
 
-describe("firstDifference of compat/fourletter", () => {
+describe("firstDifference in compat/fourletter", () => {
   it("ignores ports, sessions, times and the order of connections", () => {
     const cons = recorded("cons").split("\n");
     const other = [cons[1], cons[0], "", ""]

@@ -22,19 +22,22 @@ function answer(word: FourLetterWord, view: ServerView): string {
 
 const textOf = (lines: Lines | null): string => Array.from(lines ?? []).join("");
 
-/** The golden text of a word with the fake server's ports and folder in the places of its names. */
+/**
+ * Returns the golden output of a command, with its placeholders replaced by the fake server's ports and
+ * directory.
+ */
 function recorded(word: string, role = "standalone"): string {
   const text = goldenText(`4lw/${role}/${word}.txt`)
     .replaceAll("<DIR>", "/srv")
     .replaceAll("<CLIENT_PORT>", "2181")
     .replace(/3\.9\.5-.* UTC/, FULL_VERSION);
-  // Apache lists connections in an order of chance: only the session's has a read interest.
+  // ZooKeeper lists connections in arbitrary order. Only the session's connection has a read interest.
   return text.replace(/<PEER_PORT>\[(\d)\]/g, (_, ops: string) => `${ops === "0" ? 50001 : 50002}[${ops}]`);
 }
 
 const byLine = (text: string): string[] => text.split("\n").toSorted();
 
-describe("four-letter words of a standalone server", () => {
+describe("four-letter commands on a standalone server", () => {
   for (const word of [
     "conf",
     "crst",
@@ -47,30 +50,30 @@ describe("four-letter words of a standalone server", () => {
     "srvr",
     "stmk",
   ] as const) {
-    it(`${word} gives the recorded bytes`, () => {
+    it(`${word} returns the recorded bytes`, () => {
       expect(answer(word, fakeServerView())).to.equal(recorded(word));
     });
   }
 
   for (const word of ["wchc", "wchp", "wchs"] as const) {
-    it(`${word} gives the recorded bytes, in the order of Java's maps`, () => {
+    it(`${word} returns the recorded bytes, in Java's map order`, () => {
       expect(answer(word, fakeServerView())).to.equal(recorded(word));
     });
   }
 
-  it("cons gives the recorded lines", () => {
+  it("cons returns the recorded lines", () => {
     expect(byLine(answer("cons", fakeServerView()))).to.deep.equal(byLine(recorded("cons")));
   });
 
-  it("stat gives the recorded lines", () => {
+  it("stat returns the recorded lines", () => {
     const view = fakeServerView();
     view.stats.packetsReceived = 80;
     view.stats.packetsSent = 83;
     expect(answer("stat", view)).to.equal(recorded("stat"));
   });
 
-  it("wchc, wchp and dump keep the order of paths of a map that was once larger", () => {
-    // In a map of 16 bins /rec/s0/none would be the first.
+  it("wchc, wchp and dump order paths like a Java map that was once larger", () => {
+    // In a map with 16 buckets, /rec/s0/none would come first.
     const paths = ["/rec/s0/a", "/rec/s0/none"];
     const view: ServerView = {
       ...fakeServerView(),
@@ -86,18 +89,18 @@ describe("four-letter words of a standalone server", () => {
     }
   });
 
-  it("dump gives the recorded lines", () => {
+  it("dump returns the recorded lines", () => {
     expect(maskText(answer("dump", fakeServerView()))).to.equal(
       maskText(goldenText("4lw/standalone/dump.txt")),
     );
   });
 
-  it("envi gives the recorded names", () => {
+  it("envi returns the recorded names", () => {
     const text = answer("envi", fakeServerView());
     expect(maskText(text ?? "")).to.equal(maskText(goldenText("4lw/standalone/envi.txt")));
   });
 
-  it("mntr gives the recorded lines, in their order", () => {
+  it("mntr returns the recorded lines in order", () => {
     const view = fakeServerView();
     view.metrics.sets.writePerNamespace.add("rec", 11);
     view.metrics.sets.readPerNamespace.add("rec", 80);
@@ -106,7 +109,7 @@ describe("four-letter words of a standalone server", () => {
     );
   });
 
-  it("mntr shows the values that were counted", () => {
+  it("mntr reports the measured values", () => {
     const lines = answer("mntr", fakeServerView()).split("\n");
     expect(lines).to.include.members([
       "zk_avg_latency\t2.5846",
@@ -119,14 +122,14 @@ describe("four-letter words of a standalone server", () => {
   });
 });
 
-describe("mntr of a server with sample values", () => {
-  it("prints a whole mean with a fraction", () => {
+describe("mntr with sample values", () => {
+  it("prints an integral average with a decimal point", () => {
     const view = fakeServerView();
     view.stats.reset();
     expect(answer("mntr", view)).to.contain("zk_avg_latency\t0.0\n").and.contain("zk_max_latency\t0\n");
   });
 
-  it("has the quotas between the gauges and the counters, as recorded with three namespaces", () => {
+  it("lists quotas between the gauges and the counters, as recorded with three namespaces", () => {
     const three = (rec: number, app: number, kafka: number) =>
       new Map(Object.entries({ rec, app, kafka }).map(([name, value]) => [name, BigInt(value)]));
     const quotaGauges = () => [
@@ -157,14 +160,14 @@ describe("mntr of a server with sample values", () => {
   });
 });
 
-describe("four-letter words of an ensemble's members", () => {
+describe("four-letter commands on ensemble members", () => {
   const memberMntr = (view: ServerView, writes: string[]): string[] => {
     for (const name of writes) view.metrics.sets.writePerNamespace.add(name, 1);
     view.metrics.sets.readPerNamespace.add("rec", 1);
     return maskText(answer("mntr", view)).split("\n");
   };
 
-  it("mntr of a leader has its gauges and the lines of its learners in their places", () => {
+  it("mntr on a leader lists the leader gauges and per-learner lines in the recorded order", () => {
     const view = fakeLeaderView();
     for (const sid of ["4", "2", "1"]) {
       view.metrics.sets.learnerHandlerQpSize.add(sid, 1);
@@ -175,7 +178,7 @@ describe("four-letter words of an ensemble's members", () => {
     );
   });
 
-  it("mntr of a follower", () => {
+  it("mntr on a follower returns the recorded lines", () => {
     const quorumGauges = () => ({ quorumSize: 4, syncedObservers: null, leader: null });
     const view = fakeServerView({ mode: "follower", peerState: "following - broadcast", quorumGauges });
     expect(memberMntr(view, ["rec", "zookeeper"])).to.deep.equal(
@@ -183,7 +186,7 @@ describe("four-letter words of an ensemble's members", () => {
     );
   });
 
-  it("mntr of an observer", () => {
+  it("mntr on an observer returns the recorded lines", () => {
     const quorumGauges = () => ({ quorumSize: 4, syncedObservers: null, leader: null });
     const peerState = "observing - broadcast";
     const view = fakeServerView({ mode: "observer", peerState, observerMasterId: 3, quorumGauges });
@@ -192,7 +195,7 @@ describe("four-letter words of an ensemble's members", () => {
     );
   });
 
-  it("srvr of a leader ends with the sizes of its proposals, and srst resets them", () => {
+  it("srvr on a leader ends with the proposal sizes, and srst resets them", () => {
     const view = fakeLeaderView();
     expect(maskText(answer("srvr", view))).to.equal(maskText(recorded("srvr", "leader")));
     expect(answer("srvr", view)).to.match(/\nProposal sizes last\/min\/max: 48\/36\/157\n$/);
@@ -204,7 +207,7 @@ describe("four-letter words of an ensemble's members", () => {
     expect(answer("hash", fakeLeaderView())).to.equal(recorded("hash", "leader"));
   });
 
-  it("conf of a member ends with the membership", () => {
+  it("conf on a member ends with the membership", () => {
     const membership = goldenText("4lw/leader/conf.txt").replace(/^[^]*membership: \n/, "");
     const quorum = {
       initLimit: 10,
@@ -223,7 +226,7 @@ describe("four-letter words of an ensemble's members", () => {
     );
   });
 
-  it("dump of a leader shows empty buckets, and sessions with ephemerals in Java's order", () => {
+  it("dump on a leader shows empty buckets, and sessions with ephemerals in Java's order", () => {
     const sessions = [0x100004fce880000n, 0x200004fd05e0000n, 0x300004fcef80000n, 0x400004fd0060000n];
     const buckets = [[], [], [sessions[1]], [sessions[3]], [sessions[2], sessions[0]]];
     const connections = [...fakeServerView().connections()].toReversed();
@@ -248,7 +251,7 @@ describe("four-letter words of an ensemble's members", () => {
     );
   });
 
-  it("dump of a learner shows the timeouts of the global sessions, sorted, after its local ones", () => {
+  it("dump on a learner shows the sorted global session timeouts after the local sessions", () => {
     const timeoutMsBySession = new Map([4n, 2n, 3n, 1n].map((sid) => [sid * 0x100000000000000n, 10000]));
     const follower = answer(
       "dump",
@@ -270,13 +273,13 @@ describe("four-letter words of an ensemble's members", () => {
   });
 });
 
-describe("four-letter words of a server that does not serve clients, or may not answer", () => {
+describe("four-letter commands on a server that is not serving or has a restricted whitelist", () => {
   const folders: [role: string, whitelist: string, mode: "standalone" | null][] = [
     ["not-serving", "*", null],
     ["whitelist-ruok", "ruok", "standalone"],
   ];
   for (const [role, whitelist, mode] of folders) {
-    it(`${role}: every word has the right answer`, () => {
+    it(`${role}: every command returns the recorded response`, () => {
       const view = fakeServerView({ mode });
       const asked = words(whitelist);
       asked.answer("stmk", view, MASK_127);
@@ -293,20 +296,20 @@ describe("four-letter words of a server that does not serve clients, or may not 
     expect(words().extraBytes("ruok")).to.equal(0);
   });
 
-  it("keeps a negative mask", () => {
+  it("preserves a negative mask", () => {
     const asked = words();
     expect(textOf(asked.answer("stmk", fakeServerView(), new Uint8Array(8).fill(255)))).to.equal("-1");
     expect(textOf(asked.answer("gtmk", fakeServerView()))).to.equal("-1");
   });
 
-  it("refuses telnet's interrupt by name, or closes silently if every word is enabled", () => {
+  it("rejects the telnet interrupt by name, or closes silently if all commands are enabled", () => {
     expect(textOf(words(null).answer(telnetClose, fakeServerView()))).to.equal(
       "telnet close is not executed because it is not in the whitelist.\n",
     );
     expect(words().answer(telnetClose, fakeServerView())).to.equal(null);
   });
 
-  it("recognises a read-only server", () => {
+  it("reports a read-only server", () => {
     const view = fakeServerView({ mode: "read-only" });
     expect(answer("isro", view)).to.equal("ro");
     expect(answer("srvr", view)).to.match(
@@ -316,7 +319,7 @@ describe("four-letter words of a server that does not serve clients, or may not 
 });
 
 describe("cons after crst", () => {
-  it("shows NA, no cxid, and the minimum latency since then", () => {
+  it("shows NA, no cxid, and the minimum latency since the reset", () => {
     const view = fakeServerView();
     answer("crst", view);
     expect(answer("cons", view)).to.contain(
@@ -330,10 +333,10 @@ describe("cons after crst", () => {
 });
 
 describe("answerPacketCount", () => {
-  it("counts the packets that Apache would send for an answer", () => {
+  it("counts the packets that ZooKeeper would send for a response", () => {
     expect(answerPacketCount("")).to.equal(0);
     expect(answerPacketCount("imok")).to.equal(1);
-    // The recording counts 3 packets for this text: sent went from 78 to 82 with one ruok beside it.
+    // The recording shows 3 packets for this text: the sent count went from 78 to 82, including one ruok.
     expect(answerPacketCount(goldenText("4lw/standalone/mntr.txt"))).to.equal(3);
   });
 });

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { execFileSync } from "node:child_process";
 import process from "node:process";
 
-/** The zone of a process is fixed when it starts, so each case needs one of its own. */
+/** A process's time zone is fixed at startup, so each case runs in its own process. */
 function dateTextIn(zone: string, timeMs: number): string {
   const file = new URL("../../../../src/shell/fourLetter/javaDateText.ts", import.meta.url).href;
   const script = `import(${JSON.stringify(file)}).then((m) => process.stdout.write(m.javaDateText(${timeMs})))`;

@@ -11,7 +11,7 @@ import {
 } from "../../../../src/shell/fourLetter/textPieces.ts";
 import { fakeServerView } from "../../../support/fakeServerView.ts";
 
-/** All pieces, the last one too. */
+/** Collects all chunks, including the last one, which is the generator's return value. */
 function piecesOf(lines: Lines, made?: (characters: number) => void): string[] {
   const pieces = inPieces(lines, made);
   const all: string[] = [];
@@ -22,12 +22,12 @@ function piecesOf(lines: Lines, made?: (characters: number) => void): string[] {
 }
 
 describe("inPieces", () => {
-  it("gives a short text as one piece", () => {
+  it("returns a short text as a single chunk", () => {
     expect(piecesOf(["imok"])).to.deep.equal(["imok"]);
     expect(piecesOf([])).to.deep.equal([""]);
   });
 
-  it("ends a piece after the line that fills it, and reports its length first", () => {
+  it("ends a chunk after the line that fills it, and reports its length first", () => {
     const lines = Array.from({ length: 10_000 }, (_, i) => `${i} `.repeat(10));
     const lengths: number[] = [];
     const pieces = piecesOf(lines, (characters) => void lengths.push(characters));
@@ -38,20 +38,20 @@ describe("inPieces", () => {
     expect(lengths).to.deep.equal(pieces.map(({ length }) => length));
   });
 
-  it("returns an empty piece after some pauses, and keeps the text for the next one", () => {
+  it("yields an empty chunk after many pauses and carries the text over to the next chunk", () => {
     const pauses = Array.from({ length: pausesMax * 2 }, () => "");
     expect(piecesOf(["a", ...pauses, "b"])).to.deep.equal(["", "", "ab"]);
   });
 });
 
-describe("long answers", () => {
+describe("long responses", () => {
   const ask = (word: "wchc" | "wchp" | "dump" | "cons", view: ServerView): Lines =>
     new FourLetterWords({ whitelist: "*", readOnlyModeEnabled: false, traceMask: new TraceMask() }).answer(
       word,
       view,
     ) ?? [];
 
-  /** A text that is longer than a string can be, of one path that takes little memory. */
+  /** Repeating one path builds output that exceeds the maximum string length while using little memory. */
   const longPath = "x".repeat(1024 * 1024);
   const count = Math.ceil(constants.MAX_STRING_LENGTH / longPath.length) + 1;
   function* longPaths(): Generator<string> {
@@ -70,7 +70,7 @@ describe("long answers", () => {
   });
 
   for (const word of ["wchc", "wchp", "dump"] as const)
-    it(`${word} may be longer than the longest string`, () => {
+    it(`${word} output can exceed the maximum string length`, () => {
       let characters = 0;
       const pieces = inPieces(ask(word, view), (length) => (characters += length));
       for (const piece of pieces)
@@ -78,7 +78,7 @@ describe("long answers", () => {
       expect(characters).to.be.greaterThan(constants.MAX_STRING_LENGTH);
     });
 
-  it("cons makes the lines of a piece only when the piece is requested", () => {
+  it("cons generates the lines of a chunk only when that chunk is requested", () => {
     const [connection] = view.connections();
     let made = 0;
     function* connections() {

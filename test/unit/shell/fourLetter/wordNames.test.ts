@@ -3,17 +3,17 @@ import fc from "fast-check";
 import { FOUR_LETTER_WORDS, parseWhitelist, wordOf } from "../../../../src/shell/fourLetter/wordNames.ts";
 
 describe("wordOf", () => {
-  it("recognises the 18 words by the integer of their bytes", () => {
+  it("recognizes all 18 commands by the integer value of their bytes", () => {
     expect(FOUR_LETTER_WORDS).to.have.length(18);
     for (const word of FOUR_LETTER_WORDS) expect(wordOf(Buffer.from(word).readInt32BE())).to.equal(word);
   });
 
-  it("recognises telnet's interrupt, signed and unsigned", () => {
+  it("recognizes the telnet interrupt, signed and unsigned", () => {
     expect(wordOf(0xfff4fffd)).to.equal("telnet close");
     expect(wordOf(0xfff4fffd | 0)).to.equal("telnet close");
   });
 
-  it("recognises no word in upper case, in another order or of another length", () => {
+  it("does not recognize uppercase, reordered or truncated commands", () => {
     for (const text of ["RUOK", "kour", "ruo\n"])
       expect(wordOf(Buffer.from(text).readInt32BE()), text).to.equal(null);
     fc.assert(fc.property(fc.integer({ min: 0, max: 0xfffff }), (length) => wordOf(length) === null));

@@ -1,12 +1,12 @@
 import { expect } from "chai";
 import { TicketRenewal } from "../../../../src/shell/kerberos/ticketRenewal.ts";
 
-describe("tickets that were got by kinit", () => {
-  it("are renewed by it before they end, and a failure says what to do", async () => {
+describe("tickets obtained with kinit", () => {
+  it("are renewed with kinit before they expire, and a failure suggests a fix", async () => {
     const logins = { secondsLeft: () => Promise.resolve(0) };
-    // Node refuses the words of kinit, and shows them.
+    // Node stands in for kinit. It rejects kinit's arguments and prints them.
     const config = { kinit: process.execPath, renewalMsMin: 1 };
-    // The renewal alone keeps no process alive.
+    // The renewal does not keep the process alive on its own.
     const awake = setInterval(() => undefined, 1000);
     let renewal: TicketRenewal | undefined;
     const warning = await new Promise<string>((warn) => {

@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { countEntries } from "../../../../src/shell/limits/fileDescriptors.ts";
 
 describe("countEntries", () => {
-  it("counts some hundred entries between two pauses, without its own descriptor", () => {
+  it("counts a few hundred entries between pauses and excludes its own descriptor", () => {
     const folder = mkdtempSync(join(tmpdir(), "descriptors-"));
     try {
       for (let i = 0; i < 1001; i++) writeFileSync(join(folder, String(i)), "");

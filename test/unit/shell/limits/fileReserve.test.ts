@@ -15,7 +15,7 @@ describe("FileReserve", () => {
     for (const socket of sockets.splice(0)) socket.destroy();
   });
 
-  /** A connected socket, and the number of its file. */
+  /** Returns a connected socket and its file descriptor. */
   async function open(): Promise<{ socket: Socket; number: number }> {
     const server = createServer((accepted) => sockets.push(accepted)).listen(0, "127.0.0.1");
     await once(server, "listening");
@@ -27,7 +27,7 @@ describe("FileReserve", () => {
     return { socket, number: fd };
   }
 
-  it("refuses clients near the limit of open files, and earlier in an ensemble", async () => {
+  it("rejects clients near the open file limit, and sooner in an ensemble", async () => {
     const { socket, number } = await open();
     const admits = (isMember: boolean, limit: number): boolean =>
       new FileReserve(logTo([]), isMember, () => limit).admitsClient(socket);
@@ -37,14 +37,14 @@ describe("FileReserve", () => {
     expect([admits(false, number * 2), admits(true, number * 2)], "half").to.deep.equal([true, true]);
   });
 
-  it("tells an HTTP port that only files of the server itself are left", async () => {
+  it("reports to an HTTP port when only the server's reserved descriptors are left", async () => {
     const { socket, number } = await open();
     const isScarce = (limit: number | null): boolean =>
       new FileReserve(logTo([]), false, () => limit).isScarce(socket);
     expect([number + 1, number * 2, null].map(isScarce)).to.deep.equal([true, false, false]);
   });
 
-  it("refuses nobody if there is no limit, or if it is unknown", async () => {
+  it("rejects no clients if the limit is absent or unknown", async () => {
     const { socket } = await open();
     const fails = (): number => {
       throw new Error("EMFILE");
@@ -53,7 +53,7 @@ describe("FileReserve", () => {
     expect(new FileReserve(logTo([]), true, fails).admitsClient(socket)).to.equal(true);
   });
 
-  it("logs now and then what to do", async () => {
+  it("logs a rate-limited warning that suggests a fix", async () => {
     const { socket, number } = await open();
     const lines: string[] = [];
     const files = new FileReserve(logTo(lines), false, () => number);

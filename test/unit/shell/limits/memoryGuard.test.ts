@@ -51,7 +51,7 @@ describe("MemoryGuard", () => {
     [freed, kept] = [0, 0];
   });
 
-  it("serves data that exceeds the configured limit at the start, and refuses only growth later", () => {
+  it("serves data that already exceeds the configured limit at startup, and rejects only growth", () => {
     const watched = guard();
     allowed = 150;
     watched.start();
@@ -64,7 +64,7 @@ describe("MemoryGuard", () => {
     expect(texts[0]).to.match(/300 of 225 MB of the limit/);
   });
 
-  it("finds a shortage between two periodic checks, unless it is caused by garbage", () => {
+  it("detects a shortage between periodic checks, unless it is caused by garbage", () => {
     const watched = guard();
     expect([watched.isShortNow(), collections]).to.deep.equal([false, 0]);
     [heap, garbage] = [95, 50];
@@ -73,7 +73,7 @@ describe("MemoryGuard", () => {
     expect([watched.isShortNow(), watched.isShortNow(), collections]).to.deep.equal([true, true, 2]);
   });
 
-  it("looks again when something happens, after it has gone to sleep", async () => {
+  it("resumes checking on new activity after it has gone idle", async () => {
     const looked = async (count: number): Promise<void> => {
       while (states.length < count) await new Promise((resolve) => setTimeout(resolve, 10));
     };
@@ -87,7 +87,7 @@ describe("MemoryGuard", () => {
     expect(told).to.deep.equal(["short"]);
   }).timeout(8000);
 
-  it("reports once that memory is short, and names the nearest limit", () => {
+  it("reports low memory once and names the closest limit", () => {
     const watched = guard();
     [heap, machine] = [50, 93];
     watched.check();
@@ -97,13 +97,13 @@ describe("MemoryGuard", () => {
     expect(reliefs).to.equal(2);
   });
 
-  it("reports that there is room again only when there is clearly enough", () => {
+  it("reports recovery only when there is clearly enough headroom", () => {
     const watched = guard();
     for (heap of [95, 90, 80]) watched.check();
     expect(told).to.deep.equal(["short", "enough"]);
   });
 
-  it("collects garbage before memory beyond the configured limit counts as short", () => {
+  it("collects garbage before reporting low memory against the configured limit", () => {
     const watched = guard();
     [allowed, garbage] = [60, 50];
     watched.check();
@@ -114,21 +114,21 @@ describe("MemoryGuard", () => {
     expect(texts[0]).to.match(/93 of 100 MB of the limit/);
   });
 
-  it("is silent while there is room", () => {
+  it("reports nothing while there is enough headroom", () => {
     heap = 91;
     guard().check();
     expect(told).to.deep.equal([]);
     expect(states.at(-1)?.level).to.equal("enough");
   });
 
-  it("distinguishes full from short memory, and reports it once", () => {
+  it("distinguishes exhausted memory from low memory and reports each once", () => {
     const watched = guard();
     for (heap of [93, 97, 95, 97]) watched.check();
     expect(told).to.deep.equal(["short", "full"]);
     expect(states.map(({ level }) => level)).to.deep.equal(["short", "full", "short", "full"]);
   });
 
-  it("checks between two ticks after clients have sent much", () => {
+  it("checks between ticks after clients have sent a lot of data", () => {
     const watched = guard();
     heap = 93;
     watched.received(1000);
@@ -138,7 +138,7 @@ describe("MemoryGuard", () => {
     expect(states.map(({ level }) => level)).to.deep.equal(["short"]);
   });
 
-  it("asks for garbage collection after clients have released memory, and only then", () => {
+  it("requests garbage collection only after clients have released memory", () => {
     const watched = guard();
     [heap, held] = [93, [10, 1000]];
     watched.check();
@@ -150,7 +150,7 @@ describe("MemoryGuard", () => {
     expect(told).to.deep.equal(["short", "enough"]);
   });
 
-  it("accepts requests again when the process can reuse memory, although the system gets none back", () => {
+  it("accepts requests again once the process can reuse memory, even if the OS gets none back", () => {
     const watched = guard();
     [machine, kept] = [93, 70];
     watched.check();
@@ -160,14 +160,14 @@ describe("MemoryGuard", () => {
     expect(texts[1]).to.match(/93 of 100 MB of the machine in use, 50 MB of them free for new data/);
   });
 
-  it("does not rely on memory for reuse when the system has hardly any left", () => {
+  it("does not count on reusable memory when the system has almost none left", () => {
     const watched = guard();
     [machine, kept, freed] = [98, 79, 60];
     watched.check();
     expect(told).to.deep.equal(["short"]);
   });
 
-  it("collects garbage at once when told of it, and what the first collection has left", async () => {
+  it("collects garbage immediately on request, then again for what the first collection left", async () => {
     const watched = guard();
     heap = 97;
     watched.check();
@@ -180,7 +180,7 @@ describe("MemoryGuard", () => {
     expect([collections, told]).to.deep.equal([2, ["full", "enough"]]);
   });
 
-  it("has gaps joined, and what that releases collected, before memory is short", () => {
+  it("compacts the tree and collects the released memory before memory runs low", () => {
     const watched = guard();
     machine = 80;
     watched.check();
@@ -194,7 +194,7 @@ describe("MemoryGuard", () => {
     expect(told).to.deep.equal([]);
   });
 
-  it("leaves garbage alone while memory is sufficient", async () => {
+  it("does not collect garbage while there is enough memory", async () => {
     await guard().reclaim();
     expect(collections).to.equal(0);
   });

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { FreedMemory } from "../../../../src/shell/limits/memoryUse.ts";
 
 describe("FreedMemory", () => {
-  it("counts what buffers have left to the process, until new ones use it", () => {
+  it("counts memory freed by buffers until new buffers reuse it", () => {
     const memory = new FreedMemory();
     expect(memory.look(40, 10)).to.equal(0);
     expect(memory.look(240, 210)).to.equal(0);
@@ -11,14 +11,14 @@ describe("FreedMemory", () => {
     expect(memory.look(240, 210)).to.equal(0);
   });
 
-  it("does not count what the system has got back", () => {
+  it("does not count memory that was returned to the OS", () => {
     const memory = new FreedMemory();
     memory.look(40, 10);
     memory.look(240, 210);
     expect(memory.look(90, 60)).to.equal(0);
   });
 
-  it("counts less if the process grows in spite of it, until the buffers around the gaps are gone", () => {
+  it("discounts freed memory if the process still grows, until the buffers around the gaps are freed", () => {
     const memory = new FreedMemory();
     memory.look(40, 10);
     memory.look(240, 210);
@@ -28,7 +28,7 @@ describe("FreedMemory", () => {
     expect(memory.look(345, 30)).to.equal(0);
   });
 
-  it("counts again what new data has used", () => {
+  it("counts memory again after new data has reused and released it", () => {
     const memory = new FreedMemory();
     memory.look(40, 10);
     memory.look(240, 210);

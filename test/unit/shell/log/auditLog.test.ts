@@ -20,7 +20,7 @@ describe("AuditFile", () => {
   const numbersIn = (name: string): number[] =>
     [...readFileSync(join(folder, name), "utf8").matchAll(/: n=(\d+)$/gm)].map(([, n]) => Number(n));
 
-  it("begins a new file when one is full, and keeps ten older ones", async () => {
+  it("rotates a full file and keeps ten older files", async () => {
     const troubles: string[] = [];
     for (let i = 0; i < 15; i++) {
       // Each batch of lines fills a file.
@@ -36,9 +36,9 @@ describe("AuditFile", () => {
     expect(troubles).to.deep.equal([]);
   });
 
-  it("goes on in the full file if no new one can be begun", async () => {
+  it("keeps writing to the full file if rotation fails", async () => {
     const troubles: string[] = [];
-    // The oldest file is a folder, which is not removed.
+    // The oldest file is a directory, so it cannot be removed.
     mkdirSync(join(folder, "audit.log.10", "full"), { recursive: true });
     const audit = new AuditFile(file, logTo(troubles), { fileBytesMax: 1 });
     for (let i = 0; i < 3; i++) audit.write("INFO", `n=${i}`);
@@ -48,7 +48,7 @@ describe("AuditFile", () => {
     expect(troubles[0]).to.match(/no new file can be begun/);
   });
 
-  it("tells how many lines were lost because too many waited", async () => {
+  it("reports how many lines were dropped because the queue was full", async () => {
     const troubles: string[] = [];
     const audit = new AuditFile(file, logTo(troubles), { waitingUnitsMax: 200 });
     for (let i = 0; i < 50; i++) audit.write("INFO", `n=${i}`);
@@ -60,7 +60,7 @@ describe("AuditFile", () => {
     ]);
   });
 
-  it("writes what waits when the process ends at once", () => {
+  it("flushes pending lines when the process exits abruptly", () => {
     const module = new URL("../../../../src/shell/log/auditLog.ts", import.meta.url).href;
     const program = `
       import(${JSON.stringify(module)}).then(({ AuditFile }) => {

@@ -27,7 +27,7 @@ describe("createLog", () => {
     expect(lines[0].endsWith("\n")).to.equal(true);
   });
 
-  it("escapes what hides or turns text around, with the same value for programs", () => {
+  it("escapes invisible and bidirectional characters without changing the parsed value", () => {
     const { log, lines } = capture(false);
     const path = "/a\u202eb\u200bc\u2028d\u0085é\u{e0041}";
     log.info({ path }, path);
@@ -35,7 +35,7 @@ describe("createLog", () => {
     expect(JSON.parse(lines[0])).to.include({ path, msg: path });
   });
 
-  it("shows no secret in fields or texts", () => {
+  it("redacts secrets in fields and messages", () => {
     const { log, lines } = capture(false, "trace");
     log.trace({ password: "p1", session: { passwd: "p2" }, auth: "p3", superDigest: "p4" }, "login");
     log.trace("id digest:bob:XsYtpmWm5EQm7Sy9uZ4ZQYkQvEo= asks");
@@ -57,7 +57,7 @@ describe("createLog", () => {
     expect(lines[0].replace(ESCAPES, "")).to.match(/ERROR cannot write\nError: full\n\s+at /);
   });
 
-  it("writes nothing at the level silent", () => {
+  it("writes nothing at the silent level", () => {
     const { log, lines } = capture(false, "silent");
     log.fatal("end");
     expect(lines).to.deep.equal([]);
@@ -65,11 +65,11 @@ describe("createLog", () => {
 });
 
 describe("serverLog", () => {
-  /** A member that leads after an election. */
+  /** A member that becomes the leader after an election. */
   const elected: { state: PeerState } = { state: PeerState.LOOKING };
   const machines = { core: null, peer: elected };
 
-  it("names server and role at the end of each line, as they are at that moment", () => {
+  it("appends the server ID and current role to each line", () => {
     const { log, lines } = capture(false);
     const ofServer = serverLog(log, 3n, machines);
     elected.state = PeerState.LOOKING;
@@ -97,7 +97,7 @@ describe("serverLog", () => {
     ]);
   });
 
-  it("leaves the role out on the terminal of a standalone server", () => {
+  it("omits the role in terminal output for a standalone server", () => {
     const { log, lines } = capture(true);
     serverLog(log, null, { core: null, peer: null }).info("one");
     serverLog(log, 1n, machines).info("two");
@@ -107,7 +107,7 @@ describe("serverLog", () => {
 });
 
 describe("logLevelCommand", () => {
-  it("changes the level of a log in use, and says so in it", () => {
+  it("changes the level of a live logger and logs the change", () => {
     const { log, lines } = capture(false);
     log.debug("too early");
     expect(logLevelCommand(log, null)).to.deep.equal({ level: "info", error: null });
@@ -122,7 +122,7 @@ describe("logLevelCommand", () => {
     ]);
   });
 
-  it("refuses an unknown level, and a log without one", () => {
+  it("rejects an unknown level and a logger that has no level", () => {
     const { log } = capture(false);
     expect(logLevelCommand(log, "loud"))
       .to.include({ level: "info" })
@@ -136,14 +136,14 @@ describe("logLevelCommand", () => {
 });
 
 describe("formatLogLine", () => {
-  it("shows characters that would move the cursor or turn text around", () => {
+  it("escapes cursor control and bidirectional characters", () => {
     const line = formatLogLine(
       JSON.stringify({ level: "info", time: "2026-01-01T00:00:00Z", msg: "a\u001b[2Jb\u202ec" }),
     );
     expect(line.replace(ESCAPES, "")).to.match(/ a\\u001b\[2Jb\\u202ec\n$/);
   });
 
-  it("has the date and no colours outside of a terminal", () => {
+  it("includes the date and omits colors when not writing to a terminal", () => {
     const line = JSON.stringify({ level: "info", time: "2026-01-01T00:00:00Z", msg: "a", n: 1 });
     expect(formatLogLine(line, false)).to.match(/^20\d\d-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} INFO {2}a n=1\n$/);
   });
@@ -164,6 +164,6 @@ describe("parseLogLevel", () => {
     ["loud", undefined],
     ["constructor", undefined],
   ] as const) {
-    it(`${text} is ${String(level)}`, () => expect(parseLogLevel(text)).to.equal(level));
+    it(`parses ${text} as ${String(level)}`, () => expect(parseLogLevel(text)).to.equal(level));
   }
 });

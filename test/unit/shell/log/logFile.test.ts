@@ -37,7 +37,7 @@ describe("LogFile", () => {
 
   const linesIn = (name: string): string[] => readFileSync(join(folder, name), "utf8").trimEnd().split("\n");
 
-  /** Writes one line after the other until a condition holds. */
+  /** Keeps writing lines until a condition holds. */
   async function writeUntil(isDone: () => boolean): Promise<void> {
     while (!isDone()) {
       file.write(`line ${++count}\n`);
@@ -47,7 +47,7 @@ describe("LogFile", () => {
 
   const isThere = (): boolean => existsSync(path) && readFileSync(path).length > 0;
 
-  it("goes on under its path after the file was moved, and loses no line", async () => {
+  it("reopens its path after the file is moved, without losing lines", async () => {
     await writeUntil(isThere);
     renameSync(path, join(folder, "moved"));
     await writeUntil(isThere);
@@ -57,7 +57,7 @@ describe("LogFile", () => {
     expect(reports).to.deep.equal([]);
   });
 
-  it("rolls as it is told: size, number and names of older files", async () => {
+  it("rotates with the configured size, file count and file names", async () => {
     await file.close();
     const olderPath = (index: number): string => join(folder, `old.${index}`);
     for (let i = 1; i <= 5; i++) {
@@ -80,7 +80,7 @@ describe("LogFile", () => {
     ]);
   });
 
-  it("creates the file again after somebody has removed it", async function () {
+  it("recreates the file after it is deleted", async function () {
     skipUnless(this, "posix");
     await writeUntil(isThere);
     rmSync(path);
@@ -89,7 +89,7 @@ describe("LogFile", () => {
     expect(linesIn("server.log").at(-1)).to.equal(`line ${count}`);
   });
 
-  it("goes on at the beginning of a file that was emptied", async () => {
+  it("continues at the start of a truncated file", async () => {
     await writeUntil(isThere);
     truncateSync(path);
     await writeUntil(isThere);
@@ -97,7 +97,7 @@ describe("LogFile", () => {
     expect(readFileSync(path, "utf8")).to.match(/^line \d+\n/);
   });
 
-  it("opens the file again when it is told to, before any further line", async () => {
+  it("reopens the file on request before writing the next line", async () => {
     await writeUntil(isThere);
     renameSync(path, join(folder, "moved"));
     expect(reopenLogFiles()).to.equal(1);
@@ -107,7 +107,7 @@ describe("LogFile", () => {
     expect(linesIn("server.log")).to.deep.equal(["the next line"]);
   });
 
-  it("goes on in the moved file, and says so once, if it cannot open another one", async function () {
+  it("keeps writing to the moved file and reports it once if reopening fails", async function () {
     skipUnless(this, "posix");
     await writeUntil(isThere);
     renameSync(path, join(folder, "moved"));

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { LogPipe } from "../../../../src/shell/log/logPipe.ts";
 
-/** A reader with room for a number of bytes, which a test can raise. */
+/** A fake reader that accepts a limited number of bytes. A test can raise the limit. */
 class Reader {
   text = "";
   room = 0;
@@ -19,7 +19,7 @@ class Reader {
     return count;
   };
 
-  /** Takes everything from now on. Resolves when a text has come. */
+  /** Removes the limit. Resolves once the `awaited` text has arrived. */
   goOn(awaited: string): Promise<void> {
     this.#awaited = awaited;
     this.room = Infinity;
@@ -34,14 +34,14 @@ describe("LogPipe", () => {
   const lines = (first: number, last: number): string =>
     Array.from({ length: last - first + 1 }, (_, i) => `line ${first + i}\n`).join("");
 
-  it("writes a line at once if there is room", () => {
+  it("writes a line immediately if the pipe has capacity", () => {
     const pipe = new LogPipe(reader.take);
     reader.room = 100;
     pipe.write("line 1\n");
     expect(reader.text).to.equal("line 1\n");
   });
 
-  it("keeps lines while the reader stands still, and writes all of them when it goes on", async () => {
+  it("buffers lines while the reader is stalled and writes them all when it resumes", async () => {
     const pipe = new LogPipe(reader.take);
     reader.room = 10;
     for (let i = 1; i <= 2000; i++) pipe.write(`line ${i}\n`);
@@ -50,7 +50,7 @@ describe("LogPipe", () => {
     expect(reader.text).to.equal(lines(1, 2000));
   });
 
-  it("leaves lines out if too many wait, and tells their number where they are missing", async () => {
+  it("drops lines if the buffer is full and reports the count where they are missing", async () => {
     const pipe = new LogPipe(reader.take, 70);
     pipe.leftOut = (count) => pipe.write(`${count} left out\n`);
     for (let i = 1; i <= 15; i++) pipe.write(`line ${i}\n`);
@@ -59,7 +59,7 @@ describe("LogPipe", () => {
     expect(reader.text).to.equal(`${lines(1, 9)}6 left out\nline 16\n`);
   });
 
-  it("goes on without a reader", () => {
+  it("keeps working when the reader has closed the pipe", () => {
     const pipe = new LogPipe(reader.take);
     reader.isGone = true;
     pipe.write("line 1\n");
@@ -69,7 +69,7 @@ describe("LogPipe", () => {
     expect(reader.text).to.equal("line 2\n");
   });
 
-  it("writes what waits when the process ends", () => {
+  it("flushes pending lines when the process exits", () => {
     let refusals = 3;
     const pipe = new LogPipe((bytes) => {
       if (refusals-- > 0) throw Object.assign(new Error("full"), { code: "EAGAIN" });

@@ -37,16 +37,16 @@ describe("patternLayout", () => {
       "WARN slow\nError: full\n    at f\n",
     ],
   ] as const) {
-    it(`${pattern} of ${JSON.stringify(fields)}`, () =>
+    it(`${pattern} formats ${JSON.stringify(fields)}`, () =>
       expect(patternLayout(pattern)?.(json(fields))).to.equal(expected));
   }
 
-  it("knows when it does not know a pattern", () => {
+  it("returns null for an unsupported pattern", () => {
     for (const pattern of ["%highlight(%p) %m%n", "%d{EEE} %m%n", "%m %{x}%n", "%kvp"])
       expect(patternLayout(pattern), pattern).to.equal(null);
   });
 
-  it("lets no text of a client begin a line or turn the text after it around", () => {
+  it("escapes newlines and bidirectional characters in client-supplied text", () => {
     const forged = json({
       msg: "path /a\n2026 ERROR \u202egpj.exe",
       err: { message: "a\nb", stack: "Error: a\nb\n    at f" },

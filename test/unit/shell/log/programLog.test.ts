@@ -9,7 +9,8 @@ import { skipUnless } from "../../../support/platform.ts";
 const module = new URL("../../../../src/shell/log/programLog.ts", import.meta.url).href;
 
 /**
- * Logs lines, more than a pipe has room for. Then tells the flags of its standard output, and ends with 7.
+ * A program that logs more lines than a pipe can hold, prints the flags of its standard output, and exits
+ * with code 7.
  */
 const program = (count: number): string => `
   import { readFileSync } from "node:fs";
@@ -34,20 +35,23 @@ describe("programLog", function () {
   let folder: string;
 
   before(function () {
-    // Other systems do not show the flags of an open file.
+    // Other platforms do not expose the flags of an open file.
     skipUnless(this, "linux");
   });
   beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "log-"))));
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  /** Waits for the end, and checks that writes of other processes to the same output wait as before. */
+  /**
+   * Waits for the child to exit and checks that its output is still in blocking mode for other processes that
+   * write to it.
+   */
   async function ended(child: ChildProcess): Promise<void> {
     const flags = once(child.stderr ?? child, "data").then(([data]) => Number.parseInt(String(data), 8));
     expect((await once(child, "exit"))[0]).to.equal(7);
     expect((await flags) & constants.O_NONBLOCK).to.equal(0);
   }
 
-  it("does not wait for whoever reads a pipe, not even at the end", async () => {
+  it("does not block on a pipe that is not being read, even at exit", async () => {
     const fifo = join(folder, "fifo");
     spawnSync("mkfifo", [fifo]);
     const pipe = openSync(fifo, constants.O_RDWR | constants.O_NONBLOCK);
@@ -61,13 +65,13 @@ describe("programLog", function () {
     closeSync(pipe);
   });
 
-  it("does not wait for whoever reads a socket", async () => {
-    // Node gives its children sockets for pipes, and reads none without a listener.
+  it("does not block on a socket that is not being read", async () => {
+    // Node uses sockets for a child's pipes and does not read from them without a listener.
     const child = start(lineCount, ["ignore", "pipe", "pipe"]);
     await ended(child);
   });
 
-  it("loses no line before the end if somebody reads", async () => {
+  it("loses no lines at exit if the output is being read", async () => {
     const child = start(lineCount, ["ignore", "pipe", "pipe"]);
     let text = "";
     child.stdout?.setEncoding("utf8").on("data", (chunk: string) => (text += chunk));
@@ -77,7 +81,7 @@ describe("programLog", function () {
     expect(numbersIn(text)).to.deep.equal(upTo(lineCount));
   });
 
-  it("loses no line before the end in a file", async () => {
+  it("loses no lines at exit if the output is a file", async () => {
     const path = join(folder, "log");
     const file = openSync(path, "w");
     await ended(start(lineCount, ["ignore", file, "pipe"]));
@@ -85,7 +89,7 @@ describe("programLog", function () {
     expect(numbersIn(readFileSync(path, "utf8"))).to.deep.equal(upTo(lineCount));
   });
 
-  it("writes into its file, and says on standard output where, and why the server ends", () => {
+  it("logs to its file, and prints the file's path and fatal errors to standard output", () => {
     const path = join(folder, "server.log");
     const file = { path, pattern: "%p %m%n", fileBytesMax: null, olderFilesMax: null, olderPattern: null };
     const script = `

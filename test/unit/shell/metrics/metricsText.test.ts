@@ -36,18 +36,18 @@ function textOf(view: ServerView | null, hasProcess = true, shown: HealthAnswer 
 const families = (view: ServerView | null, hasProcess = true): Map<string, Family> =>
   parsePrometheus(textOf(view, hasProcess));
 
-/** The recorded names that a server of this role has, and that exist here. */
+/** Returns the recorded metric names that apply to this role and that Zabra implements. */
 const expectedNames = (role: string): string[] =>
   recordedNames
     .filter(({ name, roles }) => !namesOfJava.includes(name) && (roles[0] === "all" || roles.includes(role)))
     .map(({ name }) => name);
 
-describe("the text of the Prometheus exporter", () => {
+describe("the Prometheus exporter output", () => {
   for (const [role, view] of [
     ["standalone", fakeServerView()],
     ["leader", fakeLeaderView()],
   ] as const)
-    it(`has the names and types of Apache's, on a ${role}, and none of another role`, () => {
+    it(`has ZooKeeper's metric names and types for the ${role} role, and none from other roles`, () => {
       const found = families(view);
       const others = recordedNames
         .map(({ name }) => name)
@@ -57,7 +57,7 @@ describe("the text of the Prometheus exporter", () => {
       expect(others.filter((name) => found.has(name))).to.deep.equal([]);
     });
 
-  it("has the same labels, and quantiles like Apache's", () => {
+  it("has the same labels and quantiles as ZooKeeper", () => {
     const view = fakeServerView();
     view.metrics.export();
     const { summaries, percentiles, sets, quotaExceededErrorPerNamespace } = view.metrics;
@@ -87,7 +87,7 @@ describe("the text of the Prometheus exporter", () => {
     }
   });
 
-  it("tells whether a write would succeed, also where a balancer need not know", () => {
+  it("reports whether a write would succeed, even in cases that a load balancer can ignore", () => {
     const shown = (...codes: HealthAnswer["codes"]): (number | undefined)[] => {
       const found = parsePrometheus(textOf(null, false, { ...health, codes }));
       const value = (code: string): number | undefined => sampleOf(found, "zabra_health_code", { code });
@@ -98,7 +98,7 @@ describe("the text of the Prometheus exporter", () => {
     expect(shown("clients_not_served")).to.deep.equal([1, 0, 1]);
   });
 
-  it("tells when a certificate expires, if there is one", () => {
+  it("reports the expiration time of each configured certificate", () => {
     const { samples } = families(null).get("zabra_certificate_expiration_timestamp_seconds") ?? expect.fail();
     expect(samples.map(({ labels, value }) => [labels, value])).to.deep.equal([
       [{ shown_to: "clients" }, Date.parse("2030") / 1000],
@@ -146,7 +146,7 @@ describe("the text of the Prometheus exporter", () => {
     expect(names.map((name) => sampleOf(found, name))).to.deep.equal([9, 9, 9, 3, 4, 5]);
   });
 
-  it("has no gauges while the server has no role, and nothing of the process if that is turned off", () => {
+  it("omits gauges while the server has no role, and process metrics if they are disabled", () => {
     for (const view of [null, fakeServerView({ mode: null })]) {
       const found = families(view, false);
       expect(found.has("znode_count")).to.equal(false);
@@ -157,7 +157,7 @@ describe("the text of the Prometheus exporter", () => {
     }
   });
 
-  it("measures the process", () => {
+  it("includes process metrics", () => {
     const found = families(null);
     for (const name of ["process_cpu_seconds_total", "process_start_time_seconds"])
       expect(sampleOf(found, name), name).to.be.greaterThan(0);
@@ -165,7 +165,7 @@ describe("the text of the Prometheus exporter", () => {
     expect(sampleOf(found, "jvm_gc_collection_seconds_count", { gc: "minor" })).to.equal(0);
   });
 
-  it("leaves nothing out that the docs do not name", () => {
+  it("omits only the metrics that the docs list as omitted", () => {
     const docs = readFileSync(new URL("../../../../spec/metrics.md", import.meta.url), "utf8");
     const [, left = ""] = /no counterpart in Node:([^]*?)\n\n/.exec(docs) ?? [];
     expect(Array.from(left.matchAll(/`(\w+)`/g), ([, name]) => name).toSorted()).to.deep.equal(namesOfJava);

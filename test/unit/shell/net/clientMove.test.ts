@@ -4,7 +4,7 @@ import { ClientMove } from "../../../../src/shell/net/clientMove.ts";
 
 const at = (host: string | null, port = 1): ListenAddress => ({ host, port });
 
-/** Ports whose moves end when the test says so. */
+/** Fake ports whose moves complete under the test's control. */
 class FakePorts {
   readonly tried: (string | null)[] = [];
   readonly told: string[] = [];
@@ -48,7 +48,7 @@ describe("ClientMove", () => {
     expect([ports.tried, ports.told]).to.deep.equal([["b"], ["moved"]]);
   });
 
-  it("tries again until the address is free, and reports each failure", async () => {
+  it("retries until the address is free and reports each failure", async () => {
     const ports = new FakePorts();
     const move = new ClientMove(at("a"), ports, 1);
     move.to(at(null));
@@ -61,7 +61,7 @@ describe("ClientMove", () => {
     expect(ports.told).to.deep.equal(["null: Error: taken", "null: Error: taken", "moved"]);
   });
 
-  it("makes one move at a time, and the last one requested wins", async () => {
+  it("runs one move at a time, and the most recent request wins", async () => {
     const ports = new FakePorts();
     const move = new ClientMove(at("a"), ports);
     for (const host of ["b", "c", "d"]) move.to(at(host));
@@ -71,7 +71,7 @@ describe("ClientMove", () => {
     expect(ports.tried).to.deep.equal(["b", "d"]);
   });
 
-  it("ends with its server", async () => {
+  it("stops when its server stops", async () => {
     const ports = new FakePorts();
     const move = new ClientMove(at("a"), ports, 1);
     move.to(at("b"));

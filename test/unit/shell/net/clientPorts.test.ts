@@ -12,7 +12,7 @@ import { makeCertificate } from "../../../support/certificates.ts";
 import { logTo } from "../../../support/logTo.ts";
 
 describe("ClientPorts", () => {
-  it("keeps listening after the system could not accept a connection", async () => {
+  it("keeps listening after an accept error", async () => {
     const { config } = loadConfig({ keys: {}, overrides: { port: "0", memory: true } });
     const warnings: string[] = [];
     const none = (): void => undefined;
@@ -43,7 +43,7 @@ describe("ClientPorts", () => {
     await ports.close();
   });
 
-  it("turns clients away before their handshake while nothing is served, if told so", async () => {
+  it("drops TLS clients before the handshake while not serving, if configured to do so", async () => {
     const folder = mkdtempSync(join(tmpdir(), "zabra-early-"));
     writeFileSync(join(folder, "own.pem"), makeCertificate().pem);
     const keys = {

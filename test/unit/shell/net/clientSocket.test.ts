@@ -3,11 +3,11 @@ import { expect } from "chai";
 import { ClientConnection } from "../../../../src/core/server/clients/clientConnection.ts";
 import { ClientSocket, type SocketHost } from "../../../../src/shell/net/clientSocket.ts";
 
-/** As much as one read gives: 16 of them are 1 MiB, which is the longest frame but for three bytes of it. */
+/** The size of one socket read. 16 reads make 1 MiB, which is three bytes short of the longest frame. */
 const chunkBytes = 65_536;
 const frameBytesMax = 0xfffff;
 
-/** A socket without a network, and a core that takes frames as long as it is told to. */
+/** A socket without a network, and a fake core that accepts frames while `goesOn` is true. */
 class Bench implements SocketHost {
   readonly frameBytesMax = frameBytesMax;
   readonly outboundBytesMax = 1 << 20;
@@ -16,10 +16,10 @@ class Bench implements SocketHost {
   readonly socket = new Socket();
   readonly client: ClientSocket;
   goesOn = true;
-  /** Whether a frame is a write, whose answer has to wait. */
+  /** Whether frames are treated as writes, whose replies are deferred. */
   writes = false;
 
-  /** Once the core was told that the client has left. */
+  /** Resolves once the core has been notified that the client disconnected. */
   readonly gone: Promise<void>;
   #leave: () => void = () => undefined;
 
@@ -27,7 +27,7 @@ class Bench implements SocketHost {
     this.gone = new Promise((resolve) => (this.#leave = resolve));
     const origin = { remoteAddress: "127.0.0.1", remotePort: 1, secure: false, authIds: [] };
     const connection = new ClientConnection(origin, 0);
-    // Behind the handshake, where four-letter words are over.
+    // Skip past the handshake, after which four-letter commands are not recognized.
     connection.phase = "open";
     this.client = new ClientSocket(this.socket, connection, this, false);
   }
@@ -50,7 +50,7 @@ class Bench implements SocketHost {
   readonly core = this;
   readonly clock = { enter: () => undefined };
   readonly turn = { handedOver: () => undefined };
-  /** Whether the turn has room for one more client. */
+  /** Whether the current event-loop iteration has capacity for another client. */
   hasPlace = true;
   readonly turns = {
     takePlace: () => this.hasPlace,
@@ -82,7 +82,7 @@ function frameOf(length: number): Buffer {
 
 describe("ClientSocket", () => {
   for (const missing of [1, 2, 3, 4])
-    it(`continues to read for the last ${missing} bytes of the longest frame`, () => {
+    it(`keeps reading to get the last ${missing} bytes of the longest frame`, () => {
       const bench = new Bench();
       const whole = frameOf(frameBytesMax);
       bench.receive(whole.subarray(0, whole.length - missing));
@@ -93,7 +93,7 @@ describe("ClientSocket", () => {
       bench.socket.destroy();
     });
 
-  it("keeps no outbox for a client that only pings", () => {
+  it("retains no send buffer for a client that only pings", () => {
     const { client, socket } = new Bench();
     socket.write = (): boolean => true;
     const { out } = client.connection;
@@ -106,7 +106,7 @@ describe("ClientSocket", () => {
     expect(capacities).to.deep.equal([0, 256]);
   });
 
-  it("stops reading while the core accepts no more, and reads again when only an unfinished frame is left", async () => {
+  it("stops reading under backpressure from the core, and resumes when only a partial frame is left", async () => {
     const bench = new Bench();
     bench.goesOn = false;
     bench.receive(frameOf(8));
@@ -124,7 +124,7 @@ describe("ClientSocket", () => {
     bench.socket.destroy();
   });
 
-  it("lets other clients have their turn after some of the many writes that one has sent at once", async () => {
+  it("yields to other clients partway through a large burst of writes from one client", async () => {
     const bench = new Bench();
     bench.writes = true;
     const sent = 1000;
@@ -140,8 +140,8 @@ describe("ClientSocket", () => {
     bench.socket.destroy();
   });
 
-  describe("in a turn that has no place left", () => {
-    it("holds what the client sends, and hands it over in order in a later turn", async () => {
+  describe("when the event-loop iteration has no capacity left", () => {
+    it("buffers the client's data and delivers it in order in a later iteration", async () => {
       const bench = new Bench();
       bench.hasPlace = false;
       bench.receive(frameOf(8));
@@ -153,7 +153,7 @@ describe("ClientSocket", () => {
       bench.socket.destroy();
     });
 
-    it("answers a four-letter word in a later turn", async () => {
+    it("answers a four-letter command in a later iteration", async () => {
       const bench = new Bench();
       bench.client.connection.phase = "new";
       bench.hasPlace = false;
@@ -164,7 +164,7 @@ describe("ClientSocket", () => {
       bench.socket.destroy();
     });
 
-    it("tells the core in a later turn that a client has left", async () => {
+    it("notifies the core of a disconnect in a later iteration", async () => {
       const bench = new Bench();
       bench.hasPlace = false;
       let isGone = false;
@@ -178,7 +178,7 @@ describe("ClientSocket", () => {
   });
 
   for (const how of ["end", "error"])
-    it(`carries out all writes of a client that disconnects without waiting for their replies (${how})`, async () => {
+    it(`executes all writes from a client that disconnects without waiting for replies (${how})`, async () => {
       const bench = new Bench();
       bench.writes = true;
       const sent = 1000;

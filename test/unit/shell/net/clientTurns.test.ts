@@ -13,7 +13,7 @@ describe("ClientTurns", () => {
   });
   beforeEach(() => (served = 0));
 
-  it("spreads many clients that wake up at once over many turns, and serves an active client in each", async () => {
+  it("spreads a burst of waking clients over many iterations, and serves an active client in each", async () => {
     const turns = new ClientTurns<WaitingClient>(clock);
     const atWork = client(clock.monotonicMs - 100);
     for (let i = 0; i < crowd; i++) {
@@ -32,7 +32,7 @@ describe("ClientTurns", () => {
     expect(turnCount).to.be.greaterThan(5);
   });
 
-  it("has places for other clients in the next turn", () => {
+  it("has capacity for other clients in the next iteration", () => {
     const turns = new ClientTurns<WaitingClient>(clock);
     while (turns.takePlace(client(-Infinity))) served++;
     expect(turns.takePlace(client(-Infinity))).to.equal(false);
@@ -42,7 +42,7 @@ describe("ClientTurns", () => {
 });
 
 describe("TurnOutput", () => {
-  it("writes to the newest client before the rest of many waiting ones, and to each once", () => {
+  it("writes to the newest client ahead of a large backlog, and to each client once", () => {
     const output = new TurnOutput<{ id: number }>();
     for (let id = 0; id < crowd; id++) output.push({ id });
     const written: number[] = [];

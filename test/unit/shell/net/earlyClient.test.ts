@@ -3,7 +3,7 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { expect } from "chai";
 import { EarlyClient } from "../../../../src/shell/net/earlyClient.ts";
 
-/** A client on one end, and on the other the socket that an EarlyClient looks after. */
+/** Each test has a client on one end of a connection and an EarlyClient on the other. */
 describe("EarlyClient", () => {
   let server: Server;
   let early: EarlyClient;
@@ -40,25 +40,25 @@ describe("EarlyClient", () => {
     return text;
   }
 
-  it("answers a four-letter word and closes", async () => {
+  it("answers a four-letter command and closes the connection", async () => {
     client.write("srvr");
     expect(await said()).to.equal("srvr 0");
   });
 
-  it("waits for the mask after stmk, even in pieces", async () => {
+  it("waits for the mask after stmk, even if the input is split across chunks", async () => {
     client.write("st");
     client.write(Buffer.concat([Buffer.from("mk"), Buffer.alloc(8)]));
     expect(await said()).to.equal("stmk 8");
   });
 
-  it("closes silently on anything else, as Apache does on a ConnectRequest", async () => {
+  it("closes silently on any other input, as ZooKeeper does on a ConnectRequest", async () => {
     client.write(Buffer.from([0, 0, 0, 45]));
     expect(await said()).to.equal("");
     expect(refused).to.equal(1);
     expect(early.handOver()).to.equal(null);
   });
 
-  it("hands over a client that has sent nothing yet, and keeps it connected", async () => {
+  it("hands off a client that has not sent anything yet and keeps it connected", async () => {
     const accepted = early.handOver();
     expect(accepted).to.not.equal(null);
     client.write("late");

@@ -9,7 +9,7 @@ import { GatewayPort } from "../../../../src/tools/console/gatewayPort.ts";
 import { freePort } from "../../../support/freePorts.ts";
 import { withPlatform } from "../../../support/platform.ts";
 
-/** Each function listens, closes again, and resolves with the error code, or null on success. */
+/** Each function listens, closes the listener, and resolves to the error code, or to null on success. */
 const listeners: Record<string, (host: string, port: number) => Promise<string | null>> = {
   "a server port": async (host, port) => {
     const listener = new PortListener(createServer, { leftOut: () => {}, acceptFailed: () => {} });

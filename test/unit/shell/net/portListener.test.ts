@@ -60,21 +60,21 @@ describe("PortListener", () => {
     expect(warnings).to.deep.equal([]);
   });
 
-  it("listens on IPv4 and IPv6 for 0.0.0.0, also if a name leads to it", async function () {
+  it("listens on IPv4 and IPv6 for 0.0.0.0, even if it comes from resolving a name", async function () {
     skipUnless(this, "ipv6");
     await listener.open({ host: "everywhere.test", port: 0 });
     expect(await answers("::1")).to.equal("here");
     expect(await answers("127.0.0.1")).to.equal("here");
   });
 
-  it("listens on both loopbacks for localhost, even if the hosts file has only one of them", async function () {
+  it("listens on both loopback addresses for localhost, even if the hosts file lists only one", async function () {
     skipUnless(this, "ipv6");
     await listener.open({ host: "localhost", port: 0 });
     expect(listener.address?.address).to.equal("127.0.0.1");
     expect(await answers("::1")).to.equal("here");
   });
 
-  it("listens on the loopback for an empty host", async () => {
+  it("listens on loopback for an empty host", async () => {
     await listener.open({ host: "", port: 0 });
     expect(listener.address?.address).to.equal("127.0.0.1");
   });
@@ -94,10 +94,10 @@ describe("PortListener", () => {
     expect(servers.filter(({ listening }) => listening)).to.deep.equal([other]);
   });
 
-  it("tries another free port if the second address does not have the port of the first", async function () {
+  it("tries another free port if the first address's port is in use on the second address", async function () {
     skipUnless(this, "ipv6");
     let other: Server | null = null;
-    // The port that the first socket has got is taken on ::1 before the second one binds it.
+    // Occupy the first socket's port on ::1 before the second socket binds to it.
     const unlucky = new PortListener(() => {
       const port = unlucky.address?.port;
       if (port !== undefined) other ??= kept(createServer().listen({ host: "::1", port }));
@@ -107,7 +107,7 @@ describe("PortListener", () => {
     expect(unlucky.address?.port).to.not.equal(other === null ? undefined : portOf(other));
   });
 
-  it("leaves nothing open if it is closed while it opens", async () => {
+  it("leaves nothing open if it is closed while opening", async () => {
     const opening = failure(listener.open({ host: "127.0.0.1", port: 0 }));
     await listener.close();
     expect(await opening).to.include("closed before it listened");

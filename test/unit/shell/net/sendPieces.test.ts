@@ -33,7 +33,7 @@ describe("sendPieces", () => {
     server.close();
   });
 
-  /** Pieces that say when they are let go of. */
+  /** Returns a generator of chunks that resolves `ended` when it finishes or is closed. */
   function pieces(count: number): Generator<string, string> {
     let end: () => void = () => undefined;
     ended = new Promise((resolve) => (end = resolve));
@@ -54,14 +54,14 @@ describe("sendPieces", () => {
     return bytes;
   }
 
-  it("writes a short answer at once", () => {
+  it("writes a short response immediately", () => {
     let isSent = false;
     sendPieces(socket, pieces(0), () => (isSent = true));
     expect(isSent).to.equal(true);
     expect(socket.bytesWritten).to.equal("end".length);
   });
 
-  it("lets the event loop run after each piece", async () => {
+  it("yields to the event loop after each chunk", async () => {
     const whole = received();
     let turns = 0;
     let isSent = false;
@@ -79,7 +79,7 @@ describe("sendPieces", () => {
     expect(await whole).to.equal(50 * piece.length + "end".length);
   });
 
-  it("makes one piece in a turn, however many clients ask at once", async () => {
+  it("generates one chunk per event-loop iteration, regardless of the number of clients", async () => {
     const others: Socket[] = [];
     for (let count = 0; count < 8; count++) {
       const other = connect((server.address() as AddressInfo).port, "127.0.0.1").resume();
@@ -114,18 +114,18 @@ describe("sendPieces", () => {
     for (const each of others) each.destroy();
   });
 
-  it("answers a client that has closed its sending side", async () => {
+  it("responds to a client that has half-closed the connection", async () => {
     const whole = received();
     sendPieces(socket, pieces(200), () => socket.end());
     client.end();
     expect(await whole).to.equal(200 * piece.length + "end".length);
   });
 
-  it("makes no more pieces than the client reads, and none after it has disconnected", async () => {
+  it("generates chunks only as fast as the client reads, and stops when it disconnects", async () => {
     let isSent = false;
     const count = 10_000;
     sendPieces(socket, pieces(count), () => (isSent = true));
-    // What the system buffers is some megabytes; the socket is full once a turn makes nothing.
+    // The OS buffers a few megabytes. The socket is full once an iteration produces no chunk.
     while (!socket.writableNeedDrain || made === 0) await new Promise((resolve) => setImmediate(resolve));
     client.destroy();
     await ended;

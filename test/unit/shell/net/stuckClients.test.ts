@@ -10,7 +10,7 @@ const megabyte = 1024 * 1024;
 describe("StuckClients", () => {
   const looks = <T>(find: () => T, count: number): T[] => Array.from({ length: count }, find);
 
-  it("finds clients that have read nothing in ten checks while megabytes wait for them", () => {
+  it("finds clients that have read nothing for ten checks while megabytes are queued for them", () => {
     const clients = new StuckClients();
     const stuck = { unsentBytes: 2 * megabyte, sentBytes: 5 };
     const idle = { unsentBytes: 1000, sentBytes: 5 };
@@ -23,7 +23,7 @@ describe("StuckClients", () => {
     expect(found[10]).to.deep.equal([stuck]);
   });
 
-  it("starts to count again after a client has read something", () => {
+  it("resets the count after a client reads something", () => {
     const clients = new StuckClients();
     const client = { unsentBytes: 2 * megabyte, sentBytes: 0 };
     looks(() => clients.find([client]), 9);
@@ -31,13 +31,13 @@ describe("StuckClients", () => {
     expect(looks(() => clients.find([client]), 10).flat()).to.deep.equal([]);
   });
 
-  it("gets from the socket how much its client has read", async () => {
+  it("uses the socket to determine how much the client has read", async () => {
     const server = createServer().listen(0, "127.0.0.1");
     const accepted = once(server, "connection") as Promise<[Socket]>;
     await once(server, "listening");
     const reader = connect((server.address() as AddressInfo).port, "127.0.0.1").pause();
     const [socket] = await accepted;
-    // A server that takes part in nothing else.
+    // A stub server whose methods all do nothing.
     const nothing = new Proxy(() => undefined, { get: () => () => undefined });
     const host = new Proxy({} as SocketHost, {
       get: (_, name) => (name === "outboundBytesMax" ? 64 * megabyte : nothing),

@@ -30,7 +30,7 @@ function framed(bytes: Uint8Array): Buffer {
   return Buffer.concat([length, bytes]);
 }
 
-/** A server's end under test, and what it has heard. */
+/** The election endpoint under test. Records the notifications that it receives. */
 class Subject {
   readonly heard: string[] = [];
   readonly reports: string[] = [];
@@ -86,7 +86,7 @@ class Subject {
   }
 }
 
-/** Bytes of one end, as a hand-made server sees them. */
+/** The raw bytes of one end of a connection, used to play another server by hand. */
 class Peer {
   #bytes = Buffer.alloc(0);
   readonly socket: Socket;
@@ -125,7 +125,7 @@ function initial(sid: bigint, port: number): Buffer {
   return Buffer.from(InitialMessage.encode({ protocolVersion: -65536n, sid, addresses }));
 }
 
-describe("election connections", () => {
+describe("ElectionConnections", () => {
   const subjects: Subject[] = [];
   const peers: Peer[] = [];
 
@@ -141,7 +141,7 @@ describe("election connections", () => {
     return peer;
   }
 
-  /** A port whose connections are handed out in order. */
+  /** Opens a listener that returns its accepted connections in order. */
   async function acceptor(): Promise<{ port: number; next: () => Promise<Peer>; close: () => void }> {
     const server = createServer();
     server.listen(0, loopback);
@@ -163,7 +163,7 @@ describe("election connections", () => {
     for (const { connections } of subjects.splice(0)) await connections.close();
   });
 
-  it("listens even if it does not have one of its addresses, because a network may be down", async () => {
+  it("listens even if one of its addresses is unavailable, because a network may be down", async () => {
     const here = new Subject(1n, 0, [{ host: "192.0.2.1", port: 1 }], 1);
     subjects.push(here);
     await here.listen();
@@ -171,7 +171,7 @@ describe("election connections", () => {
     await here.reported("EADDRNOTAVAIL");
   });
 
-  it("waits for a port in use, as often as it is configured", async () => {
+  it("retries a port that is in use as many times as configured", async () => {
     const before = await subject(1n);
     const after = new Subject(1n, before.port);
     subjects.push(after);
@@ -182,7 +182,7 @@ describe("election connections", () => {
     expect(after.port).to.equal(before.port);
   });
 
-  it("names TLS when a server with sslQuorum calls one without", async () => {
+  it("reports a TLS mismatch when a server with sslQuorum connects to one without it", async () => {
     const here = await subject(1n);
     const { socket } = await dial(here);
     const caller = connectTls({ socket, rejectUnauthorized: false });
@@ -190,14 +190,14 @@ describe("election connections", () => {
     await here.reported("it speaks TLS, and this server does not: sslQuorum");
   });
 
-  it("names a protocol that is not for this port", async () => {
+  it("identifies a protocol that does not belong on this port", async () => {
     const here = await subject(1n);
     const { socket } = await dial(here);
     socket.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
     await here.reported("it speaks HTTP, while this port is for the servers");
   });
 
-  it("keeps the connection of a larger id, and answers on it", async () => {
+  it("keeps a connection from a higher ID and replies on it", async () => {
     const small = await subject(1n);
     const peer = await dial(small);
     peer.socket.write(Buffer.concat([initial(7n, 1), framed(Notification.encode(vote(7n)))]));
@@ -206,7 +206,7 @@ describe("election connections", () => {
     expect((await peer.notification()).leader).to.equal(1n);
   });
 
-  it("accepts an initial message and notifications in any pieces", async () => {
+  it("accepts an initial message and notifications split into arbitrary chunks", async () => {
     const small = await subject(1n);
     const peer = await dial(small);
     const bytes = Buffer.concat([initial(7n, 1), framed(Notification.encode(vote(7n)))]);
@@ -217,7 +217,7 @@ describe("election connections", () => {
     expect(await small.hears(1)).to.deep.equal(["7: 7"]);
   });
 
-  it("closes the connection of a smaller id and dials its configured address", async () => {
+  it("closes a connection from a lower ID and dials back at its configured address", async () => {
     const large = await subject(5n);
     const listening = await acceptor();
     large.addresses.set(2n, [{ host: loopback, port: listening.port }]);
@@ -230,7 +230,7 @@ describe("election connections", () => {
     listening.close();
   });
 
-  it("never dials an address that only a message names", async () => {
+  it("never dials an address that appears only in a message", async () => {
     const large = await subject(5n);
     const listening = await acceptor();
     const peer = await dial(large);
@@ -240,7 +240,7 @@ describe("election connections", () => {
     listening.close();
   });
 
-  it("sends its name to a larger id, and waits for that server to dial", async () => {
+  it("sends its ID to a server with a higher ID and waits for that server to dial back", async () => {
     const small = await subject(1n);
     const listening = await acceptor();
     small.addresses.set(9n, [{ host: loopback, port: listening.port }]);
@@ -254,7 +254,7 @@ describe("election connections", () => {
     listening.close();
   });
 
-  it("dials again with the next vote if nobody has dialled back", async () => {
+  it("redials on the next vote if the other server has not dialed back", async () => {
     const small = await subject(1n);
     const listening = await acceptor();
     small.addresses.set(9n, [{ host: loopback, port: listening.port }]);
@@ -267,7 +267,7 @@ describe("election connections", () => {
     listening.close();
   });
 
-  it("dials again without another vote while it looks for a leader", async () => {
+  it("redials without a new vote while it is in the LOOKING state", async () => {
     const small = await subject(1n);
     const listening = await acceptor();
     small.addresses.set(9n, [{ host: loopback, port: listening.port }]);
@@ -277,7 +277,7 @@ describe("election connections", () => {
     listening.close();
   });
 
-  it("keeps nothing for a stranger after its connection has closed", async () => {
+  it("keeps no state for an unknown server after its connection closes", async () => {
     const small = await subject(1n);
     const first = await dial(small);
     first.socket.write(initial(9n, 1));
@@ -293,7 +293,7 @@ describe("election connections", () => {
     expect((await second.notification()).leader).to.equal(4n);
   });
 
-  it("sends the last vote again on a new connection", async () => {
+  it("resends the last vote on a new connection", async () => {
     const small = await subject(1n);
     small.addresses.set(9n, []);
     const first = await dial(small);
@@ -305,7 +305,7 @@ describe("election connections", () => {
     expect((await second.notification()).leader).to.equal(3n);
   });
 
-  it("sends its votes to both of two servers with the same id, and warns once", async () => {
+  it("sends its votes to both servers that share an ID, and warns once", async () => {
     const small = await subject(1n);
     const [first, second] = [await dial(small), await dial(small)];
     for (const [i, peer] of [first, second].entries()) {
@@ -319,7 +319,7 @@ describe("election connections", () => {
     await small.reported("two servers vote under the id 9");
     small.connections.send(9n, vote(3n));
     for (const peer of [first, second]) expect((await peer.notification()).leader).to.equal(3n);
-    // The first one is there as before when the other one has gone.
+    // The first connection still works after the second one closes.
     second.socket.destroy();
     await small.reported("election connection to server 9 is gone");
     small.connections.send(9n, vote(4n));
@@ -327,7 +327,7 @@ describe("election connections", () => {
     expect(small.reports.filter((text) => text.includes("two servers"))).to.have.length(1);
   });
 
-  it("keeps the connection to a smaller id until a new one works, and logs a differing address", async () => {
+  it("keeps the connection to a lower ID until a new one works, and logs an address mismatch", async () => {
     const large = await subject(5n);
     const listening = await acceptor();
     large.addresses.set(2n, [{ host: loopback, port: listening.port }]);
@@ -347,7 +347,7 @@ describe("election connections", () => {
     expect(large.reports.filter((text) => text.includes("says that it listens at"))).to.have.length(1);
   });
 
-  it("sends only the newest of the messages that had to wait", async () => {
+  it("sends only the newest of the queued messages", async () => {
     const small = await subject(1n);
     for (const leader of [2n, 3n, 4n]) small.connections.send(9n, vote(leader));
     const peer = await dial(small);
@@ -357,11 +357,11 @@ describe("election connections", () => {
     expect((await peer.notification()).leader).to.equal(5n);
   });
 
-  it("leaves its own id unanswered, as Apache does", async () => {
+  it("ignores a connection that claims this server's own ID, as ZooKeeper does", async () => {
     const own = await subject(3n);
     const peer = await dial(own);
     peer.socket.write(Buffer.concat([initial(3n, 1), framed(Notification.encode(vote(3n)))]));
-    // A later caller is heard; the own id is not.
+    // The vote from a later connection is received, but the vote with this server's own ID is not.
     const other = await dial(own);
     other.socket.write(Buffer.concat([initial(4n, 1), framed(Notification.encode(vote(4n)))]));
     expect(await own.hears(1)).to.deep.equal(["4: 4"]);
@@ -381,7 +381,7 @@ describe("election connections", () => {
     expect(small.reports.length).to.equal(3);
   });
 
-  it("ignores an unreadable notification, and closes a connection with an impossible length", async () => {
+  it("ignores a malformed notification, but closes the connection on an invalid length", async () => {
     const small = await subject(1n);
     const peer = await dial(small);
     const good = framed(Notification.encode(vote(7n)));
@@ -409,7 +409,7 @@ describe("election connections", () => {
     listening.close();
   });
 
-  it("let three servers elect a leader", async () => {
+  it("lets three servers elect a leader", async () => {
     const sids = [1n, 2n, 3n];
     const config = majorityOf(sids);
     const ends = await Promise.all(sids.map((sid) => startVoter(sid, config)));
@@ -428,7 +428,7 @@ describe("election connections", () => {
   });
 });
 
-/** A voter over real sockets and the real clock. */
+/** Starts a voter that uses real sockets and the real clock. */
 async function startVoter(
   sid: bigint,
   config: ReturnType<typeof majorityOf>,

@@ -7,7 +7,7 @@ import { olderListWarning } from "../../../../src/shell/quorum/olderList.ts";
 const line = (sid: number): string => `server.${sid}=127.0.0.1:${2000 + sid}:${3000 + sid}:participant`;
 const three = [1, 2, 3].map(line).join("\n");
 
-describe("a zoo.cfg with another list of members than the data", () => {
+describe("a zoo.cfg whose member list differs from the one in the data", () => {
   function warningFor(inData: string, keys: Partial<EnsembleConfig> = {}): string | null {
     const tree = new DataTree(
       { digestEnabled: true, extendedTypesEnabled: false, emulate353TTLNodes: false },
@@ -20,21 +20,21 @@ describe("a zoo.cfg with another list of members than the data", () => {
     return olderListWarning(ensemble as EnsembleConfig, "/nowhere", tree);
   }
 
-  it("gives a warning with the lines to write, if the data has a reconfiguration", () => {
+  it("causes a warning with the lines to write if the data contains a reconfiguration", () => {
     const warning = warningFor(`${line(1)}\n${line(2)}\nversion=100000005`);
     expect(warning).to.match(
       /zoo\.cfg has an older list .* write these lines into it: server\.1=.* server\.2=/,
     );
   });
 
-  it("does not advise a copy to configure the addresses of the original ensemble", () => {
+  it("does not suggest the original ensemble's addresses if the data is a copy", () => {
     const warning = warningFor(`${three.replaceAll("127.0.0.1", "10.0.0.1")}\nversion=100000005`);
     expect(warning)
       .to.include("do not configure the original addresses")
       .and.not.include("write these lines");
   });
 
-  it("gives none if the list is the same, was never agreed on, or is changed by hand", () => {
+  it("causes no warning if the list is the same, was never committed, or is managed by hand", () => {
     const two = `${line(1)}\n${line(2)}\nversion=100000005`;
     expect(warningFor(`${three}\nversion=100000000`)).to.equal(null);
     expect(warningFor(two.replace("100000005", "0"))).to.equal(null);

@@ -6,7 +6,7 @@ import { PacketType, QuorumPacket } from "../../../../protocol/records/quorum.ts
 import { writePacket } from "../../../../src/core/zab/packetWriter.ts";
 import { PacketSocket } from "../../../../src/shell/quorum/packetSocket.ts";
 
-describe("a connection between learner and leader", () => {
+describe("a learner-leader connection", () => {
   let server: Server;
   let near: Socket;
   let far: Socket;
@@ -27,7 +27,7 @@ describe("a connection between learner and leader", () => {
     server.close();
   });
 
-  it("stops reading while its owner has enough, and continues where it stopped", async () => {
+  it("pauses reading while its owner is full, and resumes where it stopped", async () => {
     const told: string[] = [];
     let isFull = false;
     let heard = (): void => undefined;
@@ -79,7 +79,7 @@ describe("a connection between learner and leader", () => {
     });
     expect(socket.isBackedUp).to.equal(false);
     const out = new JuteWriter(1 << 20);
-    // More than the system's own buffers take.
+    // Write more than the OS buffers can hold.
     for (let i = 0; i < 64 && !socket.isBackedUp; i++) {
       writePacket(out, PacketType.PROPOSAL, 1n, new Uint8Array(1 << 20));
       socket.flush(out);
@@ -90,7 +90,7 @@ describe("a connection between learner and leader", () => {
     socket.destroy();
   });
 
-  it("accepts packets as large as its owner allows, also above Apache's default", async () => {
+  it("accepts packets up to its owner's limit, even above ZooKeeper's default", async () => {
     const data = new Uint8Array(3 << 20);
     const told = new Promise((resolve) => {
       const socket = new PacketSocket(near, data.length, {
@@ -109,7 +109,7 @@ describe("a connection between learner and leader", () => {
     expect(await told).to.equal(data.length);
   });
 
-  it("is checked by the system (keep-alive) when its owner is in doubt", () => {
+  it("enables TCP keep-alive when its owner probes it", () => {
     const asked: unknown[] = [];
     const setKeepAlive = near.setKeepAlive.bind(near);
     near.setKeepAlive = (...options) => {

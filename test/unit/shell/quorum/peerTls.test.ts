@@ -74,7 +74,7 @@ describe("TLS between servers", () => {
     return (server.address() as AddressInfo).port;
   }
 
-  /** A port that answers each byte it gets; what comes of each caller. */
+  /** Opens an echo server and records the outcome of each incoming connection. */
   async function port(by: PeerTransport): Promise<{ readonly port: number; readonly outcomes: string[] }> {
     const outcomes: string[] = [];
     const bound = await listen((raw) =>
@@ -110,7 +110,7 @@ describe("TLS between servers", () => {
     });
   }
 
-  /** What is said comes back. */
+  /** Asserts that data written to the socket is echoed back. */
   async function echo(socket: string | Socket): Promise<Socket> {
     if (typeof socket === "string") throw new Error(socket);
     const answered = once(socket, "data");
@@ -119,7 +119,7 @@ describe("TLS between servers", () => {
     return socket;
   }
 
-  /** Whom a server says it is to somebody who asks. */
+  /** Returns the subject of the certificate that the server presents. */
   async function nameShown(at: number): Promise<string | undefined> {
     const [key, ca] = await Promise.all([readFile(`${stores}server.pem`), readFile(`${stores}ca.pem`)]);
     const socket = connectTls({ port: at, host: "127.0.0.1", key, cert: key, ca });
@@ -128,19 +128,19 @@ describe("TLS between servers", () => {
     return socket.getPeerX509Certificate()?.subject;
   }
 
-  /** Whom the latest caller says it is. */
+  /** Returns the subject of the certificate that the most recent client presented. */
   function callerShown(): string | undefined {
     const accepted = sockets.findLast((socket) => socket instanceof TLSSocket && !diallers.has(socket));
     return accepted instanceof TLSSocket ? accepted.getPeerX509Certificate()?.subject : undefined;
   }
 
-  it("is used by a server that dials, and accepted", async () => {
+  it("is used by the dialing server and accepted by the listening server", async () => {
     const server = await port(transport());
     await echo(await dial(transport(), server.port));
     expect(server.outcomes).to.deep.equal(["TLS"]);
   });
 
-  it("refuses both callers and called if nobody can tell whether they are revoked", async () => {
+  it("rejects a peer on either side if its revocation status cannot be determined", async () => {
     const unlisted = /ssl\.quorum\.crl=true: nobody can tell whether CN=.* names no revocation list/;
     const server = await port(transport());
     expect(await dial(transport({ crl: true }), server.port)).to.match(unlisted);
@@ -150,14 +150,14 @@ describe("TLS between servers", () => {
     expect(strict.outcomes.join()).to.match(unlisted);
   });
 
-  it("is not used by a server that only accepts it", async () => {
+  it("is not used for dialing by a server that only accepts it", async () => {
     const server = await port(transport({}, { takesPlain: true }));
     await echo(await dial(transport({}, { dials: false, takesPlain: true }), server.port));
     await echo(await dial(transport(), server.port));
     expect(server.outcomes).to.deep.equal(["plain", "TLS"]);
   });
 
-  it("has handshakeDetectionTimeoutMillis to begin if plain text is accepted, too", async () => {
+  it("must start within handshakeDetectionTimeoutMillis if plaintext is also accepted", async () => {
     const server = await port(transport({ handshakeDetectionTimeoutMs: 1 }, { takesPlain: true }));
     const silent = connect(server.port, "127.0.0.1");
     sockets.push(silent);
@@ -167,7 +167,7 @@ describe("TLS between servers", () => {
     expect(server.outcomes).to.deep.equal(["plain"]);
   });
 
-  it("names the host that a certificate does not cover, and the key of this check, on both sides", async () => {
+  it("reports the host that a certificate does not cover and the relevant setting, on both sides", async () => {
     const elsewhere = { keyStore: { location: `${stores}elsewhere.pem` } };
     const server = await port(transport(elsewhere));
     expect(await dial(transport(), server.port, "localhost")).to.match(
@@ -239,36 +239,36 @@ describe("TLS between servers", () => {
     });
   });
 
-  it("checks no host name if that is switched off", async () => {
+  it("skips host name verification if it is disabled", async () => {
     const loose = { keyStore: { location: `${stores}elsewhere.pem` }, hostnameVerification: false };
     const server = await port(transport(loose));
     await echo(await dial(transport(loose), server.port));
   });
 
-  it("accepts no certificate of a stranger", async () => {
+  it("rejects an untrusted certificate", async () => {
     const server = await port(transport({ keyStore: { location: `${stores}stranger.pem` } }));
     expect(await dial(transport(), server.port)).to.match(/^warn TLS: its certificate is not trusted/);
   });
 
-  it("reports that the other server refuses this one's certificate, even if that arrives late", async () => {
+  it("reports that the other server rejected this server's certificate, even if the alert is late", async () => {
     const server = await port(transport());
     const socket = await echo(await dial(transport(), server.port));
     const ended = new Promise<Error>((resolve) => socket.on("error", resolve));
-    // What OpenSSL makes of the alert; Node sends none that could come over the wire.
+    // Simulate OpenSSL's error for the alert, because Node does not send such an alert over the wire.
     socket.destroy(Object.assign(new Error("0A000418:SSL routines"), { reason: "tlsv1 alert unknown ca" }));
     expect((await ended).message).to.match(
       /^the other server refuses this server's certificate \(unknown ca\)/,
     );
   });
 
-  it("says where the reason is if the other server closes the connection", async () => {
+  it("points to the other server's log if that server closes the connection", async () => {
     const closing = await listen((socket) => socket.once("data", () => socket.destroy()));
     expect(await dial(transport(), closing)).to.match(
       /^warn TLS: closed before the handshake ended; if it refuses this server's certificate, its own log/,
     );
   });
 
-  it("reports that the other side does not use it", async () => {
+  it("reports that the other side does not use TLS", async () => {
     const plain = await listen((socket) => socket.end("no TLS here"));
     expect(await dial(transport(), plain)).to.match(/^warn TLS: it speaks no TLS/);
     const server = await port(transport());
@@ -281,12 +281,12 @@ describe("TLS between servers", () => {
     expect(server.outcomes).to.deep.equal(["TLS: it speaks no TLS: sslQuorum asks for it"]);
   });
 
-  it("gives up on a server that accepts and stays silent", async () => {
+  it("times out if a server accepts the connection but never responds", async () => {
     const silent = await listen(() => undefined);
     expect(await dial(transport(), silent, "127.0.0.1", 50)).to.equal("warn TLS: no handshake in time");
   });
 
-  it("can be aborted during the handshake, and then reports nothing more", async () => {
+  it("can be aborted during the handshake, after which it reports nothing", async () => {
     const outcomes: string[] = [];
     let giveUp = (): void => undefined;
     const closed = new Promise((resolve) => {
@@ -305,7 +305,7 @@ describe("TLS between servers", () => {
     expect(outcomes).to.deep.equal([]);
   });
 
-  it("uses the valid key for its side if a store has several", async () => {
+  it("picks the valid key for its side of the connection if a store has several", async () => {
     const folder = await mkdtemp(join(tmpdir(), "zabra-peer-keys-"));
     const issuer = makeCertificate({ name: "CA", isCa: true });
     const hosts = ["127.0.0.1"];
@@ -332,7 +332,7 @@ describe("TLS between servers", () => {
     }
   });
 
-  it("uses and trusts the current content of the store files, on both sides", async () => {
+  it("picks up changes to the store files on both sides", async () => {
     const folder = await mkdtemp(join(tmpdir(), "zabra-peer-tls-"));
     try {
       const [mine, yours] = [join(folder, "mine.pem"), join(folder, "yours.pem")];

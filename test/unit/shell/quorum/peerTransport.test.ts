@@ -5,7 +5,7 @@ import { PeerTransport } from "../../../../src/shell/quorum/peerTransport.ts";
 import { nameAddresses } from "../../../support/names.ts";
 import { skipUnless } from "../../../support/platform.ts";
 
-describe("a dial to a server whose name has an IPv4 and an IPv6 address", () => {
+describe("dialing a server whose name has both an IPv4 and an IPv6 address", () => {
   let lookup: { forget(): void };
   const servers: Server[] = [];
 
@@ -43,11 +43,11 @@ describe("a dial to a server whose name has an IPv4 and an IPv6 address", () => 
     expect(await dial(port)).to.equal("127.0.0.1");
   });
 
-  it("uses the other address if the first refuses", async () => {
+  it("uses the other address if the first one refuses the connection", async () => {
     expect(await dial(await listen("::1"))).to.equal("::1");
   });
 
-  it("reports why each address has failed", async () => {
+  it("reports why each address failed", async () => {
     const port = await listen("127.0.0.1");
     servers.splice(0)[0].close();
     expect(await dial(port)).to.match(/ECONNREFUSED 127\.0\.0\.1.*ECONNREFUSED ::1/);

@@ -9,7 +9,7 @@ import {
 } from "../../../../src/shell/quorum/quorumKerberos.ts";
 import { QuorumSasl } from "../../../../src/shell/quorum/quorumSasl.ts";
 
-/** A Kerberos that believes everybody: the first token has the names of both. */
+/** A fake Kerberos that trusts every peer. The first token identifies the parties by name. */
 class Believer implements KerberosSide {
   readonly principal: string;
   readonly targets: string[] = [];
@@ -44,14 +44,14 @@ class Believer implements KerberosSide {
   close(): void {}
 }
 
-/** A Kerberos whose KDC never answers. */
+/** A fake Kerberos whose KDC never responds. */
 class Silent extends Believer {
   override begin(): ReturnType<KerberosSide["begin"]> {
     return { step: () => undefined, end: () => undefined };
   }
 }
 
-describe("logins by Kerberos between servers", () => {
+describe("Kerberos authentication between servers", () => {
   let listener: Server;
   let dialler: Socket;
   let acceptor: Socket;
@@ -107,14 +107,14 @@ describe("logins by Kerberos between servers", () => {
     );
   }
 
-  it("succeed for a member, at the principal of the host that was dialled", async () => {
+  it("succeeds for a member, using the principal of the dialed host", async () => {
     const learner = new Believer("zk/a@R");
     expect(await Promise.all([prove(learner), check()])).to.deep.equal(["ready", "ready"]);
     expect(learner.targets).to.deep.equal(["zk/localhost@R"]);
     expect(learner.endedCount).to.equal(1);
   });
 
-  it("fail for a principal whose host is no member's", async () => {
+  it("fails for a principal whose host is not a member", async () => {
     const learner = new Believer("zk/b@R");
     const [proved, checked] = await Promise.all([prove(learner), check()]);
     expect(learner.forgottenCount, "tickets thrown away").to.equal(1);
@@ -122,27 +122,27 @@ describe("logins by Kerberos between servers", () => {
     expect(checked).to.match(/zk\/b@R is no member: no server\.N has its host, only a, localhost/);
   });
 
-  it("may fail if none is required, with a warning", async () => {
+  it("only logs a warning on failure if it is not required", async () => {
     void prove(new Believer("zk/b@R"));
     expect(await check({ isRequired: false })).to.equal("ready");
     expect(warnings.join()).to.match(/no member.*serverRequireSasl is off/);
   });
 
-  it("name the KDC if it is what does not answer", async () => {
+  it("reports the KDC as the cause if the KDC does not respond", async () => {
     expect(await prove(new Silent("zk/a@R"), { patienceMs: 1 })).to.match(
       /no ticket for zk\/a@R yet: the KDC/,
     );
   });
 
-  it("fail alone if the other server ends while the DNS is asked for its name", async () => {
-    // Nobody else listens for errors of a socket that is about to log in.
+  it("fails cleanly if the other server disconnects during the DNS lookup of its name", async () => {
+    // In production, nothing else listens for errors on a socket that is about to authenticate.
     dialler.removeAllListeners("error");
     const proved = prove(new Believer("zk/a@R"), { canonicalizes: true });
     dialler.destroy(new Error("read ECONNRESET"));
     expect(await proved).to.match(/closed before it had logged in/);
   });
 
-  it("go by passwords where a side has no key", async () => {
+  it("falls back to passwords on a side that has no key", async () => {
     void prove(new Believer("zk/a@R"));
     expect(await check({ server: null })).to.match(
       /its first token is not empty|wants to log in by Kerberos/,

@@ -10,7 +10,7 @@ const learner = { user: "server", password: "secret" };
 const users = new Map([["server", "secret"]]);
 const protocol = { protocol: "zookeeper-quorum", serverName: "zk-quorum-sasl-md5" };
 
-/** Two ends of a connection, and what came of the login at each. */
+/** Both ends of a connection, with the authentication outcome at each end. */
 class Pair {
   readonly #server: Server;
   readonly #sockets: Socket[] = [];
@@ -72,7 +72,7 @@ async function read(socket: Socket, count: number): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-describe("logins between servers", () => {
+describe("SASL authentication between servers", () => {
   let pair: Pair;
 
   beforeEach(async () => {
@@ -81,7 +81,7 @@ describe("logins between servers", () => {
 
   afterEach(() => pair.end());
 
-  it("succeed, and keep the bytes that follow them", async () => {
+  it("succeeds and preserves the bytes that follow the exchange", async () => {
     const proved = pair.prove().then((outcome) => {
       pair.dialler.write("said behind it");
       return outcome;
@@ -99,7 +99,7 @@ describe("logins between servers", () => {
     expect((await answered).toString()).to.equal("and answered");
   });
 
-  it("fail with a wrong password on both sides, and no message shows it", async () => {
+  it("fails on both sides for a wrong password, without revealing the password", async () => {
     const proved = pair.prove({ learner: { user: "server", password: "guessed" } });
     const checked = await pair.check();
     expect(checked)
@@ -108,24 +108,25 @@ describe("logins between servers", () => {
     expect(await proved).to.match(/refuses the login of "server"/);
   });
 
-  it("fail for a user that does not exist", async () => {
+  it("fails for a user that does not exist", async () => {
     const proved = pair.prove({ learner: { user: "nobody", password: "secret" } });
     expect(await pair.check()).to.match(/no user "nobody"/);
     expect(await proved).to.match(/refuses the login/);
   });
 
-  it("do not let a user take the id of another (CVE-2023-44981)", async () => {
+  it("does not let one user assume another's identity (CVE-2023-44981)", async () => {
     const checked = pair.check({ users: new Map([...users, ["other", "x"]]) });
     pair.dialler.write(packet(new Uint8Array(0)));
     const challenge = QuorumAuthPacket.decode(await read(pair.dialler, 17)).token ?? new Uint8Array(0);
-    // The name that it asks for is in what is hashed: a proof that is right, by who may not act for another.
+    // The requested authorization ID is part of the hash. The proof is valid, but this user may not act for
+    // another user.
     const client = new DigestMd5Client({ ...protocol, ...learner, digests: nodeHashFunctions, cnonce: "c" });
     const asked = client.respond(challenge, "other") ?? new Uint8Array(0);
     pair.dialler.write(packet(asked));
     expect(await checked).to.match(/"server" may not act for "other"/);
   });
 
-  it("are optional if none is required, and the first bytes are kept", async () => {
+  it("can be skipped if it is not required, and the first bytes are preserved", async () => {
     const checked = pair.check({ isRequired: false });
     pair.dialler.write("no login at all");
     expect(await checked).to.equal("ready");
@@ -134,17 +135,17 @@ describe("logins between servers", () => {
     expect((await heard).toString()).to.equal("no login at all");
   });
 
-  it("are optional for a server that only names itself and disconnects", async () => {
+  it("can be skipped by a server that only identifies itself and disconnects", async () => {
     const checked = pair.check({ isRequired: false });
     pair.dialler.end();
     expect(await checked).to.equal("ready");
   });
 
-  it("are not awaited if none is required", async () => {
+  it("is not waited for if it is not required", async () => {
     expect(await pair.check({ isRequired: false, patienceMs: 1 })).to.equal("ready");
   });
 
-  it("may fail if none is required, with a warning", async () => {
+  it("only logs a warning on failure if it is not required", async () => {
     void pair.prove({ learner: { user: "server", password: "guessed" } });
     expect(await pair.check({ isRequired: false })).to.equal("ready");
     expect(pair.warnings.join()).to.match(/wrong password/);
@@ -159,7 +160,7 @@ describe("logins between servers", () => {
     ["two empty tokens", (socket: Socket) => void socket.write(Buffer.concat([packet(null), packet(null)]))],
     ["garbage for a response", (socket: Socket) => void socket.write(garbage)],
   ] as const) {
-    it(`are required: ${what} is refused, and the connection closes`, async () => {
+    it(`when required, rejects ${what} and closes the connection`, async () => {
       const checked = pair.check();
       const closed = once(pair.dialler, "close");
       send(pair.dialler);
@@ -169,17 +170,17 @@ describe("logins between servers", () => {
     });
   }
 
-  it("are required: silence is refused", async () => {
+  it("when required, times out if the peer sends nothing", async () => {
     expect(await pair.check({ patienceMs: 1 })).to.match(/too long to log in, which .*serverRequireSasl/);
   });
 
-  it("fail at a server that has them switched off", async () => {
+  it("fails against a server that has SASL disabled", async () => {
     const proved = pair.prove();
     pair.acceptor.write("something quite different");
     expect(await proved).to.match(/no challenge; is quorum.auth.enableSasl on/);
   });
 
-  it("fail at a server that accepts everything without a proof", async () => {
+  it("fails against a server that accepts without proving that it knows the password", async () => {
     const proved = pair.prove();
     pair.acceptor.write(packet(Buffer.from('realm="zk-quorum-sasl-md5",nonce="n"')));
     pair.acceptor.write(packet(Buffer.from("rspauth=0"), QuorumAuthStatus.SUCCESS));

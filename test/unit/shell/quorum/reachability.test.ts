@@ -3,7 +3,7 @@ import { expect } from "chai";
 import { isReachable } from "../../../../src/shell/quorum/reachability.ts";
 
 describe("isReachable", () => {
-  it("is true for a machine that accepts or refuses a connection", async () => {
+  it("returns true for a host that accepts or refuses a connection", async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const { port } = server.address() as AddressInfo;
@@ -12,7 +12,7 @@ describe("isReachable", () => {
     expect(await isReachable("127.0.0.1", port, 5000)).to.equal(true);
   });
 
-  it("is false for a name that cannot be resolved", async () => {
+  it("returns false for a name that cannot be resolved", async () => {
     expect(await isReachable("nowhere.invalid", 1, 5000)).to.equal(false);
   });
 });

@@ -4,7 +4,7 @@ import { RepeatedLookup } from "../../../../src/shell/quorum/repeatedLookup.ts";
 import { nameAddresses } from "../../../support/names.ts";
 
 describe("RepeatedLookup", () => {
-  it("tells when a name leads to other addresses only", async () => {
+  it("notifies when a name resolves to none of its original addresses", async () => {
     const answers = [["127.0.0.1", "127.0.0.2"], ["127.0.0.2", "127.0.0.3"], [], ["127.0.0.4"]];
     const addresses = {
       get "moved.test"(): readonly string[] {

@@ -10,7 +10,7 @@ import { logTo } from "../../../support/logTo.ts";
 const leader = 3n;
 const outcome = { problem: null, isOfSnapshot: false, zxid: 7n, nodeCount: 5, isRepeated: false };
 
-describe("a snapshot that a learner passes on", () => {
+describe("a snapshot that a learner forwards to the leader", () => {
   let server: Server;
   let links: RestoreViaLeader;
   /** Whether anything was read from the client. */
@@ -34,7 +34,7 @@ describe("a snapshot that a learner passes on", () => {
     yield Buffer.alloc(100_000, "x");
   }
 
-  /** Passes the snapshot to a leader that answers its first packet in some way. */
+  /** Forwards the snapshot to a fake leader that handles the first packet with `answer`. */
   async function pass(answer: (socket: Socket, first: Buffer) => void): ReturnType<RestoreViaLeader["pass"]> {
     server = createServer((socket) => {
       socket.on("error", () => undefined);
@@ -46,7 +46,7 @@ describe("a snapshot that a learner passes on", () => {
     return links.pass(1n, { sid: leader, targets }, 5000, pieces(), 100_004);
   }
 
-  it("reaches the leader in pieces, after it has agreed", async () => {
+  it("is sent in chunks after the leader has agreed", async () => {
     const received: Buffer[] = [];
     const passed = await pass((socket, first) => {
       expect(first.equals(restorePacket(RestoreCall.encode({ sid: 1n, bytes: 100_004n })))).to.equal(true);
@@ -62,7 +62,7 @@ describe("a snapshot that a learner passes on", () => {
     expect(Buffer.concat(received).toString("latin1").split("x").length - 1).to.equal(100_000);
   });
 
-  it("stays whole if the leader closes the connection, as Apache does, or is away", async () => {
+  it("is left unread if the leader is down or closes the connection, as ZooKeeper does", async () => {
     expect(await pass((socket) => void socket.destroy())).to.match(
       /as servers of Apache do\. Stop that server/,
     );
@@ -74,7 +74,7 @@ describe("a snapshot that a learner passes on", () => {
     expect(isRead).to.equal(false);
   });
 
-  it("ends with the leader's reason, also in the middle of the transfer", async () => {
+  it("fails with the leader's error, even in the middle of the transfer", async () => {
     const answer = RestoreOutcome.encode({ ...outcome, problem: "it is empty", isOfSnapshot: true });
     const failure: unknown = await pass((socket) => {
       socket.write(restorePacket(null));
@@ -83,7 +83,7 @@ describe("a snapshot that a learner passes on", () => {
     expect(failure).to.include({ name: "ZabraError", code: "BAD_SNAPSHOT", message: "it is empty" });
   });
 
-  it("may or may not be restored if the leader falls before its answer", async () => {
+  it("has an unknown outcome if the leader fails before it responds", async () => {
     const failure: unknown = await pass((socket) => {
       let tail = Buffer.alloc(0);
       socket.write(restorePacket(null));
@@ -96,7 +96,7 @@ describe("a snapshot that a learner passes on", () => {
     expect(String(failure)).to.match(/server 3, broke off before it has answered\. The data is whole/);
   });
 
-  it("is given up when this server stops", async () => {
+  it("is aborted when this server stops", async () => {
     const passing = pass(() => links.close());
     expect(await passing).to.be.a("string");
   });

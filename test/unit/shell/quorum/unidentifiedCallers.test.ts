@@ -8,7 +8,7 @@ describe("UnidentifiedCallers", () => {
   const sockets = (count: number): Socket[] => Array.from({ length: count }, () => new Socket());
   const open = (all: readonly Socket[]): boolean[] => all.map(({ destroyed }) => !destroyed);
 
-  it("disconnects nobody while enough files can be opened", () => {
+  it("disconnects no callers while enough file descriptors are available", () => {
     filesLeft = 5;
     const all = sockets(5);
     const port = callers();
@@ -16,7 +16,7 @@ describe("UnidentifiedCallers", () => {
     expect(open(all)).to.deep.equal([true, true, true, true, true]);
   });
 
-  it("disconnects the caller that has been silent for longest, but no server that has named itself", () => {
+  it("disconnects the longest-idle caller, but never a server that has identified itself", () => {
     filesLeft = 3;
     const [member, first, second, later, last] = sockets(5);
     const port = callers();
@@ -27,11 +27,11 @@ describe("UnidentifiedCallers", () => {
     expect(open([member, first, second, later, last])).to.deep.equal([true, false, false, false, true]);
   });
 
-  it("keeps the last files free, however many strangers call", () => {
+  it("keeps the last file descriptors free, however many unidentified callers connect", () => {
     const border = 100;
     const byNumber: Socket[] = [];
     let highest = 0;
-    /** As the system does: the lowest number that is free. */
+    /** Assigns the lowest free descriptor number, as the OS does. */
     const numberOf = (socket: Socket): number => {
       let number = 0;
       while (byNumber[number]?.destroyed === false) number++;
@@ -47,7 +47,7 @@ describe("UnidentifiedCallers", () => {
     expect(highest).to.be.within(border, border + 1);
   });
 
-  it("refuses a new caller if all others are known servers", () => {
+  it("rejects a new caller if all other connections are from known servers", () => {
     filesLeft = 1;
     const [member, stranger] = sockets(2);
     const port = callers();
@@ -57,7 +57,7 @@ describe("UnidentifiedCallers", () => {
     expect(open([member, stranger])).to.deep.equal([true, false]);
   });
 
-  it("replaces a socket by the one after its TLS handshake", () => {
+  it("replaces a raw socket with its TLS socket after the handshake", () => {
     filesLeft = 1;
     const [raw, secure, last] = sockets(3);
     const port = callers();

@@ -6,13 +6,13 @@ import type { ServerContext } from "../../../../src/shell/running/serverContext.
 const tickTimeMs = 500;
 const syncLimit = 4;
 
-describe("DueTimer after a stall of the event loop", () => {
+describe("DueTimer after an event-loop stall", () => {
   let timer: DueTimer;
   let calls: string[];
   const clock = { monotonicMs: 0, enter: () => undefined };
   const turns = new EventEmitter();
 
-  /** Lets time pass between two iterations of the event loop. 100 ms or more are a stall. */
+  /** Advances the clock between two event-loop iterations. 100 ms or more counts as a stall. */
   async function advance(ms: number): Promise<void> {
     calls = [];
     clock.monotonicMs += ms;

@@ -2,7 +2,10 @@ import { expect } from "chai";
 import type { Log } from "../../../../src/shell/log/log.ts";
 import { PauseMonitor } from "../../../../src/shell/running/pauseMonitor.ts";
 
-/** Runs a monitor until it has seen a wait of at least `leastMs`, which the test makes by holding the event loop. */
+/**
+ * Runs a monitor until it has seen a pause of at least `leastMs`, which the test causes by blocking the event
+ * loop.
+ */
 async function monitor(
   config: { sleepTimeMs: number; infoThresholdMs: number; warnThresholdMs: number },
   leastMs: number,
@@ -22,7 +25,7 @@ async function monitor(
     const pauses = new PauseMonitor({ enabled: true, ...config }, log, (pauseMs) => {
       pausesMs.push(pauseMs);
       if (pauseMs < leastMs) return;
-      // What is logged of this pause is logged behind this call.
+      // The monitor logs this pause after this callback returns.
       setImmediate(() => {
         pauses.stop();
         done();
@@ -36,7 +39,7 @@ async function monitor(
 }
 
 describe("PauseMonitor", () => {
-  it("counts every wait, and logs those above the thresholds", async () => {
+  it("records every pause and logs those that exceed the thresholds", async () => {
     const quiet = await monitor({ sleepTimeMs: 1, infoThresholdMs: 60_000, warnThresholdMs: 60_000 }, 0);
     expect(quiet.pausesMs.length).to.be.greaterThan(0);
     expect(quiet.levels).to.deep.equal([]);

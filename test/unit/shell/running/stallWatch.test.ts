@@ -4,7 +4,7 @@ import { StallWatch } from "../../../../src/shell/running/stallWatch.ts";
 const standStill = (ms: number): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
 describe("StallWatch", () => {
-  it("gives back all of a stall, also of one that begins right after the last question", () => {
+  it("reports the full length of a stall, even one that starts right after the last query", () => {
     const watch = new StallWatch(2000);
     watch.start();
     watch.take(0);
@@ -13,7 +13,7 @@ describe("StallWatch", () => {
     watch.stop();
   });
 
-  it("knows of no stall from a time in which it did not watch", () => {
+  it("does not report a stall that occurred while it was stopped", () => {
     const watch = new StallWatch(2000);
     watch.start();
     watch.stop();

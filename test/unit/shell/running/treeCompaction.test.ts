@@ -14,7 +14,7 @@ describe("TreeCompaction", () => {
     [begun, parts, released] = [0, 0, 0];
   });
 
-  /** A tree whose compaction has twenty parts, each of which keeps the thread busy. */
+  /** A fake tree compaction with twenty steps, each of which keeps the thread busy. */
   function* compact(): Generator<undefined, number> {
     begun++;
     for (let i = 0; i < 20; i++) {
@@ -40,7 +40,7 @@ describe("TreeCompaction", () => {
 
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-  it("lets clients have their turn between parts, and tells when it has released memory", async () => {
+  it("yields to clients between steps and reports when it has released memory", async () => {
     const compaction = compactionOf({ compact });
     compaction.start();
     expect(parts).to.be.within(1, 19);
@@ -51,7 +51,7 @@ describe("TreeCompaction", () => {
     expect(begun, "right after the last one").to.equal(1);
   });
 
-  it("ends with the server", async () => {
+  it("stops when the server stops", async () => {
     compactionOf({ compact }).start();
     isServing = false;
     const before = parts;

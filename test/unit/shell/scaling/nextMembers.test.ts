@@ -16,9 +16,9 @@ import {
 import { StatefulSet } from "../../../../src/shell/scaling/statefulSet.ts";
 
 const serverOf = (sid: bigint): QuorumServer => parseQuorumServer(sid, `zoo${sid}:2888:3888;2181`);
-/** Reads "135" as the servers 1, 3 and 5. */
+/** Parses "135" as servers 1, 3 and 5. */
 const sids = (digits: string): bigint[] => digits.split("").map(BigInt);
-/** Server 9 is somewhere else. */
+/** Server 9 is on an unrelated host. */
 const listOf = (digits: string): QuorumConfig =>
   new QuorumConfig(
     sids(digits).map((sid) => (sid === 9n ? parseQuorumServer(sid, "far:2888:3888") : serverOf(sid))),
@@ -38,7 +38,7 @@ describe("nextMembers", () => {
     expect(nextMembers(sight, respelled)?.sids).to.deep.equal([4n]);
   });
 
-  // The first of those that follow is the leader.
+  // The first server in `following` is the leader.
   for (const [title, members, replicas, following, going, expected] of [
     ["adds one server at a time, the lowest first", "123", 5, "12354", "", "add 4"],
     ["adds no server that has not caught up", "123", 5, "123", "", null],
@@ -63,7 +63,7 @@ describe("nextMembers", () => {
       expect(step && `${step.kind} ${step.sids.join()}`).to.equal(expected);
     });
 
-  it("changes only the members that it names, keeps a majority, and names the version that it goes by", () => {
+  it("changes only the listed members, keeps a majority, and carries the base config version", () => {
     const some = fc.subarray(sids("1234567"), { minLength: 1 });
     fc.assert(
       fc.property(some, some, some, fc.nat(7), (members, following, going, replicas) => {
@@ -119,7 +119,7 @@ describe("soleSurvivorConfig", () => {
     });
 });
 
-describe("troubles with the members", () => {
+describe("diagnosis of membership problems", () => {
   const rules = { source: new StatefulSet("zoo", { ZABRA_NAMESPACE: "prod" }, 3), serverOf };
   const sightOf = (members: string, replicas: number, more: Partial<MemberSight> = {}): MemberSight => ({
     sid: 1n,
@@ -135,26 +135,26 @@ describe("troubles with the members", () => {
     whyNoLeader(sight, { state: "looking", forMs: 0, silent: sids(silent), withoutData: sids(empty) }, rules)
       ?.advice;
 
-  it("names the number that brings a majority back, also for a member that was only proposed", () => {
+  it("suggests the replica count that restores a majority, even for a member that was only proposed", () => {
     expect(advice(sightOf("123", 1), "23", "")).to.include(
       "kubectl -n prod scale statefulset/zoo --replicas=3",
     );
     expect(advice(sightOf("1", 1, { proposed: [2n] }), "", "")).to.include("--replicas=2");
   });
 
-  it("gives a vote to so few empty servers that they cannot elect each other", () => {
+  it("suggests initializing few enough empty servers that they cannot elect each other", () => {
     expect(advice(sightOf("123", 3), "", "23")).to.match(
       /server 2 and no other.*: kubectl -n prod exec zoo-1 -- touch \/data\/initialize && kubectl -n prod delete pod zoo-1$/,
     );
     expect(advice(sightOf("12345", 5), "", "2345")).to.include("to servers 2, 3 and no other");
   });
 
-  it("gives none while a server with data is away, or if none has data", () => {
+  it("does not suggest initializing while a server with data is down or if no server has data", () => {
     expect(advice(sightOf("12345", 5), "2", "345")).to.match(/^first start server 2\..* logs zoo-1$/);
     expect(advice(sightOf("1", 3, { hasData: false }), "", "")).to.include("restore a backup");
   });
 
-  it("advises Helm instead of kubectl scale under the chart", () => {
+  it("suggests Helm instead of kubectl scale when deployed with the chart", () => {
     const env = { ZABRA_SCALE_COMMAND: "helm upgrade zoo chart --set replicas={replicas}" };
     const contact = { state: "looking", forMs: 0, silent: sids("23") } as const;
     const trouble = whyNoLeader(sightOf("123", 1), contact, {
@@ -171,7 +171,7 @@ describe("troubles with the members", () => {
     expect(whyNoLeader(sightOf("123", 3), contact, rules)?.loss).to.match(/^not known/);
   });
 
-  it("reports a changed size, and only that, while the API server cannot be queried", () => {
+  it("reports only a changed size while the API server cannot be queried", () => {
     const error = new ZabraError("the API server answers 403", "grant the Role", { code: "NOT_NOW" });
     expect(whyOtherMembers(sightOf("123", 3, { error }), [], rules)).to.equal(null);
     expect(whyOtherMembers(sightOf("12345", 3, { error, replicas: null }), [], rules)).to.equal(null);
@@ -180,11 +180,11 @@ describe("troubles with the members", () => {
     );
   });
 
-  it("does not blame a lost volume if the others are a majority", () => {
+  it("does not blame a lost volume if the remaining servers form a majority", () => {
     expect(advice(sightOf("123", 3), "2", "3")).to.equal(undefined);
   });
 
-  it("names the command that removes a silent member which was added by hand", () => {
+  it("suggests the command to remove an unresponsive member that was added by hand", () => {
     expect(whyOtherMembers(sightOf("1239", 3), [9n], rules)?.advice).to.include("reconfig -remove 9");
     expect(whyOtherMembers(sightOf("1239", 3), [2n], rules)).to.equal(null);
   });

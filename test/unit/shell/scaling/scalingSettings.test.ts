@@ -10,7 +10,7 @@ import { TroubleNote } from "../../../../src/shell/scaling/troubleNote.ts";
 import { withScalingFinding } from "../../../../src/tools/doctor/scalingFindings.ts";
 import { join } from "../../../support/portablePaths.ts";
 
-describe("members that follow a number", () => {
+describe("membership that follows a replica count", () => {
   let folder = "";
   beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "zabra-scaling-"))));
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
@@ -31,7 +31,7 @@ describe("members that follow a number", () => {
     return readScaling(loadConfig({ file, env }).config, env);
   }
 
-  it("are refused without each of the keys that make them safe", () => {
+  it("is rejected if any of the settings that make it safe is missing", () => {
     for (const key of needed)
       expect(() =>
         read(
@@ -41,23 +41,23 @@ describe("members that follow a number", () => {
       ).to.throw(key);
   });
 
-  it("are refused if every client could change them", () => {
+  it("is rejected if any client could change the members", () => {
     expect(() => read({}, [...needed, "skipACL=yes"])).to.throw("skipACL");
   });
 
-  it("are refused with variables that cannot work", () => {
+  it("is rejected if its environment variables are invalid", () => {
     expect(() => read({ ZABRA_MEMBER_ADDRESS: "zoo:2888:3888" })).to.throw("is the same for all servers");
     expect(() => read({ ZABRA_MEMBER_ADDRESS: "zoo{id}:2888:3888:observer" })).to.throw("remove :observer");
     expect(() => read({ ZABRA_STATEFULSET: "zoo" })).to.throw("set either");
     expect(() => read({ ZABRA_STATEFULSET: "../zoo", ZABRA_REPLICAS_FILE: "" })).to.throw("is no name");
   });
 
-  it("go by the list in dataDir, whatever list zoo.cfg has", () => {
+  it("uses the member list in dataDir, regardless of the list in zoo.cfg", () => {
     writeFileSync(join(folder, "zoo.cfg.dynamic.100000005"), `# instead of the list of old\n${servers[0]}\n`);
     expect([...read().ensemble.config.votingMembers]).to.deep.equal([1n]);
   });
 
-  it("lose nobody by a file that is missing or has no number", async () => {
+  it("removes no members if the replicas file is missing or contains no number", async () => {
     const { source } = read();
     expect([await source.replicas([1n]), await source.replicas([1n, 5n])]).to.deep.equal([3, 5]);
     writeFileSync(source.name, "");
@@ -68,7 +68,7 @@ describe("members that follow a number", () => {
 
   const withoutApi = { ZABRA_REPLICAS_FILE: "", ZABRA_STATEFULSET: "zoo" };
 
-  it("follow the chart's size while the API server cannot be queried", async () => {
+  it("follows the chart's size while the API server cannot be queried", async () => {
     const { source } = read({ ...withoutApi, ZABRA_SIZE_DIR: folder });
     const size = new DesiredSize(source);
     expect(await size.read([])).to.include({ replicas: null, joinLimit: 255 });
@@ -80,7 +80,7 @@ describe("members that follow a number", () => {
     expect(await source.estimateHighestWithVolume("zoo1")).to.equal(5);
   });
 
-  it("add no server right after the source has failed, because a scale-down may be under way", async () => {
+  it("adds no server right after the source has failed, because a scale-down may be in progress", async () => {
     const { source } = read();
     const size = new DesiredSize(source);
     writeFileSync(source.name, "3");
@@ -89,7 +89,7 @@ describe("members that follow a number", () => {
     expect(await size.read([])).to.include({ replicas: 3, joinLimit: 0 });
   });
 
-  it("report missing API access once, as information", () => {
+  it("reports missing API access once, at the info level", () => {
     const lines: string[] = [];
     const note = new TroubleNote(
       folder,
@@ -102,14 +102,14 @@ describe("members that follow a number", () => {
     expect(withScalingFinding([], folder).map(({ weight }) => weight)).to.deep.equal(["note"]);
   });
 
-  it("replace the doctor's guess at what is lost", () => {
+  it("overrides the doctor's estimate of what was lost", () => {
     const log = { info: () => undefined, warn: () => undefined };
     new TroubleNote(folder, log, 0).set({ reason: "volumes are lost", advice: "decide", loss: "not known" });
     const guess = { kind: "server", weight: "refused", cause: "", loss: "nothing", next: null } as const;
     expect(withScalingFinding([guess], folder)[0]).to.include({ loss: "not known" });
   });
 
-  it("tell a trouble that lasts to the log once, and to the doctor until it is over", () => {
+  it("logs a persistent problem once and reports it to the doctor until it is resolved", () => {
     const warnings: unknown[] = [];
     const log = { info: () => undefined, warn: (text: unknown) => void warnings.push(text) };
     const trouble = { reason: "it is stuck", advice: "push it" };

@@ -15,7 +15,7 @@ describe("LongTimer", () => {
     delaysMs = [];
   });
 
-  it("waits a month in parts that Node's timers support, and calls back once", () => {
+  it("splits a month-long delay into intervals that Node supports and fires once", () => {
     let calls = 0;
     const monthMs = 31 * 24 * 3_600_000;
     new LongTimer(monthMs, () => calls++, setTimer);
@@ -25,7 +25,7 @@ describe("LongTimer", () => {
     expect([delaysMs.length, calls]).to.deep.equal([2, 1]);
   });
 
-  it("waits the longest delay of Node's timers at once", () => {
+  it("uses a single timer for the maximum delay that Node supports", () => {
     new LongTimer(timerMsMax, () => undefined, setTimer);
     due();
     expect(delaysMs).to.deep.equal([timerMsMax]);

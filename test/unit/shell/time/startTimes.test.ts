@@ -21,7 +21,7 @@ describe("StartTimes", () => {
     );
   };
 
-  it("count a start, and the load of its logs if there was any data", () => {
+  it("records startup metrics, including txn log metrics only if there was data to load", () => {
     expect(counts(null, 0)).to.deep.equal([1, 1, 0, 0]);
     expect(counts(5n, 0)).to.deep.equal([1, 1, 1, 1]);
     expect(counts(5n, 7)).to.deep.equal([1, 1, 1, 1]);

@@ -14,7 +14,7 @@ import { skipUnless } from "../../../support/platform.ts";
 const fixtures = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));
 const NEVER_MS = 3_600_000;
 
-/** Something that tests wait for: the names of applied certificates and the errors, in order. */
+/** Records the names of applied certificates and any errors, in order, so that tests can wait for them. */
 class Events {
   readonly seen: string[] = [];
   #wake: (() => void) | undefined;
@@ -63,7 +63,7 @@ describe("CertReload", () => {
     rmSync(folder, { recursive: true });
   });
 
-  it("notices each time that a file is renamed over the store", async () => {
+  it("reloads every time a file is renamed over the store", async () => {
     const location = join(folder, "store.pem");
     copyFileSync(`${fixtures}server.pem`, location);
     start(location);
@@ -75,7 +75,7 @@ describe("CertReload", () => {
     expect(events.seen).to.deep.equal(["renewed", "localhost", "renewed"]);
   });
 
-  it("notices that Kubernetes replaces the link to the folder of the files", async function () {
+  it("reloads when Kubernetes swaps the symlink to the data directory", async function () {
     skipUnless(this, "posix");
     for (const [version, name] of Object.entries({ v1: "server", v2: "renewed" })) {
       mkdirSync(join(folder, version));
@@ -101,7 +101,7 @@ describe("CertReload", () => {
     expect((await events.reach(2))[1]).to.equal("renewed");
   });
 
-  it("ignores a changed time of the same content, and changes of other files", () => {
+  it("ignores mtime-only changes and changes to other files", () => {
     const location = join(folder, "store.pem");
     copyFileSync(`${fixtures}server.pem`, location);
     start(location, { debounceMs: NEVER_MS });
@@ -117,7 +117,7 @@ describe("CertReload", () => {
     expect(events.seen).to.have.length(1);
   });
 
-  it("checks the files regularly if the system reports no changes", async function () {
+  it("falls back to polling if the OS reports no file changes", async function () {
     skipUnless(this, "posix");
     const location = join(folder, "link", "store.pem");
     for (const name of ["server", "renewed"]) {

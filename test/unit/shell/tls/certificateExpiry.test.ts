@@ -38,14 +38,14 @@ describe("dateWarnings", () => {
     ["one whose names the other lacks", [{ until: "2030", hosts: ["a", "b"] }, { hosts: ["a"] }], /"key 1"/],
   ];
   for (const [what, specs, expected] of cases) {
-    it(`names ${what}`, () => {
+    it(`checks certificate dates and warns about ${what}`, () => {
       const warnings = dateWarnings(stores(store(...specs)), "ssl.", now);
       if (expected === null) expect(warnings).to.deep.equal([]);
       else expect(warnings.join("\n")).to.match(expected);
     });
   }
 
-  it("names a certificate whose issuer has expired", () => {
+  it("warns about a certificate whose issuer has expired", () => {
     const root = makeCertificate({ name: "root", isCa: true });
     const issuer = makeCertificate({ name: "above", isCa: true, issuer: root, until: "2030" });
     expect(dateWarnings(stores(store({ issuer })), "ssl.quorum.", now).join()).to.include(
@@ -54,17 +54,17 @@ describe("dateWarnings", () => {
   });
 });
 
-describe("dateWarnings of a trust store", () => {
+describe("dateWarnings for a trust store", () => {
   const ended = makeCertificate({ name: "CA", isCa: true, until: "2030" });
 
-  it("names an expired authority, unless a renewed one is present", () => {
+  it("warns about an expired CA unless a renewed CA is present", () => {
     const warnings = (...trusted: readonly TestCertificate[]): string =>
       dateWarnings(stores([], trusted), "ssl.", now).join();
     expect(warnings(ended)).to.match(/^ssl\.trustStore: the certificate of CN=CA has expired on 2030-01-01/);
     expect(warnings(ended, makeCertificate({ name: "CA", isCa: true }))).to.equal("");
   });
 
-  it("ignores large collections, and authorities that are not used", () => {
+  it("ignores large CA bundles and unused CAs", () => {
     const many = stores([], Array<TestCertificate>(11).fill(ended));
     expect(dateWarnings(many, "ssl.", now)).to.deep.equal([]);
     expect(dateWarnings({ ...stores([], [ended]), clientAuth: "NONE" }, "ssl.", now)).to.deep.equal([]);
@@ -75,7 +75,7 @@ describe("keysEndMs", () => {
   const dayOf = (...specs: readonly CertificateSpec[]): string =>
     new Date(keysEndMs(store(...specs))).toISOString().slice(0, 10);
 
-  it("is the first end of a certificate that no other one replaces", () => {
+  it("returns the earliest expiration time among certificates without a replacement", () => {
     expect(dayOf({ until: "2031" }, { until: "2030", hosts: ["a"] })).to.equal("2030-01-01");
     expect(dayOf({ until: "2030" }, { from: "2029", until: "2032" })).to.equal("2032-01-01");
     expect(dayOf({ until: "2030" }, { from: "2031", until: "2032" })).to.equal("2030-01-01");
@@ -84,7 +84,7 @@ describe("keysEndMs", () => {
 });
 
 describe("DateReminder", () => {
-  it("names certificates that have expired since the last check, and those of a changed store", () => {
+  it("warns about expiration on each check and when the store changes", () => {
     const lines: string[] = [];
     let nowMs = now;
     const log = { warn: (text: string): void => void lines.push(text) };

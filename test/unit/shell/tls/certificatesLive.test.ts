@@ -14,15 +14,15 @@ import type { TlsSettings } from "../../../../src/shell/tls/tlsDefaults.ts";
 import { makeCertificate } from "../../../support/certificates.ts";
 import type { TestCertificate } from "../../../support/certificates.ts";
 
-describe("certificates that begin and end while a server runs", () => {
+describe("certificates that become valid or expire while the server is running", () => {
   const ca = makeCertificate({ name: "CA", isCa: true });
   const sockets: Socket[] = [];
   let nowMs = Date.parse("2030-06-01");
   let acceptor: TlsAcceptor;
   let server: Server;
-  /** What became of the latest connection: its identity, or the refusal. */
+  /** Outcome of the most recent connection: the client's identity, or the reason for the rejection. */
   let outcome: Promise<string>;
-  /** The latest session that a client may resume. */
+  /** The most recent TLS session that a client can resume. */
   let session: Promise<Buffer>;
 
   function options(keys: readonly TestCertificate[], rest: Partial<TlsSettings> = {}): TlsServerOptions {
@@ -83,7 +83,7 @@ describe("certificates that begin and end while a server runs", () => {
     return (await dial(rest)).getPeerX509Certificate()?.subject.replace("CN=", "");
   }
 
-  it("switches to the renewed one when the old one expires", async () => {
+  it("switches to the renewed certificate when the old one expires", async () => {
     nowMs = Date.parse("2030-06-01");
     const old = makeCertificate({ name: "old", until: "2031" });
     const renewed = makeCertificate({ name: "renewed", from: "2030", until: "2040" });
@@ -97,7 +97,7 @@ describe("certificates that begin and end while a server runs", () => {
     expect(await shown()).to.equal("third");
   });
 
-  it("chooses the one for the host name that a client asks for, in TLS 1.2 and 1.3", async () => {
+  it("selects the certificate by SNI hostname in TLS 1.2 and 1.3", async () => {
     const hosts = ["zk1.example.test", "*.other.test"];
     const keys = hosts.map((host, index) =>
       makeCertificate({ name: host, hosts: [host], kind: index === 0 ? "rsa" : "ec" }),
@@ -110,7 +110,7 @@ describe("certificates that begin and end while a server runs", () => {
   });
 
   for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
-    /** Connects twice, the second time by the first one's session, and later. */
+    /** Connects, advances the clock to `laterMs`, and reconnects by resuming the first TLS session. */
     const resume = async (client: TestCertificate, laterMs: number): Promise<string> => {
       const own = { key: client.keyPem, cert: client.pem, maxVersion };
       await dial(own);
@@ -122,7 +122,7 @@ describe("certificates that begin and end while a server runs", () => {
       return outcome;
     };
 
-    it(`resumes a session only until its client's certificate expires (${maxVersion})`, async () => {
+    it(`allows session resumption only until the client certificate expires (${maxVersion})`, async () => {
       nowMs = Date.parse("2030-06-01");
       const client = makeCertificate({ name: "client", issuer: ca, until: "2031" });
       await start([makeCertificate()]);
@@ -130,7 +130,7 @@ describe("certificates that begin and end while a server runs", () => {
       expect(await resume(client, Date.parse("2031-01-02"))).to.include("CERT_HAS_EXPIRED");
     });
 
-    it(`ends a session when the issuer of its client's certificate expires (${maxVersion})`, async () => {
+    it(`rejects a resumed session after the client certificate's issuer expires (${maxVersion})`, async () => {
       nowMs = Date.parse("2030-06-01");
       const above = makeCertificate({ name: "above", issuer: ca, isCa: true, until: "2031" });
       await start([makeCertificate()]);

@@ -10,7 +10,7 @@ import type { CertificateSpec } from "../../../support/certificates.ts";
 
 const years = (from: string, until: string): CertificateSpec => ({ from, until });
 
-/** The keys of a PEM store that holds these certificates. */
+/** Returns the keys of a PEM key store that contains the given certificates. */
 function store(...specs: readonly CertificateSpec[]): KeyStoreEntry[] {
   const pem = specs.map((spec) => makeCertificate(spec).pem).join("");
   return loadKeyStore({ location: "store.pem" }, () => Buffer.from(pem), "ssl.keyStore");
@@ -40,7 +40,7 @@ describe("chooseKeys", () => {
     expect(chosen([{ name: "cut off", issuer: above }, renewed])).to.equal("renewed");
   });
 
-  it("prefers the key for the host name that a client asks for", () => {
+  it("prefers the key that matches the SNI hostname", () => {
     const specs = [
       { name: "plain", hosts: ["zk1.example.test"] },
       { name: "wildcard", hosts: ["*.other.test", "192.0.2.7"] },
@@ -57,7 +57,7 @@ describe("chooseKeys", () => {
     for (const [hostName, name] of cases) expect(chosen(specs, { hostName }), hostName).to.equal(name);
   });
 
-  it("prefers a valid date to a matching name, and the right purpose to both", () => {
+  it("ranks keys by purpose first, then validity period, then hostname", () => {
     const expired = { name: "expired", hosts: ["zk"], until: "2021" };
     const other = { name: "other", hosts: ["elsewhere"] };
     const client = { name: "client", hosts: ["zk"], extendedKeyUsage: ["clientAuth"] } as const;
@@ -65,7 +65,7 @@ describe("chooseKeys", () => {
     expect(chosen([client, expired], { hostName: "zk" })).to.equal("expired");
   });
 
-  it("uses only keys for the right side, by extendedKeyUsage and keyUsage", () => {
+  it("selects server or client keys according to extendedKeyUsage and keyUsage", () => {
     const client = { name: "client", extendedKeyUsage: ["clientAuth"] } as const;
     const server = { name: "server", extendedKeyUsage: ["serverAuth"] } as const;
     const ca = { name: "CA", keyUsage: 0x04 };
@@ -76,7 +76,7 @@ describe("chooseKeys", () => {
     expect(chosen([exchange, { name: "any" }], { use: "client" })).to.equal("any");
   });
 
-  it("offers one key of each kind if several fit equally well", () => {
+  it("offers one key of each type if several match equally well", () => {
     const specs = [
       { name: "ec" },
       { name: "second ec" },
@@ -123,7 +123,7 @@ describe("readClientHello", () => {
     return Buffer.from([0x16, 3, 1, 0, message.length, ...message]);
   }
 
-  it("finds the host name and the kinds of keys, byte by byte and in several records", () => {
+  it("extracts the hostname and key types from a fragmented or multi-record message", () => {
     const bytes = hello([0x13, 0x01], serverName, schemes, extension(43, 2, 3, 4));
     for (let end = 0; end < bytes.length; end++)
       expect(readClientHello(bytes.subarray(0, end)), String(end)).to.equal(undefined);
@@ -136,7 +136,7 @@ describe("readClientHello", () => {
     expect(readClientHello(Buffer.concat(records))).to.deep.equal(expected);
   });
 
-  it("ignores an invalid host name", () => {
+  it("ignores an invalid hostname", () => {
     for (const text of ["a\0b", "a b", "", "\u00fc"]) {
       const odd = Buffer.from(text, "latin1");
       const extended = extension(0, 0, odd.length + 3, 0, 0, odd.length, ...odd);
@@ -144,7 +144,7 @@ describe("readClientHello", () => {
     }
   });
 
-  it("also uses the cipher suites in TLS 1.2", () => {
+  it("also derives the key types from the cipher suites in TLS 1.2", () => {
     expect(readClientHello(hello([0xc0, 0x2f, 0x00, 0xff], schemes))?.kinds).to.deep.equal(new Set(["rsa"]));
     expect(readClientHello(hello([0xc0, 0x2b, 0x0a, 0x0a], schemes))?.kinds).to.deep.equal(new Set(["ec"]));
   });
@@ -155,7 +155,7 @@ describe("readClientHello", () => {
     expect(readClientHello(Buffer.from([0x16, 3, 1, 0, 5, 2, 0, 0, 1, 0]))).to.deep.equal(none);
     expect(readClientHello(Buffer.from([0x16, 3, 1, 0, 5, 1, 0, 0, 1, 0]))).to.deep.equal(none);
     expect(readClientHello(Buffer.from([0x16, 3, 1, 0, 4, 1, 0xff, 0xff, 0xff]))).to.deep.equal(none);
-    // A byte in each record, of a message that has not come to its end.
+    // An incomplete message, sent as one byte per record.
     const pieces = [1, 0, 1, ...Buffer.alloc(61)].map((byte) => Buffer.from([0x16, 3, 1, 0, 1, byte]));
     expect(readClientHello(Buffer.concat(pieces.slice(0, 63)))).to.equal(undefined);
     expect(readClientHello(Buffer.concat(pieces))).to.deep.equal(none);

@@ -62,7 +62,7 @@ describe("loadKeyStore", () => {
     });
   }
 
-  it("gives one entry for each kind of key", () => {
+  it("returns one entry per key type", () => {
     const entries = loadKeyStore(store("two-keys.p12"), readFile, "ssl.keyStore");
     expect(entries.map((entry) => subjects(entry.cert)[0]).sort()).to.deep.equal(["localhost", "rsa"]);
   });
@@ -101,7 +101,7 @@ describe("loadKeyStore", () => {
     });
   }
 
-  it("throws a ZabraError for any damage", () => {
+  it("throws only ZabraError for a truncated or corrupt store", () => {
     for (const file of ["server.jks", "trust-plain.p12", "server-openssl.p12", "server.pem"]) {
       const bytes = readFileSync(folder + file);
       for (let at = 0; at < bytes.length; at += file === "trust-plain.p12" ? 1 : 37) {
@@ -138,7 +138,7 @@ describe("loadTrustStore", () => {
   }
 
   for (const file of ["server.p12", "server.jks", "trust-openssl.p12"]) {
-    it(`trusts nothing in ${file}, as Java does`, () => {
+    it(`finds no trusted certificate in ${file}, matching Java`, () => {
       const error = refusal(() => loadTrustStore(store(file), readFile, "ssl.trustStore"));
       expect(error.code).to.equal("ERR_TLS_STORE");
       expect(error.message).to.include("no trusted certificate");
@@ -147,7 +147,7 @@ describe("loadTrustStore", () => {
 });
 
 describe("readPassword", () => {
-  it("removes only one newline at the end", () => {
+  it("strips only one trailing newline", () => {
     const read = (text: string) => (): Uint8Array => Buffer.from(text);
     const settings = { location: "x", passwordPath: "p" };
     expect(readPassword(settings, read(" a \n\n"), "ssl.keyStore")).to.equal(" a \n");

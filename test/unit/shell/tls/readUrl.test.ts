@@ -3,7 +3,7 @@ import { createServer, type RequestListener, type Server, type ServerResponse } 
 import { expect } from "chai";
 import { readUrl } from "../../../../src/shell/tls/revocation/readUrl.ts";
 
-/** A DER value of three bytes of content. */
+/** A DER value with three content bytes. */
 const value = Buffer.from("30030c0161", "hex");
 
 describe("readUrl", () => {
@@ -17,7 +17,7 @@ describe("readUrl", () => {
     url = `http://127.0.0.1:${typeof address === "object" ? address?.port : ""}`;
   }
 
-  /** Sends bytes for as long as somebody reads them. */
+  /** Writes `bytes` repeatedly until the client disconnects. */
   function sendForEver(response: ServerResponse, bytes: Buffer): void {
     while (!response.destroyed && response.write(bytes));
     if (!response.destroyed) response.once("drain", () => sendForEver(response, bytes));
@@ -28,7 +28,7 @@ describe("readUrl", () => {
     server.close();
   });
 
-  it("reads no more than one value", async () => {
+  it("stops reading after one DER value", async () => {
     await serve((_request, response) => {
       response.write(value);
       sendForEver(response, Buffer.alloc(10_000));
@@ -37,13 +37,13 @@ describe("readUrl", () => {
     expect(Buffer.from(found).subarray(0, value.length)).to.deep.equal(value);
   });
 
-  it("gives up a text without an end", async () => {
+  it("aborts an endless response at the size limit", async () => {
     await serve((_request, response) => sendForEver(response, Buffer.alloc(100_000, "<br>")));
     expect(await readUrl(url).catch(String)).to.match(/more than 20000000 bytes/);
     expect(await readUrl(url, value).catch(String)).to.match(/more than 1000000 bytes/);
   });
 
-  it("posts a question again where the server sends it", async () => {
+  it("resends the POST body after a redirect", async () => {
     await serve((request, response) => {
       if (request.url === "/") response.writeHead(302, { location: "/next" }).end();
       else request.pipe(response);
@@ -51,7 +51,7 @@ describe("readUrl", () => {
     expect(Buffer.from(await readUrl(url, value))).to.deep.equal(value);
   });
 
-  it("gives up a server that sends it round in circles", async () => {
+  it("fails on a redirect loop", async () => {
     await serve((_request, response) => response.writeHead(301, { location: "/" }).end());
     expect(await readUrl(url).catch(String)).to.match(/another place more than 5 times/);
   });

@@ -17,7 +17,7 @@ function certificate(name: string): X509Certificate {
   return new X509Certificate(readFileSync(`${folder}${name}.pem`));
 }
 
-/** Checks a certificate of the issuer `inter`. `files` has what is at each URL, by the name of its fixture. */
+/** Checks a certificate issued by `inter`. `files` maps each URL to the name of the fixture served there. */
 async function outcome(
   name: string,
   settings: { crl?: boolean; ocsp?: boolean },
@@ -103,7 +103,7 @@ describe("revocation", () => {
     });
   }
 
-  it("OCSP: asks as openssl does", async () => {
+  it("OCSP: sends the same request as openssl", async () => {
     const asked: (Uint8Array | undefined)[] = [];
     const read = async (_url: string, question?: Uint8Array): Promise<Uint8Array> => {
       asked.push(question);
@@ -114,11 +114,11 @@ describe("revocation", () => {
     expect(asked).to.deep.equal([readFileSync(`${folder}good.request`)]);
   });
 
-  it("OCSP: takes an answer that leaves out the empty parameter of SHA-1", async () => {
+  it("OCSP: accepts a response that omits the NULL parameter of SHA-1", async () => {
     const issuer = makeCertificate({ name: "issuer", isCa: true });
     const asked = readCertificate(makeCertificate({ issuer }).x509.raw);
     const question = ocspQuestion(asked, readCertificate(issuer.x509.raw));
-    // The CertID begins after four headers, and its algorithm has a NULL at its end.
+    // The CertID is nested four levels deep, and its algorithm identifier ends with a NULL.
     const id = new DerReader(question).enter().enter().enter().enter().enter();
     const algorithm = tlv(0x30, id.read().content.subarray(0, -2));
     const shortId = tlv(0x30, algorithm, id.read().whole, id.read().whole, id.read().whole);
@@ -133,12 +133,12 @@ describe("revocation", () => {
     expect(await readOcspAnswer(answer, asked, issuer.x509, nowMs)).to.deep.equal({ is: "good" });
   });
 
-  it("asks nobody about a certificate that is trusted itself", async () => {
+  it("skips the check for a directly trusted certificate", async () => {
     const check = new RevocationCheck({ prefix: "ssl.", crl: true, ocsp: false }, { read: unexpected });
     await check.check(certificate("revoked"), [certificate("revoked")]);
   });
 
-  it("gives up when nobody answers, and reads a list once for all who wait", async () => {
+  it("shares one CRL download among concurrent checks and times out if it hangs", async () => {
     let reads = 0;
     const read = (): Promise<Uint8Array> => {
       reads++;

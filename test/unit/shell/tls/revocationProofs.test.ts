@@ -37,7 +37,7 @@ interface Asked {
   readonly silenceMs?: number;
 }
 
-/** What a check says of a certificate. Where `pages` has no bytes for a URL, nobody ever answers. */
+/** Returns the result of a revocation check. A URL that maps to null in `pages` never responds. */
 async function outcome(
   of: TestCertificate,
   pages: Readonly<Record<string, Buffer | null>>,
@@ -61,7 +61,7 @@ async function outcome(
   }
 }
 
-describe("proofs that a certificate is not revoked", () => {
+describe("CRL and OCSP response validation", () => {
   const strange = extension("1.2.3.4", tlv(0x05), true);
   const listCases: [string, Partial<ListSpec>, RegExp][] = [
     ["a list that says until when it holds", {}, /^good$/],
@@ -78,7 +78,7 @@ describe("proofs that a certificate is not revoked", () => {
     ["a list of another issuer", { issuer: nameOf("authority 2") }, /is the list of another issuer/],
   ];
   for (const [title, spec, expected] of listCases)
-    it(`list: ${title}`, async () => {
+    it(`CRL: handles ${title}`, async () => {
       const list = revocationList(authority, { ...fresh, ...spec });
       expect(await outcome(listed, { "http://a/list": list })).to.match(expected);
     });
@@ -105,7 +105,7 @@ describe("proofs that a certificate is not revoked", () => {
     ],
   ];
   for (const [title, spec, expected] of answerCases)
-    it(`OCSP: ${title}`, async () => {
+    it(`OCSP: handles ${title}`, async () => {
       const answer = ocspAnswer(answered, { ...made, ...spec });
       expect(await outcome(answered, { "http://a/ocsp": answer }, { ocsp: true })).to.match(expected);
     });
@@ -125,7 +125,7 @@ describe("proofs that a certificate is not revoked", () => {
       /certificate that was revoked/,
     ],
   ] as const)
-    it(`OCSP: the responder's certificate ${title}`, async () => {
+    it(`OCSP: handles a responder certificate that ${title}`, async () => {
       const signer = makeCertificate(certificate);
       const client = makeCertificate({ issuer: authority, extensions: [responders(["http://a/ocsp"])] });
       const pages = {
@@ -146,11 +146,11 @@ describe("proofs that a certificate is not revoked", () => {
     ],
     ["a web page", { "http://a/ocsp": Buffer.from("<html>"), "http://a/list": list }, /^good$/],
   ] as const)
-    it(`asks the list after ${title}`, async () => {
+    it(`falls back to the CRL if OCSP is unusable (${title})`, async () => {
       expect(await outcome(answered, pages, { ocsp: true, silenceMs: 0 })).to.match(expected);
     });
 
-  it("asks the next responder and the next list if one is silent", async () => {
+  it("tries the next OCSP responder or CRL URL if the first is unresponsive", async () => {
     const urls = ["http://a/1", "http://a/2"];
     const silent = { "http://a/1": null };
     const asking = makeCertificate({ issuer: authority, extensions: [responders(urls)] });
@@ -162,13 +162,13 @@ describe("proofs that a certificate is not revoked", () => {
     expect(await outcome(reading, { ...silent, "http://a/2": list }, { silenceMs: 0 })).to.equal("good");
   });
 
-  it("believes a responder before the list", async () => {
+  it("gives an OCSP response precedence over the CRL", async () => {
     const answer = ocspAnswer(answered, { ...made, revokedMs: nowMs - hourMs });
     const pages = { "http://a/ocsp": answer, "http://a/list": list };
     expect(await outcome(answered, pages, { ocsp: true })).to.match(/was revoked/);
   });
 
-  it("reads a list of several issuers, which somebody else signs who is trusted", async () => {
+  it("accepts an indirect CRL for several issuers only if its signer is trusted", async () => {
     const signer = makeCertificate({ name: "lists", isCa: true });
     const other = makeCertificate({ name: "other", isCa: true });
     const places = [listPlaces(["http://a/all"], "lists")];

@@ -3,7 +3,7 @@ import { expect } from "chai";
 import { loadKeyStore, loadTrustStore } from "../../../../src/shell/tls/keyStore.ts";
 import { makeCertificate } from "../../../support/certificates.ts";
 
-describe("stores as editors, templates and wizards save them", () => {
+describe("stores saved by editors, templates and export wizards", () => {
   const root = makeCertificate({ name: "root", isCa: true });
   const above = makeCertificate({ name: "above", issuer: root, isCa: true });
   const own = makeCertificate({ name: "own", issuer: above });
@@ -32,7 +32,7 @@ describe("stores as editors, templates and wizards save them", () => {
   it("ignores certificates that are not in the chain", () =>
     expect(names(own.keyPem + other.certPem + own.certPem)).to.deep.equal(["own"]));
 
-  it("gives each key its own chain, and uses both certificates of a key that was signed twice", () => {
+  it("builds a separate chain for each key and for each certificate of the same key", () => {
     expect(names(own.pem + other.pem)).to.deep.equal(["own < above", "other < above"]);
     const again = makeCertificate({ name: "again", key: own.key, issuer: above });
     expect(names(own.pem + again.certPem)).to.deep.equal(["own < above", "again < above"]);
@@ -41,7 +41,7 @@ describe("stores as editors, templates and wizards save them", () => {
   it("ignores keys without a certificate", () =>
     expect(names(makeCertificate().keyPem + own.pem)).to.deep.equal(["own < above"]));
 
-  it("uses the keys that the password opens, and names the others", () => {
+  it("uses the keys that the password decrypts and reports the rest", () => {
     const sealed = (passphrase: string): string =>
       String(own.key.export({ format: "pem", type: "pkcs8", cipher: "aes-128-cbc", passphrase }));
     const text = sealed("another") + sealed("s3cret") + own.certPem;
@@ -57,17 +57,17 @@ describe("stores as editors, templates and wizards save them", () => {
     expect(reasons.join()).to.match(/^ssl\.keyStore\.location=store\.pem: a key is not used: the password/);
   });
 
-  it("sends the issuer that has signed, even if another certificate has its name", () => {
+  it("sends the actual issuer even if another certificate has the same subject", () => {
     const twin = makeCertificate({ name: "above", issuer: root, isCa: true, until: "2130" });
     const [key] = loadKeyStore(settings, () => Buffer.from(own.pem + twin.certPem), "ssl.keyStore");
     expect(key.chain[1].fingerprint256).to.equal(above.x509.fingerprint256);
   });
 
-  it("names a certificate that belongs to another key", () => {
+  it("reports a certificate that does not match the private key", () => {
     expect(() => names(other.keyPem + own.certPem)).to.throw(/does not belong to its certificate CN=own/);
   });
 
-  it("says how to convert a key that is encrypted in OpenSSL's old way", () => {
+  it("explains how to convert a key in OpenSSL's legacy encryption format", () => {
     const old = own.key.export({ format: "pem", type: "sec1", cipher: "aes-128-cbc", passphrase: "x" });
     expect(() => names(`${String(old)}${own.certPem}`)).to.throw(/OpenSSL's old way.*openssl pkcs8 -topk8/);
     const trusted = loadTrustStore(
@@ -78,7 +78,7 @@ describe("stores as editors, templates and wizards save them", () => {
     expect(trusted).to.deep.equal([root.certPem]);
   });
 
-  it("says how to convert a file that the wizards of Windows export", () => {
+  it("explains how to convert a file exported by a Windows certificate wizard", () => {
     const open = (file: Uint8Array): unknown => loadTrustStore(settings, () => file, "ssl.trustStore");
     expect(() => open(root.x509.raw)).to.throw(/single certificate in DER.*openssl x509 -inform DER/);
     const bundle = "-----BEGIN PKCS7-----\nMIIB\n-----END PKCS7-----\n";
@@ -104,7 +104,7 @@ describe("stores as editors, templates and wizards save them", () => {
     });
   }
 
-  it("names an empty password file", () => {
+  it("reports an empty password file", () => {
     const encrypted = String(
       own.key.export({ format: "pem", type: "pkcs8", cipher: "aes-128-cbc", passphrase: "s3cret" }),
     );

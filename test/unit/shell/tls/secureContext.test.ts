@@ -26,7 +26,7 @@ function build(settings: Partial<TlsSettings>, prefix: TlsPrefix = "ssl."): TlsS
 }
 
 describe("buildSecureContextOptions", () => {
-  it("has Apache's defaults", () => {
+  it("uses ZooKeeper's defaults", () => {
     const { context, clientAuth, warnings } = build({});
     expect(clientAuth).to.equal("NEED");
     expect(warnings).to.deep.equal([]);
@@ -43,7 +43,7 @@ describe("buildSecureContextOptions", () => {
     });
   });
 
-  it("adds no cipher suite and no protocol for a certificate that is signed with SHA-1", () => {
+  it("enables no extra cipher suites or protocols for a certificate signed with SHA-1", () => {
     const ca = makeCertificate({ name: "CA", isCa: true });
     const { pem } = makeCertificate({ issuer: ca, hash: "sha1" });
     const buildWeak = (ciphersuites: string): SecureContextOptions =>
@@ -61,7 +61,7 @@ describe("buildSecureContextOptions", () => {
     for (const context of [only12, only13]) createSecureContext(context);
   });
 
-  it("detects SHA-1 in the certificate of an intermediate CA, and ignores it in a root", () => {
+  it("detects SHA-1 in an intermediate CA certificate but ignores it in a root CA", () => {
     const isWeak = (issuer: TestCertificate): boolean | undefined =>
       buildSecureContextOptions({ ...defaultTlsSettings("ssl."), keyStore: { location: "own.pem" } }, () =>
         Buffer.from(makeCertificate({ issuer }).pem + root.certPem),
@@ -71,7 +71,7 @@ describe("buildSecureContextOptions", () => {
     expect(isWeak(makeCertificate({ name: "inter", isCa: true, issuer: root, hash: "sha1" }))).to.equal(true);
   });
 
-  it("presents a key of each kind", () => {
+  it("presents one key of each type", () => {
     const { context } = build({ keyStore: { location: `${folder}two-keys.p12`, password: "changeit" } });
     expect(context.key).to.have.length(2);
     createSecureContext(context);
@@ -94,7 +94,7 @@ describe("buildSecureContextOptions", () => {
     ["ssl.quorum.", { protocol: "TLSv1.2" }, "TLSv1.2", "TLSv1.2", 0],
   ];
   for (const [prefix, settings, minVersion, maxVersion, warnings] of protocols) {
-    it(`${prefix} ${JSON.stringify(settings)} means ${minVersion} to ${maxVersion}`, () => {
+    it(`maps ${prefix} ${JSON.stringify(settings)} to ${minVersion} through ${maxVersion}`, () => {
       const options = protocolOptions({ ...defaultTlsSettings(prefix), ...settings });
       expect(options).to.include({ minVersion, maxVersion });
       expect(options.warnings).to.have.length(warnings);
@@ -118,17 +118,17 @@ describe("buildSecureContextOptions", () => {
     [{ protocol: "TLSv1.2", ciphersuites: "TLS_AES_256_GCM_SHA384" }, "none of its suites fits"],
   ];
   for (const [settings, text] of refused) {
-    it(`refuses ${JSON.stringify(settings)}`, () => expect(() => build(settings)).to.throw(text));
+    it(`rejects ${JSON.stringify(settings)}`, () => expect(() => build(settings)).to.throw(text));
   }
 
-  it("accepts names in any case that Apache accepts", () => {
+  it("matches setting values with the same case sensitivity as ZooKeeper", () => {
     expect(build({ authProvider: "x509", clientAuth: "wAnT" }).clientAuth).to.equal("WANT");
     expect(build({ authProvider: "", clientAuth: "" }).clientAuth).to.equal("NEED");
   });
 });
 
 describe("toOpensslSuites", () => {
-  /** `getCiphers` leaves out what the machine's own configuration of OpenSSL does not want to be used. */
+  /** Avoids `getCiphers`, which omits ciphers that the host's OpenSSL configuration disables. */
   const isKnown = (name: string): boolean => {
     try {
       createSecureContext({ ciphers: name });
@@ -138,7 +138,7 @@ describe("toOpensslSuites", () => {
     }
   };
 
-  it("has a suite for each client by default: all suites of Java 17, the best first", () => {
+  it("enables all Java 17 suites by default, strongest first, so that any client can connect", () => {
     const { tls13, tls12 } = toOpensslSuites(DEFAULT_CIPHERSUITES, "x");
     expect(tls12).to.have.length(20);
     expect(tls12.findIndex((name) => !name.startsWith("ECDHE-"))).to.equal(14);
@@ -159,7 +159,7 @@ describe("toOpensslSuites", () => {
       expect(isKnown(name), name).to.equal(false);
   });
 
-  it("translates suites to names that OpenSSL knows, or refuses them", () => {
+  it("translates each suite to a valid OpenSSL name or rejects it", () => {
     let translated = 0;
     for (const keyExchange of ["ECDHE_ECDSA", "ECDHE_RSA", "DHE_RSA", "RSA", "ECDH_RSA", "DHE_DSS"]) {
       for (const cipher of (
@@ -181,7 +181,7 @@ describe("toOpensslSuites", () => {
     expect(translated).to.equal(27);
   });
 
-  it("ignores the signalling value", () => {
+  it("ignores the signaling cipher suite value (SCSV)", () => {
     expect(toOpensslSuites(["TLS_EMPTY_RENEGOTIATION_INFO_SCSV"], "x")).to.deep.equal({
       tls13: [],
       tls12: [],

@@ -22,7 +22,10 @@ function pem(name: string): string {
   return readFileSync(folder + name, "utf8");
 }
 
-/** A client that shows the certificate of a fixture, or none. */
+/**
+ * Returns options for a client that presents the named fixture's certificate, or no certificate if `name` is
+ * omitted.
+ */
 function clientOptions(name?: string): ConnectionOptions {
   const own = name === undefined ? {} : { key: pem(name), cert: pem(name) };
   return { ca: pem("ca.pem"), ...own };
@@ -36,7 +39,10 @@ const settingsBase: TlsSettings = {
 
 type Outcome = { accepted: AcceptedSocket } | { error: ZabraError };
 
-/** A server over loopback; `next()` is the outcome of the next connection, in the order in which they end. */
+/**
+ * A loopback server. `next()` returns the outcome of the next connection, in the order in which handshakes
+ * finish.
+ */
 class Fixture {
   readonly log: string[] = [];
   readonly acceptor: TlsAcceptor;
@@ -58,7 +64,7 @@ class Fixture {
     this.#server = createServer((socket) => {
       this.#sockets.push(socket);
       const onReady = (accepted: AcceptedSocket): void => {
-        // An echo.
+        // Echo all data back to the client.
         accepted.socket.on("error", () => undefined);
         accepted.socket.on("data", (data) => accepted.socket.write(data));
         this.#push({ accepted });
@@ -149,7 +155,7 @@ describe("TlsAcceptor", () => {
     ],
   ];
   for (const [title, file, expected] of issuers) {
-    it(`${title}, by the list of the issuer's issuer`, async () => {
+    it(`${title}, according to the root CA's CRL`, async () => {
       const lists: Record<string, string> = { root: file, inter: "inter.crl" };
       const read = async (url: string): Promise<Uint8Array> => {
         const name = /^http.*\/(\w+)\.crl$/.exec(url)?.[1];
@@ -164,7 +170,7 @@ describe("TlsAcceptor", () => {
     });
   }
 
-  it("accepts a client certificate and reports its name", async () => {
+  it("accepts a client certificate and reports its subject as the identity", async () => {
     await start({});
     const client = fixture.tls(clientOptions("client.pem"));
     const accepted = await fixture.accepted();
@@ -179,7 +185,7 @@ describe("TlsAcceptor", () => {
     expect(fixture.log).to.deep.equal([]);
   });
 
-  it("recognises the super user", async () => {
+  it("recognizes the superuser", async () => {
     await start({ superUser: CLIENT });
     fixture.tls(clientOptions("client.pem"));
     expect((await fixture.accepted()).identities.map(({ scheme }) => scheme)).to.deep.equal([
@@ -188,7 +194,7 @@ describe("TlsAcceptor", () => {
     ]);
   });
 
-  it("recognises the certificate of a resumed session", async () => {
+  it("recognizes the client certificate of a resumed session", async () => {
     await start({ enabledProtocols: "TLSv1.2" });
     const first = fixture.tls(clientOptions("client.pem"));
     const [session] = (await once(first, "session")) as [Buffer];
@@ -200,7 +206,7 @@ describe("TlsAcceptor", () => {
     expect(second.isSessionReused()).to.equal(true);
   });
 
-  it("does not resume a session that began with other stores", async () => {
+  it("does not resume a session that was established before the stores changed", async () => {
     await start({ enabledProtocols: "TLSv1.2" });
     const first = fixture.tls(clientOptions("client.pem"));
     const [session] = (await once(first, "session")) as [Buffer];
@@ -245,7 +251,7 @@ describe("TlsAcceptor", () => {
     ],
   ];
   for (const [what, settings, options, text] of refusals) {
-    it(`refuses ${what}`, async () => {
+    it(`rejects ${what}`, async () => {
       await start(settings);
       fixture.tls(options);
       const error = await fixture.refused();
@@ -352,7 +358,7 @@ describe("TlsAcceptor", () => {
     });
   });
 
-  it("asks the DNS for the name of an address only if it is configured to", async () => {
+  it("performs a reverse DNS lookup only if configured to", async () => {
     const asked: string[] = [];
     const reverseLookup = (address: string): Promise<string> => {
       asked.push(address);
@@ -369,14 +375,14 @@ describe("TlsAcceptor", () => {
     expect((await fixture.refused()).code).to.equal("ERR_TLS_PEER");
     expect(asked).to.have.length(1);
     fixture.close();
-    // Between servers, fips-mode or not.
+    // Quorum connections use the reverse lookup regardless of fips-mode.
     await start({ ...names, prefix: "ssl.quorum.", fipsMode: true }, false, { reverseLookup });
     fixture.tls(clientOptions("elsewhere.pem"));
     await fixture.accepted();
     expect(asked).to.have.length(2);
   });
 
-  it("accepts names that are known to lead to an address without asking the DNS", async () => {
+  it("accepts hostnames known to resolve to the peer's address without a DNS lookup", async () => {
     const namesOf = (address: string): Promise<readonly string[]> =>
       Promise.resolve(address === "127.0.0.1" ? ["other.invalid", "elsewhere.invalid"] : []);
     await start({ clientHostnameVerification: true, allowReverseDnsLookup: false }, false, { namesOf });
@@ -384,7 +390,7 @@ describe("TlsAcceptor", () => {
     await fixture.accepted();
   });
 
-  it("refuses connections that do not use TLS", async () => {
+  it("rejects connections that do not use TLS", async () => {
     await start({});
     fixture.plain().write("stat\r\n");
     expect((await fixture.refused()).message).to.match(/wrong version number|packet length/);
@@ -394,13 +400,13 @@ describe("TlsAcceptor", () => {
     expect(fixture.log).to.have.length(2);
   });
 
-  it("closes a silent connection", async () => {
+  it("closes an idle connection after the handshake timeout", async () => {
     await start({}, false, { handshakeTimeoutMs: 20 });
     fixture.plain();
     expect((await fixture.refused()).message).to.equal("handshake timed out");
   });
 
-  it("limits unfinished handshakes", async () => {
+  it("limits the number of outstanding handshakes", async () => {
     await start({}, false, { outstandingHandshakeLimit: 2 });
     const first = fixture.plain();
     await once(first, "connect");
@@ -419,7 +425,7 @@ describe("TlsAcceptor", () => {
   });
 
   describe("with port unification", () => {
-    it("accepts TLS and plain connections", async () => {
+    it("accepts both TLS and plaintext connections", async () => {
       await start({}, true);
       const secure = fixture.tls(clientOptions("client.pem"));
       expect((await fixture.accepted()).secure).to.equal(true);
@@ -451,7 +457,7 @@ describe("TlsAcceptor", () => {
       expect(fixture.acceptor.outstandingHandshakes).to.equal(1);
     });
 
-    it("treats a silent connection as plain after the detection time", async () => {
+    it("treats an idle connection as plaintext after the detection timeout", async () => {
       await start({ handshakeDetectionTimeoutMs: 20 }, true);
       const client = fixture.plain();
       expect((await fixture.accepted()).secure).to.equal(false);
@@ -459,7 +465,7 @@ describe("TlsAcceptor", () => {
       expect(fixture.acceptor.outstandingHandshakes).to.equal(0);
     });
 
-    it("drops a connection that closes without a byte, and logs nothing", async () => {
+    it("silently drops a connection that closes before sending any data", async () => {
       await start({}, true);
       fixture.plain().end();
       expect((await fixture.refused()).code).to.equal("ERR_TLS_GONE");
@@ -473,7 +479,7 @@ describe("TlsAcceptor", () => {
   });
 });
 
-/** The first record that a client sends. */
+/** Captures the first TLS record that a client sends (the ClientHello). */
 async function clientHello(): Promise<Buffer> {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");

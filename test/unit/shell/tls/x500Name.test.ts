@@ -13,7 +13,7 @@ function certificate(name: string): Uint8Array {
 }
 
 describe("x500Name", () => {
-  it("prints every name as Java does", () => {
+  it("formats distinguished names as Java does", () => {
     const cases = JSON.parse(readFileSync(new URL("names.json", fixtures), "utf8")) as {
       der: string;
       name: string;
@@ -22,7 +22,7 @@ describe("x500Name", () => {
     for (const { der, name } of cases) expect(nameRfc2253(Buffer.from(der, "hex")), der).to.equal(name);
   });
 
-  it("prints the subjects of certificates as Java does", () => {
+  it("formats certificate subjects as Java does", () => {
     const lines = readFileSync(new URL("subjects.tsv", fixtures), "utf8").trim().split("\n");
     expect(lines).to.have.length(3);
     for (const line of lines) {
@@ -35,14 +35,14 @@ describe("x500Name", () => {
     expect(commonName(certificate("client"))).to.equal("zk client");
   });
 
-  it("refuses anything that is not a certificate, of any length", () => {
+  it("rejects a truncated certificate of any length", () => {
     const der = certificate("client");
     for (let length = 0; length < 250; length++) {
       expect(() => subjectRfc2253(der.subarray(0, length))).to.throw("byte");
     }
   });
 
-  it("gives the ids that Apache's provider gives", () => {
+  it("returns the same IDs as ZooKeeper's X.509 authentication provider", () => {
     const subject = subjectRfc2253(certificate("client"));
     expect(x509Identities(certificate("client"), undefined)).to.deep.equal([{ scheme: "x509", id: subject }]);
     expect(x509Identities(certificate("client"), subject)).to.deep.equal([

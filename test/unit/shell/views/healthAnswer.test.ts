@@ -11,8 +11,8 @@ import { healthStatus, healthText, liveness, readiness } from "../../../../src/s
 import { makeCertificate } from "../../../support/certificates.ts";
 import { logTo } from "../../../support/logTo.ts";
 
-describe("the health of a running server", () => {
-  it("is told with the identity of the server, until it ends", async () => {
+describe("health of a running server", () => {
+  it("reports readiness and liveness with the server's identity through shutdown", async () => {
     const { config } = loadConfig({ overrides: { port: "0", host: "127.0.0.1", memory: true } });
     const server = await runServer(config, { log: logTo([]) });
     const { health, address } = server;
@@ -35,8 +35,8 @@ describe("the health of a running server", () => {
   });
 });
 
-describe("the health of a server with an expired certificate", () => {
-  it("is ready, since others are served, and names the trouble", async () => {
+describe("health of a server with an expired certificate", () => {
+  it("reports the expiration but stays ready, since other clients are still served", async () => {
     const folder = await mkdtemp(join(tmpdir(), "zabra-expired-"));
     const keyStore = join(folder, "own.pem");
     await writeFile(keyStore, makeCertificate({ until: "2020" }).pem);
@@ -53,8 +53,8 @@ describe("the health of a server with an expired certificate", () => {
   });
 });
 
-describe("the open logs", () => {
-  it("tell how long a sync has been running", async () => {
+describe("OpenLogs", () => {
+  it("reports how long the current fsync has been running", async () => {
     let finish: (error: Error | null) => void = () => undefined;
     const file = { datasync: (done: typeof finish) => void (finish = done), close: async () => undefined };
     const open = async (): Promise<FileHandle> => file as unknown as FileHandle;

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { ipProvider } from "../../../../../src/core/auth/providers/ipProvider.ts";
 
 describe("ip provider", () => {
-  // Each was put to IPAuthenticationProvider.isValid of Apache 3.9.5.
+  // Each value was verified against IPAuthenticationProvider.isValid in ZooKeeper 3.9.5.
   const valid = [
     "127.0.0.1",
     "0.0.0.0/0",
@@ -41,8 +41,8 @@ describe("ip provider", () => {
     "fe80::1%eth0",
     "4294967297.0.0.1",
   ];
-  for (const text of valid) it(`takes ${text}`, () => expect(ipProvider.isValid(text)).to.equal(true));
-  for (const text of invalid) it(`refuses "${text}"`, () => expect(ipProvider.isValid(text)).to.equal(false));
+  for (const text of valid) it(`accepts ${text}`, () => expect(ipProvider.isValid(text)).to.equal(true));
+  for (const text of invalid) it(`rejects "${text}"`, () => expect(ipProvider.isValid(text)).to.equal(false));
 
   const matches: [string, string, boolean][] = [
     ["127.0.0.1", "127.0.0.1", true],

@@ -7,8 +7,8 @@ import { nodeHashFunctions } from "../testHashFunctions.ts";
 
 function table(title: string, check: (id: string) => boolean, valid: string[], invalid: string[]): void {
   describe(title, () => {
-    for (const id of valid) it(`takes ${JSON.stringify(id)}`, () => expect(check(id)).to.equal(true));
-    for (const id of invalid) it(`refuses ${JSON.stringify(id)}`, () => expect(check(id)).to.equal(false));
+    for (const id of valid) it(`accepts ${JSON.stringify(id)}`, () => expect(check(id)).to.equal(true));
+    for (const id of invalid) it(`rejects ${JSON.stringify(id)}`, () => expect(check(id)).to.equal(false));
   });
 }
 
@@ -27,7 +27,7 @@ table(
   ["a@b@c", "a/b/c@R", "a@b/c", "@@"],
 );
 
-// Each was put to X500Principal of Java 17.
+// Each value was verified against X500Principal in Java 17.
 table(
   "x509 ids",
   isX500Name,

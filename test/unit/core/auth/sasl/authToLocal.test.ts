@@ -12,7 +12,7 @@ function nameOf(principal: string, settings: Partial<AuthToLocalSettings> = {}):
   return new AuthToLocal(all).authorize(principal);
 }
 
-describe("the id of a principal", () => {
+describe("Kerberos principal mapping", () => {
   const removesHost = true;
   const removesRealm = true;
   for (const [principal, settings, expected] of [
@@ -23,7 +23,7 @@ describe("the id of a principal", () => {
     ["bob/h@R", { removesHost, removesRealm }, "bob"],
     ["bob", { removesHost, removesRealm }, "bob"],
     ["a/b/c@R", {}, null],
-    // These were compared with Apache 3.9.6.
+    // The following cases were verified against ZooKeeper 3.9.6.
     [
       "app/zk1.example@R",
       { authToLocal: "RULE:[2:$2.x](.*)s/zk/qq/", removesRealm },
@@ -38,16 +38,16 @@ describe("the id of a principal", () => {
     ["ab@R", { authToLocal: "RULE:[1:$1]s/(?<first>[a-z&&[^b]])b/${first}\\$/", removesRealm }, "a$"],
     ["ab@R", { authToLocal: "RULE:[1:$1]s/(a)(b)/$2\\$1/", removesRealm }, "b$1"],
   ] as const) {
-    it(`${principal} is ${expected} with ${JSON.stringify(settings)}`, () =>
+    it(`maps ${principal} to ${expected} with ${JSON.stringify(settings)}`, () =>
       expect(nameOf(principal, settings)).to.equal(expected));
   }
 
-  it("is the whole principal if no rule fits, or if one gives a name with a host", () => {
+  it("keeps the full principal if no rule matches or a rule does not yield a simple name", () => {
     expect(nameOf("bob@X", { removesRealm })).to.equal("bob@X");
     expect(nameOf("bob@R", { authToLocal: "RULE:[1:$1@$0] DEFAULT" })).to.equal("bob@R");
   });
 
-  it("refuses a name that is too long for a rule, which costs nobody else", () => {
+  it("rejects a name that is too long for a rule without affecting other names", () => {
     const authToLocal = "RULE:[1:$1]s/^(a|b)*$/x/";
     expect(nameOf("abba@R", { authToLocal, removesRealm })).to.equal("x");
     expect(nameOf(`${"ab".repeat(50_000)}@R`, { authToLocal })).to.equal(null);
@@ -62,6 +62,6 @@ describe("the id of a principal", () => {
     ["RULE:[1:$2]", /must have the number of parts/],
     ["RULE:[:$1]", /must have the number of parts/],
   ] as const)
-    it(`refuses the rule ${rules}`, () =>
+    it(`rejects the rule ${rules}`, () =>
       expect(() => nameOf("a@R", { authToLocal: rules })).to.throw(message));
 });

@@ -11,7 +11,7 @@ const digests: HashFunctions = {
 };
 const names = { protocol: "zookeeper-quorum", serverName: "zk-quorum-sasl-md5", digests };
 
-/** Tokens of each login that Apache's servers were seen to make with each other. */
+/** Returns the tokens of each authentication exchange recorded between ZooKeeper servers. */
 function recordedLogins(): string[][] {
   const file = new URL("../../../../golden/peer/quorum_sasl_digest.jsonl", import.meta.url);
   const tokens = new Map<number, string[]>();
@@ -34,11 +34,11 @@ function client(password: string, cnonce = "c"): DigestMd5Client {
 describe("DIGEST-MD5 between servers", () => {
   const logins = recordedLogins();
 
-  it("has a recording of both sides", () => {
+  it("loads recorded exchanges that include both sides", () => {
     expect(logins).to.have.length.above(5);
   });
 
-  it("answers a challenge byte for byte as Apache's learner, and accepts its leader's proof", () => {
+  it("sends the same response as a ZooKeeper learner and accepts the leader's rspauth", () => {
     for (const [, challenge, response, proof] of logins) {
       const learner = client("mypassword", /cnonce="([^"]*)"/.exec(response)?.[1]);
       expect(Buffer.from(learner.respond(bytes(challenge)) ?? []).toString()).to.equal(response);
@@ -47,7 +47,7 @@ describe("DIGEST-MD5 between servers", () => {
     }
   });
 
-  it("proves itself byte for byte as Apache's leader", () => {
+  it("sends the same challenge and rspauth as a ZooKeeper leader", () => {
     for (const [, challenge, response, proof] of logins) {
       const nonce = /nonce="([^"]*)"/.exec(challenge)?.[1] ?? "";
       const passwords = new Map([["test", "mypassword"]]);
@@ -58,7 +58,7 @@ describe("DIGEST-MD5 between servers", () => {
     }
   });
 
-  it("accepts no proof without the password", () => {
+  it("rejects an rspauth computed with the wrong password", () => {
     const learner = client("mypassword");
     const challenge = logins[0][1];
     learner.respond(bytes(challenge));
@@ -71,12 +71,12 @@ describe("DIGEST-MD5 between servers", () => {
     expect(result.ok && learner.isProved(result.token)).to.equal(false);
   });
 
-  it("does not answer an invalid challenge", () => {
+  it("does not respond to an invalid challenge", () => {
     for (const text of ["", "realm=x", 'nonce="a"x'])
       expect(client("p").respond(bytes(text)), text).to.equal(null);
   });
 
-  it("quotes a name that needs quotes", () => {
+  it("escapes quotes and backslashes in a user name", () => {
     const learner = new DigestMd5Client({ ...names, user: 'a"b\\c', password: "p", cnonce: "c" });
     const response = learner.respond(bytes('realm="zk-quorum-sasl-md5",nonce="n"')) ?? new Uint8Array(0);
     const passwords = new Map([['a"b\\c', "p"]]);

@@ -19,7 +19,7 @@ function packets(name: string): Packet[] {
   return lines.map((line) => JSON.parse(line) as Packet);
 }
 
-/** A nullable buffer at an offset. */
+/** Reads a nullable buffer at the given offset. */
 function bufferAt(frame: Buffer, offset: number): Buffer | null {
   const length = frame.readInt32BE(offset);
   return length < 0 ? null : frame.subarray(offset + 4, offset + 4 + length);
@@ -31,7 +31,9 @@ function replyTo(all: readonly Packet[], request: number): Buffer {
   return Buffer.from(sent?.hex ?? "", "hex");
 }
 
-/** Plays the sasl packets of a recording to the negotiation and compares each answer with Apache's. */
+/**
+ * Replays the recorded SASL requests through `SaslNegotiation` and compares each response with ZooKeeper's.
+ */
 function replay(name: string, users: ReadonlyMap<string, string> | null, required = false): SaslDecision[] {
   const all = packets(name);
   const states = new Map<number, DigestMd5Server | null>();
@@ -65,27 +67,27 @@ function replay(name: string, users: ReadonlyMap<string, string> | null, require
   return decisions;
 }
 
-describe("SASL as Apache answered it", () => {
+describe("SASL exchanges recorded from ZooKeeper", () => {
   const passwords = new Map([
     ["bob", "bobsecret"],
     ["alice", "alicesecret"],
     ["super", "supersecret"],
   ]);
 
-  it("accepts the login of bob (sasl_digest_md5)", () => {
+  it("authenticates bob (sasl_digest_md5)", () => {
     const decisions = replay("sasl_digest_md5", passwords);
     const added = decisions.flatMap(({ add }) => add);
     expect(added).to.deep.include({ scheme: "sasl", id: "bob" });
     expect(decisions.every(({ close }) => !close)).to.equal(true);
   });
 
-  it("refuses wrong passwords, users and tokens (sasl_failures)", () => {
+  it("rejects wrong passwords, users and tokens (sasl_failures)", () => {
     const decisions = replay("sasl_failures", passwords);
     expect(decisions.map(({ close }) => close)).to.deep.equal([false, true, false, true, false, false, true]);
     expect(decisions.flatMap(({ add }) => add)).to.deep.equal([]);
   });
 
-  it("answers without a token if there are no users (sasl_not_configured)", () => {
+  it("responds without a token if no users are configured (sasl_not_configured)", () => {
     expect(replay("sasl_not_configured", null)).to.not.have.length(0);
   });
 

@@ -9,7 +9,10 @@ const made = (token: Uint8Array, peer: string | null = null): GssResult => ({ ok
 const server = (): GssapiServer =>
   new GssapiServer((principal, requested) => ({ user: `${principal}=${requested}` }));
 
-/** Makes the calls of both ends with a Kerberos of paper: it signs by a 9, and knows both after two tokens. */
+/**
+ * Runs the GSSAPI calls for either side against a fake Kerberos. The fake signs a message by prepending the
+ * byte 9, and identifies both peers within two tokens.
+ */
 function carryOut(move: GssMove, go: (result: GssResult) => GssMove, isMutual: boolean): GssMove {
   if (move.kind !== "call") return move;
   const { call, bytes: token } = move.step;
@@ -22,9 +25,9 @@ function carryOut(move: GssMove, go: (result: GssResult) => GssMove, isMutual: b
   return carryOut(go(result), go, isMutual);
 }
 
-describe("a login by SASL GSSAPI", () => {
+describe("SASL GSSAPI authentication", () => {
   for (const isMutual of [true, false]) {
-    it(`ends at both ends ${isMutual ? "with" : "without"} a proof of the server`, () => {
+    it(`completes on both sides ${isMutual ? "with" : "without"} mutual authentication`, () => {
       const client = new GssapiClient("bob@R");
       const other = server();
       let user: string | null = null;
@@ -55,14 +58,14 @@ describe("a login by SASL GSSAPI", () => {
     ["DIGEST-MD5", empty],
     ["PLAIN", Buffer.from("\0bob\0secret")],
   ] as const)
-    it(`names the cause if a client uses ${name}`, () => {
+    it(`reports the mechanism mismatch if a client uses ${name}`, () => {
       const move = server().take(token);
       expect(move)
         .to.have.property("reason")
         .that.matches(new RegExp(`password \\(${name}\\)`));
     });
 
-  it("offers no security layer, and so no bytes for one", () => {
+  it("offers no security layer and a maximum buffer size of 0", () => {
     const exchange = server();
     exchange.take(bytes(1));
     expect(exchange.done(made(empty, "bob@R"))).to.deep.equal({
@@ -71,7 +74,7 @@ describe("a login by SASL GSSAPI", () => {
     });
   });
 
-  it("may ask for another name, which the rules decide about", () => {
+  it("passes a requested authorization ID to the name mapping rules", () => {
     expect(offered().done(made(bytes(1, 0, 0, 0, 0x61)))).to.deep.equal({
       kind: "answer",
       token: null,
@@ -88,7 +91,7 @@ describe("a login by SASL GSSAPI", () => {
         .to.have.property("reason")
         .that.matches(/security layer/));
 
-  it("fails if a token comes too early or too late", () => {
+  it("fails if a token arrives too early or too late", () => {
     const early = server();
     early.take(bytes(1));
     early.done(made(bytes(2), "bob@R"));
@@ -98,7 +101,7 @@ describe("a login by SASL GSSAPI", () => {
     expect(late.take(bytes(3)).kind).to.equal("failure");
   });
 
-  it("fails at a server that insists on a security layer", () => {
+  it("fails if the server requires a security layer", () => {
     const client = new GssapiClient("bob@R");
     client.take(empty);
     client.done(made(bytes(1), "zk@R"));

@@ -37,7 +37,7 @@ clients */ ${digestModule} REQUIRED
     expect(parseJaas("Server { };", "f").sections.size).to.equal(0);
   });
 
-  it("replaces Java properties by their values", () => {
+  it("substitutes Java system properties", () => {
     const properties = new Map([["home", "/h"]]);
     const value = (text: string): string | undefined =>
       parseJaas(`S { m required a="${text}"; };`, "f", properties).sections.get("S")?.[0].options.get("a");
@@ -58,7 +58,7 @@ clients */ ${digestModule} REQUIRED
     "S { m required password=open sesame=; };",
     'S { password "open-sesame"; };',
   ])
-    it(`shows no piece of a password when it refuses ${text}`, () =>
+    it(`does not leak any part of the password when rejecting ${text}`, () =>
       expect(() => parseJaas(text, "f")).to.throw(ZabraError, /^f:1: (?!.*(open|sesame))/));
 
   const bad: [string, RegExp][] = [
@@ -77,7 +77,7 @@ clients */ ${digestModule} REQUIRED
     ["{", /^f:1: found "\{", but wanted the name of a section$/],
   ];
   for (const [text, message] of bad) {
-    it(`refuses ${JSON.stringify(text)}`, () =>
+    it(`rejects ${JSON.stringify(text)}`, () =>
       expect(() => parseJaas(text, "f")).to.throw(ZabraError, message));
   }
 });

@@ -21,8 +21,8 @@ const none = {
   ticketCache: null,
 };
 
-describe("the options of Krb5LoginModule", () => {
-  it("name a key tab, also as a URL, and a principal", () => {
+describe("Krb5LoginModule options", () => {
+  it("specify a principal and a keytab, as either a path or a URL", () => {
     const expected = { ...none, principal: "zk/h@R", usesKeyTab: true, keyTab: "/k" };
     for (const path of ["/k", "file:/k", "FILE:/k", "file:///k"])
       expect(read(`useKeyTab=TRUE keyTab="${path}" storeKey=true principal="zk/h@R"`)).to.deep.equal(
@@ -30,7 +30,7 @@ describe("the options of Krb5LoginModule", () => {
       );
   });
 
-  it("name a ticket cache", () =>
+  it("specify a ticket cache", () =>
     expect(read(`useTicketCache=true ticketCache="/t" renewTGT=true`)).to.deep.equal({
       ...none,
       usesTicketCache: true,
@@ -43,12 +43,12 @@ describe("the options of Krb5LoginModule", () => {
     ["", /nothing proves who this server is/],
     ["useKeyTab=true", /needs a principal/],
   ] as const)
-    it(`are refused if they are ${options || "missing"}`, () => expect(read(options)).to.match(message));
+    it(`are rejected if they are ${options || "missing"}`, () => expect(read(options)).to.match(message));
 
   for (const [options, message] of [
     ["useTicketCache=true", /only log in with a key tab/],
     ['useKeyTab=true principal="zookeeper@R"', /names no host/],
   ] as const)
-    it(`are refused for clients if they are ${options}`, () =>
+    it(`are rejected for accepting client connections if they are ${options}`, () =>
       expect(read(options, readKrb5Service)).to.match(message));
 });

@@ -37,7 +37,7 @@ function start(sasl: SaslNegotiation): DigestMd5Server {
   return state;
 }
 
-/** A right response, except for what `change` does to its text. */
+/** Builds a valid DIGEST-MD5 response and applies `change` to its text. */
 function response(
   user: string,
   change: (text: string) => string = (text) => text,
@@ -68,7 +68,7 @@ const dropped = { err: 0, token: null, close: true, silent: true };
 const ignored = { err: 0, token: null, close: false, silent: false };
 
 describe("SaslNegotiation", () => {
-  it("answers any first token with the challenge", () => {
+  it("responds to any initial token with the challenge", () => {
     for (const token of [empty, Buffer.from("garbage"), new Uint8Array(4096)]) {
       const decision = negotiation().decide(null, token);
       expect(Buffer.from(decision.token ?? empty).toString()).to.equal(
@@ -79,7 +79,7 @@ describe("SaslNegotiation", () => {
     expect(outcome(negotiation().decide(null, new Uint8Array(4097)))).to.deep.equal(failed);
   });
 
-  it("says that a client uses Kerberos where only passwords count, or nothing", () => {
+  it("reports a Kerberos client when only passwords or no mechanisms are configured", () => {
     for (const size of [100, 10_000])
       expect(negotiation().decide(null, Buffer.alloc(size, 0x60)).reason).to.match(
         /wants to log in by Kerberos.*DigestLoginModule/,
@@ -88,7 +88,7 @@ describe("SaslNegotiation", () => {
     expect(nobody.reason).to.match(/by Kerberos, which is not set up here/);
   });
 
-  it("closes on a null token; without users, answers an empty reply and logs the reason", () => {
+  it("closes on a null token, and sends an empty reply with a logged reason if there are no users", () => {
     expect(negotiation({ passwords: null }).decide(null, empty).reason).to.match(
       /no user is known.*sasl\.user/,
     );
@@ -117,7 +117,7 @@ describe("SaslNegotiation", () => {
     expect(decision.add).to.deep.equal([{ scheme: "sasl", id: "eve@REALM" }]);
   });
 
-  it("accepts one response in an exchange", () => {
+  it("accepts only one response per exchange", () => {
     const sasl = negotiation();
     const state = start(sasl);
     expect(outcome(sasl.decide(state, response("bob")))).to.deep.equal(accepted);
@@ -128,7 +128,7 @@ describe("SaslNegotiation", () => {
     expect(outcome(kept.decide(broken, response("bob")))).to.deep.equal(ignored);
   });
 
-  it("adds the sasl id, and super for super users", () => {
+  it("adds the sasl identity, plus the super identity for super users", () => {
     const add = (superUsers: string[]): unknown => {
       const sasl = negotiation({ superUsers });
       return sasl.decide(start(sasl), response("bob")).add;
@@ -140,7 +140,8 @@ describe("SaslNegotiation", () => {
     ]);
   });
 
-  // What the JDK's server (Java 17) and Apache's callback handler made of the same tokens.
+  // The expected outcomes were recorded by sending the same tokens to the JDK's SASL server (Java 17) with
+  // ZooKeeper's callback handler.
   const swap =
     (from: string, to: string) =>
     (text: string): string =>
@@ -182,7 +183,7 @@ describe("SaslNegotiation", () => {
     ["just not too many bytes", response("bob", (text) => text.padEnd(4096)), accepted],
   ];
   for (const [title, token, expected] of judged) {
-    it(`judges ${title}`, () => {
+    it(`matches ZooKeeper's outcome for ${title}`, () => {
       const sasl = negotiation();
       expect(outcome(sasl.decide(start(sasl), token))).to.deep.equal(expected);
     });
@@ -190,7 +191,7 @@ describe("SaslNegotiation", () => {
 });
 
 describe("effectivePasswords", () => {
-  it("replaces the password of a user super that is there", () => {
+  it("overrides the password of the user super only if that user exists", () => {
     expect(effectivePasswords(new Map([["super", "a"]]), "b").get("super")).to.equal("b");
     expect(effectivePasswords(new Map([["super", "a"]]), null).get("super")).to.equal("a");
     expect(effectivePasswords(new Map([["bob", "a"]]), "b").has("super")).to.equal(false);

@@ -10,7 +10,7 @@ describe("PathTrie", () => {
     return trie;
   };
 
-  it("finds the longest registered path", () => {
+  it("finds the longest registered prefix", () => {
     const trie = trieOf("/a", "/a/b/c", "/d/e");
     const prefixes: [string, string][] = [
       ["/a", "/a"],
@@ -27,7 +27,7 @@ describe("PathTrie", () => {
     for (const [path, prefix] of prefixes) expect(trie.findMaxPrefix(path), path).to.equal(prefix);
   });
 
-  it("counts each registered path once, and does not count deleted ones", () => {
+  it("counts each registered path once and excludes deleted paths", () => {
     const trie = trieOf("/a", "/a", "/a/b", "/", "");
     expect(trie.size).to.equal(2);
     trie.deletePath("/nowhere");
@@ -55,8 +55,8 @@ describe("PathTrie", () => {
     expect(trie.findMaxPrefix("/a")).to.equal("/");
   });
 
-  // Answers of PathTrie of Apache 3.9.5.
-  it("removes blank components, as Apache does", () => {
+  // The expected values come from PathTrie in ZooKeeper 3.9.5.
+  it("ignores blank path components, as ZooKeeper does", () => {
     const trie = trieOf("/b", "/a/  /a", "/  /  /c");
     expect(trie.findMaxPrefix("/  /b")).to.equal("/b");
     expect(trie.findMaxPrefix("/ /b/")).to.equal("/b");
@@ -66,14 +66,14 @@ describe("PathTrie", () => {
     expect(trie.findMaxPrefix("/a/\u00a0/a")).to.equal("/");
   });
 
-  it("never registers the root, and deleting it does nothing", () => {
+  it("ignores attempts to add or delete the root", () => {
     const trie = trieOf("/", "", "/ ", "/a");
     expect(trie.findMaxPrefix("/b")).to.equal("/");
     for (const path of ["/", "", "/ "]) trie.deletePath(path);
     expect(trie.findMaxPrefix("/a/b")).to.equal("/a");
   });
 
-  it("agrees with a search through a list of paths", () => {
+  it("agrees with a linear search over the registered paths", () => {
     const path = fc
       .array(fc.constantFrom("a", "b", "ab"), { minLength: 1, maxLength: 4 })
       .map((names) => `/${names.join("/")}`);
@@ -101,7 +101,7 @@ describe("PathTrie", () => {
 });
 
 describe("quota paths", () => {
-  it("lie below /zookeeper/quota", () => {
+  it("are located under /zookeeper/quota", () => {
     expect(limitsPath("/a/b")).to.equal("/zookeeper/quota/a/b/zookeeper_limits");
     expect(statsPath("/a/b")).to.equal("/zookeeper/quota/a/b/zookeeper_stats");
     expect(trimQuotaPath("/zookeeper/quota/a/b")).to.equal("/a/b");

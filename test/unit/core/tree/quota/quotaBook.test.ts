@@ -43,7 +43,7 @@ class QuotaTree {
 }
 
 describe("QuotaBook", () => {
-  it("counts the data and nodes of a subtree, with its root, when the stats node is created", () => {
+  it("counts a subtree's nodes and bytes, including its root, when the stats node is created", () => {
     const quotas = new QuotaTree();
     quotas.create("/a", "12");
     quotas.create("/a/b", "345");
@@ -52,7 +52,7 @@ describe("QuotaBook", () => {
     expect(quotas.counts("/a")).to.equal("count=2,bytes=5");
   });
 
-  it("follows creates, deletes and setData without a change of version, zxids or digest", () => {
+  it("tracks create, delete and setData without changing the stats node's version, zxids or digest", () => {
     const quotas = new QuotaTree();
     quotas.create("/a");
     quotas.limit("/a", "count=5,bytes=100");
@@ -73,7 +73,7 @@ describe("QuotaBook", () => {
     expect(tree.digest()).to.equal(digestFromScratch(tree));
   });
 
-  it("continues after a client has made the counts unreadable", () => {
+  it("keeps counting after a client overwrites the stats with invalid data", () => {
     const quotas = new QuotaTree();
     quotas.create("/a");
     quotas.limit("/a", "count=9,bytes=9");
@@ -89,7 +89,7 @@ describe("QuotaBook", () => {
     }
   });
 
-  it("counts only for the longest registered path", () => {
+  it("charges only the quota with the longest matching path", () => {
     const quotas = new QuotaTree();
     for (const path of ["/a", "/a/b", "/a/b/c"]) quotas.create(path);
     quotas.limit("/a", "count=9,bytes=9");
@@ -136,14 +136,14 @@ describe("QuotaBook", () => {
     expect([stats?.count, stats?.bytes]).to.deep.equal([1n, 0n]);
   });
 
-  it("registers paths and counts them again after a snapshot was loaded", () => {
+  it("registers quota paths and recomputes their counts after loading a snapshot", () => {
     const quotas = new QuotaTree();
     quotas.create("/a", "12");
     quotas.create("/a/b", "3");
     quotas.limit("/a", "count=9,bytes=9");
     const loaded = new DataTree(plainPrep);
     loaded.clear();
-    // In order of the paths: parents before their children.
+    // Load in path order so that parents precede their children.
     for (const path of allPaths(quotas.tree)) {
       const { nodes } = quotas.tree;
       const slot = nodes.find(path);
@@ -161,7 +161,7 @@ describe("QuotaBook", () => {
   });
 });
 
-/** A node as it would stand in a snapshot. */
+/** Builds a node as it would be stored in a snapshot. */
 function stored(path: string, data: Uint8Array | null, stat: Uint8Array): StoredNode {
   const writer = new JuteWriter();
   writer.writeString(path);

@@ -6,7 +6,10 @@ import { openAcl } from "../../../../support/coreClient.ts";
 import { plainPrep } from "../../../../support/coreHarness.ts";
 import { slice } from "../../../../support/slice.ts";
 
-/** A tree with nodes below /zookeeper/quota, by path there; parents before their children. */
+/**
+ * Builds a tree with the given nodes, whose paths are relative to /zookeeper/quota. Parents must precede
+ * their children.
+ */
 function quotas(nodes: readonly (readonly [path: string, data: string | null])[]): DataTree {
   const tree = new DataTree(plainPrep);
   let zxid = 0n;
@@ -17,14 +20,14 @@ function quotas(nodes: readonly (readonly [path: string, data: string | null])[]
   return tree;
 }
 
-/** The sums, which come after the pauses. */
+/** Runs `quotaGauges` through all of its pauses and returns the totals that it yields last. */
 function gaugesOf(tree: DataTree): QuotaGauges {
   const gauges = Array.from(quotaGauges(tree)).pop();
   return gauges ?? expect.fail("no sums");
 }
 
 describe("quotaGauges", () => {
-  it("adds up quotas by top-level name as longs, and prefers hard limits to soft ones", () => {
+  it("sums quotas per top-level name as Java longs and prefers hard limits to soft ones", () => {
     const gauges = gaugesOf(
       quotas([
         ["/a", ""],
@@ -41,7 +44,7 @@ describe("quotaGauges", () => {
     expect([...gauges.bytesUsages]).to.deep.equal([["a", 0n]]);
   });
 
-  it("reads an empty node as -1, and skips nodes with null data or with children", () => {
+  it("reads an empty node as -1 and skips nodes with null data or with children", () => {
     const gauges = gaugesOf(
       quotas([
         ["/empty", ""],
@@ -56,7 +59,7 @@ describe("quotaGauges", () => {
     expect([...gauges.countLimits]).to.deep.equal([["empty", -1n]]);
   });
 
-  it("follows quotas that are changed and deleted, also after a start", () => {
+  it("reflects quotas that are changed or deleted after the tree is loaded", () => {
     const tree = quotas([
       ["/a", ""],
       ["/a/zookeeper_limits", "count=1,bytes=2"],
@@ -73,7 +76,7 @@ describe("quotaGauges", () => {
     expect(Object.fromEntries(gaugesOf(tree).countLimits)).to.deep.equal({ a: 1n, c: 7n });
   });
 
-  it("pauses after some quotas", () => {
+  it("pauses periodically when there are many quotas", () => {
     const many = Array.from({ length: 1000 }, (_, i): [string, string][] => [
       [`/${i}`, ""],
       [`/${i}/zookeeper_limits`, "count=1,bytes=1"],
@@ -83,11 +86,12 @@ describe("quotaGauges", () => {
     expect(steps.pop()?.countLimits.size).to.equal(1000);
   });
 
-  it("reads quotas at any depth, also at a start", () => {
+  it("reads quotas at any depth, including when the tree is loaded", () => {
     const depth = slice(12_000);
     const nodes: [string, string][] = [];
     let path = "";
-    // Two names in turns: a path is compared from its end, and one name alone would look the same at every level.
+    // Alternate between two names. Paths are compared from the end, so with a single name every level would
+    // look the same.
     for (let level = 0; level < depth; level++) nodes.push([(path += level % 2 === 0 ? "/d" : "/e"), ""]);
     nodes.push([`${path}/zookeeper_limits`, "count=7,bytes=8"]);
     const tree = quotas(nodes);

@@ -4,7 +4,8 @@ import { StatsTrack } from "../../../../../src/core/tree/quota/statsTrack.ts";
 const parse = (text: string): StatsTrack => StatsTrack.parse(Buffer.from(text, "utf8"));
 
 describe("StatsTrack", () => {
-  // text, what StatsTrack of Apache 3.9.5 makes of it, and count, bytes, countHardLimit, byteHardLimit.
+  // Columns: the input, the string that StatsTrack in ZooKeeper 3.9.5 produces for it, and the values of
+  // count, bytes, countHardLimit and byteHardLimit.
   const readable: [text: string, printed: string, values: [bigint, bigint, bigint, bigint]][] = [
     ["", "count=-1,bytes=-1", [-1n, -1n, -1n, -1n]],
     ["count=1,bytes=2", "count=1,bytes=2", [1n, 2n, -1n, -1n]],
@@ -37,7 +38,7 @@ describe("StatsTrack", () => {
     ["\u{1f600}=2,\uffff=3,z=1", "count=-1,bytes=-1=;z=1;\u{1f600}=2;\uffff=3", [-1n, -1n, -1n, -1n]],
   ];
   for (const [text, printed, values] of readable) {
-    it(`reads and prints ${JSON.stringify(text)}`, () => {
+    it(`parses and formats ${JSON.stringify(text)}`, () => {
       const stats = parse(text);
       expect(stats.wellFormed).to.equal(true);
       expect(stats.toString()).to.equal(printed);
@@ -46,7 +47,7 @@ describe("StatsTrack", () => {
     });
   }
 
-  // Apache throws over these.
+  // ZooKeeper throws an exception on these inputs.
   const malformed: [text: string, printed: string][] = [
     ["count=", "count=-1,bytes=-1"],
     ["count==", "count=-1,bytes=-1"],
@@ -69,11 +70,11 @@ describe("StatsTrack", () => {
     });
   }
 
-  it("reads null as an empty text", () => {
+  it("treats null as an empty string", () => {
     expect(StatsTrack.parse(null).toString()).to.equal("count=-1,bytes=-1");
   });
 
-  it("wraps as a Java long does", () => {
+  it("overflows like a Java long", () => {
     const stats = parse("count=9223372036854775807,bytes=-9223372036854775808");
     stats.count += 1n;
     stats.bytes -= 1n;

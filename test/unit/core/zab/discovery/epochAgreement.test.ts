@@ -8,7 +8,10 @@ const observer = 9n;
 const callsMsMin = 100;
 const leaderSummary = { currentEpoch: 3, lastZxid: zxidOf(3, 7) };
 
-/** Server 3 of three (or of these), with all that it has asked of the world. */
+/**
+ * Creates an `EpochAgreement` for server 3 with the given voters (1, 2 and 3 by default), and records the
+ * effects that it emits.
+ */
 function agreement(
   voters: readonly bigint[] = [1n, 2n, 3n],
   lastSeen: readonly bigint[] | null = null,
@@ -43,8 +46,8 @@ function agreement(
 
 const older = { currentEpoch: 3, lastZxid: zxidOf(3, 5) };
 
-describe("agreement on an epoch", () => {
-  it("leads from the first calls over epochs on disk to an established leader", () => {
+describe("epoch agreement", () => {
+  it("proceeds from the first connections through persisted epochs to an established leader", () => {
     const { agreement: leader, done } = agreement();
     const said = (): string[] => done.splice(0);
     expect(said()).to.deep.equal([]);
@@ -67,7 +70,7 @@ describe("agreement on an epoch", () => {
     expect(said()).to.deep.equal([]);
   });
 
-  it("chooses an epoch above every one that a caller has accepted, also an observer", () => {
+  it("chooses an epoch above every learner's accepted epoch, including an observer's", () => {
     const { agreement: leader, done } = agreement();
     leader.calls(9n, 8, false);
     expect(done).to.deep.equal([]);
@@ -77,7 +80,7 @@ describe("agreement on an epoch", () => {
     expect(leader.epoch).to.equal(9);
   });
 
-  it("does not let strangers raise the epoch, nor anybody come near the last one", () => {
+  it("does not let non-members raise the epoch or any learner push it near the maximum", () => {
     const { agreement: leader, done } = agreement();
     leader.calls(99n, 0x7ffffffe, false);
     leader.calls(98n, 100, true);
@@ -87,12 +90,12 @@ describe("agreement on an epoch", () => {
       expect(done.splice(0)).to.deep.equal(["drop 9"]);
     }
     expect(leader.epoch).to.equal(4);
-    // From another life of the ensemble.
+    // A high epoch from an earlier incarnation of the ensemble is accepted.
     leader.calls(2n, 1_000_000, true);
     expect(done).to.deep.equal(["write acceptedEpoch 1000001"]);
   });
 
-  it("continues near the last epoch if the ensemble itself has reached it, and says so when none is left", () => {
+  it("continues near the maximum epoch if the ensemble is already there, and reports exhaustion", () => {
     const { agreement: late, done } = agreement([1n, 2n, 3n], null, 0x7ffffff0);
     late.calls(2n, 0x7ffffff3, true);
     expect(done).to.deep.equal([`write acceptedEpoch ${0x7ffffff4}`]);
@@ -103,9 +106,9 @@ describe("agreement on an epoch", () => {
     expect(given[0]).to.match(/^no epoch is left: /);
   });
 
-  it("gives up early if nobody has called, and enough others look for a leader without it", () => {
+  it("gives up early if no learner has connected and enough voters are still LOOKING", () => {
     const { agreement: leader, done } = agreement([1n, 2n, 3n, 4n, 5n]);
-    // Votes that come late, of voters that may be about to call.
+    // These are late votes from voters that may be about to connect.
     for (const sid of [1n, 2n, 4n]) leader.looks(sid, callsMsMin - 1);
     leader.looks(1n, callsMsMin);
     leader.tick(callsMsMin);
@@ -116,7 +119,7 @@ describe("agreement on an epoch", () => {
     expect(done).to.deep.equal(["no quorum has called in time"]);
   });
 
-  it("gives up early also later, if too few servers remain for the others to join", () => {
+  it("also gives up early in later phases if too few servers remain for the others to join", () => {
     const { agreement: leader, done } = agreement([1n, 2n, 3n, 4n, 5n]);
     for (const sid of [1n, 2n]) leader.calls(sid, 3, true);
     leader.acceptedEpochWritten(10);
@@ -133,7 +136,7 @@ describe("agreement on an epoch", () => {
     expect(done).to.deep.equal(["no quorum has synchronised in time"]);
   });
 
-  it("does not give up if a quorum has just called", () => {
+  it("does not give up if a quorum has just connected", () => {
     const { agreement: leader, done } = agreement();
     leader.looks(1n, callsMsMin);
     leader.calls(1n, 3, true);
@@ -142,7 +145,7 @@ describe("agreement on an epoch", () => {
     expect([leader.deadlineMs, done]).to.deep.equal([patienceMs, ["write acceptedEpoch 4"]]);
   });
 
-  it("announces no epoch before it is on disk", () => {
+  it("does not announce an epoch until it is on disk", () => {
     const { agreement: leader, done } = agreement();
     leader.calls(1n, 3, true);
     leader.calls(2n, 3, true);
@@ -155,7 +158,7 @@ describe("agreement on an epoch", () => {
     expect(leader.newLeaderAck(1n, zxidOf(4, 0))).to.equal(false);
   });
 
-  it("tells late callers the epoch at once", () => {
+  it("sends the epoch immediately to learners that connect late", () => {
     const { agreement: leader, done } = agreement();
     leader.calls(1n, 3, true);
     leader.acceptedEpochWritten(0);
@@ -168,7 +171,7 @@ describe("agreement on an epoch", () => {
     expect(done).to.deep.equal(["LEADERINFO 4 to 2", "synchronise 2"]);
   });
 
-  it("refuses a learner with a newer epoch or zxid than the leader", () => {
+  it("rejects a learner whose epoch or zxid is newer than the leader's", () => {
     for (const ahead of [
       { currentEpoch: 4, lastZxid: 0n },
       { currentEpoch: 3, lastZxid: zxidOf(3, 8) },
@@ -183,7 +186,7 @@ describe("agreement on an epoch", () => {
     }
   });
 
-  it("does not count servers that had already accepted the epoch, have no log, or do not vote", () => {
+  it("does not count servers that already accepted the epoch, have no log, or do not vote", () => {
     const { agreement: leader, done } = agreement([1n, 2n, 3n]);
     leader.calls(1n, 3, true);
     leader.calls(2n, 3, true);
@@ -207,7 +210,7 @@ describe("agreement on an epoch", () => {
     expect(leader.isEstablished).to.equal(false);
   });
 
-  it("also needs a quorum of a newer configuration, from the calls until the leader is established", () => {
+  it("also requires a quorum of a newer configuration in every phase until established", () => {
     const { agreement: leader, done } = agreement([1n, 2n, 3n], [3n, 4n, 5n]);
     leader.calls(1n, 3, true);
     expect(done).to.deep.equal([]);
@@ -222,7 +225,7 @@ describe("agreement on an epoch", () => {
     expect(leader.isEstablished).to.equal(true);
   });
 
-  it("gives up if no quorum calls, follows or synchronises in time", () => {
+  it("gives up if no quorum connects, acknowledges the epoch or synchronizes in time", () => {
     const waiting = agreement();
     waiting.agreement.tick(patienceMs - 1);
     expect(waiting.done).to.deep.equal([]);

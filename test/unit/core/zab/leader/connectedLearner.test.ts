@@ -15,7 +15,7 @@ const wholeWay: readonly LearnerPhase[] = [
 ];
 
 describe("a connected learner", () => {
-  it("goes through its phases in their order, and can be closed in each", () => {
+  it("moves through its phases in order and can be closed in any of them", () => {
     const learner = new ConnectedLearner("paper", 0);
     for (const [at, phase] of wholeWay.entries()) {
       learner.become(phase, at);
@@ -29,7 +29,7 @@ describe("a connected learner", () => {
     }
   });
 
-  it("cannot skip a phase, go back, or come back after it was closed", () => {
+  it("cannot skip a phase, return to an earlier one, or reopen once closed", () => {
     const learner = new ConnectedLearner("paper", 0);
     expect(() => learner.become("serving", 0)).to.throw("server -1 is new, and cannot become serving");
     learner.become("called", 0);

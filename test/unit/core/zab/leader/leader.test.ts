@@ -25,7 +25,7 @@ import { epochZxid, established, line, Subject, tickTimeMs, withClient } from ".
 
 const five = QuorumConfig.fromText([1, 2, 3, 4, 5].map(line).join("\n"));
 
-/** A third server has called, and what it lacks takes as long as the test says. */
+/** Connects a third server whose synchronization takes as long as the test chooses. */
 function withSlowThird(both: ReturnType<typeof established>): ConnectedLearner {
   const { subject } = both;
   withClient(both);
@@ -36,7 +36,7 @@ function withSlowThird(both: ReturnType<typeof established>): ConnectedLearner {
 }
 
 describe("a leader", () => {
-  it("brings a learner to its epoch and up to date, and serves clients once it has a quorum", () => {
+  it("synchronizes a learner to its epoch and serves clients once it has a quorum", () => {
     const subject = new Subject();
     const handler = subject.call(2n);
     expect(subject.said(handler)).to.deep.equal(["LEADERINFO 100000000"]);
@@ -48,7 +48,7 @@ describe("a leader", () => {
     expect(subject.core.server.lastProcessedZxid).to.equal(epochZxid);
   });
 
-  it("commits what a quorum has on disk, and tells followers and observers", () => {
+  it("commits a write once a quorum has it on disk and notifies followers and observers", () => {
     const both = established();
     const { subject, follower } = both;
     const observer = subject.learner(9n, false);
@@ -63,7 +63,7 @@ describe("a leader", () => {
     expect(subject.said(observer)).to.deep.equal(["INFORM 100000002"]);
   });
 
-  it("does not count the acks of observers and of servers without a vote", () => {
+  it("does not count acks from observers or other non-voting servers", () => {
     const both = established();
     const { subject, follower } = both;
     const observer = subject.learner(9n, false);
@@ -78,7 +78,7 @@ describe("a leader", () => {
     expect(subject.said(follower)).to.deep.equal(["COMMIT 100000002"]);
   });
 
-  it("does not count the ack of a proposal that does not exist yet", () => {
+  it("does not count an ack for a proposal that does not exist yet", () => {
     const both = established();
     const { subject, follower } = both;
     withClient(both);
@@ -90,7 +90,7 @@ describe("a leader", () => {
     expect(subject.said(follower)).to.deep.equal(["COMMIT 100000002"]);
   });
 
-  it("sends the proposals in flight to a learner that joins in the middle", () => {
+  it("sends in-flight proposals to a newly joined learner", () => {
     const both = established();
     withClient(both);
     both.subject.write();
@@ -104,7 +104,7 @@ describe("a leader", () => {
     ]);
   });
 
-  it("counts the ack of a proposal that comes before that of NEWLEADER", () => {
+  it("counts a proposal ack that arrives before the NEWLEADER ack", () => {
     const both = established();
     const { subject, follower } = both;
     withClient(both);
@@ -119,7 +119,7 @@ describe("a leader", () => {
     expect(subject.said(third).at(-1)).to.equal("UPTODATE -1");
   });
 
-  it("does not count the ack of a transaction that the learner has since had to cut off", () => {
+  it("does not count an ack for a transaction that the learner has since truncated", () => {
     const both = established();
     const { subject, follower } = both;
     withClient(both);
@@ -140,7 +140,7 @@ describe("a leader", () => {
     expect(subject.said(again)).to.deep.equal(["UPTODATE -1", "COMMIT 100000002"]);
   });
 
-  it("sends a DIFF longer than the limit for waiting data, and then the newer proposals", () => {
+  it("sends a DIFF that exceeds the outbound buffer limit, followed by newer proposals", () => {
     const committedLog = new CommittedLog();
     for (let zxid = 1n; zxid <= 20n; zxid++) committedLog.add({ zxid, data: new Uint8Array(1000) });
     const { subject } = established({ committedLog, lastZxid: 20n, outboundBytesMax: 8000 });
@@ -160,7 +160,7 @@ describe("a leader", () => {
     ]);
   });
 
-  it("answers a sync when everything before it is committed", () => {
+  it("responds to a sync once all earlier writes are committed", () => {
     const both = established();
     const { subject, follower } = both;
     const sync = LearnerRequest.encode({
@@ -183,7 +183,7 @@ describe("a leader", () => {
     expect(subject.said(follower)).to.deep.equal(["COMMIT 100000002", "SYNC 0"]);
   });
 
-  it("knows the sessions of its learners' clients, and which server has each", () => {
+  it("tracks the sessions of its learners' clients and which server owns each", () => {
     const both = established();
     const { subject, follower } = both;
     const timeout = new JuteWriter(4);
@@ -214,7 +214,7 @@ describe("a leader", () => {
     expect(valid(78n, follower)).to.equal(false);
     const third = subject.learner(3n);
     expect(valid(77n, third)).to.equal(true);
-    // From now on the session is at server 3: what comes through server 2 is refused.
+    // Server 3 now owns the session, so requests forwarded by server 2 are rejected.
     const close = LearnerRequest.encode({ sessionId: 77n, cxid: 4, type: OpCode.setData, body: setData });
     subject.sent(follower);
     subject.send(follower, PacketType.REQUEST, -1n, close);
@@ -224,7 +224,7 @@ describe("a leader", () => {
     expect([header.cxid, op]).to.deep.equal([4, { type: OpCode.error, record: { err: -118 } }]);
   });
 
-  it("drops learners that are silent, do not log or do not read", () => {
+  it("drops learners that are unresponsive, stop acknowledging or stop reading", () => {
     const silent = established();
     silent.subject.learner(3n);
     for (let i = 0; i < 12; i++) {
@@ -257,7 +257,7 @@ describe("a leader", () => {
     expect(slow.subject.closed[0]).to.match(/^2: server 2 is too slow/);
   });
 
-  it("gives a learner time to log the proposals that were made while it synchronised", () => {
+  it("gives a learner time to log the proposals made during its synchronization", () => {
     const both = established();
     const { subject, follower } = both;
     const third = withSlowThird(both);
@@ -274,7 +274,7 @@ describe("a leader", () => {
     expect(subject.closed).to.deep.equal([]);
   });
 
-  it("refuses observers while enough learners synchronise, but never a follower", () => {
+  it("rejects observers, but never followers, at the limit of concurrent synchronizations", () => {
     const { subject } = established({ concurrentSyncsMax: { SNAP: 2, DIFF: 1 } });
     subject.isSlow = true;
     const call = (sid: bigint, lastZxid: bigint, isParticipant = false): ConnectedLearner => {
@@ -301,7 +301,7 @@ describe("a leader", () => {
     expect(call(12n, 5n).isClosed).to.equal(false);
   });
 
-  it("counts synchronising learners from the first packet to the ACK of NEWLEADER", () => {
+  it("counts a learner as synchronizing from the first packet until its NEWLEADER ack", () => {
     const metrics = new ServerMetrics(() => 0);
     const told = (): unknown => {
       const { snapCount, diffCount } = metrics.counters;
@@ -331,7 +331,7 @@ describe("a leader", () => {
     expect(told(), "one that broke off").to.deep.equal([2, [3, 4, 2], 1, [2, 1, 1]]);
   });
 
-  it("sends a learner everything that it lacks, even if more is committed while the disk is read", () => {
+  it("sends a learner every missing transaction, even if more are committed during the disk read", () => {
     const committedLog = new CommittedLog();
     const logs = Array.from({ length: 600 }, (_, i) => ({ zxid: BigInt(i + 1), data: new Uint8Array(1) }));
     for (const proposal of logs) committedLog.add(proposal);
@@ -360,7 +360,7 @@ describe("a leader", () => {
     expect(proposals).to.deep.equal(missed);
   });
 
-  it("holds no more of the logs in memory for all learners than for one", () => {
+  it("shares one memory budget for log history among all learners", () => {
     const committedLog = new CommittedLog();
     const logs = Array.from({ length: 600 }, (_, i) => ({ zxid: BigInt(i + 1), data: new Uint8Array(10) }));
     for (const proposal of logs) committedLog.add(proposal);
@@ -373,7 +373,7 @@ describe("a leader", () => {
       subject.send(handler, PacketType.ACKEPOCH, 52n, AckEpoch.encode({ currentEpoch: 0 }));
       return handler;
     });
-    // From 52 to 101, where the memory begins.
+    // Each learner needs 50 transactions from disk: zxids 52 to 101, where the in-memory log begins.
     expect(subject.historyBytesMax).to.deep.equal(
       [0, 50, 100].map((count) => historiesBytesMax - count * heldBytesOf(10)),
     );
@@ -383,7 +383,7 @@ describe("a leader", () => {
     expect(subject.historyBytesMax.at(-1)).to.equal(historiesBytesMax - 50 * heldBytesOf(10));
   });
 
-  it("waits for a learner only as long as it accepts the data that it lacks", () => {
+  it("waits for a synchronizing learner only as long as it keeps reading data", () => {
     const { subject, follower } = established();
     subject.isSlow = true;
     const third = subject.call(3n);
@@ -403,7 +403,7 @@ describe("a leader", () => {
     expect(subject.closed).to.deep.equal(["3: server 3 is silent"]);
   });
 
-  it("also waits while a learner accepts the proposals that have gathered after that data", () => {
+  it("keeps waiting while a learner reads the proposals queued during its synchronization", () => {
     const both = established();
     const { subject, follower } = both;
     const third = withSlowThird(both);
@@ -431,7 +431,7 @@ describe("a leader", () => {
     ]);
   });
 
-  it("begins its epoch with a voter whose snapshot takes long, and stays in touch with the others until then", () => {
+  it("waits for a voter's slow snapshot at the start of an epoch and keeps pinging the others", () => {
     const configs = { committed: five, lastSeen: five, isChangeable: false };
     const subject = new Subject({ lastZxid: 5n, configs });
     const [second, third] = [subject.call(2n), subject.call(3n)];
@@ -452,7 +452,7 @@ describe("a leader", () => {
     expect(subject.said(second)).to.deep.equal(["UPTODATE -1"]);
   });
 
-  it("gives up on a voter that accepts none of the data that it lacks", () => {
+  it("steps down if a required voter reads none of its synchronization data", () => {
     const subject = new Subject({ lastZxid: 5n });
     subject.isSlow = true;
     subject.send(subject.call(2n), PacketType.ACKEPOCH, 1n, AckEpoch.encode({ currentEpoch: 0 }));
@@ -460,13 +460,13 @@ describe("a leader", () => {
     expect(subject.gaveUp).to.equal("no quorum has synchronised in time");
   });
 
-  it("gives up if it is out of touch with a quorum", () => {
+  it("steps down if it loses contact with a quorum", () => {
     const { subject } = established();
     for (let i = 0; i < 14; i++) subject.advance(500);
     expect(subject.gaveUp).to.equal("too few followers are in touch");
   });
 
-  it("gives up before the last zxid of its epoch, so that a new epoch begins", () => {
+  it("steps down before using the last zxid of its epoch so that a new epoch begins", () => {
     const both = established({}, zxidOf(1, 0xfffffffd));
     const { subject } = both;
     const client = subject.core.accept();
@@ -478,7 +478,7 @@ describe("a leader", () => {
     expect(subject.gaveUp).to.equal("its epoch has no zxid left");
   });
 
-  it("keeps a follower in touch when another server calls with the same id, and warns once", () => {
+  it("keeps a responsive follower when another server connects with the same ID, and warns once", () => {
     const { subject, follower } = established();
     for (let i = 0; i < 3; i++) {
       const twin = subject.call(2n, true, 0n, `10.0.0.9:${i}`);
@@ -494,7 +494,7 @@ describe("a leader", () => {
     );
   });
 
-  it("keeps a member that has called when another server calls with the same id, in any phase", () => {
+  it("keeps a connected member in any phase when another server connects with the same ID", () => {
     const configs = { committed: five, lastSeen: five, isChangeable: false };
     const ackEpoch = AckEpoch.encode({ currentEpoch: 0 });
     const subject = new Subject({ lastZxid: 5n, configs });
@@ -520,7 +520,7 @@ describe("a leader", () => {
     expect(subject.probed).to.deep.equal(steps.map(() => member));
   });
 
-  it("accepts a second call of a member if the first connection is gone or owes an answer", () => {
+  it("accepts a member's second connection if the first is closed or has an overdue response", () => {
     const subject = new Subject({ configs: { committed: five, lastSeen: five, isChangeable: false } });
     const first = subject.call(2n);
     const second = subject.call(2n);
@@ -536,7 +536,7 @@ describe("a leader", () => {
     expect([second.phase, third.phase]).to.deep.equal(["closed", "informed"]);
   });
 
-  it("accepts a follower again at once if its old connection is gone, and soon if that is silent", () => {
+  it("readmits a follower as soon as its old connection closes or proves unresponsive", () => {
     const { subject, follower } = established();
     const second = subject.call(2n);
     subject.leader.learners.lost(follower, "closed");
@@ -551,7 +551,7 @@ describe("a leader", () => {
     expect(other.warnings).to.deep.equal([]);
   });
 
-  it("names jute.maxbuffer if a learner disconnects after it was sent much at once", () => {
+  it("mentions jute.maxbuffer if a learner disconnects right after a large packet", () => {
     const both = established({ outboundBytesMax: 1 << 23 });
     const { subject, follower } = both;
     withClient(both);
@@ -562,13 +562,13 @@ describe("a leader", () => {
     );
   });
 
-  it("warns once about a learner that no line server.N names", () => {
+  it("warns once about a learner that has no server.N entry", () => {
     const { subject } = established();
     for (let i = 0; i < 2; i++) subject.leader.learners.lost(subject.learner(4n), "closed");
     expect(subject.warnings.filter((text) => text.includes("no line server.N"))).to.have.length(1);
   });
 
-  it("begins an epoch that its members require, but not one that a stranger names", () => {
+  it("does not let a non-member raise the new epoch", () => {
     const subject = new Subject();
     const stranger = subject.leader.learners.accept("paper");
     const info = LearnerInfo.encode({ sid: 99n, protocolVersion: 0x10000, configVersion: 0n });
@@ -577,7 +577,7 @@ describe("a leader", () => {
     expect(subject.said(subject.call(2n))).to.deep.equal(["LEADERINFO 100000000"]);
   });
 
-  it("refuses a learner with a newer configuration, with the leader's own id, or with another first packet", () => {
+  it("rejects a learner with a newer configuration, the leader's ID, or an invalid first packet", () => {
     const subject = new Subject();
     subject.call(2n, true, 5n);
     subject.call(1n);
@@ -592,7 +592,7 @@ describe("a leader", () => {
   });
 });
 
-/** A body of setData: path, no data, any version. */
+/** A setData request body with a path, null data and any version. */
 const setData = (() => {
   const body = new JuteWriter(32);
   body.writeString("/x");

@@ -14,14 +14,17 @@ const learnerSync = LearnerRequest.encode({
   body: new Uint8Array(0),
 });
 
-/** Server 1 of three with follower 2 and a client. */
+/** Returns server 1 as the leader of a three-server ensemble, with follower 2 and a client. */
 function leading(): ReturnType<typeof established> {
   const both = established();
   withClient(both);
   return both;
 }
 
-/** Server 1 of a configuration, followed by all other voters, with a client. */
+/**
+ * Returns server 1 as the leader of the given configuration, with all other voters as followers and one
+ * client.
+ */
 function leadingAll(text: string, oracle: Oracle | null = null) {
   const subject = new Subject();
   const config = QuorumConfig.fromText(text);
@@ -45,14 +48,14 @@ const sync = (subject: Subject): number => subject.core.clients[0].send(OpCode.s
 const answer = (subject: Subject, learner: ConnectedLearner): void =>
   subject.send(learner, PacketType.PING, epochZxid + 1n, new Uint8Array(0));
 
-/** The xids of the replies that the client has got since the last look. */
+/** Returns the xids of the replies that the client has received since the last call. */
 function replies(subject: Subject): number[] {
   subject.core.pump();
   return subject.core.clients[0].take().flatMap((each) => (each.kind === "reply" ? [each.xid] : []));
 }
 
-describe("Leader: a sync needs a quorum", () => {
-  it("answers its client after a follower has answered a PING, and logs nothing", () => {
+describe("Leader: sync requires a quorum", () => {
+  it("replies to its client once a follower responds to a PING, without logging a transaction", () => {
     const { subject, follower } = leading();
     const xid = sync(subject);
     const read = subject.core.clients[0].send(OpCode.exists, { path: "/", watch: false });
@@ -64,7 +67,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(subject.core.server.outstanding.inProcess).to.equal(0);
   });
 
-  it("takes no answer to an earlier PING for a proof, as it waits in the socket during a pause", () => {
+  it("ignores responses to earlier PINGs, which may have sat in the socket during a pause", () => {
     const { subject, follower } = leading();
     subject.advance(tickTimeMs / 2);
     subject.advance(tickTimeMs / 2);
@@ -81,7 +84,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(subject.said(follower)).to.deep.equal(["SYNC 0"]);
   });
 
-  it("takes no answer that came before the request, however short ago", () => {
+  it("ignores a response that arrived before the request, however recently", () => {
     const { subject, follower } = leading();
     sync(subject);
     answer(subject, follower);
@@ -91,7 +94,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(replies(subject)).to.deep.equal([]);
   });
 
-  it("lets the syncs that come during a round share the next one", () => {
+  it("lets syncs that arrive during a round share the next round", () => {
     const { subject, follower } = leading();
     const [first, ...later] = Array.from({ length: 20 }, () => sync(subject));
     answer(subject, follower);
@@ -101,7 +104,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(subject.said(follower)).to.deep.equal([ping, ping]);
   });
 
-  it("does not ask or count observers", () => {
+  it("neither pings nor counts observers", () => {
     const { subject } = leading();
     const observer = subject.learner(3n, false);
     sync(subject);
@@ -111,7 +114,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(replies(subject)).to.deep.equal([]);
   });
 
-  it("asks a follower that joins meanwhile, and does not wait for the PINGs from before its UPTODATE", () => {
+  it("pings a follower that joins mid-round and does not wait for PINGs sent before its UPTODATE", () => {
     const { subject } = leading();
     const late = subject.call(3n);
     subject.send(late, PacketType.ACKEPOCH, 0n, new Uint8Array(4));
@@ -125,7 +128,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(replies(subject)).to.deep.equal([xid]);
   });
 
-  it("answers before it commits a later write, whose ACKs are the proof", () => {
+  it("accepts the ACKs of a later write as confirmation and replies before committing it", () => {
     const { subject, follower } = leading();
     const xid = sync(subject);
     subject.send(follower, PacketType.REQUEST, -1n, learnerSync);
@@ -137,7 +140,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(replies(subject)).to.deep.equal([xid, xid + 1]);
   });
 
-  it("takes the ACKs of an earlier write for no proof", () => {
+  it("does not accept the ACKs of an earlier write as confirmation", () => {
     const { subject, follower } = leading();
     subject.write();
     const xid = sync(subject);
@@ -148,7 +151,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(replies(subject)).to.deep.equal([xid]);
   });
 
-  it("needs two of the four followers of five servers", () => {
+  it("requires two of the four followers in a five-server ensemble", () => {
     const { subject, followers } = leadingAll([1, 2, 3, 4, 5].map(line).join("\n"));
     const xid = sync(subject);
     answer(subject, followers[3]);
@@ -157,7 +160,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(replies(subject)).to.deep.equal([xid]);
   });
 
-  it("goes by groups and weights", () => {
+  it("honors groups and weights", () => {
     const weights = ["group.1=1:2:3", "weight.1=1", "weight.2=1", "weight.3=5"];
     const { subject, followers } = leadingAll([...[1, 2, 3].map(line), ...weights].join("\n"));
     const xid = sync(subject);
@@ -167,7 +170,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(replies(subject)).to.deep.equal([xid]);
   });
 
-  it("needs a quorum of both lists during a reconfiguration", () => {
+  it("requires a quorum of both configurations during a reconfiguration", () => {
     const { subject, followers } = leadingAll([1, 2, 3].map(line).join("\n"));
     subject.configs.lastSeen = QuorumConfig.fromText([1, 3].map(line).join("\n")).withVersion(epochZxid + 2n);
     const xid = sync(subject);
@@ -177,7 +180,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(replies(subject)).to.deep.equal([xid]);
   });
 
-  it("asks the oracle once the only follower is gone", () => {
+  it("consults the oracle once the only follower is lost", () => {
     const { subject, followers } = leadingAll([1, 2].map(line).join("\n"), new Oracle(() => true));
     const xid = sync(subject);
     subject.leader.learners.lost(followers[0], "reset");
@@ -189,7 +192,7 @@ describe("Leader: a sync needs a quorum", () => {
     expect(replies(subject)).to.deep.equal([next]);
   });
 
-  it("answers plain reads at once", () => {
+  it("serves plain reads immediately", () => {
     const { subject, follower } = leading();
     const xid = subject.core.clients[0].send(OpCode.getData, { path: "/", watch: false });
     expect(replies(subject)).to.deep.equal([xid]);

@@ -23,10 +23,10 @@ interface Change {
 
 const none = new Uint8Array(0);
 const nobody: Change = { joiningServers: null, leavingServers: null, newMembers: null, curConfigId: -1n };
-/** Behind the session of the one client. */
+/** The zxid of the first write, which follows the client's createSession. */
 const firstWrite = epochZxid + 2n;
 
-/** Server 1 leads 2 and 3 and has a client; configurations may change. */
+/** Returns server 1 as the leader of servers 2 and 3, with one client and reconfiguration enabled. */
 function changeable(multiAddressEnabled = false): {
   subject: Subject;
   two: ConnectedLearner;
@@ -49,7 +49,7 @@ function ask(subject: Subject, change: Partial<Change>): number {
   return subject.core.clients[0].send(OpCode.reconfig, { ...nobody, ...change });
 }
 
-/** What a reconfiguration is refused with, once a quorum has the refusal on disk. */
+/** Submits a reconfiguration and returns the name of its result code once a quorum has logged the outcome. */
 function refusal(
   change: Partial<Change>,
   prepare: (subject: Subject) => void = () => undefined,
@@ -77,8 +77,8 @@ function activation(packets: QuorumPacket[]): string[] {
   });
 }
 
-describe("a leader whose ensemble is reconfigured", () => {
-  it("gives the configuration from the files the version of its epoch, by NEWLEADER", () => {
+describe("a leader during reconfiguration", () => {
+  it("versions the initial configuration with its epoch and sends it in NEWLEADER", () => {
     const subject = new Subject();
     subject.configs.isChangeable = true;
     const two = subject.call(2n);
@@ -91,7 +91,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(subject.activated).to.deep.equal(["100000000 led by 1"]);
   });
 
-  it("commits a change with the quorums of both configurations, and later writes with the new one alone", () => {
+  it("commits a change with quorums of both configurations, and later writes with only the new one", () => {
     const { subject, two, three } = changeable();
     const four = subject.learner(4n);
     const five = subject.learner(5n);
@@ -100,7 +100,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     subject.write("/behind");
     subject.core.logged(firstWrite + 1n);
     subject.send(two, PacketType.ACK, firstWrite + 1n);
-    // Two of the old three: of the new five it takes another one.
+    // Two of the three old voters have acknowledged, but the five new voters need a third ack.
     expect(subject.activated).to.have.length(1);
     for (const handler of [two, three, four, five]) subject.sent(handler);
     subject.send(four, PacketType.ACK, firstWrite);
@@ -108,7 +108,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(activation(subject.sent(three))).to.deep.equal(["COMMITANDACTIVATE 2 led by 1"]);
     subject.send(four, PacketType.ACK, firstWrite + 1n);
     expect(activation(subject.sent(five))).to.deep.equal(["COMMITANDACTIVATE 2 led by 1", "COMMIT 3"]);
-    // One of the old three, and two new ones.
+    // One of the three old voters and the two new voters are enough.
     subject.write("/later");
     subject.core.logged(firstWrite + 2n);
     for (const handler of [four, five]) {
@@ -118,7 +118,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(subject.core.server.lastProcessedZxid).to.equal(firstWrite + 2n);
   });
 
-  it("commits the writes that were proposed during a change without the voters that it removes", () => {
+  it("commits writes proposed during a change without acks from the removed voters", () => {
     const { subject, two } = changeable();
     const four = subject.learner(4n);
     ask(subject, { newMembers: [line(1), line(4)].join(",") });
@@ -148,7 +148,10 @@ describe("a leader whose ensemble is reconfigured", () => {
       return { ...members, four };
     }
 
-    /** The packets after LEADERINFO and DIFF, and the configuration version in NEWLEADER. */
+    /**
+     * Completes the synchronization. Returns the packets after LEADERINFO and DIFF, and the configuration
+     * version in NEWLEADER.
+     */
     function finishSync(subject: Subject, learner: ConnectedLearner): { order: string[]; version: bigint } {
       subject.streams.get(learner)?.finish();
       const packets = subject.sent(learner).slice(2);
@@ -157,7 +160,7 @@ describe("a leader whose ensemble is reconfigured", () => {
       return { order: activation(packets), version };
     }
 
-    it("sends the committed configuration in NEWLEADER, and the pending one after it", () => {
+    it("sends the committed configuration in NEWLEADER and the pending one after it", () => {
       for (const startsFirst of [true, false]) {
         const { subject, four } = withSyncingLearner(startsFirst);
         expect(finishSync(subject, four)).to.deep.equal({
@@ -185,7 +188,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     });
   });
 
-  it("names the voter with the longest log as leader if it leaves itself, and then commits nothing more", () => {
+  it("hands over to the voter with the longest log when it is removed, then stops committing", () => {
     const { subject, two, three } = changeable();
     const observer = subject.learner(9n, false);
     for (const handler of [two, three, observer]) subject.sent(handler);
@@ -204,7 +207,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(subject.core.server.lastProcessedZxid).to.equal(firstWrite);
   });
 
-  it("answers no sync after another server leads, because that one may have committed more", () => {
+  it("does not respond to a sync after a handover, since the new leader may have committed more", () => {
     const { subject, two, three } = changeable();
     ask(subject, { leavingServers: "1" });
     for (const handler of [two, three]) subject.send(handler, PacketType.ACK, firstWrite);
@@ -220,7 +223,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(client.closed).to.equal(true);
   });
 
-  it("needs a quorum of a configuration that may already be in force, from the first call on", () => {
+  it("requires a quorum of a possibly active configuration from the first connection onward", () => {
     const subject = new Subject();
     subject.configs.isChangeable = true;
     const later = QuorumConfig.fromText([line(3), line(4), line(5)].join("\n")).withVersion(7n);
@@ -231,7 +234,10 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(subject.said(five)).to.deep.equal(["LEADERINFO 100000000"]);
   });
 
-  /** A leader of 1, 2 and 3 while these lines are proposed, in epoch 1, behind the end of its log. */
+  /**
+   * Returns a leader of servers 1, 2 and 3 that has seen `lines` proposed as a configuration in epoch 1. By
+   * default, the proposal is past the end of the leader's log.
+   */
   function beforeProposed(lines: readonly string[], lastZxid = epochZxid + 4n): Subject {
     const subject = new Subject({ currentEpoch: 1, acceptedEpoch: 1, lastZxid, callsMsMin: 2 * tickTimeMs });
     subject.configs.isChangeable = true;
@@ -244,7 +250,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     subject.send(handler, PacketType.ACKEPOCH, zxid, AckEpoch.encode({ currentEpoch: 1 }));
   }
 
-  it("counts observers that vote in the proposed configuration, and may name one of them as leader", () => {
+  it("counts observers that vote in the proposed configuration and can designate one as leader", () => {
     const subject = beforeProposed([line(4), line(5)]);
     const called = [subject.call(2n), subject.call(5n), subject.call(4n, false)];
     for (const handler of called) ackEpoch(subject, handler, epochZxid + 4n);
@@ -252,13 +258,13 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(subject.activated).to.deep.equal(["100000006 led by 4"]);
   });
 
-  it("does not count a voter that calls as an observer, because it would not acknowledge proposals", () => {
+  it("does not count a voter that connects as an observer, because it would not ack proposals", () => {
     const subject = beforeProposed([line(1), line(2)]);
     const two = subject.call(2n, false);
     expect(subject.said(two)).to.deep.equal([]);
   });
 
-  it("accepts a new member with a longer log, unless the proposed configuration may have been in force", () => {
+  it("accepts a new member with a longer log unless the proposed configuration may have been active", () => {
     for (const [lastZxid, isTaken] of [
       [epochZxid + 5n, true],
       [epochZxid + 6n, false],
@@ -270,12 +276,12 @@ describe("a leader whose ensemble is reconfigured", () => {
       ackEpoch(subject, two, epochZxid + 4n);
       expect(four.phase).to.equal(isTaken ? "told" : "acked");
       subject.advance(2 * tickTimeMs);
-      // It may stand for leader itself then.
+      // Once it is dropped, server 4 can run for leader itself.
       expect(subject.closed).to.deep.equal(isTaken ? [] : ["4: server 4 is ahead of its leader"]);
     }
   });
 
-  it("gives up without a quorum of the proposed configuration", () => {
+  it("steps down without a quorum of the proposed configuration", () => {
     const { subject, two, three } = changeable();
     const learners = [4n, 5n, 6n].map((sid) => subject.learner(sid));
     ask(subject, { joiningServers: [line(4), line(5), line(6), line(7)].join(",") });
@@ -287,7 +293,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(subject.gaveUp).to.equal("too few followers are in touch");
   });
 
-  it("refuses invalid changes, each with Apache's error code", () => {
+  it("rejects invalid changes with the same error codes as ZooKeeper", () => {
     const busy = (subject: Subject): void =>
       void (subject.configs.lastSeen = subject.configs.committed.withVersion(7n));
     expect(refusal({ leavingServers: "3" })).to.equal("OK");
@@ -308,7 +314,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(refusal({ joiningServers: twice })).to.equal("BADARGUMENTS");
   });
 
-  it("rejects a line that uses one port twice", () => {
+  it("rejects a server entry that uses the same port twice", () => {
     for (const [clients, expected] of [
       ["127.0.0.1:3;127.0.0.1:3", "BADARGUMENTS"],
       ["3;127.0.0.1:3", "BADARGUMENTS"],
@@ -329,7 +335,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     }
   });
 
-  it("accepts the unused quorum port of an observer as its client port", () => {
+  it("accepts an observer's unused quorum port as its client port", () => {
     expect(refusal({ joiningServers: "server.4=127.0.0.1:1:2:observer;localhost:1" })).to.equal("OK");
   });
 
@@ -339,7 +345,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(refusal({ newMembers: `${members},weight.3=-1` })).to.equal("BADARGUMENTS");
   });
 
-  it("accepts several addresses of one server only with multiAddress.enabled", () => {
+  it("accepts multiple addresses for one server only with multiAddress.enabled", () => {
     const many = "server.3=10.0.0.1:1:2|10.0.0.2:1:2;10.0.0.1:3";
     const members = [line(1), line(2), many].join(",");
     for (const change of [{ joiningServers: many }, { newMembers: members }]) {
@@ -351,7 +357,7 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(subject.configs.lastSeen.version).to.equal(subject.configs.committed.version);
   });
 
-  it("refuses a second change while one is in progress", () => {
+  it("rejects a second change while one is in progress", () => {
     const { subject } = changeable();
     ask(subject, { leavingServers: "3" });
     ask(subject, { leavingServers: "2" });

@@ -24,28 +24,28 @@ export const line = (sid: number): string =>
   `server.${sid}=127.0.0.1:${2000 + sid}:${3000 + sid}:participant;${4000 + sid}`;
 const three = QuorumConfig.fromText([1, 2, 3].map(line).join("\n"));
 
-/** A leader (server 1 of three, by default) with network, disk and clients of paper. */
+/** A leader (by default, server 1 of three) with a fake network, disk and clients. */
 export class Subject {
   readonly clock = { monotonicMs: 1_000_000, wallMs: 1_700_000_000_000 };
   readonly leader: Leader;
   readonly closed: string[] = [];
-  /** The log level for each of these. */
+  /** The log level of each entry in `closed`. */
   readonly closeLevels: string[] = [];
-  /** Transactions in the logs on disk. */
+  /** Transactions in the on-disk logs. */
   logs: CommittedProposal[] = [];
-  /** How much of them it was ready to hold, each time that they were read. */
+  /** The byte limit passed to each `readHistory` call. */
   readonly historyBytesMax: number[] = [];
-  /** Connections whose other end was asked after. */
+  /** Learner connections that the leader probed for liveness. */
   readonly probed: ConnectedLearner[] = [];
   readonly warnings: string[] = [];
   readonly activated: string[] = [];
   readonly configs = { committed: three, lastSeen: three, isChangeable: false };
   gaveUp: string | null = null;
   harness: CoreHarness | null = null;
-  /** Of the configuration; read when the leader begins to serve. */
+  /** The `multiAddress.enabled` setting. Read when the leader starts serving. */
   multiAddressEnabled = false;
   #disk: (() => void)[] = [];
-  /** Whether what a learner lacks goes out only as the test says. */
+  /** If true, the test controls when catch-up data is sent to a learner (see `streams`). */
   isSlow = false;
   readonly streams = new Map<ConnectedLearner, { taken(): void; finish(): void }>();
   readonly #written = new Map<ConnectedLearner, Uint8Array[]>();
@@ -75,9 +75,9 @@ export class Subject {
     );
   }
 
-  /** What the leader has of its member: history, network and the member itself. */
+  /** Creates fakes for the leader's dependencies: history, network and the owning peer. */
   #member(firstZxid: bigint): LeaderHistory & LeaderNetwork & RoleOwner {
-    /** Why the next connection is closed. */
+    /** The logged reason for the next connection close. */
     let why: string | null = null;
     return {
       flushToLearner: () => undefined,
@@ -140,7 +140,7 @@ export class Subject {
     return this.harness;
   }
 
-  /** Whatever the disk has to do is done. */
+  /** Completes all pending disk operations. */
   disk(): void {
     for (let done = this.#disk.shift(); done !== undefined; done = this.#disk.shift()) done();
   }
@@ -154,7 +154,7 @@ export class Subject {
     this.#written.set(handler, [...(this.#written.get(handler) ?? []), bytes]);
   }
 
-  /** What has gone to a learner since the last look. */
+  /** Returns the packets sent to a learner since the last call. */
   sent(handler: ConnectedLearner): QuorumPacket[] {
     this.#write(handler, handler.out.detach());
     const reader = new JuteReader(Buffer.concat(this.#written.get(handler) ?? []));
@@ -169,7 +169,7 @@ export class Subject {
     return this.sent(handler).map(({ type, zxid }) => `${packetTypeName(type)} ${zxid.toString(16)}`);
   }
 
-  /** A learner, from its call to UPTODATE, with an empty log. */
+  /** Connects a learner with an empty log and runs the handshake through UPTODATE. */
   learner(sid: bigint, isParticipant = true): ConnectedLearner {
     const handler = this.call(sid, isParticipant);
     this.send(handler, PacketType.ACKEPOCH, 0n, AckEpoch.encode({ currentEpoch: 0 }));
@@ -185,7 +185,7 @@ export class Subject {
     return handler;
   }
 
-  /** A write of a client of the leader's own; its reply is open. */
+  /** Sends a write from a client connected directly to the leader, without waiting for the reply. */
   write(path = "/a"): void {
     this.core.clients[0].send(OpCode.create, { path, data: null, acl: openAcl, flags: 0 });
   }
@@ -206,7 +206,7 @@ export function established(
   return { subject, follower };
 }
 
-/** A session at the leader, which a follower has let through. */
+/** Opens a session on the leader and has the follower acknowledge it. */
 export function withClient({ subject, follower }: { subject: Subject; follower: ConnectedLearner }): void {
   const client = subject.core.accept();
   client.connect({});

@@ -6,7 +6,9 @@ import { openAcl } from "../../../../support/coreClient.ts";
 import { CoreHarness } from "../../../../support/coreHarness.ts";
 import { digestInCharset } from "../../../../support/treeDump.ts";
 
-/** A follower under light traffic, which rejoins its leader with a snapshot whenever it asks for one. */
+/**
+ * A follower under light load that rejoins its leader with a snapshot whenever the comparison requests one.
+ */
 class Follower {
   snapshots = 0;
   leader = 3n;
@@ -51,7 +53,7 @@ describe("DigestComparison", () => {
   let follower: Follower;
   beforeEach(() => (follower = new Follower()));
 
-  it("follows a leader whose JVM has no locale without a mismatch", () => {
+  it("reports no mismatch for a leader whose JVM has no locale", () => {
     follower.create("/zürich");
     const { tree, metrics } = follower.server;
     follower.follow(
@@ -61,14 +63,14 @@ describe("DigestComparison", () => {
     expect([follower.snapshots, metrics.counters.digestMismatchesCount.value]).to.deep.equal([0, 0]);
   });
 
-  it("trusts a snapshot until nothing was in flight for 100 ms", () => {
+  it("trusts a snapshot until no transaction has been in flight for 100 ms", () => {
     follower.follow(50, () => 7n, 99);
     expect(follower.snapshots).to.equal(0);
     follower.follow(1, () => 7n, 100);
     expect(follower.snapshots).to.equal(1);
   });
 
-  it("does not count a pause while a transaction is in flight", () => {
+  it("does not treat the leader as idle while a transaction is in flight", () => {
     follower.follow(1, () => 7n);
     follower.follow(1, () => 7n, 1);
     follower.propose();
@@ -76,7 +78,7 @@ describe("DigestComparison", () => {
     expect(follower.snapshots).to.equal(0);
   });
 
-  it("warns once, and keeps counting, if a snapshot leaves the same mismatch", () => {
+  it("warns once and keeps counting if the same mismatch persists after a snapshot", () => {
     follower.follow(50, () => 7n);
     expect([follower.snapshots, follower.warnings.length]).to.deep.equal([1, 1]);
     expect(follower.server.metrics.counters.digestMismatchesCount.value).to.equal(50);
@@ -87,7 +89,7 @@ describe("DigestComparison", () => {
     expect([follower.snapshots, follower.warnings.length]).to.deep.equal([2, 1]);
   });
 
-  it("repairs the tree again after a digest has matched, or under another leader", () => {
+  it("repairs the tree again after a matching digest or a leader change", () => {
     follower.follow(10, () => 7n);
     follower.follow(1, () => 0n);
     follower.follow(10, () => 7n);
@@ -97,7 +99,7 @@ describe("DigestComparison", () => {
     expect(follower.snapshots).to.equal(3);
   });
 
-  it("does not start over when a path in an unknown charset comes and goes, but still checks ASCII trees", () => {
+  it("repairs only once for a recurring path in an unknown charset, but still checks ASCII trees", () => {
     for (let round = 0; round < 5; round++) {
       follower.create("/zürich");
       follower.follow(10, () => BigInt(round + 1));

@@ -10,7 +10,7 @@ describe("DigestDoubt", () => {
   let doubt: DigestDoubt;
   beforeEach(() => (doubt = new DigestDoubt()));
 
-  it("reports a difference at once if the leader's digest cannot be wrong", () => {
+  it("reports a mismatch immediately if the leader's digest cannot be wrong", () => {
     expect(doubt.applied(false, op(OpCode.setData))).to.equal("differs");
   });
 
@@ -30,7 +30,7 @@ describe("DigestDoubt", () => {
     expect(doubt.applied(false, op(OpCode.setData))).to.equal("differs");
   });
 
-  it("tolerates a change at the root only while a write of the root may be in flight", () => {
+  it("tolerates a mismatch at the root only while a write to the root may be in flight", () => {
     expect(doubt.applied(true, op(OpCode.setData, "/"))).to.equal("fits");
     expect(doubt.applied(false, op(OpCode.delete, "/a"))).to.equal("explained");
     doubt.applied(true, op(OpCode.setData));
@@ -39,7 +39,7 @@ describe("DigestDoubt", () => {
     expect(doubt.applied(false, op(OpCode.delete, "/b"))).to.equal("differs");
   });
 
-  it("trusts digests again after one has matched", () => {
+  it("trusts digests again after a match", () => {
     expect(doubt.applied(false, op(OpCode.create))).to.equal("possible");
     expect(doubt.applied(true, op(OpCode.setData))).to.equal("fits");
     expect(doubt.applied(false, op(OpCode.setData))).to.equal("differs");

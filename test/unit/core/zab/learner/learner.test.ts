@@ -9,7 +9,7 @@ import { CoreHarness } from "../../../../support/coreHarness.ts";
 import { usual } from "./usualState.ts";
 
 const times = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5 };
-/** A learner whose disk does what it is asked only when the test says so. */
+/** Creates a learner whose disk operations complete only when the test calls `finishDisk`. */
 function subject(
   clock = { nowMs: 0 },
   changed: Partial<LearnerTimes> = {},
@@ -72,13 +72,13 @@ function synchronisedBy(learner: Learner, finishDisk: () => void): void {
 }
 
 describe("a learner that loses its leader", () => {
-  it("leaves a leader that is silent, even if data waits to be sent to it", () => {
+  it("abandons an unresponsive leader even if outgoing data is still queued", () => {
     const clock = { nowMs: 0 };
     const { learner, done, finishDisk } = subject(clock);
     synchronisedBy(learner, finishDisk);
     finishDisk();
     learner.packet({ type: PacketType.UPTODATE, zxid: -1n, data: null, authinfo: null });
-    // Nobody takes what is in its outbox.
+    // Nothing drains the learner's send buffer.
     for (let cxid = 1; cxid < 100; cxid++) learner.request(1n, cxid, OpCode.sync, new Uint8Array(1000), null);
     clock.nowMs = times.tickTimeMs * times.syncLimit - 1;
     learner.tick();
@@ -89,10 +89,10 @@ describe("a learner that loses its leader", () => {
   });
 });
 
-describe("a learner that is sent a snapshot", () => {
+describe("a learner that receives a snapshot", () => {
   const limitMs = times.tickTimeMs * times.initLimit;
 
-  it("blames its leader only for silence, not for its own time to read, load and save the snapshot", () => {
+  it("does not count the time to read, load and save the snapshot against the leader's timeout", () => {
     const clock = { nowMs: 0 };
     const { learner, done, finishDisk } = subject(clock);
     const pass = (ms: number): void => {
@@ -123,7 +123,7 @@ describe("a learner that is sent a snapshot", () => {
     expect(done.slice(1)).to.deep.equal(["give up: the leader is silent"]);
   });
 
-  it("leaves a leader that falls silent in the middle of the snapshot", () => {
+  it("abandons a leader that stops responding in the middle of the snapshot", () => {
     const clock = { nowMs: 0 };
     const { learner, done, finishDisk } = subject(clock);
     learner.begin();
@@ -137,8 +137,8 @@ describe("a learner that is sent a snapshot", () => {
   });
 });
 
-describe("a learner that does not reach its leader", () => {
-  /** Each dial takes so long, and fails. */
+describe("a learner that cannot reach its leader", () => {
+  /** Fails every connection attempt after `dialMs` and returns the learner's actions. */
   function dialled(changed: Partial<LearnerTimes>, dialMs: number): string[] {
     const clock = { nowMs: 0 };
     const { learner, done } = subject(clock, changed);
@@ -152,14 +152,15 @@ describe("a learner that does not reach its leader", () => {
     return done;
   }
 
-  it("dials again after pauses that grow to leaderConnectDelayDuringRetryMs, and then gives up", () => {
+  it("retries with backoff up to leaderConnectDelayDuringRetryMs, then gives up", () => {
     const done = dialled({ connectDelayMs: 500 }, 0);
     expect(done.slice(0, 3)).to.deep.equal(["dial at 0", "dial at 10", "dial at 30"]);
     expect(done.slice(-2)).to.deep.equal(["dial at 10100", "give up: refused"]);
   });
 
   it("waits for a leader that is slow to open its port", () => {
-    // As one of Apache's was, 480 ms behind its election: without its one follower it stood still for initLimit.
+    // A ZooKeeper leader was seen to open its port 480 ms after the election. Without its only follower, it
+    // then stalled for initLimit.
     const clock = { nowMs: 0 };
     const { learner, done } = subject(clock);
     learner.begin();
@@ -171,7 +172,7 @@ describe("a learner that does not reach its leader", () => {
     expect(done).to.not.include("give up: refused");
   });
 
-  it("gives up after connectToLearnerMasterLimit, or initLimit without it", () => {
+  it("gives up after connectToLearnerMasterLimit, or after initLimit if that is unset", () => {
     expect(dialled({ connectLimit: 1 }, 900)).to.deep.equal([
       "dial at 0",
       "dial at 902",
@@ -182,7 +183,7 @@ describe("a learner that does not reach its leader", () => {
   });
 });
 
-describe("a learner whose elected leader cannot hear it", () => {
+describe("a learner whose packets do not reach the elected leader", () => {
   const discoveryLimit = 2;
   const steps: readonly ((learner: Learner) => void)[] = [
     (learner) => learner.begin(),
@@ -192,7 +193,7 @@ describe("a learner whose elected leader cannot hear it", () => {
   ];
 
   for (const [i, what] of ["a connection", "LEADERINFO", "the synchronization"].entries())
-    it(`waits for ${what} no longer than the discovery limit`, () => {
+    it(`stops waiting for ${what} after the discovery limit`, () => {
       const clock = { nowMs: 0 };
       const { learner, done, finishDisk } = subject(clock, { discoveryLimit });
       for (const step of steps.slice(0, i + 1)) step(learner);

@@ -34,8 +34,8 @@ class Subject {
 
 const leave = "fail: the new configuration gives it another role or leader";
 
-describe("a learner in service that is reconfigured", () => {
-  it("writes a proposed configuration to disk before it logs it, and activates it at the commit", () => {
+describe("reconfiguration of a learner in the broadcast phase", () => {
+  it("persists a proposed configuration before logging it, and activates it on commit", () => {
     for (const mustLeave of [false, true]) {
       const subject = new Subject(true, mustLeave);
       subject.take(PacketType.PROPOSAL, 5n, reconfig(5n, "version=5"));
@@ -46,14 +46,14 @@ describe("a learner in service that is reconfigured", () => {
     }
   });
 
-  it("gets a configuration in one packet if it is an observer", () => {
+  it("delivers the configuration to an observer in a single packet", () => {
     const subject = new Subject(false, false);
     const txn = reconfig(5n, "version=5");
     subject.take(PacketType.INFORMANDACTIVATE, 5n, InformAndActivate.encode({ designatedLeader: 2n, txn }));
     expect(subject.done).to.deep.equal(["see 5", "append 5", "activate 5 led by 2", "apply 5"]);
   });
 
-  it("leaves a leader that sends an unreadable configuration, and does not log it", () => {
+  it("disconnects without logging the proposal if the configuration is malformed", () => {
     const subject = new Subject(true, false);
     subject.take(PacketType.PROPOSAL, 5n, reconfig(5n, "server.1=x"));
     expect(subject.done).to.have.length(1);
@@ -61,8 +61,8 @@ describe("a learner in service that is reconfigured", () => {
   });
 });
 
-describe("an observer in service", () => {
-  it("takes the last transaction twice, as its master may send it, and refuses an older one", () => {
+describe("an observer in the broadcast phase", () => {
+  it("tolerates its master resending the last transaction, but rejects an older transaction", () => {
     const subject = new Subject(false, false);
     const none = new Uint8Array(0);
     for (const zxid of [4n, 5n, 5n, 6n]) subject.take(PacketType.INFORM, zxid, none);

@@ -17,15 +17,15 @@ import { usual } from "./usualState.ts";
 
 const hex = (zxid: bigint): string => zxid.toString(16);
 
-/** A learner, and what it has done in order. */
+/** A learner under test that records its actions in order. */
 class Subject {
   readonly done: string[] = [];
   mustLeave = false;
   readonly sent: Buffer[] = [];
-  /** What broadcast goes on with. */
+  /** The proposals handed over to the broadcast phase. */
   proposed: readonly Proposed[] = [];
   readonly sync: LearnerSync;
-  /** Ends what the disk is doing. */
+  /** Completes the pending disk operation. */
   #diskDone: () => void = () => undefined;
 
   constructor(state: Partial<LearnerState> = {}) {
@@ -65,7 +65,7 @@ class Subject {
     this.sync.begin();
   }
 
-  /** A packet, and whatever the disk has to do for it. */
+  /** Delivers a packet and completes the disk operations that it triggers. */
   take(type: PacketType, zxid: bigint, data: Uint8Array | null = null): this {
     this.hear(type, zxid, data);
     while (this.sync.isBusy) this.diskDone();
@@ -76,13 +76,13 @@ class Subject {
     this.#diskDone();
   }
 
-  /** A packet, with a disk that does nothing. */
+  /** Delivers a packet without completing any disk operations. */
   hear(type: PacketType, zxid: bigint, data: Uint8Array | null = null): this {
     this.sync.packet({ type, zxid, data, authinfo: null });
     return this;
   }
 
-  /** Called, told of epoch 2, and at the leader's choice. */
+  /** Completes discovery for epoch 2, so that the learner is waiting for DIFF, TRUNC or SNAP. */
   led(): this {
     this.take(PacketType.LEADERINFO, zxidOf(2, 0));
     this.done.length = 0;
@@ -102,7 +102,7 @@ interface Line {
   readonly hex: string;
 }
 
-/** The frames of each recorded connection between a learner and a leader that came to its UPTODATE. */
+/** Returns the frames of each recorded learner-to-leader connection that reached UPTODATE. */
 function recordedConnections(): { name: string; learner: number; lines: Line[] }[] {
   const folder = new URL("../../../../golden/peer/", import.meta.url);
   return readdirSync(folder)
@@ -142,8 +142,8 @@ function stateOf(lines: readonly Line[]): LearnerState {
   };
 }
 
-describe("a learner until it is up to date", () => {
-  it("sends the same bytes as Apache's learners", () => {
+describe("a synchronizing learner", () => {
+  it("sends the same bytes as a ZooKeeper learner", () => {
     const connections = recordedConnections();
     expect(connections.length).to.be.greaterThan(20);
     for (const { name, learner, lines } of connections) {
@@ -163,7 +163,7 @@ describe("a learner until it is up to date", () => {
     }
   });
 
-  it("has the accepted epoch on disk before it confirms it", () => {
+  it("persists the accepted epoch before acknowledging it", () => {
     const subject = new Subject().hear(PacketType.LEADERINFO, zxidOf(2, 0));
     expect(subject.said()).to.deep.equal(["FOLLOWERINFO 100000000", "disk: acceptedEpoch 2"]);
     subject.diskDone();
@@ -173,7 +173,7 @@ describe("a learner until it is up to date", () => {
     ).to.equal(1);
   });
 
-  it("does not count for a new epoch while its data is damaged, but keeps its promises", () => {
+  it("does not count toward a new epoch while its data is corrupt, but honors its accepted epoch", () => {
     const damaged = { isDamaged: true, needsSnapshot: true, lastLoggedZxid: -1n };
     const subject = new Subject(damaged).take(PacketType.LEADERINFO, zxidOf(2, 0));
     expect(subject.said()).to.include("disk: acceptedEpoch 2");
@@ -183,7 +183,7 @@ describe("a learner until it is up to date", () => {
     expect(older.done.at(-1)).to.match(/^fail: the leader's epoch 2 is older than 3/);
   });
 
-  it("does not count toward the epoch of a new leader if it is empty and has abstained", () => {
+  it("does not count toward a new leader's epoch if it is empty and abstained from the vote", () => {
     const empty = { hasAbstained: true, acceptedEpoch: 0, currentEpoch: 0, lastLoggedZxid: 0n };
     const reportedEpochs = [1, 2].map((currentEpoch) => {
       const subject = new Subject({ ...empty, leader: { currentEpoch, lastZxid: zxidOf(1, 1) } });
@@ -193,7 +193,7 @@ describe("a learner until it is up to date", () => {
     expect(reportedEpochs).to.deep.equal([-1, 0]);
   });
 
-  it("does not count again for an epoch that it had already accepted, and refuses an older one", () => {
+  it("does not count twice toward an accepted epoch, and rejects an older epoch", () => {
     const again = new Subject({ acceptedEpoch: 2 }).hear(PacketType.LEADERINFO, zxidOf(2, 0));
     expect(AckEpoch.decode(QuorumPacket.decode(again.sent[1]).data ?? Buffer.alloc(0)).currentEpoch).to.equal(
       -1,
@@ -202,7 +202,7 @@ describe("a learner until it is up to date", () => {
     expect(older.done.at(-1)).to.match(/^fail: the leader's epoch 2 is older than 3/);
   });
 
-  it("has the missing transactions and then the epoch on disk before it acks NEWLEADER", () => {
+  it("persists the missing transactions and then the epoch before acknowledging NEWLEADER", () => {
     for (const isParticipant of [true, false]) {
       const subject = new Subject({ isParticipant }).led();
       subject.hear(PacketType.DIFF, zxidOf(1, 4));
@@ -220,7 +220,7 @@ describe("a learner until it is up to date", () => {
     }
   });
 
-  it("holds packets while the disk loads the tree again, and handles them in order afterwards", () => {
+  it("queues packets while the tree is reloaded, then handles them in order", () => {
     for (const [type, first, then] of [
       [PacketType.TRUNC, "disk: truncate 100000002", "disk: log 100000003"],
       [PacketType.SNAP, "load snapshot 100000002", "disk: 100000003 applied, snapshot 100000003"],
@@ -237,7 +237,7 @@ describe("a learner until it is up to date", () => {
     }
   });
 
-  it("reports when enough packets wait for the disk, and keeps copies of their bytes", () => {
+  it("copies the packets that are waiting for the disk and reports when the queue is full", () => {
     const subject = new Subject({ lastLoggedZxid: zxidOf(1, 9) }).led().hear(PacketType.TRUNC, zxidOf(1, 2));
     const data = new Uint8Array(waitingBytesMax / 4);
     for (let counter = 3; counter <= 6; counter++) {
@@ -252,7 +252,7 @@ describe("a learner until it is up to date", () => {
     expect(subject.proposed.map((each) => each.data[0])).to.deep.equal([0, 0, 0, 0]);
   });
 
-  it("continues after UPTODATE with proposals that are not committed yet", () => {
+  it("carries uncommitted proposals over into the broadcast phase after UPTODATE", () => {
     const subject = new Subject().led();
     subject.take(PacketType.DIFF, zxidOf(1, 2)).take(PacketType.PROPOSAL, zxidOf(1, 3));
     subject.take(PacketType.NEWLEADER, zxidOf(2, 0));
@@ -274,9 +274,9 @@ describe("a learner until it is up to date", () => {
     expect(subject.said()).to.deep.equal(["disk: log 100000003", "disk: currentEpoch 2", "ACK 200000000"]);
   });
 
-  it("takes a snapshot and the transactions after it, though the leader repeats some of the snapshot", () => {
+  it("loads a snapshot and later transactions even if the leader resends some of the snapshot", () => {
     const subject = new Subject({ lastLoggedZxid: 0n }).led().take(PacketType.SNAP, zxidOf(1, 12));
-    // The leader has applied 11 and 12 after it began to queue packets, and before it began the snapshot.
+    // The leader applied 11 and 12 after it started queuing packets but before it started the snapshot.
     for (const counter of [11, 12, 13]) {
       subject.take(PacketType.PROPOSAL, zxidOf(1, counter)).take(PacketType.COMMIT, zxidOf(1, counter));
     }
@@ -291,7 +291,7 @@ describe("a learner until it is up to date", () => {
     expect(subject.said()).to.deep.equal(["ACK 200000000", "serve with 10000000e, 1 committed"]);
   });
 
-  it("takes a snapshot as an observer, though the leader repeats some of it by INFORM", () => {
+  it("loads a snapshot as an observer even if the leader resends some of it with INFORM", () => {
     const subject = new Subject({ isParticipant: false }).led().take(PacketType.SNAP, zxidOf(1, 12));
     subject.take(PacketType.PROPOSAL, zxidOf(1, 11)).take(PacketType.COMMIT, zxidOf(1, 11));
     for (const counter of [12, 13]) subject.take(PacketType.INFORM, zxidOf(1, counter));
@@ -306,7 +306,7 @@ describe("a learner until it is up to date", () => {
     expect(subject.said().at(-1)).to.equal("serve with , 0 committed");
   });
 
-  it("acknowledges what the leader repeats after NEWLEADER, as leaders of ZooKeeper 3.4 may do", () => {
+  it("acknowledges proposals that are resent after NEWLEADER, as ZooKeeper 3.4 leaders may do", () => {
     const subject = new Subject().led().take(PacketType.SNAP, zxidOf(1, 12));
     subject.take(PacketType.PROPOSAL, zxidOf(1, 11)).take(PacketType.NEWLEADER, zxidOf(2, 0));
     subject.said();
@@ -317,7 +317,7 @@ describe("a learner until it is up to date", () => {
     expect(subject.said().at(-1)).to.equal("serve with 10000000d, 0 committed");
   });
 
-  it("joins the next leader that a repeated reconfiguration names", () => {
+  it("switches to the designated leader of a resent reconfiguration", () => {
     const txn = reconfig(zxidOf(1, 12), "version=10000000c");
     const subject = new Subject().led().take(PacketType.SNAP, zxidOf(1, 12));
     subject.mustLeave = true;
@@ -329,7 +329,7 @@ describe("a learner until it is up to date", () => {
     ]);
   });
 
-  it("takes the last transaction twice after DIFF and TRUNC", () => {
+  it("tolerates a duplicate of the last transaction after DIFF and TRUNC", () => {
     for (const [type, last] of [
       [PacketType.DIFF, 2],
       [PacketType.TRUNC, 1],
@@ -342,13 +342,13 @@ describe("a learner until it is up to date", () => {
     }
   });
 
-  it("refuses a gap after a snapshot, also behind repeated transactions", () => {
+  it("rejects a zxid gap after a snapshot, even if it follows resent transactions", () => {
     const subject = new Subject().led().take(PacketType.SNAP, zxidOf(1, 12));
     subject.take(PacketType.PROPOSAL, zxidOf(1, 12)).take(PacketType.PROPOSAL, zxidOf(1, 14));
     expect(subject.said().at(-1)).to.equal("fail, dirty: proposal 0x10000000e does not follow 0x10000000c");
   });
 
-  it("disconnects for packets in the wrong order, and for no others", () => {
+  it("disconnects on an out-of-order packet and ignores further input", () => {
     const wrong: [PacketType, bigint][][] = [
       [[PacketType.NEWLEADER, zxidOf(2, 0)]],
       [
@@ -396,7 +396,7 @@ describe("a learner until it is up to date", () => {
     }
   });
 
-  it("claims to have no data while its tree is in doubt, and accepts only a snapshot", () => {
+  it("reports an empty log and accepts only a snapshot while its tree may be inconsistent", () => {
     const subject = new Subject({ needsSnapshot: true }).led();
     const { zxid } = QuorumPacket.decode(subject.sent[1]);
     expect(zxid).to.equal(0n);
@@ -406,7 +406,7 @@ describe("a learner until it is up to date", () => {
     expect(other.said().at(-1)).to.equal("load snapshot 100000002");
   });
 
-  it("refuses a new leader with a shorter log while its tree is in doubt, but joins an established one", () => {
+  it("rejects a leader with a shorter log while it needs a snapshot, unless the leader is established", () => {
     const behind = { currentEpoch: 1, lastZxid: zxidOf(1, 1) };
     const established = { currentEpoch: 2, lastZxid: zxidOf(1, 1) };
     const answerOf = (state: Partial<LearnerState>): string | undefined =>
@@ -416,11 +416,11 @@ describe("a learner until it is up to date", () => {
     const observer = { needsSnapshot: true, isParticipant: false, leader: behind };
     expect(answerOf(observer)).to.equal("ACKEPOCH 0");
     expect(answerOf({ ...observer, votesLater: true })).to.match(/^fail: the leader has not all/);
-    // Where it says what it has, the leader refuses it.
+    // If the learner reports its actual last zxid, it is up to the leader to reject it.
     expect(answerOf({ leader: behind })).to.equal("ACKEPOCH 100000002");
   });
 
-  it("keeps the configuration of NEWLEADER as the last seen one, and adopts it with UPTODATE", () => {
+  it("stores the NEWLEADER configuration as last seen and activates it on UPTODATE", () => {
     const subject = new Subject().led();
     subject
       .take(PacketType.DIFF, 0n)
@@ -430,11 +430,14 @@ describe("a learner until it is up to date", () => {
     expect(subject.said()).to.deep.equal(["activate 200000000", "ACK 200000000", "serve with , 0 committed"]);
   });
 
-  describe("when NEWLEADER carries a configuration of the current epoch", () => {
+  describe("when NEWLEADER carries a configuration from the current epoch", () => {
     const version = zxidOf(2, 5);
     const text = "version=200000005";
 
-    /** A learner that has a snapshot from just before the reconfiguration, and its proposal. */
+    /**
+     * Creates a learner that has received a snapshot from just before the reconfiguration, followed by the
+     * reconfig proposal.
+     */
     function withProposal(state: Partial<LearnerState>): Subject {
       const subject = new Subject(state).led().take(PacketType.SNAP, version - 1n);
       subject.take(PacketType.PROPOSAL, version, reconfig(version, text)).said();
@@ -449,20 +452,20 @@ describe("a learner until it is up to date", () => {
       expect(subject.sync.proposedConfigVersion).to.equal(version);
     });
 
-    it("stays connected if it is the learner's committed configuration, as after the data was deleted", () => {
+    it("stays connected if the learner has already committed that configuration, as after a data wipe", () => {
       const subject = new Subject({ configVersion: version, lastLoggedZxid: 0n }).led();
       subject.take(PacketType.DIFF, 0n).take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text));
       expect(subject.said().at(-1)).to.equal("ACK 200000000");
     });
 
-    it("does not activate it on UPTODATE while it is only proposed", () => {
+    it("does not activate the configuration on UPTODATE while it is only proposed", () => {
       const subject = withProposal({ proposedConfigVersion: version });
       subject.take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text)).said();
       subject.take(PacketType.UPTODATE, -1n);
       expect(subject.said()).to.deep.equal(["ACK 200000000", "serve with 200000005, 0 committed"]);
     });
 
-    it("does not activate it on an observer, which gets no proposal", () => {
+    it("does not activate the configuration on an observer, which receives no proposal", () => {
       const subject = new Subject({ isParticipant: false, proposedConfigVersion: version }).led();
       subject.take(PacketType.SNAP, version - 1n).take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text));
       subject.said();
@@ -470,7 +473,7 @@ describe("a learner until it is up to date", () => {
       expect(subject.said()).to.deep.equal(["ACK 200000000", "serve with , 0 committed"]);
     });
 
-    it("activates it on UPTODATE if its commit came in the snapshot or after it", () => {
+    it("activates the configuration on UPTODATE if it was committed in or after the snapshot", () => {
       const inSnapshot = new Subject().led().take(PacketType.SNAP, version);
       for (const subject of [inSnapshot, withProposal({}).take(PacketType.COMMIT, version)]) {
         subject.take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text)).take(PacketType.UPTODATE, -1n);
@@ -486,7 +489,7 @@ describe("a learner until it is up to date", () => {
     expect(subject.said()).to.deep.equal([]);
   });
 
-  it("leaves a leader whose configuration gives it another role", () => {
+  it("disconnects from a leader whose configuration changes the learner's role", () => {
     const subject = new Subject().led();
     subject.mustLeave = true;
     subject
@@ -496,7 +499,7 @@ describe("a learner until it is up to date", () => {
     expect(subject.said().at(-1)).to.equal("fail: the new configuration gives it another role or leader");
   });
 
-  it("leaves a leader whose configuration is unreadable", () => {
+  it("disconnects from a leader whose configuration is malformed", () => {
     for (const text of ["server.1=nonsense", "version=zz", "\u0000\u0001"]) {
       const subject = new Subject().led();
       subject.take(PacketType.DIFF, 0n).take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text));

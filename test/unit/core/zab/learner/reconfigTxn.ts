@@ -2,7 +2,7 @@ import { JuteWriter } from "../../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import { writeTxnOp } from "../../../../../src/core/writes/txnOp.ts";
 
-/** A reconfiguration as PROPOSAL carries it. */
+/** Encodes a reconfig transaction as the payload of a PROPOSAL. */
 export function reconfig(zxid: bigint, configText: string): Uint8Array {
   const out = new JuteWriter(256);
   out.writeLong(1n);

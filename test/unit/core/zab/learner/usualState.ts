@@ -1,7 +1,7 @@
 import { zxidOf } from "../../../../../protocol/longs.ts";
 import type { LearnerState } from "../../../../../src/core/zab/learner/syncingLearner.ts";
 
-/** A voter that was in epoch 1 and has two transactions of it. */
+/** The state of a voter in epoch 1 that has logged two transactions from that epoch. */
 export const usual: LearnerState = {
   sid: 1n,
   isParticipant: true,

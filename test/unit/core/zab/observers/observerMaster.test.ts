@@ -30,8 +30,8 @@ const config = QuorumConfig.fromText("server.1=a:1:2\nserver.2=b:1:2\nserver.3=c
 const bytes = Buffer.from("txn");
 
 /**
- * A follower (server 1, with transactions 1 to 4 of epoch 3) that takes observers; network and leader are of
- * paper.
+ * A follower (server 1, with transactions 1 to 4 of epoch 3) that accepts observers. The network and the
+ * leader are fakes.
  */
 class Subject {
   readonly master: ObserverMaster;
@@ -102,7 +102,7 @@ class Subject {
     return handler;
   }
 
-  /** An observer that has everything, from its call to UPTODATE. */
+  /** Connects an up-to-date observer and runs the handshake through UPTODATE. */
   observer(sid: bigint): ConnectedLearner {
     const handler = this.call(sid);
     this.send(handler, PacketType.ACKEPOCH, this.lastZxid, AckEpoch.encode({ currentEpoch: 2 }));
@@ -130,14 +130,14 @@ class Subject {
   }
 }
 
-describe("a master of observers", () => {
+describe("an observer master", () => {
   let subject: Subject;
 
   beforeEach(() => {
     subject = new Subject();
   });
 
-  it("tells an observer the leader's epoch at once, then sends missing and newly committed transactions", () => {
+  it("sends the leader's epoch immediately, then the missing and newly committed transactions", () => {
     const observer = subject.call(9n);
     expect(subject.heard(observer)).to.deep.equal(["LEADERINFO 300000000"]);
     subject.send(observer, PacketType.ACKEPOCH, zxid(2), AckEpoch.encode({ currentEpoch: 2 }));
@@ -159,7 +159,7 @@ describe("a master of observers", () => {
     expect(subject.closed).to.deep.equal([]);
   });
 
-  it("sends each commit, and names the leader of a new configuration", () => {
+  it("forwards each commit, including the designated leader for a reconfiguration", () => {
     const observer = subject.observer(9n);
     subject.commit(5);
     subject.commit(6, 2n);
@@ -176,7 +176,7 @@ describe("a master of observers", () => {
     ["its own id", PacketType.OBSERVERINFO, 1n, 0n, "has the id of its leader"],
     ["a later configuration", PacketType.OBSERVERINFO, 9n, zxid(1), "has a later configuration"],
   ] as const)
-    it(`refuses ${who}`, () => {
+    it(`rejects ${who}`, () => {
       const handler = subject.call(sid, type, version);
       expect(handler.isClosed).to.equal(true);
       expect(subject.closed).to.have.length(1);
@@ -184,14 +184,14 @@ describe("a master of observers", () => {
       expect(handler.out.length).to.equal(0);
     });
 
-  it("drops observers that acknowledge a proposal or send unreadable packets", () => {
+  it("drops observers that acknowledge a proposal or send malformed packets", () => {
     subject.send(subject.observer(8n), PacketType.ACK, zxid(4));
     subject.send(subject.observer(9n), PacketType.REVALIDATE, -1n, Buffer.alloc(3));
     expect(subject.closed[0]).to.equal("8: an observer acknowledges nothing");
     expect(subject.closed[1]).to.match(/^9: REVALIDATE cannot be read/);
   });
 
-  it("asks its leader about sessions, and passes each answer to the right observer", () => {
+  it("revalidates sessions with its leader and routes each response to the right observer", () => {
     const [first, second] = [subject.observer(8n), subject.observer(9n)];
     const ask = (handler: ConnectedLearner, sessionId: bigint): void =>
       subject.send(
@@ -213,7 +213,7 @@ describe("a master of observers", () => {
     expect(subject.touched).to.deep.equal(["50 for 700", "51 for 700"]);
   });
 
-  it("forwards requests unchanged, and answers a sync when the leader has", () => {
+  it("forwards requests unchanged and replies to a sync only after the leader does", () => {
     const observer = subject.observer(9n);
     const request = (type: number): Uint8Array =>
       LearnerRequest.encode({ sessionId: 5n, cxid: 1, type, body: Buffer.from("body") });
@@ -229,7 +229,7 @@ describe("a master of observers", () => {
     expect(subject.heard(observer)).to.deep.equal(["INFORM 300000005", "SYNC 0"]);
   });
 
-  it("forwards nothing but a sync of a session after its client has moved to another server", () => {
+  it("forwards only sync requests for a session that has moved to another server", () => {
     const [first, second] = [subject.observer(8n), subject.observer(9n)];
     const request = (handler: ConnectedLearner, cxid: number, type: number = OpCode.setData): void =>
       subject.send(
@@ -258,7 +258,7 @@ describe("a master of observers", () => {
       .filter(({ type }) => type === PacketType.REQUEST)
       .map(({ data }) => -LearnerRequest.decode(data ?? bytes).cxid);
     expect(passedOn).to.deep.equal([1, 2, 4, 5, 8]);
-    // The observer pairs the answers with its syncs by their order.
+    // The observer matches responses to its sync requests by order.
     expect(subject.syncs).to.have.length(1);
     expect(subject.closed).to.deep.equal([]);
   });
@@ -271,7 +271,7 @@ describe("a master of observers", () => {
     expect([subject.toLeader, observer.isClosed]).to.deep.equal([[], true]);
   });
 
-  it("pings its observers, reports their active sessions, and drops silent observers", () => {
+  it("pings its observers, reports their active sessions, and drops unresponsive observers", () => {
     const [alive, silent] = [subject.observer(8n), subject.observer(9n)];
     subject.commit(5);
     for (let i = 0; i < 11; i++) {
@@ -301,7 +301,7 @@ describe("a master of observers", () => {
     expect(subject.heard(observer)).to.deep.equal(["LEASE -1"]);
   });
 
-  it("disconnects its observers when it ends", () => {
+  it("disconnects its observers when it shuts down", () => {
     const observer = subject.observer(9n);
     subject.master.end("the leader is gone");
     expect(subject.closed).to.deep.equal(["9: the leader is gone"]);

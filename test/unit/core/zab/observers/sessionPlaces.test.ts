@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { SessionPlaces } from "../../../../../src/core/zab/observers/sessionPlaces.ts";
 
-describe("places of sessions", () => {
-  it("forgets only sessions that have ended", () => {
+describe("SessionPlaces", () => {
+  it("evicts only sessions that have ended", () => {
     const observer = {};
     const living = new Set<bigint>();
     const places = new SessionPlaces<object>((id) => living.has(id));

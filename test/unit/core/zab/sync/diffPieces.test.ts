@@ -3,8 +3,8 @@ import { JuteReader } from "../../../../../protocol/jute/reader.ts";
 import { packetTypeName, QuorumPacket } from "../../../../../protocol/records/quorum.ts";
 import { diffPieceBytes, diffPieces } from "../../../../../src/core/zab/sync/diffPieces.ts";
 
-describe("the pieces of a DIFF", () => {
-  it("are made on demand, hardly exceed the size limit, and contain all transactions in order", () => {
+describe("the chunks of a DIFF", () => {
+  it("are generated lazily, stay close to the size limit, and contain all transactions in order", () => {
     let asked = 0n;
     const data = new Uint8Array(diffPieceBytes / 4);
     function* history(): Generator<{ zxid: bigint; data: Uint8Array }> {
@@ -27,7 +27,7 @@ describe("the pieces of a DIFF", () => {
     expect(said).to.deep.equal(expected.flat());
   });
 
-  it("are none if there are no transactions", () => {
+  it("are not generated if there are no transactions", () => {
     expect(Array.from(diffPieces([]))).to.deep.equal([]);
   });
 });

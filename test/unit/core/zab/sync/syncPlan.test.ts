@@ -5,7 +5,7 @@ import { planSync, type LeaderHistory } from "../../../../../src/core/zab/sync/s
 
 const nothing = new Uint8Array(0);
 
-/** zxid of an epoch and a counter. */
+/** Builds a zxid from an epoch and a counter. */
 function at(epoch: number, counter: number): bigint {
   return (BigInt(epoch) << 32n) + BigInt(counter);
 }
@@ -14,7 +14,10 @@ function proposals(...zxids: bigint[]): CommittedProposal[] {
   return zxids.map((zxid) => ({ zxid, data: nothing }));
 }
 
-/** A leader with all of these applied, the last `inMemory` of them in memory, and on disk what `disk` says. */
+/**
+ * Creates the history of a leader that has applied all of `zxids`. The last `inMemory` of them are in memory,
+ * and `disk` controls whether they can be read from disk.
+ */
 function leader(
   zxids: readonly bigint[],
   { inMemory = zxids.length, disk = true, lastProcessed = zxids.at(-1) ?? 0n, forceSnapshot = false } = {},
@@ -39,12 +42,12 @@ function told(peerZxid: bigint, history: LeaderHistory): [string, bigint, bigint
 
 const five = [1, 2, 3, 4, 5].map((counter) => at(1, counter));
 
-describe("the way in which a leader brings a learner up to date", () => {
-  it("is a DIFF without transactions if nothing is missing", () => {
+describe("the leader's sync plan for a learner", () => {
+  it("is an empty DIFF if the learner is up to date", () => {
     expect(told(at(1, 5), leader(five))).to.deep.equal(["DIFF", at(1, 5), []]);
   });
 
-  it("is a snapshot if forceSnapshotSync asks for it", () => {
+  it("is a snapshot if forceSnapshotSync is set", () => {
     expect(told(at(1, 5), leader(five, { forceSnapshot: true }))).to.deep.equal(["SNAP", at(1, 5), []]);
   });
 
@@ -57,9 +60,9 @@ describe("the way in which a leader brings a learner up to date", () => {
     expect(told(at(1, 7), leader(five))).to.deep.equal(["TRUNC", at(1, 5), []]);
   });
 
-  it("is a TRUNC to the last common transaction if the learner has one that was never committed", () => {
+  it("is a TRUNC to the last common zxid if the learner has an uncommitted transaction", () => {
     const later = [...five, at(2, 1), at(2, 2)];
-    // 1/6 was lost with epoch 1: what comes next is of another epoch.
+    // Transaction 1/6 was lost when epoch 1 ended, and the next transaction belongs to a different epoch.
     expect(told(at(1, 6), leader(later))).to.deep.equal(["SNAP", at(2, 2), []]);
     const gap = new CommittedLog();
     for (const proposal of proposals(at(1, 1), at(2, 1))) gap.add(proposal);
@@ -67,7 +70,7 @@ describe("the way in which a leader brings a learner up to date", () => {
     expect(told(at(2, 3), history)).to.deep.equal(["TRUNC", at(2, 1), []]);
   });
 
-  it("is a DIFF if the learner has the beginning of a new epoch, but no transaction of it", () => {
+  it("is a DIFF if the learner is at the start of a new epoch and has no transactions from it", () => {
     const later = [...five, at(2, 1), at(2, 2)];
     expect(told(at(2, 0), leader(later))).to.deep.equal(["DIFF", at(2, 2), [at(2, 1), at(2, 2)]]);
     expect(told(at(3, 0), leader(later))).to.deep.equal(["SNAP", at(2, 2), []]);
@@ -77,18 +80,18 @@ describe("the way in which a leader brings a learner up to date", () => {
     expect(told(at(1, 1), leader(five, { inMemory: 2 }))).to.deep.equal(["DIFF", at(1, 5), five.slice(1)]);
   });
 
-  it("is a snapshot if the logs do not reach back, are not used, or leave a gap to memory", () => {
+  it("is a snapshot if the logs are too short, disabled, or not contiguous with the in-memory log", () => {
     expect(told(0n, leader(five, { inMemory: 2 }))).to.deep.equal(["SNAP", at(1, 5), []]);
     expect(told(at(1, 1), leader(five, { inMemory: 2, disk: false }))).to.deep.equal(["SNAP", at(1, 5), []]);
     const gap = { ...leader(five, { inMemory: 2 }), fromDisk: () => proposals(at(1, 1), at(1, 2)) };
     expect(told(at(1, 1), gap)).to.deep.equal(["SNAP", at(1, 5), []]);
   });
 
-  it("is a snapshot for an empty server if memory does not reach back to the beginning", () => {
+  it("is a snapshot for an empty server if the in-memory log does not go back to the start", () => {
     expect(told(0n, leader(five, { disk: false }))).to.deep.equal(["SNAP", at(1, 5), []]);
   });
 
-  it("follows from the tree if no transactions are in memory", () => {
+  it("is based on the tree's last zxid if no transactions are in memory", () => {
     const history = leader([], { lastProcessed: at(4, 9) });
     expect(told(at(4, 9), history)).to.deep.equal(["DIFF", at(4, 9), []]);
     expect(told(at(4, 11), history)).to.deep.equal(["TRUNC", at(4, 9), []]);
@@ -108,7 +111,7 @@ describe("the way in which a leader brings a learner up to date", () => {
           const all = sizes.flatMap((size, i) => Array.from({ length: size }, (_, c) => at(i + 1, c + 1)));
           const prefix = all.slice(0, kept);
           const epoch = Number((prefix.at(-1) ?? at(1, 0)) >> 32n);
-          // A tail that was never committed follows what the whole epoch has committed.
+          // An uncommitted tail can only come after all committed transactions of its epoch.
           const committedOfEpoch = sizes[epoch - 1] ?? 0;
           const isWhole = prefix.length === all.filter((zxid) => zxid <= at(epoch, committedOfEpoch)).length;
           const lost = isWhole
@@ -138,7 +141,7 @@ describe("the committed log", () => {
     );
   });
 
-  it("accepts no gap except for a new epoch, and ignores transactions that it has", () => {
+  it("rejects gaps except at a new epoch, and ignores duplicate transactions", () => {
     const log = new CommittedLog();
     for (const zxid of [at(1, 1), at(1, 2), at(1, 1), at(3, 1)]) log.add({ zxid, data: nothing });
     expect(log.size).to.equal(3);
