@@ -4,7 +4,7 @@
 //   npx tsx bench/besideSnapshot.ts [--nodes 1000000] [--rounds 40] [--servers zabra,apache]
 import { cpSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { LoadRun } from "../src/shell/bench/benchRun.ts";
+import { LoadRun } from "../src/cli/bench/benchRun.ts";
 import { Comparison } from "./comparison.ts";
 import { tellConditions } from "./conditions.ts";
 import { makeNodes } from "./manyNodes.ts";

@@ -9,7 +9,7 @@ import type { ClientConnection } from "../src/core/server/clients/clientConnecti
 import type { Effects } from "../src/core/server/effects.ts";
 import { ZooKeeperServer } from "../src/core/server/zooKeeperServer.ts";
 import { DataTree } from "../src/core/tree/dataTree.ts";
-import { createRequest, cycleOf, workPaths, type Work } from "../src/shell/bench/benchWorks.ts";
+import { createRequest, cycleOf, workPaths, type Work } from "../src/cli/bench/benchWorks.ts";
 import { connectFrame } from "../test/support/coreFrames.ts";
 import { serverOptionsOf } from "../test/support/coreHarness.ts";
 import { tellConditions } from "./conditions.ts";

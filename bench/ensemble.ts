@@ -10,8 +10,8 @@
 import { parseArgs } from "node:util";
 import type { Place } from "../compat/ensemble/members.ts";
 import { enterNamespace, Machines } from "../compat/ensemble/namespaces.ts";
-import { LoadClient, type LoadRequest } from "../src/shell/bench/benchClient.ts";
-import { createRequest } from "../src/shell/bench/benchWorks.ts";
+import { LoadClient, type LoadRequest } from "../src/cli/bench/benchClient.ts";
+import { createRequest } from "../src/cli/bench/benchWorks.ts";
 import { createBody, RawClient } from "../test/support/rawClient.ts";
 import { Comparison } from "./comparison.ts";
 import { data } from "./manyNodes.ts";

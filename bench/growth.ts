@@ -4,10 +4,10 @@
 //   npm run bench:growth -- [--seconds 3] [--rounds 1] [--servers zabra,apache] [--most 1000000]
 //     [znodes connections watches]
 import { parseArgs } from "node:util";
-import { LoadClient, type LoadRequest } from "../src/shell/bench/benchClient.ts";
-import { LoadRun } from "../src/shell/bench/benchRun.ts";
+import { LoadClient, type LoadRequest } from "../src/cli/bench/benchClient.ts";
+import { LoadRun } from "../src/cli/bench/benchRun.ts";
 import { Comparison } from "./comparison.ts";
-import { getRequest } from "../src/shell/bench/benchWorks.ts";
+import { getRequest } from "../src/cli/bench/benchWorks.ts";
 import { data, makeNodes, pathOf, watchRequest } from "./manyNodes.ts";
 import { Folder, patient, serverNames, ServerProcess, type ServerName } from "./serverProcess.ts";
 import { tellConditions } from "./conditions.ts";

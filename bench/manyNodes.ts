@@ -1,7 +1,7 @@
 import { OpCode } from "../protocol/opcodes.ts";
 import { GetDataRequest } from "../protocol/records/client.ts";
-import { LoadRequest, type LoadClient } from "../src/shell/bench/benchClient.ts";
-import { createRequest } from "../src/shell/bench/benchWorks.ts";
+import { LoadRequest, type LoadClient } from "../src/cli/bench/benchClient.ts";
+import { createRequest } from "../src/cli/bench/benchWorks.ts";
 
 const nodesPerParent = 1000;
 const outstanding = 500;

@@ -7,8 +7,8 @@
 //
 //   APACHE_JVM=-Xmx12g npm run bench:million -- --nodes 10000000
 import { parseArgs } from "node:util";
-import type { LoadClient } from "../src/shell/bench/benchClient.ts";
-import { createRequest, getRequest, setRequest } from "../src/shell/bench/benchWorks.ts";
+import type { LoadClient } from "../src/cli/bench/benchClient.ts";
+import { createRequest, getRequest, setRequest } from "../src/cli/bench/benchWorks.ts";
 import { Comparison } from "./comparison.ts";
 import { data, makeNodes } from "./manyNodes.ts";
 import { Probe, type ProbeResult } from "./probeProcess.ts";

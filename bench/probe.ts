@@ -1,7 +1,7 @@
 // A client that measures its own request latency in a separate process. Started by probeProcess.ts.
 import { readFileSync } from "node:fs";
-import { LoadClient } from "../src/shell/bench/benchClient.ts";
-import { getRequest, setRequest } from "../src/shell/bench/benchWorks.ts";
+import { LoadClient } from "../src/cli/bench/benchClient.ts";
+import { getRequest, setRequest } from "../src/cli/bench/benchWorks.ts";
 import type { ProbeResult } from "./probeProcess.ts";
 import { quantile } from "./table.ts";
 

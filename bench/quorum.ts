@@ -8,8 +8,8 @@
 // --slow-ms adds a delay to every disk sync on the follower that the `follower` rows connect to.
 import { parseArgs } from "node:util";
 import { pause, type Place } from "../compat/ensemble/members.ts";
-import { LoadRun, type LoadResult } from "../src/shell/bench/benchRun.ts";
-import type { Work } from "../src/shell/bench/benchWorks.ts";
+import { LoadRun, type LoadResult } from "../src/cli/bench/benchRun.ts";
+import type { Work } from "../src/cli/bench/benchWorks.ts";
 import { Comparison } from "./comparison.ts";
 import { cpuSecondsOf, memoryMbOf, patient } from "./serverProcess.ts";
 import { slowDisk } from "./slowDisk.ts";

@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { LoadClient, type Address } from "../src/shell/bench/benchClient.ts";
+import { LoadClient, type Address } from "../src/cli/bench/benchClient.ts";
 import { freePort } from "../test/support/freePorts.ts";
 import { soonest } from "./soonest.ts";
 

@@ -4,9 +4,9 @@
 //   npm run bench:sessions -- [--rounds 3] [--servers zabra,apache,floor] [--nodes 200000] [--idle 5000]
 //     [--tls] [churn watchers idle nodes]
 import { parseArgs } from "node:util";
-import { Durations } from "../src/shell/bench/durations.ts";
-import { LoadClient } from "../src/shell/bench/benchClient.ts";
-import { createRequest, setRequest } from "../src/shell/bench/benchWorks.ts";
+import { Durations } from "../src/cli/bench/durations.ts";
+import { LoadClient } from "../src/cli/bench/benchClient.ts";
+import { createRequest, setRequest } from "../src/cli/bench/benchWorks.ts";
 import { Comparison } from "./comparison.ts";
 import { data, makeNodes, watchRequest } from "./manyNodes.ts";
 import { Folder, memoryMbOf, patient, serverNames, ServerProcess } from "./serverProcess.ts";

@@ -3,7 +3,7 @@
 //
 //   npm run bench:tenfold -- [--servers zabra,apache] [--sizes 1,10] [close list wchc ...]
 import { parseArgs } from "node:util";
-import { createRequest } from "../src/shell/bench/benchWorks.ts";
+import { createRequest } from "../src/cli/bench/benchWorks.ts";
 import { tellConditions } from "./conditions.ts";
 import type { Job } from "./jobs/job.ts";
 import { sessionJobs } from "./jobs/sessionJobs.ts";

@@ -1,4 +1,4 @@
-import type { LoadRun } from "../src/shell/bench/benchRun.ts";
+import type { LoadRun } from "../src/cli/bench/benchRun.ts";
 import { untilIdle } from "./serverProcess.ts";
 
 /** A server or ensemble, and the load that is prepared for it. */

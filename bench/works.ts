@@ -10,8 +10,8 @@
 //   cores.
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { LoadRun, type LoadResult } from "../src/shell/bench/benchRun.ts";
-import type { Work } from "../src/shell/bench/benchWorks.ts";
+import { LoadRun, type LoadResult } from "../src/cli/bench/benchRun.ts";
+import type { Work } from "../src/cli/bench/benchWorks.ts";
 import {
   cpuSecondsOf,
   Folder,

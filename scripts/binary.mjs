@@ -27,7 +27,7 @@ function quietly(node, words, cwd = root) {
  * as the Node that the blob is injected into.
  */
 async function makeBlob(folder, node, isForeign) {
-  await joinInOne(join(root, "src", "shell", "launch", "launchAlone.ts"), join(folder, "launch.js"), {
+  await joinInOne(join(root, "src", "cli", "launch", "launchAlone.ts"), join(folder, "launch.js"), {
     format: "cjs",
   });
   const assets = {};

@@ -18,12 +18,12 @@ const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
 
 /**
  * Builds the launcher. Older Node versions must be able to parse it, so that it can report that they are
- * unsupported (src/shell/launch/endOnOldNode.ts).
+ * unsupported (src/cli/launch/endOnOldNode.ts).
  */
 async function makeLauncher() {
   await build({
     absWorkingDir: root,
-    entryPoints: ["src/shell/launch/launch.ts"],
+    entryPoints: ["src/cli/launch/launch.ts"],
     outfile: join(programFolder, "zabra.js"),
     bundle: true,
     platform: "node",
@@ -52,8 +52,8 @@ async function makeProgram(name, entry, elsewhere) {
  */
 async function makePrograms() {
   const modules = [
-    ...(await makeProgram("program", "src/main.ts", { "src/tools/runTool.ts": "./tools.js" })),
-    ...(await makeProgram("tools", "src/tools/toolMain.ts")),
+    ...(await makeProgram("program", "src/main.ts", { "src/cli/runTool.ts": "./tools.js" })),
+    ...(await makeProgram("tools", "src/cli/toolMain.ts")),
   ];
   // The ZooKeeper-compatible shell scripts expect the executable in their own directory.
   for (const name of readdirSync(join(root, "src", "bin")).filter((file) => file.endsWith(".sh")))

@@ -1,5 +1,5 @@
 // Runs the built program once, as a user would, and saves V8's code cache to dist/bin/program.cache, which
-// src/shell/launch/launch.ts reads. The server starts on existing data so that the code that loads data is
+// src/cli/launch/launch.ts reads. The server starts on existing data so that the code that loads data is
 // compiled too.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -20,8 +20,8 @@ const program = join(dist, "bin", "program.js");
 const [target = join(dist, "bin", "program.cache"), filename = "zabra/dist/bin/program.js"] =
   process.argv.slice(2);
 const { startServer } = await load("index.js");
-const { LoadClient } = await load("shell", "bench", "benchClient.js");
-const { createRequest } = await load("shell", "bench", "benchWorks.js");
+const { LoadClient } = await load("cli", "bench", "benchClient.js");
+const { createRequest } = await load("cli", "bench", "benchWorks.js");
 
 /** Creates some znodes as soon as the server accepts connections. */
 async function useServer(port, path) {
@@ -61,7 +61,7 @@ async function compile(folder) {
   script.runInThisContext()(createRequire(program), pathToFileURL(program).href);
   await useServer(port, "/later");
   // Restore the startup flags, because V8 rejects a code cache created with different flags (see
-  // `collectLater` in src/shell/cli/serve.ts).
+  // `collectLater` in src/cli/serve.ts).
   for (const kind of ["soft", "hard"]) setGcFlag(`incremental-marking-${kind}-trigger`, 0);
   keepCode(script, source, target);
 }

@@ -1,14 +1,14 @@
-import "./shell/launch/refuseOldNode.ts";
+import "./cli/launch/refuseOldNode.ts";
 import { anything, text, type OptionKinds } from "./core/optionKinds.ts";
-import { loadConfig } from "./shell/config/loadConfig.ts";
+import { loadConfig } from "./server/config/loadConfig.ts";
 import { Notice } from "./core/zabraError.ts";
-import { isWildcard } from "./shell/config/listenAddress.ts";
-import { hostAndPort } from "./shell/running/serverAddress.ts";
-import { embeddingLog, warnProcess, type OwnLog } from "./shell/log/embeddingLog.ts";
-import type { Log } from "./shell/log/log.ts";
-import type { LogLevel } from "./shell/log/logLevel.ts";
-import { runServer } from "./shell/server/server.ts";
-import { host, keys, port, startOptions, withoutEmpty } from "./shell/server/startOptions.ts";
+import { isWildcard } from "./server/config/listenAddress.ts";
+import { hostAndPort } from "./server/runtime/serverAddress.ts";
+import { embeddingLog, warnProcess, type OwnLog } from "./server/log/embeddingLog.ts";
+import type { Log } from "./server/log/log.ts";
+import type { LogLevel } from "./server/log/logLevel.ts";
+import { runServer } from "./server/server.ts";
+import { host, keys, port, startOptions, withoutEmpty } from "./server/startOptions.ts";
 import type { TestServer, TestServerOptions } from "./testing/startTestServer.ts";
 
 /** Options for `startServer`. All fields are optional. */

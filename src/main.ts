@@ -1,7 +1,7 @@
-import { parseCommand, type Command } from "./shell/cli/commandLine.ts";
-import { runAndExit, stopFlushTimeoutMs } from "./shell/cli/processExit.ts";
-import { nameServerProcess } from "./shell/cli/processName.ts";
-import { stopSignals } from "./shell/cli/signals.ts";
+import { parseCommand, type Command } from "./cli/commandLine.ts";
+import { runAndExit, stopFlushTimeoutMs } from "./cli/processExit.ts";
+import { nameServerProcess } from "./cli/processName.ts";
+import { stopSignals } from "./cli/signals.ts";
 
 /**
  * Entry point of the `zabra` command. Each subcommand imports its modules lazily, which speeds up startup
@@ -16,50 +16,50 @@ async function main(words: readonly string[]): Promise<number> {
     case "serve":
       return runServe(command);
     case "ensemble": {
-      const { runEnsemble } = await import("./shell/cli/startEnsemble.ts");
+      const { runEnsemble } = await import("./cli/startEnsemble.ts");
       return runEnsemble(command, process.stdout);
     }
     case "dev": {
-      const { runDev } = await import("./shell/cli/dev.ts");
+      const { runDev } = await import("./cli/dev.ts");
       return runDev(command.options, async (options) => {
         const { startTestServer } = await import("./testing/startTestServer.ts");
         return startTestServer(options);
       });
     }
     case "bench": {
-      const { runBench } = await import("./shell/cli/bench.ts");
+      const { runBench } = await import("./cli/bench.ts");
       return runBench(command.options, process.stdout, process.stderr, benchStop());
     }
     case "healthcheck": {
-      const { runHealthcheck } = await import("./shell/cli/healthcheck.ts");
+      const { runHealthcheck } = await import("./cli/healthcheck.ts");
       return runHealthcheck(command, process.stdout, process.stderr);
     }
     case "txnlog": {
-      const { runTxnlog } = await import("./shell/cli/showTxnLog.ts");
+      const { runTxnlog } = await import("./cli/showTxnLog.ts");
       return runTxnlog(command.files, { json: command.json }, process.stdout);
     }
     case "snapshot": {
-      const { runSnapshot } = await import("./shell/cli/showSnapshot.ts");
+      const { runSnapshot } = await import("./cli/showSnapshot.ts");
       return runSnapshot(command.files, { json: command.json }, process.stdout);
     }
     case "purge": {
-      const { runPurge } = await import("./shell/cli/purgeData.ts");
+      const { runPurge } = await import("./cli/purgeData.ts");
       return runPurge(command.options, process.stdout, process.stderr);
     }
     case "tool": {
-      const { runTool } = await import("./tools/runTool.ts");
+      const { runTool } = await import("./cli/runTool.ts");
       return runTool(command.name, command.words);
     }
     case "observe": {
-      const { runObserve } = await import("./tools/observe/runObserve.ts");
+      const { runObserve } = await import("./cli/observe/runObserve.ts");
       return runObserve(command.words);
     }
     case "console": {
-      const { runConsole } = await import("./tools/console/runConsole.ts");
+      const { runConsole } = await import("./cli/console/runConsole.ts");
       return runConsole(command.words);
     }
     case "status": {
-      const { runStatus } = await import("./shell/cli/status.ts");
+      const { runStatus } = await import("./cli/status.ts");
       return runStatus(command, process.stdout, process.stderr);
     }
   }
@@ -68,13 +68,12 @@ async function main(words: readonly string[]): Promise<number> {
 async function runServe(command: Extract<Command, { kind: "serve" }>): Promise<number> {
   const { checkConfig, printConfig } = command.options;
   if (checkConfig !== true && printConfig !== true) nameServerProcess();
-  const { serve } = await import("./shell/cli/serve.ts");
-  if (process.env["ZABRA_MEMBER_ADDRESS"])
-    return serve(command, () => import("./shell/scaling/runScaled.ts"));
+  const { serve } = await import("./cli/serve.ts");
+  if (process.env["ZABRA_MEMBER_ADDRESS"]) return serve(command, () => import("./cli/scaling/runScaled.ts"));
   // Only a process forked by `zabra ensemble` has both this variable and an IPC channel.
   if (process.env["ZABRA_STAGE"] && process.send !== undefined)
-    return serve(command, () => import("./shell/breaking/stagedServer.ts"));
-  return serve(command, () => import("./shell/server/server.ts"));
+    return serve(command, () => import("./server/faults/stagedServer.ts"));
+  return serve(command, () => import("./server/server.ts"));
 }
 
 /** Returns an AbortSignal that stops a benchmark gracefully. */

@@ -1,5 +1,5 @@
-import type { LoadClient } from "../../src/shell/bench/benchClient.ts";
-import { LoadClient as Client } from "../../src/shell/bench/benchClient.ts";
+import type { LoadClient } from "../../src/cli/bench/benchClient.ts";
+import { LoadClient as Client } from "../../src/cli/bench/benchClient.ts";
 import type { ServerProcess } from "../serverProcess.ts";
 
 /**

@@ -1,5 +1,5 @@
 import { CreateMode } from "../../protocol/flags.ts";
-import { createRequest, getRequest, setRequest } from "../../src/shell/bench/benchWorks.ts";
+import { createRequest, getRequest, setRequest } from "../../src/cli/bench/benchWorks.ts";
 import { data, watchRequest } from "../manyNodes.ts";
 import type { ServerProcess } from "../serverProcess.ts";
 import { forAll, openSessions, pause, type Job } from "./job.ts";

@@ -1,8 +1,8 @@
 import { AddWatchMode } from "../../protocol/flags.ts";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { AddWatchRequest, SetWatches2 } from "../../protocol/records/client.ts";
-import { LoadRequest, type LoadClient } from "../../src/shell/bench/benchClient.ts";
-import { createRequest, setRequest } from "../../src/shell/bench/benchWorks.ts";
+import { LoadRequest, type LoadClient } from "../../src/cli/bench/benchClient.ts";
+import { createRequest, setRequest } from "../../src/cli/bench/benchWorks.ts";
 import { data, makeNodes, pathOf, watchRequest } from "../manyNodes.ts";
 import type { ServerProcess } from "../serverProcess.ts";
 import { forAll, openSessions, type Job } from "./job.ts";

@@ -1,5 +1,5 @@
 import { connect } from "node:net";
-import { createRequest } from "../../src/shell/bench/benchWorks.ts";
+import { createRequest } from "../../src/cli/bench/benchWorks.ts";
 import type { ServerProcess } from "../serverProcess.ts";
 import type { Job } from "./job.ts";
 import { sessionJobs } from "./sessionJobs.ts";

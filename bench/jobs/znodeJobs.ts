@@ -8,8 +8,8 @@ import {
   AuthPacket,
 } from "../../protocol/records/client.ts";
 import { MultiRequest } from "../../protocol/records/multiRecords.ts";
-import { LoadRequest } from "../../src/shell/bench/benchClient.ts";
-import { createRequest, deleteRequest, setRequest } from "../../src/shell/bench/benchWorks.ts";
+import { LoadRequest } from "../../src/cli/bench/benchClient.ts";
+import { createRequest, deleteRequest, setRequest } from "../../src/cli/bench/benchWorks.ts";
 import { data, makeNodes } from "../manyNodes.ts";
 import type { ServerProcess } from "../serverProcess.ts";
 import { openSessions, pause, type Job } from "./job.ts";

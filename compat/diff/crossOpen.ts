@@ -5,7 +5,7 @@ import { JuteReader } from "../../protocol/jute/reader.ts";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { readLog } from "../../src/core/storage/logReader.ts";
 import { readTxn } from "../../src/core/writes/txnOp.ts";
-import { nodeFileSystem } from "../../src/shell/disk/nodeFileSystem.ts";
+import { nodeFileSystem } from "../../src/server/disk/nodeFileSystem.ts";
 import { requireNoMismatch } from "../folders/digestCheck.ts";
 import { dumpTree, type ZnodeDump } from "../folders/dumpTree.ts";
 import { Launched } from "../folders/launched.ts";

@@ -17,7 +17,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect } from "../../src/client/node/nodeClient.ts";
 import { readLog } from "../../src/core/storage/logReader.ts";
-import { nodeFileSystem } from "../../src/shell/disk/nodeFileSystem.ts";
+import { nodeFileSystem } from "../../src/server/disk/nodeFileSystem.ts";
 import { freePorts } from "../../test/support/freePorts.ts";
 import { askWord } from "../fourletter/rawClient.ts";
 import { Launched } from "../folders/launched.ts";

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { CreateMode } from "../../protocol/flags.ts";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { MultiRequest } from "../../protocol/records/multiRecords.ts";
-import { LoadRun } from "../../src/shell/bench/benchRun.ts";
+import { LoadRun } from "../../src/cli/bench/benchRun.ts";
 import { freePort } from "../../test/support/freePorts.ts";
 import { createBody, RawClient } from "../../test/support/rawClient.ts";
 import { mismatchesCount } from "../folders/digestCheck.ts";

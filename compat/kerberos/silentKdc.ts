@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { join } from "node:path";
-import { openQuorumKerberos } from "../../src/shell/quorum/openQuorumKerberos.ts";
-import { QuorumSasl } from "../../src/shell/quorum/quorumSasl.ts";
+import { openQuorumKerberos } from "../../src/server/peers/openQuorumKerberos.ts";
+import { QuorumSasl } from "../../src/server/peers/quorumSasl.ts";
 import { startServer } from "../../src/index.ts";
 import { createBody, RawClient } from "../../test/support/rawClient.ts";
 

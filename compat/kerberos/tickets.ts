@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import type { GssResult, GssStep } from "../../src/core/auth/sasl/gssStep.ts";
 import { GssLogins } from "../../src/node/gss/gssLogins.ts";
-import { kerberosEnvironment } from "../../src/shell/kerberos/kerberosEnvironment.ts";
+import { kerberosEnvironment } from "../../src/server/kerberos/kerberosEnvironment.ts";
 import { pause } from "../ensemble/members.ts";
 import { realmName, type Realm } from "./realm.ts";
 

@@ -2,7 +2,7 @@ import { errorCode, isError } from "./thrown.ts";
 
 /**
  * Maps each error code to the exit code of a process that terminates with that error. The exit codes are
- * named in `ExitCode` (src/shell/exitCodes.ts). Exit code 21 signals to process supervisors that a restart
+ * named in `ExitCode` (src/node/exitCodes.ts). Exit code 21 signals to process supervisors that a restart
  * will not help. DIFFERS: ZooKeeper exits with code 1, as for any other startup failure.
  */
 const exitCodes = {

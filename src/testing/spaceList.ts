@@ -1,9 +1,9 @@
 import type { Tree } from "../core/tree/tree.ts";
 import { ZabraError } from "../core/zabraError.ts";
-import type { WireEvent } from "./engine/engineTypes.ts";
-import type { EngineSpace, FaultList } from "./engine/faultList.ts";
-import { seenFrom } from "./engine/rootedPaths.ts";
-import type { TestEngine } from "./engine/testEngine.ts";
+import type { WireEvent } from "./cluster/engineTypes.ts";
+import type { EngineSpace, FaultList } from "./cluster/faultList.ts";
+import { seenFrom } from "./cluster/rootedPaths.ts";
+import type { TestEngine } from "./cluster/testEngine.ts";
 import { SpacePorts } from "./spacePorts.ts";
 import type { ActParts } from "./testActs.ts";
 import { TestSpace } from "./testSpace.ts";

@@ -2,10 +2,10 @@ import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { errorText } from "../core/thrown.ts";
 import { ZabraError } from "../core/zabraError.ts";
-import { listenHost } from "../shell/config/listenAddress.ts";
-import { plainAddress } from "../shell/net/javaAddressText.ts";
-import type { EngineMember } from "./engine/engineMember.ts";
-import type { EngineSpace } from "./engine/faultList.ts";
+import { listenHost } from "../server/config/listenAddress.ts";
+import { plainAddress } from "../server/net/javaAddressText.ts";
+import type { EngineMember } from "./cluster/engineMember.ts";
+import type { EngineSpace } from "./cluster/faultList.ts";
 
 /**
  * Maximum number of ports from removed spaces that are excluded from reuse. A client that was never closed

@@ -1,9 +1,9 @@
 import { ZabraError } from "../core/zabraError.ts";
-import type { ActiveFault, FaultHit, SessionId, SessionInfo } from "./engine/engineTypes.ts";
-import { shown } from "./engine/faultForm.ts";
-import type { EngineSpace, FaultList } from "./engine/faultList.ts";
-import { pathSeenFrom } from "./engine/rootedPaths.ts";
-import type { TestEngine } from "./engine/testEngine.ts";
+import type { ActiveFault, FaultHit, SessionId, SessionInfo } from "./cluster/engineTypes.ts";
+import { shown } from "./cluster/faultForm.ts";
+import type { EngineSpace, FaultList } from "./cluster/faultList.ts";
+import { pathSeenFrom } from "./cluster/rootedPaths.ts";
+import type { TestEngine } from "./cluster/testEngine.ts";
 import type { TestEvent, Timeline } from "./timeline.ts";
 import type { TestTree } from "./znodes/testTree.ts";
 import type { TreeEntry, TreeForm } from "./znodes/treeForm.ts";

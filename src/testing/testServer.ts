@@ -1,8 +1,8 @@
 import { checkOptions, flag } from "../core/optionKinds.ts";
 import { ZabraError } from "../core/zabraError.ts";
-import type { EngineMember } from "./engine/engineMember.ts";
-import type { Parting } from "./engine/memberNet.ts";
-import type { TestEngine } from "./engine/testEngine.ts";
+import type { EngineMember } from "./cluster/engineMember.ts";
+import type { Parting } from "./cluster/memberNet.ts";
+import type { TestEngine } from "./cluster/testEngine.ts";
 import type { SpaceList, SharedParts } from "./spaceList.ts";
 import { TestActs } from "./testActs.ts";
 import type { TestSpace } from "./testSpace.ts";

@@ -1,4 +1,4 @@
-import { sharedBySpaces } from "./engine/faultForm.ts";
+import { sharedBySpaces } from "./cluster/faultForm.ts";
 import { TestActs, type ActParts } from "./testActs.ts";
 
 /** @internal The components of a space. */

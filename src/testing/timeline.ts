@@ -2,7 +2,7 @@ import { formatHex } from "../../protocol/longs.ts";
 import { noNode } from "../core/tree/nodeRef.ts";
 import type { Tree } from "../core/tree/tree.ts";
 import { StatOffset } from "../core/znode/statLayout.ts";
-import type { WireEvent } from "./engine/engineTypes.ts";
+import type { WireEvent } from "./cluster/engineTypes.ts";
 
 /** A change to a znode. */
 export interface TreeChange {

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
 import { connect, NoAuthError, type ZooKeeper } from "../../src/client/node/nodeClient.ts";
-import { loadConfig } from "../../src/shell/config/loadConfig.ts";
-import { createLog } from "../../src/shell/log/log.ts";
-import { runServer, type Server } from "../../src/shell/server/server.ts";
+import { loadConfig } from "../../src/server/config/loadConfig.ts";
+import { createLog } from "../../src/server/log/log.ts";
+import { runServer, type Server } from "../../src/server/server.ts";
 import { join } from "../support/portablePaths.ts";
 
 const credentials = "bob:päсs";

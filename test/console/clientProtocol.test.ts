@@ -9,7 +9,7 @@ import { OpCode } from "../../protocol/opcodes.ts";
 import { startServer } from "../../src/index.ts";
 import { makeCertificate } from "../support/certificates.ts";
 import { createBody, int, RawClient, text } from "../support/rawClient.ts";
-import { AdminTestServer } from "../unit/shell/admin/adminServer.ts";
+import { AdminTestServer } from "../unit/server/admin/adminServer.ts";
 import { closeCode, openRawWeb, openWeb } from "./webClient.ts";
 
 const webOn = "zabra.console=true";

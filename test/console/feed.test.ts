@@ -2,7 +2,7 @@ import { formatHex, toHexString } from "../../protocol/longs.ts";
 import { once } from "node:events";
 import { expect } from "chai";
 import { createBody, int, RawClient, text } from "../support/rawClient.ts";
-import { AdminTestServer } from "../unit/shell/admin/adminServer.ts";
+import { AdminTestServer } from "../unit/server/admin/adminServer.ts";
 import { FeedReader } from "./feedReader.ts";
 import { closeCode, openWeb } from "./webClient.ts";
 

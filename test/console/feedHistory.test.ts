@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import type { AskTransactions, TxnEvent } from "../../src/core/stats/feedForm.ts";
 import { createBody, int, RawClient, text } from "../support/rawClient.ts";
-import { AdminTestServer } from "../unit/shell/admin/adminServer.ts";
+import { AdminTestServer } from "../unit/server/admin/adminServer.ts";
 import { FeedReader } from "./feedReader.ts";
 import { closeCode } from "./webClient.ts";
 

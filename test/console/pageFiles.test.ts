@@ -1,6 +1,6 @@
 import { gunzipSync } from "node:zlib";
 import { expect } from "chai";
-import { AdminTestServer } from "../unit/shell/admin/adminServer.ts";
+import { AdminTestServer } from "../unit/server/admin/adminServer.ts";
 
 describe("console static files", () => {
   let server: AdminTestServer;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import zookeeper from "node-zookeeper-client";
 import { startServer } from "../../src/index.ts";
-import { LoadRun } from "../../src/shell/bench/benchRun.ts";
+import { LoadRun } from "../../src/cli/bench/benchRun.ts";
 import { connectClient, type NodeClient } from "../client/nodeClient.ts";
 import { createBody, RawClient, text } from "../support/rawClient.ts";
 import { serving, synced, TestEnsemble, word, type TestMember } from "./testEnsemble.ts";

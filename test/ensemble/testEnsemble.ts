@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startServer, type Log, type StartedServer } from "../../src/index.ts";
-import { createLog } from "../../src/shell/log/log.ts";
+import { createLog } from "../../src/server/log/log.ts";
 import { freePorts } from "../support/freePorts.ts";
 import { patience } from "../support/patience.ts";
 import { RawClient, text } from "../support/rawClient.ts";

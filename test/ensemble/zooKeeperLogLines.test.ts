@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
 import { startServer } from "../../src/index.ts";
-import { loadConfig } from "../../src/shell/config/loadConfig.ts";
-import { logBy } from "../../src/shell/log/serverLog.ts";
-import { runServer, type Server } from "../../src/shell/server/server.ts";
+import { loadConfig } from "../../src/server/config/loadConfig.ts";
+import { logBy } from "../../src/server/log/serverLog.ts";
+import { runServer, type Server } from "../../src/server/server.ts";
 import { freePorts } from "../support/freePorts.ts";
 import { join } from "../support/portablePaths.ts";
 

@@ -13,21 +13,21 @@ import { JavaPattern } from "../../src/core/java/regex/javaPattern.ts";
 import { QuorumConfig } from "../../src/core/quorum/quorumConfig.ts";
 import { parseQuorumServer } from "../../src/core/quorum/quorumServer.ts";
 import { StatsTrack } from "../../src/core/tree/quota/statsTrack.ts";
-import { credentialsIn } from "../../src/shell/admin/login.ts";
-import { withoutSecrets } from "../../src/shell/admin/secrets.ts";
-import { parseArgumentFile } from "../../src/shell/config/argumentFiles.ts";
-import { readAssignments } from "../../src/shell/config/javaEnv.ts";
-import { loadConfig } from "../../src/shell/config/loadConfig.ts";
-import { readLogback } from "../../src/shell/config/logbackFile.ts";
-import { parseJavaProperties } from "../../src/shell/config/propertiesSyntax.ts";
-import { parseScript } from "../../src/shell/config/scriptSyntax.ts";
-import { parseWhitelist } from "../../src/shell/fourLetter/wordNames.ts";
-import { patternLayout } from "../../src/shell/log/logbackPattern.ts";
-import { formatLogLine } from "../../src/shell/log/logFormat.ts";
-import { decodeText } from "../../src/shell/textFile.ts";
-import { parsePem } from "../../src/shell/tls/pem.ts";
-import { splitLine } from "../../src/tools/shell/cliShell.ts";
-import { nodeCodec } from "../../src/tools/transfer/nodeCodec.ts";
+import { credentialsIn } from "../../src/server/admin/login.ts";
+import { withoutSecrets } from "../../src/server/admin/secrets.ts";
+import { parseArgumentFile } from "../../src/server/config/argumentFiles.ts";
+import { readAssignments } from "../../src/server/config/javaEnv.ts";
+import { loadConfig } from "../../src/server/config/loadConfig.ts";
+import { readLogback } from "../../src/server/config/logbackFile.ts";
+import { parseJavaProperties } from "../../src/server/config/propertiesSyntax.ts";
+import { parseScript } from "../../src/server/config/scriptSyntax.ts";
+import { parseWhitelist } from "../../src/server/fourLetter/wordNames.ts";
+import { patternLayout } from "../../src/server/log/logbackPattern.ts";
+import { formatLogLine } from "../../src/server/log/logFormat.ts";
+import { decodeText } from "../../src/node/textFile.ts";
+import { parsePem } from "../../src/server/tls/pem.ts";
+import { splitLine } from "../../src/cli/shell/cliShell.ts";
+import { nodeCodec } from "../../src/cli/transfer/nodeCodec.ts";
 
 /** One row of the table that textFuzz.ts runs. */
 export interface TextParser {

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
-import { runServer } from "../../src/shell/server/server.ts";
-import { printedConfig, printedNotices } from "../../src/shell/cli/printConfig.ts";
-import { loadConfig, type LoadedConfig } from "../../src/shell/config/loadConfig.ts";
-import { createLog, type Log } from "../../src/shell/log/log.ts";
+import { runServer } from "../../src/server/server.ts";
+import { printedConfig, printedNotices } from "../../src/cli/printConfig.ts";
+import { loadConfig, type LoadedConfig } from "../../src/server/config/loadConfig.ts";
+import { createLog, type Log } from "../../src/server/log/log.ts";
 import { createBody, int, RawClient, text } from "../support/rawClient.ts";
 import { join } from "../support/portablePaths.ts";
 

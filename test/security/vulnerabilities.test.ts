@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OpCode } from "../../protocol/opcodes.ts";
-import { loadConfig } from "../../src/shell/config/loadConfig.ts";
-import { printedConfig } from "../../src/shell/cli/printConfig.ts";
+import { loadConfig } from "../../src/server/config/loadConfig.ts";
+import { printedConfig } from "../../src/cli/printConfig.ts";
 import { startServer, type StartedServer } from "../../src/index.ts";
 import { CoreHarness } from "../support/coreHarness.ts";
 import { openAcl } from "../support/coreClient.ts";
@@ -13,11 +13,11 @@ import { word } from "../ensemble/testEnsemble.ts";
  * client's shell) is not covered here.
  *
  * The AdminServer vulnerabilities are tested with the AdminServer: CVE-2024-51504 in
- * `test/unit/shell/admin/callerAddress.test.ts` and CVE-2025-58457 in `commandAccess.test.ts` in the same
+ * `test/unit/server/admin/callerAddress.test.ts` and CVE-2025-58457 in `commandAccess.test.ts` in the same
  * directory.
  *
  * CVE-2018-8012, CVE-2023-44981 and CVE-2026-24281 are tested with the server-to-server transport, in
- * `test/ensemble/secured.test.ts` and `test/unit/shell/quorum/quorumSasl.test.ts`.
+ * `test/ensemble/secured.test.ts` and `test/unit/server/peers/quorumSasl.test.ts`.
  */
 describe("published ZooKeeper vulnerabilities", () => {
   let server: StartedServer | null = null;

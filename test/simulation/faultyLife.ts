@@ -1,6 +1,6 @@
 import { loadEpochs, writeEpoch } from "../../src/core/storage/epochFiles.ts";
 import { Storage, type StorageOptions } from "../../src/core/storage/storage.ts";
-import { gzipDeflater, gzipInflater } from "../../src/shell/disk/gzip.ts";
+import { gzipDeflater, gzipInflater } from "../../src/server/disk/gzip.ts";
 import type { SimulatedDisk } from "./simulatedDisk.ts";
 import { keyCount, makeBody, ModelSource, StorageModel } from "./storageModel.ts";
 
@@ -60,7 +60,7 @@ export class Promises {
 }
 
 /**
- * Simulates the disk activity of one server lifetime, mirroring `src/shell/disk/serverDisk.ts` and
+ * Simulates the disk activity of one server lifetime, mirroring `src/server/disk/serverDisk.ts` and
  * `src/core/peer/peerDisk.ts`: startup, writes, epoch updates, snapshots, purges, log reads for learners, and
  * a truncation. Every lifetime performs the same steps.
  */

@@ -2,7 +2,7 @@ import { expect } from "chai";
 
 import { restoredZxid } from "../../src/core/server/upkeep/restoredState.ts";
 import { Storage } from "../../src/core/storage/storage.ts";
-import { gzipDeflater, gzipInflater } from "../../src/shell/disk/gzip.ts";
+import { gzipDeflater, gzipInflater } from "../../src/server/disk/gzip.ts";
 import { SeededRandom } from "./random.ts";
 import { SimulatedDisk } from "./simulatedDisk.ts";
 import { makeBody, ModelSource, StorageModel } from "./storageModel.ts";

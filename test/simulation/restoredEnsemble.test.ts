@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { loadRestoredState, restoredZxid } from "../../src/core/server/upkeep/restoredState.ts";
 import { DataTree } from "../../src/core/tree/dataTree.ts";
-import { gzipInflater } from "../../src/shell/disk/gzip.ts";
+import { gzipInflater } from "../../src/server/disk/gzip.ts";
 import { createBody } from "../support/rawClient.ts";
 import { dumpTree } from "../support/treeDump.ts";
 import { QuietEnsemble } from "./ensemble/quietEnsemble.ts";

@@ -1,5 +1,5 @@
 import { Storage, type StorageOptions } from "../../src/core/storage/storage.ts";
-import { gzipDeflater, gzipInflater } from "../../src/shell/disk/gzip.ts";
+import { gzipDeflater, gzipInflater } from "../../src/server/disk/gzip.ts";
 import { SeededRandom } from "./random.ts";
 import { diskError, SimulatedDisk, type DiskOperation } from "./simulatedDisk.ts";
 import { keyCount, makeBody, ModelSource, StorageModel } from "./storageModel.ts";

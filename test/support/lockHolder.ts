@@ -1,5 +1,5 @@
 // Locks the directory given as an argument, prints the result, and holds the lock until stdin ends.
-import { FolderLock } from "../../src/shell/disk/folderLock.ts";
+import { FolderLock } from "../../src/server/disk/folderLock.ts";
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 

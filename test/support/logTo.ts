@@ -1,4 +1,4 @@
-import type { Log } from "../../src/shell/log/log.ts";
+import type { Log } from "../../src/server/log/log.ts";
 
 /** Returns a logger that appends warning and error messages to `lines`. */
 export function logTo(lines: string[]): Log {

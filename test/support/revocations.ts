@@ -1,5 +1,5 @@
 import { createHash, sign } from "node:crypto";
-import { readCertificate } from "../../src/shell/tls/revocation/certificateFields.ts";
+import { readCertificate } from "../../src/server/tls/revocation/certificateFields.ts";
 import { extension, nameOf, oid, tlv, type TestCertificate } from "./certificates.ts";
 
 const ecdsa = tlv(0x30, oid("1.2.840.10045.4.3.2"));

@@ -1,5 +1,5 @@
 import { PassThrough, Writable } from "node:stream";
-import { runShell } from "../../src/tools/shell/runShell.ts";
+import { runShell } from "../../src/cli/shell/runShell.ts";
 
 /** The result of a shell command. */
 export interface ShellRun {

@@ -1,13 +1,13 @@
 import { expect } from "chai";
 import { connect } from "../../src/client/node/nodeClient.ts";
-import { until } from "../../src/testing/engine/until.ts";
+import { until } from "../../src/testing/cluster/until.ts";
 import {
   startTestServer,
   type TestServer,
   type TestServerMember,
 } from "../../src/testing/startTestServer.ts";
 import { createBody } from "../support/rawClient.ts";
-import { EngineClient, Op } from "./engine/engineClient.ts";
+import { EngineClient, Op } from "./cluster/engineClient.ts";
 
 /** Returns the servers with the leader first. */
 const byRank = ({ servers }: TestServer): TestServerMember[] =>

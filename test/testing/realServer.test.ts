@@ -27,9 +27,9 @@ function reachedFrom(...entries: string[]): string[] {
 
 describe("a production server", () => {
   it("imports no test server module, regardless of settings, variables and routes", () => {
-    const reached = reachedFrom(door.from, "src/shell/server/server.ts", "src/shell/cli/serve.ts");
-    expect(reached).to.include("src/shell/config/keyTable.ts");
-    expect(reached).to.include("src/shell/admin/commandRoutes.ts");
+    const reached = reachedFrom(door.from, "src/server/server.ts", "src/cli/serve.ts");
+    expect(reached).to.include("src/server/config/keyTable.ts");
+    expect(reached).to.include("src/server/admin/commandRoutes.ts");
     expect(reached.filter((file) => file.startsWith("src/testing/"))).to.deep.equal([]);
     const index = readFileSync(join(root, door.from), "utf8").replace(/^(?:im|ex)port type [^;]*;/gm, "");
     expect(index.match(/.*"\.\/testing\/.*/g)).to.deep.equal([
@@ -43,9 +43,9 @@ describe("a production server", () => {
       .filter((file) => file.endsWith(".ts") && !file.startsWith("src/testing/"))
       .filter((file) => /\bseams\b/.test(readFileSync(join(root, file), "utf8")));
     expect(passing.toSorted()).to.deep.equal([
-      "src/shell/breaking/stagedServer.ts",
-      "src/shell/server/server.ts",
-      "src/shell/server/servingRole.ts",
+      "src/server/faults/stagedServer.ts",
+      "src/server/server.ts",
+      "src/server/servingRole.ts",
     ]);
   });
 

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { connect } from "../../src/client/node/nodeClient.ts";
 import { startTestServer, testServerAt, type TestServer } from "../../src/testing/startTestServer.ts";
 import { connectClient } from "../client/nodeClient.ts";
-import { EngineClient } from "./engine/engineClient.ts";
+import { EngineClient } from "./cluster/engineClient.ts";
 
 const refusal = (act: Promise<unknown>): Promise<string> =>
   act.then(

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { connect } from "../../src/client/node/nodeClient.ts";
-import { until } from "../../src/testing/engine/until.ts";
+import { until } from "../../src/testing/cluster/until.ts";
 import { startTestServer, type TestServer, type TestSpace } from "../../src/testing/startTestServer.ts";
-import { EngineClient, Op } from "./engine/engineClient.ts";
+import { EngineClient, Op } from "./cluster/engineClient.ts";
 
 /** Returns a space's addresses without the chroot, for use with a raw client. */
 const portOf = ({ connectString }: TestSpace): string => connectString.split("/")[0];

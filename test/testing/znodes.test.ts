@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import zookeeper from "node-zookeeper-client";
 import { noNode } from "../../src/core/tree/nodeRef.ts";
-import { startEngine } from "../../src/testing/engine/testEngine.ts";
+import { startEngine } from "../../src/testing/cluster/testEngine.ts";
 import { SuperClient } from "../../src/testing/znodes/superClient.ts";
 import { connect, queue } from "../../src/client/node/nodeClient.ts";
 import { startTestServer, type TestServer, type TreeForm } from "../../src/testing/startTestServer.ts";

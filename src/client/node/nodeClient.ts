@@ -1,4 +1,4 @@
-import "../../shell/launch/refuseOldNode.ts";
+import "../../cli/launch/refuseOldNode.ts";
 import "../../core/disposeSymbol.ts";
 import type { ClientWorld, KerberosForm } from "../clientWorld.ts";
 import { connectWith, sessionKinds, type SessionForm } from "../connectWith.ts";

@@ -2,8 +2,8 @@ import { computed, useComputed, useSignal, useSignalEffect, type Signal } from "
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import type { Member } from "../../core/stats/feedForm.ts";
-import { BreakButtons } from "../breaking/breakButtons.tsx";
-import { staged } from "../breaking/stageLink.ts";
+import { BreakButtons } from "../faults/breakButtons.tsx";
+import { staged } from "../faults/stageLink.ts";
 import { agoWords, clockTime, shortMs } from "../timeWords.ts";
 import { isZxid } from "../happenings.ts";
 import { ensemble, feeds } from "../leaderFeed.ts";

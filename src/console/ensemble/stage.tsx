@@ -2,7 +2,7 @@ import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Member } from "../../core/stats/feedForm.ts";
-import { staged } from "../breaking/stageLink.ts";
+import { staged } from "../faults/stageLink.ts";
 import { formatRole } from "../parts.tsx";
 import { textScale, withText } from "../textScale.ts";
 import { quorumOf, type Mark, type Message, type Place, type Scene, type Tally } from "./scene.ts";

@@ -1,5 +1,5 @@
 import { chooseZnode, chosenPath } from "../pageRoute.ts";
-import { mark, marks } from "../chores/marks.ts";
+import { mark, marks } from "../bulk/marks.ts";
 import { childPath, parentOf } from "../nameText.ts";
 import type { TreeRow } from "./levelTree.ts";
 import { closeZnode, openZnode, tree } from "./openZnodes.ts";

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { mark, marks } from "../chores/marks.ts";
+import { mark, marks } from "../bulk/marks.ts";
 import { chooseZnode } from "../pageRoute.ts";
 import { nameText } from "../nameText.ts";
 import { Icon } from "../parts.tsx";

@@ -2,7 +2,7 @@ import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Stat } from "../../../protocol/records/client.ts";
-import { bytesIn, packed } from "../chores/gzip.ts";
+import { bytesIn, packed } from "../bulk/gzip.ts";
 import { SubmissionStatus, useSubmission, type Submission } from "../submission.tsx";
 import { dataOfText, shownData, type DataForm } from "./dataForms.ts";
 import { DataText } from "./dataText.tsx";

@@ -4,7 +4,7 @@ import type { AclEntry, ZooKeeper } from "../../client/browser/browserClient.ts"
 import { limitsPath, statsPath } from "../../core/tree/quota/quotaPaths.ts";
 import { StatsTrack } from "../../core/tree/quota/statsTrack.ts";
 import { errorText } from "../../core/thrown.ts";
-import { isGzip, unpacked, unpackedBytesMax } from "../chores/gzip.ts";
+import { isGzip, unpacked, unpackedBytesMax } from "../bulk/gzip.ts";
 import { chosenPath } from "../pageRoute.ts";
 import { keepReading } from "../followZnode.ts";
 import { zk } from "../pageSession.ts";

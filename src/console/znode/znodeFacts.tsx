@@ -10,8 +10,8 @@ import { zk } from "../pageSession.ts";
 import { useWatchers } from "../sessions/useWatchers.ts";
 import type { ShownZnode } from "./shownZnode.ts";
 import type { AclEntry } from "../../client/browser/browserClient.ts";
-import { AclButton } from "../chores/choreButtons.tsx";
-import { permissionWords, whoWords } from "../chores/lostAccess.ts";
+import { AclButton } from "../bulk/choreButtons.tsx";
+import { permissionWords, whoWords } from "../bulk/lostAccess.ts";
 
 /** The stat, ACL, quota and watches of a znode. */
 export function ZnodeFacts({ znode, stat }: { znode: ShownZnode; stat: Stat }): JSX.Element {

@@ -1,7 +1,7 @@
 import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { ChoreBar } from "../chores/choreButtons.tsx";
+import { ChoreBar } from "../bulk/choreButtons.tsx";
 import { place } from "../pagePlace.ts";
 import { chosenPath, hrefOfZnode, partsOf } from "../pageRoute.ts";
 import { nameText } from "../nameText.ts";

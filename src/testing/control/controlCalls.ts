@@ -1,5 +1,5 @@
 import { ZabraError } from "../../core/zabraError.ts";
-import { sharedBySpaces } from "../engine/faultForm.ts";
+import { sharedBySpaces } from "../cluster/faultForm.ts";
 import type { FaultOrder, TestActs } from "../testActs.ts";
 import type { CutOptions, TestServer, TestServerMember } from "../testServer.ts";
 import type { TestSpace } from "../testSpace.ts";

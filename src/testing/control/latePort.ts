@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, isIP, type Socket } from "node:net";
-import { isWildcard, listenHost } from "../../shell/config/listenAddress.ts";
-import { checkPortOverlap } from "../../shell/net/portGuard.ts";
+import { isWildcard, listenHost } from "../../server/config/listenAddress.ts";
+import { checkPortOverlap } from "../../server/net/portGuard.ts";
 
 /**
  * An HTTP port for the control API or the console. The handler is loaded lazily on the first connection,

@@ -10,8 +10,8 @@ import { ServerConnection } from "../../client/serverConnection.ts";
 import { ConnectionLossError, ZooKeeperError } from "../../client/zooKeeperErrors.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { clearInterval, clearTimeout, delay, setInterval, setTimeout } from "../../node/realTime.ts";
-import type { EngineMember } from "../engine/engineMember.ts";
-import { untilLed } from "../engine/until.ts";
+import type { EngineMember } from "../cluster/engineMember.ts";
+import { untilLed } from "../cluster/until.ts";
 
 /** Interval for polling the state of the members. */
 const lookMs = 10;

@@ -6,7 +6,7 @@ import { isOwn, quotaRoot, withQuotas } from "../../core/changes/ownPaths.ts";
 import { ConnectionLossError } from "../../client/zooKeeperErrors.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
-import { pathBelow, pathSeenFrom } from "../engine/rootedPaths.ts";
+import { pathBelow, pathSeenFrom } from "../cluster/rootedPaths.ts";
 import { RefusedRequest, type SuperClient } from "./superClient.ts";
 import { createOp, deleteOp, openAcl, setOp } from "../../core/changes/changeOps.ts";
 import { planRollback, raiseSequence, raiseVersion, saveZnodes, type SavedZnodes } from "./rollback.ts";

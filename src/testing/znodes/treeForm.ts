@@ -3,8 +3,8 @@ import { packItem, unpackItem } from "../../client/queueItemForm.ts";
 import { textOfData } from "../../core/changes/dataText.ts";
 import { validatePath } from "../../core/paths/paths.ts";
 import { ZabraError } from "../../core/zabraError.ts";
-import { readSessionId } from "../engine/faultForm.ts";
-import { pathBelow } from "../engine/rootedPaths.ts";
+import { readSessionId } from "../cluster/faultForm.ts";
+import { pathBelow } from "../cluster/rootedPaths.ts";
 
 /** A znode as tests read and write it: either its data as a string, or an object with more fields. */
 export type TreeEntry =

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
-import { cpSync, rmSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
 import type { QuorumConfig } from "../../../src/core/quorum/quorumConfig.ts";
 import { importBundled, makeScratchDirectory } from "./importBundled.ts";
 import type * as releaseModule from "./release.ts";
@@ -8,6 +8,11 @@ import { thisCode, type Release } from "./release.ts";
 import type { StoredConfigs } from "./storedConfigs.ts";
 
 const commit = "0f735c3f";
+/** Modules that the simulator imports and that have moved since the release: current path, path in the release. */
+const movedModules = [
+  ["server/disk/gzip.ts", "shell/disk/gzip.ts"],
+  ["server/peers/snapshotPieces.ts", "shell/quorum/snapshotPieces.ts"],
+];
 
 /**
  * Loads the previous release from Git history. The working directory must be the repository root. Returns an
@@ -40,6 +45,11 @@ async function importRelease(): Promise<typeof releaseModule> {
     ];
     run("git", ["archive", "--output", archive, commit, "--", ...paths]);
     run("tar", ["-xf", archive, "-C", directory]);
+    for (const [current, released] of movedModules) {
+      const [alias, target] = [current, released].map((path) => join(directory, "src", path));
+      mkdirSync(dirname(alias), { recursive: true });
+      writeFileSync(alias, `export * from ${JSON.stringify(target)};`);
+    }
     cpSync(resolve("test", "simulation"), join(directory, "test", "simulation"), { recursive: true });
     return await importBundled<typeof releaseModule>(
       join(directory, "test", "simulation", "ensemble", "release.ts"),

@@ -32,7 +32,7 @@ import { CommittedLog, commitLogCountMin } from "../../../src/core/storage/commi
 import type { MemoryState } from "../../../src/core/server/clients/memoryRoom.ts";
 import { ServerMetrics } from "../../../src/core/stats/serverMetrics.ts";
 import { SnapshotGivenUp } from "../../../src/core/storage/snapshotError.ts";
-import { SnapshotPieces } from "../../../src/shell/quorum/snapshotPieces.ts";
+import { SnapshotPieces } from "../../../src/server/peers/snapshotPieces.ts";
 import { serverOptionsOf } from "../../support/coreHarness.ts";
 import { pooledCopy } from "../pooledCopy.ts";
 import type { SeededRandom } from "../random.ts";

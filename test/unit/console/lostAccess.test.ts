@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { lostAccess, type Reader } from "../../../src/console/chores/lostAccess.ts";
+import { lostAccess, type Reader } from "../../../src/console/bulk/lostAccess.ts";
 import { aclEntryIn } from "../../../src/core/changes/lineForm.ts";
 
 const aclOf = (text: string) => text.split(" ").flatMap((entry) => aclEntryIn(entry) ?? []);

@@ -1,7 +1,7 @@
 import { expect } from "chai";
-import { searchPicture } from "../../../src/shell/console/searchPicture.ts";
-import type { OperationsSource } from "../../../src/shell/http/operationsSource.ts";
-import { MemberLog } from "../../../src/shell/quorum/memberLog.ts";
+import { searchPicture } from "../../../src/server/console/searchPicture.ts";
+import type { OperationsSource } from "../../../src/server/http/operationsSource.ts";
+import { MemberLog } from "../../../src/server/peers/memberLog.ts";
 
 const minuteMs = 60_000;
 

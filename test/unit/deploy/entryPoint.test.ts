@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { loadConfig } from "../../../src/shell/config/loadConfig.ts";
+import { loadConfig } from "../../../src/server/config/loadConfig.ts";
 import { skipUnless } from "../../support/platform.ts";
 
 const entryPoint = fileURLToPath(new URL("../../../docs/deploy/docker-entrypoint.sh", import.meta.url));

@@ -3,10 +3,10 @@ import type { ServerResponse } from "node:http";
 import { connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
-import { FileReserve } from "../../../src/shell/limits/fileReserve.ts";
-import { HttpConnection } from "../../../src/shell/http/httpConnection.ts";
-import { HttpPort } from "../../../src/shell/http/httpPort.ts";
-import { HttpRoutes, sendText, type HttpHandler } from "../../../src/shell/http/httpRoutes.ts";
+import { FileReserve } from "../../../src/server/limits/fileReserve.ts";
+import { HttpConnection } from "../../../src/server/http/httpConnection.ts";
+import { HttpPort } from "../../../src/server/http/httpPort.ts";
+import { HttpRoutes, sendText, type HttpHandler } from "../../../src/server/http/httpRoutes.ts";
 import { askHttp } from "../../support/askHttp.ts";
 import { logTo } from "../../support/logTo.ts";
 

@@ -3,8 +3,8 @@ import { createServer, request, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
-import { HttpRoutes, sendText } from "../../../src/shell/http/httpRoutes.ts";
-import { createLog } from "../../../src/shell/log/log.ts";
+import { HttpRoutes, sendText } from "../../../src/server/http/httpRoutes.ts";
+import { createLog } from "../../../src/server/log/log.ts";
 
 describe("HTTP routes", () => {
   const lines: string[] = [];

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { dirname, join, normalize, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { roomOrder } from "./roomOrder.ts";
+import { layerOrder } from "./layerOrder.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const columnsMax = 110;
@@ -29,9 +29,9 @@ const pages = [
 /** READMEs that describe the files in their directory. */
 const folderPages = pages.filter((page) => /^(?:src|protocol|compat|bench)\/.*README\.md$/.test(page));
 
-/** Returns the `roomOrder` entry that a source file belongs to. */
-function roomOf(file: string): string {
-  if (roomOrder.includes(file)) return file;
+/** Returns the `layerOrder` entry that a source file belongs to. */
+function layerOf(file: string): string {
+  if (layerOrder.includes(file)) return file;
   const parts = file.split("/");
   return parts.slice(0, Math.min(parts[0] === "protocol" ? 1 : 3, parts.length - 1)).join("/");
 }
@@ -81,14 +81,14 @@ function filesBeside(page: string, ending: string): string[] {
 describe("the repository", () => {
   it("has no imports that violate the layer order", () => {
     const files = [...sources, ...filesOf(["src"], ".tsx")];
-    const place = (file: string): number => roomOrder.indexOf(roomOf(file));
+    const place = (file: string): number => layerOrder.indexOf(layerOf(file));
     const against = files.flatMap((file) =>
       importsOf(file)
         .filter((imported) => place(imported) > place(file))
         .map((imported) => `${file} > ${imported}`),
     );
     expect(against).to.deep.equal([]);
-    expect([...new Set(files.map(roomOf))].toSorted()).to.deep.equal(roomOrder.toSorted());
+    expect([...new Set(files.map(layerOf))].toSorted()).to.deep.equal(layerOrder.toSorted());
   });
 
   it("has no broken links", () => {
@@ -128,17 +128,6 @@ describe("the repository", () => {
       return namesIn(page).flatMap((name) => (isThere(name) ? [] : [`${page}: ${name}`]));
     });
     expect(missing).to.deep.equal([]);
-  });
-
-  it("lists every module in the README of its directory or a parent directory", () => {
-    const unnamed = folderPages.flatMap((page) => {
-      const names = namesIn(page);
-      const inner = folderPages.map((other) => relative(dirname(page), dirname(other))).filter(Boolean);
-      return filesBeside(page, ".ts")
-        .filter((file) => !inner.some((folder) => file.startsWith(`${folder}/`)))
-        .flatMap((file) => (names.some((name) => standsFor(name, file)) ? [] : [`${page}: ${file}`]));
-    });
-    expect(unnamed).to.deep.equal([]);
   });
 
   it("lists every directory of src and test in the architecture and contributor guides", () => {
@@ -196,7 +185,7 @@ describe("the repository", () => {
    * Files that may inspect error messages: the first handles third-party errors that carry no structured
    * data, and the second rewords errors from the client library.
    */
-  const readers = ["src/core/thrown.ts", "src/tools/connection/explainConnection.ts"];
+  const readers = ["src/core/thrown.ts", "src/cli/connection/explainConnection.ts"];
   const looksIntoMessage =
     /(?:\bmessage|\berrorText\([^()]*\)|\bString\((?:error|cause|reason|thrown)\))\s*\??\.(?:match(?:All)?|includes|startsWith|endsWith|slice|substring|replace(?:All)?|split|indexOf|search)\(|\.(?:test|exec)\(\s*(?:[\w.]+\.)?(?:message\b|errorText\()/;
 

@@ -4,7 +4,7 @@ import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { Stat } from "../../../../protocol/records/client.ts";
 import { createdOf } from "../../../../src/core/changes/znodeWalk.ts";
 import { version } from "../../../../src/core/optionKinds.ts";
-import { newTree } from "../../../../src/tools/transfer/storedState.ts";
+import { newTree } from "../../../../src/cli/transfer/storedState.ts";
 
 describe("32-bit counters that have wrapped around", () => {
   for (const next of [5, 2 ** 30, 2 ** 30 + 1, 2 ** 31 - 1])

@@ -4,8 +4,8 @@ import { TreeLoader } from "../../../../src/core/server/upkeep/treeLoader.ts";
 import type { SessionTimeouts } from "../../../../src/core/sessions/sessionTimeouts.ts";
 import { recover } from "../../../../src/core/storage/recovery.ts";
 import { DataTree } from "../../../../src/core/tree/dataTree.ts";
-import { gzipInflater } from "../../../../src/shell/disk/gzip.ts";
-import { nodeFileSystem } from "../../../../src/shell/disk/nodeFileSystem.ts";
+import { gzipInflater } from "../../../../src/server/disk/gzip.ts";
+import { nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
 import { decodedRows, goldenDiskSets, withCopy, type DecodedRow } from "../../../support/goldenDisk.ts";
 
 /**

@@ -8,8 +8,8 @@ import { readSnapshot } from "../../../../src/core/storage/snapshotReader.ts";
 import { lookAtSnapshot } from "../../../../src/core/storage/snapshotHeader.ts";
 import { judgeTail } from "../../../../src/core/storage/tailDamage.ts";
 import { readTxn } from "../../../../src/core/writes/txnOp.ts";
-import { gzipInflater } from "../../../../src/shell/disk/gzip.ts";
-import { nodeFileSystem } from "../../../../src/shell/disk/nodeFileSystem.ts";
+import { gzipInflater } from "../../../../src/server/disk/gzip.ts";
+import { nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
 import {
   decodedRows,
   goldenDiskPath,

@@ -11,8 +11,8 @@ import { writeEpoch } from "../../../../src/core/storage/epochFiles.ts";
 import type { FileSystem } from "../../../../src/core/storage/fileSystem.ts";
 import { Storage } from "../../../../src/core/storage/storage.ts";
 import type { Tree } from "../../../../src/core/tree/tree.ts";
-import { fileSystem as realDisk } from "../../../../src/shell/disk/durableDisk.ts";
-import { gzipDeflater, gzipInflater } from "../../../../src/shell/disk/gzip.ts";
+import { fileSystem as realDisk } from "../../../../src/server/disk/durableDisk.ts";
+import { gzipDeflater, gzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { makeBody, ModelSource, StorageModel } from "../../../simulation/storageModel.ts";
 import { sliceOf } from "../../../support/slice.ts";
 

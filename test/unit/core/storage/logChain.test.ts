@@ -4,7 +4,7 @@ import { writeAt } from "../../../../src/core/storage/fileSystem.ts";
 import { previousZxidForHeader } from "../../../../src/core/storage/logChain.ts";
 import { Storage } from "../../../../src/core/storage/storage.ts";
 import { ZabraError } from "../../../../src/core/zabraError.ts";
-import { gzipDeflater, gzipInflater } from "../../../../src/shell/disk/gzip.ts";
+import { gzipDeflater, gzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
 import { makeBody, ModelSource, StorageModel } from "../../../simulation/storageModel.ts";
 

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { planPurge, purgeFolders } from "../../../../src/core/storage/purge.ts";
-import { nodeFileSystem } from "../../../../src/shell/disk/nodeFileSystem.ts";
+import { nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
 import { goodBackups } from "../../../support/badBackups.ts";
 import { withCopy } from "../../../support/goldenDisk.ts";
 

@@ -9,8 +9,8 @@ import type { SnapshotSource } from "../../../../src/core/storage/storageInterfa
 import { snappyCompress, SnappyError, snappyUncompress } from "../../../../src/core/storage/snappy.ts";
 import { readSnapshot } from "../../../../src/core/storage/snapshotReader.ts";
 import { writeSnapshot, type SnapshotOptions } from "../../../../src/core/storage/snapshotWriter.ts";
-import { gzipDeflater, gzipInflater } from "../../../../src/shell/disk/gzip.ts";
-import { nodeFileSystem } from "../../../../src/shell/disk/nodeFileSystem.ts";
+import { gzipDeflater, gzipInflater } from "../../../../src/server/disk/gzip.ts";
+import { nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
 import { goldenDiskPath } from "../../../support/goldenDisk.ts";
 import { RecordingSink } from "../../../support/recordingSink.ts";
 import { diskError, SimulatedDisk } from "../../../simulation/simulatedDisk.ts";

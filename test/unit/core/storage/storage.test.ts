@@ -4,7 +4,7 @@ import { MemoryStorage } from "../../../../src/core/storage/memoryStorage.ts";
 import { SnapshotTrigger } from "../../../../src/core/storage/snapshotTrigger.ts";
 import { Storage, type StorageOptions } from "../../../../src/core/storage/storage.ts";
 import { heldBytesOf } from "../../../../src/core/storage/diskHistories.ts";
-import { gzipDeflater, gzipInflater } from "../../../../src/shell/disk/gzip.ts";
+import { gzipDeflater, gzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { SeededRandom } from "../../../simulation/random.ts";
 import { diskError, SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
 import { makeBody, ModelSource, StorageModel } from "../../../simulation/storageModel.ts";

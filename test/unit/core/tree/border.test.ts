@@ -19,10 +19,10 @@ describe("src/core/tree", () => {
       ))
         if (!open.includes(name)) inside.push(`${file} imports ${name}`);
     expect(inside).to.have.members([
-      "shell/disk/liveRestore.ts imports dataTree.ts",
-      "shell/disk/loadData.ts imports dataTree.ts",
-      "shell/disk/snapshotAndRestore.ts imports dataTree.ts",
-      "tools/transfer/storedState.ts imports dataTree.ts",
+      "server/disk/liveRestore.ts imports dataTree.ts",
+      "server/disk/loadData.ts imports dataTree.ts",
+      "server/disk/snapshotAndRestore.ts imports dataTree.ts",
+      "cli/transfer/storedState.ts imports dataTree.ts",
     ]);
   });
 });

@@ -4,7 +4,7 @@ import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { TreeLoader } from "../../../../src/core/server/upkeep/treeLoader.ts";
 import { StoredNode } from "../../../../src/core/storage/storedNode.ts";
 import type { Tree } from "../../../../src/core/tree/tree.ts";
-import { newTree } from "../../../../src/tools/transfer/storedState.ts";
+import { newTree } from "../../../../src/cli/transfer/storedState.ts";
 import { openAcl } from "../../../support/coreClient.ts";
 import { digestInCharset } from "../../../support/treeDump.ts";
 

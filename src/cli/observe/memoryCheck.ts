@@ -1,0 +1,28 @@
+import { collectGarbage, heapUse, processUse } from "../../server/limits/memoryUse.ts";
+import { megabytes } from "../backup/takeBackup.ts";
+import { impossible } from "./findEnsemble.ts";
+
+const processShareMax = 0.95;
+
+/**
+ * Throws a `ZabraError` shortly before the process runs out of memory. A member can reject writes instead,
+ * but an observer has to apply whatever the leader sends.
+ */
+export function checkMemory(): void {
+  const { used, limit, shortBelow = 0 } = heapUse();
+  if (limit - used < shortBelow / 2) {
+    collectGarbage();
+    // The larger margin avoids forcing a garbage collection on every check.
+    if (limit - heapUse().used < shortBelow)
+      throw impossible(
+        `out of memory: the ensemble's data does not fit into a heap of ${megabytes(limit)}`,
+        "raise the limit with NODE_OPTIONS=--max-old-space-size=<MB>",
+      );
+  }
+  const total = processUse();
+  if (total !== null && (total.kept ?? total.used) - (total.freed ?? 0) > total.limit * processShareMax)
+    throw impossible(
+      `out of memory: the ensemble's data does not fit into the ${megabytes(total.limit)} of this machine or container`,
+      "give the observer as much memory as a member",
+    );
+}

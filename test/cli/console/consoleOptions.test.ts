@@ -1,0 +1,35 @@
+import { expect } from "chai";
+import { readConsoleOptions } from "../../../src/cli/console/consoleOptions.ts";
+
+const read = (line: string): ReturnType<typeof readConsoleOptions> => readConsoleOptions(line.split(" "));
+
+describe("zabra console options", () => {
+  it("separates servers with commas and ensembles with spaces", () => {
+    const { ensembles, port, onlyReads } = read("a1:1,a2:2/app --port=80 b:3 --read");
+    expect(ensembles.map(({ server }) => server)).to.deep.equal(["a1:1,a2:2/app", "b:3"]);
+    expect([port, onlyReads]).to.deep.equal([80, true]);
+    expect(read("--server c:4").ensembles.map(({ server }) => server)).to.deep.equal(["c:4"]);
+  });
+
+  it("treats --read-only like --read", () => {
+    expect([read("a --read-only").onlyReads, read("a").onlyReads]).to.deep.equal([true, false]);
+  });
+
+  it("applies credentials after --for to that ensemble only", () => {
+    const { ensembles } = read("a b --auth digest:all:1 --for b --auth digest:bob:2 --tls");
+    expect(ensembles.map(({ logins }) => logins)).to.deep.equal([
+      ["digest:all:1"],
+      ["digest:all:1", "digest:bob:2"],
+    ]);
+    expect(ensembles.map(({ properties }) => properties.size)).to.deep.equal([0, 1]);
+  });
+
+  for (const [line, message] of [
+    ["a --auth=digest:bob:secret b", /^--auth stands between two ensembles; /],
+    ["a --for b --tls", /^--for b names no ensemble of this line; write one of a$/],
+    ["a --auht=digest:bob:secret", /^there is no option --auht; /],
+    ["a --port 65536", /^--port is "65536"; /],
+    ["a --port", /^--port needs a value/],
+  ] as const)
+    it(`rejects ${line}`, () => void expect(() => read(line)).to.throw(message));
+});

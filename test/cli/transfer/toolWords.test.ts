@@ -1,0 +1,23 @@
+import { expect } from "chai";
+import { momentOf, readToolWords } from "../../../src/cli/transfer/toolWords.ts";
+
+describe("CLI arguments", () => {
+  const options = { path: { type: "string" }, yes: { type: "boolean" } } as const;
+
+  it("must not give two values for one option", () => {
+    const read = (...words: string[]) => readToolWords(words, options, 1).values;
+    expect(() => read("--path", "/a", "--path", "/b")).to.throw("--path is there twice");
+    expect({ ...read("--path", "/a", "--yes", "--yes") }).to.deep.equal({ path: "/a", yes: true });
+  });
+
+  it("accept common timestamp formats and default to the local time zone", () => {
+    const local = new Date(2030, 4, 1).getTime();
+    for (const time of ["2030-05-01", "2030-05-01T00:00:00", "2030-05-01 00:00"])
+      expect(momentOf(undefined, time), time).to.deep.equal({ timeMs: local });
+    expect(momentOf(undefined, "2030-05-01T14:30:00Z")).to.deep.equal({
+      timeMs: Date.UTC(2030, 4, 1, 14, 30),
+    });
+    for (const time of ["1", "14:30", "01/05/2030", "2030-05-01T25:00"])
+      expect(() => momentOf(undefined, time), time).to.throw(`--time ${time} is no time`);
+  });
+});

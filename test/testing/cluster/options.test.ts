@@ -1,0 +1,40 @@
+import { expect } from "chai";
+import { ZabraError } from "../../../src/core/zabraError.ts";
+import { startEngine } from "../../../src/testing/cluster/testEngine.ts";
+import { freePortsInARow } from "../../support/freePorts.ts";
+
+describe("test cluster options", () => {
+  for (const [options, text] of [
+    [{ servers: 0 }, "servers is 0; write a whole number from 1 to 9"],
+    [
+      { config: { "server.2": "x:1:2" } },
+      "config has server.2; write the number of servers into the option servers",
+    ],
+    [{ config: { clientPort: 2181 } }, "config has clientPort; write it into the option port"],
+    [{ config: { dataDir: "/data" } }, "config has dataDir; remove it, since the data is in memory"],
+  ] as const)
+    it(`are rejected with a suggested correction: ${JSON.stringify(options)}`, async () => {
+      const error = await startEngine(options).catch((caught: unknown) => caught);
+      expect(error).to.be.instanceOf(ZabraError);
+      expect(String(error)).to.contain(text);
+    });
+
+  it("cause a warning if a setting name is misspelled", async () => {
+    const warnings: string[] = [];
+    const log = {
+      info: () => undefined,
+      error: () => undefined,
+      warn: (text: string) => warnings.push(text),
+    };
+    const engine = await startEngine({ config: { tickTme: 5 }, log });
+    await engine.stop();
+    expect(warnings.join()).to.contain("did you mean tickTime?");
+  });
+
+  it("assign consecutive ports to the servers, starting at the given port", async () => {
+    const port = await freePortsInARow(2, [0]);
+    const engine = await startEngine({ servers: 2, port });
+    expect(engine.connectString).to.equal(`127.0.0.1:${port},127.0.0.1:${port + 1}`);
+    await engine.stop();
+  });
+});

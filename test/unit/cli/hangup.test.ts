@@ -1,0 +1,42 @@
+import { spawn, spawnSync, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { skipUnless } from "../../support/platform.ts";
+
+const main = fileURLToPath(new URL("../../../src/main.ts", import.meta.url));
+
+/** `script` from util-linux runs a command in its own terminal. Killing `script` closes that terminal. */
+describe("closing the terminal", function () {
+  this.timeout(30_000);
+  let terminal: ChildProcess;
+
+  before(function () {
+    skipUnless(this, "linux");
+  });
+  afterEach(() => terminal.kill("SIGKILL"));
+
+  it("stops the server cleanly", async function () {
+    const { error } = spawnSync("script", ["--version"]);
+    if (error !== undefined) {
+      process.stdout.write("skipped: no program `script` to make a terminal with\n");
+      return this.skip();
+    }
+    // The log goes to a pipe that outlives the terminal.
+    const command = `exec '${process.execPath}' --import tsx '${main}' --port 0 --memory >&3`;
+    terminal = spawn("script", ["-qec", command, "/dev/null"], {
+      stdio: ["pipe", "ignore", "ignore", "pipe"],
+    });
+    const log = terminal.stdio[3];
+    if (!(log instanceof Readable)) throw new Error("no pipe for the log");
+    const lines: string[] = [];
+    const reader = createInterface(log).on("line", (line) => {
+      lines.push(line);
+      if (line.includes("ready: ")) terminal.kill("SIGKILL");
+    });
+    await once(reader, "close");
+    expect(lines.join("\n")).to.include("SIGHUP: stopping");
+  });
+});

@@ -1,0 +1,106 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { ZabraError } from "../../../src/core/zabraError.ts";
+import { decodeText, readTextFile, trimBlanks } from "../../../src/node/textFile.ts";
+import { hasFeature } from "../../support/platform.ts";
+
+describe("decodeText", () => {
+  const text = "a=b\nc=d\n";
+  const utf16 = Buffer.from(text, "utf16le");
+  const savings: [string, Uint8Array][] = [
+    ["UTF-8", Buffer.from(text)],
+    ["UTF-8 with a mark", Buffer.from(`\ufeff${text}`)],
+    ["UTF-8 with two marks", Buffer.from(`\ufeff\ufeff${text}`)],
+    ["UTF-16 little-endian with a mark", Buffer.from(`\ufeff${text}`, "utf16le")],
+    ["UTF-16 big-endian with a mark", Buffer.from(`\ufeff${text}`, "utf16le").swap16()],
+    ["UTF-16 little-endian without a mark", utf16],
+    ["UTF-16 big-endian without a mark", Buffer.from(utf16).swap16()],
+    ["zero-width spaces", Buffer.from(text.replace(/./g, "$&\u200b"))],
+    ["CRLF", Buffer.from(text.replaceAll("\n", "\r\n"))],
+    ["CR", Buffer.from(text.replaceAll("\n", "\r"))],
+    ["line separators of a word processor", Buffer.from(text.replaceAll("\n", "\u2028"))],
+    ["filled up with NUL bytes", Buffer.from(`${text}\0\0\0`)],
+    ["filled up with ^Z", Buffer.from(`${text}\x1a`)],
+    ["lines that end in NUL bytes", Buffer.from(text.replaceAll("\n", "\0\n"))],
+  ];
+  for (const [name, bytes] of savings) {
+    it(`decodes a text file (${name})`, () => expect(decodeText(bytes)).to.equal(text));
+  }
+
+  it("decodes a single number in UTF-16, as written by a shell redirect", () => {
+    expect(decodeText(Buffer.from("1", "utf16le"))).to.equal("1");
+    expect(decodeText(Buffer.from("\ufeff12\r\n", "utf16le"))).to.equal("12\n");
+  });
+
+  it("decodes a file with mixed encodings, as produced by appending with >>", () => {
+    const [first, second] = ["tickTime=2000 ü\n", "clientPort=2181\n"];
+    const wide = (part: string): Buffer => Buffer.from(part, "utf16le");
+    expect(decodeText(Buffer.concat([Buffer.from(first), wide(second)]))).to.equal(first + second);
+    expect(decodeText(Buffer.concat([wide(`\ufeff${first}`), Buffer.from(second)]))).to.equal(first + second);
+    const chinese = "# 数据库快照，内存事务日志存放处\ntickTime=2000\n";
+    expect(decodeText(wide(chinese))).to.equal(chinese);
+  });
+
+  it("decodes non-ASCII characters in UTF-8, UTF-16 and Windows-1252", () => {
+    expect(decodeText(Buffer.from("zürich “x”"))).to.equal("zürich “x”");
+    expect(decodeText(Buffer.from("\ufeffzürich 東京", "utf16le"))).to.equal("zürich 東京");
+    expect(decodeText(Buffer.from("z\xfcrich \x93x\x94 \x80", "latin1"))).to.equal("zürich “x” €");
+  });
+
+  it("reads an empty file", () => expect(decodeText(new Uint8Array())).to.equal(""));
+
+  const refused: [string, Uint8Array, RegExp][] = [
+    ["UTF-32", Buffer.from([0xff, 0xfe, 0, 0, 65, 0, 0, 0]), /^is UTF-32; save it as UTF-8$/],
+    ["UTF-16 that is cut short", Buffer.from([0xff, 0xfe, 65]), /^is UTF-16 and cut short/],
+    ["a NUL byte within a line", Buffer.from("a=b\nsecret\0x\n"), /^line 2 has a NUL byte(?!.*secret)/],
+  ];
+  for (const [name, bytes, message] of refused) {
+    it(`rejects ${name}`, () => expect(() => decodeText(bytes)).to.throw(ZabraError, message));
+  }
+});
+
+describe("readTextFile", () => {
+  let folder: string;
+  before(() => (folder = mkdtempSync(join(tmpdir(), "zabra-text-"))));
+  after(() => rmSync(folder, { recursive: true, force: true }));
+
+  it("explains why a file cannot be read", () => {
+    writeFileSync(join(folder, "file"), "x");
+    const forbidden = Object.assign(new Error("EACCES: permission denied, open"), { code: "EACCES" });
+    const cases: [string, RegExp][] = [
+      [folder, /^cannot be read \(EISDIR\): it is a folder, not a file$/],
+      [join(folder, "none"), /^cannot be read \(ENOENT\): there is no such file$/],
+    ];
+    // Windows has no ENOTDIR.
+    if (hasFeature("posix"))
+      cases.push([join(folder, "file", "x"), /^cannot be read \(ENOTDIR\): a part of its path is a file/]);
+    for (const [file, message] of cases) expect(() => readTextFile(file)).to.throw(ZabraError, message);
+    const refuse = (): never => {
+      throw forbidden;
+    };
+    expect(() => readTextFile("x", refuse)).to.throw(
+      /^cannot be read \(EACCES\): the user of this process.* has no permission/,
+    );
+  });
+});
+
+describe("trimBlanks", () => {
+  for (const blank of [
+    " ",
+    "\t",
+    "\u00a0",
+    "\u200b",
+    "\u200e",
+    "\u3000",
+    "\ufeff",
+    "\u2060",
+    "\u202f",
+    "\0",
+  ]) {
+    it(`trims U+${blank.charCodeAt(0).toString(16).padStart(4, "0")} from both ends but not from the middle`, () => {
+      expect(trimBlanks(`${blank}a${blank}b${blank}`)).to.equal(`a${blank}b`);
+    });
+  }
+});

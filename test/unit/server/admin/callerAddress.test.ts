@@ -1,0 +1,43 @@
+import type { IncomingMessage } from "node:http";
+import { expect } from "chai";
+import { callerOf } from "../../../../src/server/admin/callerAddress.ts";
+
+type Request = Pick<IncomingMessage, "headers"> & { readonly socket: { readonly remoteAddress: string } };
+
+const from = (remoteAddress: string, headers: IncomingMessage["headers"] = {}): IncomingMessage => {
+  const request: Request = { headers, socket: { remoteAddress } };
+  return request as IncomingMessage;
+};
+
+describe("the client of an HTTP request", () => {
+  it("is local if it has a loopback address", () => {
+    for (const address of ["127.0.0.1", "127.8.9.1", "::1", "::ffff:127.0.0.1"])
+      expect(callerOf(from(address), false).isLocal, address).to.equal(true);
+    for (const address of ["10.0.0.7", "::ffff:10.0.0.7", "fe80::1", "2001:db8::1"])
+      expect(callerOf(from(address), false).isLocal, address).to.equal(false);
+  });
+
+  it("is not local if a local proxy reports another address, whether or not the proxy is trusted", () => {
+    for (const headers of [
+      { "x-forwarded-for": "10.0.0.7" },
+      { "x-forwarded-for": "10.0.0.7, 127.0.0.1" },
+      { "x-real-ip": "10.0.0.7" },
+      { forwarded: "for=10.0.0.7" },
+    ])
+      for (const isTrusted of [false, true])
+        expect(callerOf(from("127.0.0.1", headers), isTrusted)).to.include({
+          isLocal: false,
+          isOverLoopback: true,
+        });
+    expect(callerOf(from("127.0.0.1", { "x-forwarded-for": "127.0.0.1" }), false).isLocal).to.equal(true);
+  });
+
+  it("cannot appear local by spoofing X-Forwarded-For", () => {
+    const headers = { "x-forwarded-for": "127.0.0.1" };
+    for (const isTrusted of [false, true])
+      expect(callerOf(from("10.0.0.7", headers), isTrusted)).to.include({
+        isLocal: false,
+        isOverLoopback: false,
+      });
+  });
+});

@@ -1,0 +1,56 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { expect } from "chai";
+import { parseQuorumServer } from "../../../../src/core/quorum/quorumServer.ts";
+import { isServerName, parseAliases } from "../../../../src/server/admin/crossSiteRequests.ts";
+import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
+import type { ServerConfig } from "../../../../src/server/config/serverConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
+
+describe("server names accepted in the Host header", () => {
+  let folder: string;
+  let config: ServerConfig;
+
+  before(() => {
+    folder = mkdtempSync(join(tmpdir(), "zabra-names-"));
+    const lines = [
+      `dataDir=${folder}`,
+      "initLimit=5",
+      "syncLimit=5",
+      "server.1=Zoo1.example:2888:3888;clients.example:2181",
+      "server.2=zoo2.example:2888:3888;2181",
+      "admin.serverAddress=admin.example",
+    ];
+    writeFileSync(join(folder, "myid"), "1");
+    writeFileSync(join(folder, "zoo.cfg"), lines.join("\n"));
+    ({ config } = loadConfig({ file: join(folder, "zoo.cfg") }));
+  });
+
+  after(() => rmSync(folder, { recursive: true, force: true }));
+
+  it("include the hosts of all members, their client ports and the AdminServer", () => {
+    for (const name of ["zoo1.example", "zoo2.example", "clients.example", "admin.example"])
+      expect(isServerName(`${name}:8080`, config, []), name).to.equal(true);
+    expect(isServerName("zoo3.example:8080", config, [])).to.equal(false);
+  });
+
+  it("include this machine's aliases in /etc/hosts, but no other entry", () => {
+    const hosts = [
+      "127.0.0.1 localhost localhost.localdomain",
+      "10.0.0.7\tzk-0.zk.svc.cluster.local  ZK-0 # old.example",
+      "10.0.0.8 other.example other",
+      "# 10.0.0.9 comment.example zk-0",
+    ];
+    expect([...parseAliases(hosts.join("\r\n"), "zk-0")]).to.deep.equal([
+      "localhost",
+      "localhost.localdomain",
+      "zk-0.zk.svc.cluster.local",
+      "zk-0",
+    ]);
+  });
+
+  it("include the hosts of members that joined after startup", () => {
+    const joined = parseQuorumServer(3n, "zoo3.example:2888:3888;2181");
+    expect(isServerName("zoo3.example:8080", config, [joined])).to.equal(true);
+  });
+});

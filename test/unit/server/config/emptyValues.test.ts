@@ -1,0 +1,121 @@
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { resolve } from "node:path";
+import { expect } from "chai";
+import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
+import type { ListenAddress } from "../../../../src/server/config/serverConfig.ts";
+import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
+import { escapedPath } from "../../../../src/server/config/correctedPath.ts";
+
+/** Empty values typically come from a template with an unset variable. */
+describe("empty values in zoo.cfg", () => {
+  let folder: string;
+  const before = process.cwd();
+
+  beforeEach(() => {
+    folder = toForwardSlashes(realpathSync(mkdtempSync(join(tmpdir(), "zabra-empty-"))));
+    mkdirSync(join(folder, "cwd"));
+    process.chdir(join(folder, "cwd"));
+  });
+  afterEach(() => {
+    process.chdir(before);
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  function load(text: string): LoadedConfig {
+    const file = join(folder, "zoo.cfg");
+    writeFileSync(file, `dataDir=${folder}/data\n${text}`);
+    return loadConfig({ file });
+  }
+
+  function fill(place: string, ...names: string[]): void {
+    mkdirSync(join(folder, place, "version-2"), { recursive: true });
+    for (const name of names) writeFileSync(join(folder, place, "version-2", name), "x");
+  }
+
+  const loopback: ListenAddress = { host: "127.0.0.1", port: 2181 };
+
+  it("clientPortAddress falls back to loopback, with a warning", () => {
+    const { config, warnings } = load("clientPort=2181\nclientPortAddress=");
+    expect(config.network.clientAddress).to.deep.equal(loopback);
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.match(/line 3: clientPortAddress= is empty.*write the address/);
+  });
+
+  it("secureClientPortAddress falls back to loopback", () => {
+    const { config } = load("secureClientPort=2181\nsecureClientPortAddress=");
+    expect(config.network.secureClientAddress).to.deep.equal(loopback);
+  });
+
+  it("--host falls back to loopback and uses the loopback defaults", () => {
+    const { config } = loadConfig({ overrides: { host: "", memory: true } });
+    expect(config.network.clientAddress).to.deep.equal(loopback);
+    expect(config.fourLetterWords.whitelist).to.equal("*");
+  });
+
+  it("the client host in a server.N line falls back to loopback", () => {
+    fill("data");
+    writeFileSync(join(folder, "data", "myid"), "1");
+    const { config, warnings } = load("server.1=h:2888:3888;:2181");
+    expect(config.network.clientAddress).to.deep.equal(loopback);
+    expect(warnings.join("\n")).to.match(/line 2: server.1=.* has an empty host/);
+  });
+
+  it("dataDir and dynamicConfigFile are rejected with their line number", () => {
+    expect(() => load("clientPort=1\ndataDir=")).to.throw(/line 3: dataDir=: is empty; write/);
+    expect(() => load("clientPort=1\ndynamicConfigFile=")).to.throw(
+      /line 3: dynamicConfigFile=: is empty; write/,
+    );
+  });
+
+  describe("dataLogDir", () => {
+    const text = "clientPort=1\ndataLogDir=";
+
+    it("is rejected with its line number, even if dataDir contains data", () => {
+      expect(() => load(text)).to.throw(/line 3: dataLogDir=: is empty; write the folder/);
+      fill("data", "snapshot.0", "log.1");
+      expect(() => load(text)).to.throw(/line 3: dataLogDir=: is empty; write the folder/);
+    });
+
+    it("is rejected with a hint about where the logs are if dataDir contains only snapshots", () => {
+      fill("data", "snapshot.0");
+      expect(() => load(text)).to.throw(/snapshots without logs.*the directory that it was started from/);
+    });
+
+    it("resolves to the working directory, with a warning, if an earlier release wrote logs there", () => {
+      fill("data", "snapshot.0");
+      fill("cwd", "log.1");
+      const { config, warnings } = load(text);
+      expect(config.disk.dataLogDir).to.equal(resolve(folder, "cwd"));
+      expect(warnings).to.have.length(1);
+      expect(warnings[0]).to.include(`write dataLogDir=${escapedPath(folder)}/cwd`);
+    });
+
+    it("resolves to dataDir, with a warning, if that is the working directory and contains logs", () => {
+      fill("data", "snapshot.0", "log.1");
+      process.chdir(join(folder, "data"));
+      const { config, warnings } = load(text);
+      expect(config.disk.dataLogDir).to.equal(resolve(folder, "data"));
+      expect(warnings).to.have.length(1);
+    });
+
+    it("is rejected with both paths if both directories contain logs", () => {
+      fill("data", "snapshot.0", "log.1");
+      fill("cwd", "log.1");
+      expect(() => load(text))
+        .to.throw(resolve(folder, "cwd/version-2"))
+        .with.property("message")
+        .that.includes(resolve(folder, "data/version-2"));
+    });
+
+    it("is rejected if the working directory is another server's data directory", () => {
+      fill("cwd", "snapshot.0", "log.1");
+      expect(() => load(text)).to.throw(/is empty; write the folder/);
+    });
+
+    it("is ignored in memory-only mode", () => {
+      const { config } = loadConfig({ keys: { dataLogDir: "" }, overrides: { memory: true } });
+      expect(config.disk.memoryOnly).to.equal(true);
+    });
+  });
+});

@@ -1,0 +1,216 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { expect } from "chai";
+import { checkStart } from "../../../../src/cli/checkStart.ts";
+import { loadCommandConfig } from "../../../../src/cli/commandConfig.ts";
+import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
+import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
+
+describe("JVM options", () => {
+  let folder: string;
+
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), "zabra-options-"));
+  });
+  afterEach(() => rmSync(folder, { recursive: true, force: true }));
+
+  type Env = Readonly<Record<string, string>>;
+
+  function load(javaEnv: string, env: Env = {}, name = "zoo.cfg"): LoadedConfig {
+    if (javaEnv !== "") writeFileSync(join(folder, "java.env"), javaEnv);
+    return loadConfig({ file: writeConfig(name), env });
+  }
+
+  function writeConfig(name = "zoo.cfg"): string {
+    const file = join(folder, name);
+    writeFileSync(file, `dataDir=${folder}/data\nclientPort=2181\n`);
+    return file;
+  }
+
+  const sizeOf = ({ config }: LoadedConfig): number => config.limits.juteMaxBufferBytes;
+
+  it("are read from java.env and zookeeper-env.sh next to zoo.cfg", () => {
+    writeFileSync(join(folder, "zookeeper-env.sh"), `SERVER_JVMFLAGS="-Dzookeeper.snapCount=77"`);
+    const loaded = load(
+      `export JVMFLAGS="-Djute.maxbuffer=4194304 -Djava.security.auth.login.config=$ZOOCFGDIR/jaas.conf $JVMFLAGS"`,
+    );
+    expect([sizeOf(loaded), loaded.config.disk.snapCount]).to.deep.equal([4194304, 77]);
+    expect(toForwardSlashes(loaded.config.sasl.jaasFile ?? "")).to.equal(`${folder}/jaas.conf`);
+    expect(loaded.origins.get("jute.maxbuffer")).to.match(/java\.env line 1$/);
+    expect(loaded.warnings).to.deep.equal([]);
+  });
+
+  it("in java.env are overridden by JVMFLAGS and zoo.cfg", () => {
+    const text = `export JVMFLAGS="-Djute.maxbuffer=1 -Dzookeeper.snapCount=5"`;
+    const loaded = load(text, { JVMFLAGS: "-Djute.maxbuffer=2000" });
+    expect([sizeOf(loaded), loaded.config.disk.snapCount]).to.deep.equal([2000, 5]);
+  });
+
+  it("are reported if only a shell could evaluate them", () => {
+    const { warnings } = load(
+      `. /etc/default/zk\nexport JVMFLAGS="-Dzookeeper.snapCount=$(nproc --all) -Djute.maxbuffer=900"\nJAVA_HOME=$(x)`,
+    );
+    expect(warnings).to.have.length(2);
+    expect(warnings[0]).to.match(/java\.env: .*not read: line 1: \. \/etc\/default\/zk$/);
+    expect(warnings[1]).to.match(/java\.env line 2: -Dzookeeper\.snapCount=\$\(nproc --all\) has no effect/);
+  });
+
+  it("cause a warning if java.env cannot be read", () => {
+    mkdirSync(join(folder, "java.env"));
+    expect(load("").warnings.join()).to.match(/java\.env: cannot be read .*no effect/);
+  });
+
+  for (const name of ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"])
+    it(`take effect in ${name}, which every JVM reads`, () => {
+      const loaded = load("", {
+        [name]: "-javaagent:/a.jar -Dfile.encoding=UTF-8 -Djute.maxbuffer=3000 -Dx=1",
+      });
+      expect(sizeOf(loaded)).to.equal(3000);
+      expect(loaded.warnings).to.deep.equal([]);
+    });
+
+  it("set the charset in JAVA_TOOL_OPTIONS", () => {
+    expect(load("", { JAVA_TOOL_OPTIONS: "-Dfile.encoding=US-ASCII" }).config.auth.fileEncoding).to.equal(
+      "US-ASCII",
+    );
+  });
+
+  for (const [names, warning] of [
+    [["COMPAT", "UTF-16", "en_US.UTF-8", ""], /is unknown, so UTF-8 is used/],
+    [["x-windows-949", "MS949", "Big5", "Big5-HKSCS", "EUC-JP-LINUX"], /is only partly supported/],
+    [["GB2312", "TIS-620", "MS936", "8859_1", "ISO8859_1", "SJIS", "Cp1252"], /^$/],
+  ] as const)
+    it(`accept the charsets ${names.join(", ")} and warn only if support is incomplete`, () => {
+      for (const name of names)
+        expect(load("", { SERVER_JVMFLAGS: `-Dfile.encoding=${name}` }).warnings.join(), name).to.match(
+          warning,
+        );
+    });
+
+  it("cause no warning for Kerberos client settings that look like server.N", () => {
+    const SERVER_JVMFLAGS = "-Dzookeeper.server.principal=zk/h -Dzookeeper.server.realm=R";
+    expect(load("", { SERVER_JVMFLAGS }).warnings).to.deep.equal([]);
+  });
+
+  it("take effect in KAFKA_OPTS with Kafka's zookeeper.properties, and cause a warning otherwise", () => {
+    const env = { KAFKA_OPTS: "-Djute.maxbuffer=3000" };
+    expect(sizeOf(load("", env, "zookeeper.properties"))).to.equal(3000);
+    const other = load("", env);
+    expect(sizeOf(other)).to.equal(1048575);
+    expect(other.warnings.join()).to.match(
+      /^KAFKA_OPTS is not read here: -Djute\.maxbuffer .*SERVER_JVMFLAGS$/,
+    );
+    expect(load("", { ...env, SERVER_JVMFLAGS: "-Djute.maxbuffer=4000" }).warnings).to.deep.equal([]);
+  });
+
+  it("are reported if they set a zoo.cfg-only setting or misspell a known option", () => {
+    const warningsOf = (word: string): string => load("", { SERVER_JVMFLAGS: word }).warnings.join();
+    expect(warningsOf("-DclientPort=5")).to.match(/clientPort is read from zoo\.cfg alone/);
+    expect(warningsOf("-Djute.maxBuffer=5")).to.match(/did you mean jute\.maxbuffer\?$/);
+    expect(warningsOf("-Dadmin.serverport=5")).to.match(/did you mean zookeeper\.admin\.serverPort\?$/);
+    for (const word of ["-Duser.timezone=UTC", "-Dserver.port=5", "-Dfile.encoding=UTF-8"])
+      expect(warningsOf(word), word).to.equal("");
+  });
+
+  it("for other products are reported only if they match a server option", () => {
+    const env = {
+      SOLR_OPTS: "-DzkHost=a -Djute.maxbuffer=5",
+      JAVA_OPTS: "-Dx=1",
+      CLIENT_JVMFLAGS: "-Djute.maxbuffer=5",
+    };
+    expect(load("", env).warnings.map((text) => text.split(" ")[0])).to.deep.equal(["SOLR_OPTS"]);
+  });
+
+  describe("that set the memory limit", () => {
+    const gigabyte = 1024 ** 3;
+    const cases: [string, string, Record<string, string>, number | null][] = [
+      ["nowhere", "", {}, null],
+      ["-Xmx", "", { SERVER_JVMFLAGS: "-Xms64m -Xmx2g -Xss1m" }, 2 * gigabyte],
+      ["-XX:MaxHeapSize", "", { JVMFLAGS: "-XX:MaxHeapSize=1073741824" }, gigabyte],
+      ["ZK_SERVER_HEAP", "", { ZK_SERVER_HEAP: "2048" }, 2 * gigabyte],
+      ["java.env", "export SERVER_JVMFLAGS=-Xmx3G", { ZK_SERVER_HEAP: "2048" }, 3 * gigabyte],
+      ["ZK_SERVER_HEAP in java.env", "ZK_SERVER_HEAP=1024", {}, gigabyte],
+      [
+        "the last one",
+        "",
+        { JVMFLAGS: "-Xmx1g", SERVER_JVMFLAGS: "-Xmx2g", KAFKA_HEAP_OPTS: "-Xmx3g" },
+        gigabyte,
+      ],
+      ["a variable of other programs", "", { JAVA_TOOL_OPTIONS: "-Xmx1g", KAFKA_HEAP_OPTS: "-Xmx1g" }, null],
+      ["a size as people write it", "", { SERVER_JVMFLAGS: "-Xmx2GB" }, 2 * gigabyte],
+      ["ZK_SERVER_HEAP with a unit", "", { ZK_SERVER_HEAP: "512m" }, gigabyte / 2],
+      ["quotes that no shell has removed", "", { SERVER_JVMFLAGS: '-Da=1 "-Xmx1g -Db=2"' }, gigabyte],
+      ["less than a server needs", "", { JVMFLAGS: "-Xmx1m" }, gigabyte / 16],
+      ["Node's own option", "", { JVMFLAGS: "-Xmx1g", NODE_OPTIONS: "--max-old-space-size=900" }, null],
+    ];
+    for (const [name, shellFile, env, bytes] of cases) {
+      it(name, () => expect(load(shellFile, env).config.memoryLimit?.bytes ?? null).to.equal(bytes));
+    }
+
+    it("ignore an invalid size, with a warning that suggests a working fix", () => {
+      for (const name of ["SERVER_JVMFLAGS", "ZK_SERVER_HEAP"]) {
+        const { config, warnings } = load("", { [name]: name === "ZK_SERVER_HEAP" ? "much" : "-Xmxmuch" });
+        expect(config.memoryLimit).to.equal(null);
+        const remedy =
+          /is no size and limits nothing; write (\S+) for 1000 MB/.exec(warnings.join())?.[1] ?? "";
+        expect(load("", { [name]: remedy }).config.memoryLimit?.bytes).to.equal(1000 * 1024 ** 2);
+      }
+    });
+
+    it("include KAFKA_HEAP_OPTS if Kafka's zookeeper.properties is used", () => {
+      const { config } = load("", { KAFKA_HEAP_OPTS: "-Xmx1G -Xms1G" }, "zookeeper.properties");
+      expect(config.memoryLimit?.bytes).to.equal(gigabyte);
+    });
+
+    it("can specify a percentage of the machine's memory", () => {
+      const limitOf = (share: number): number =>
+        load("", { JVMFLAGS: `-XX:MaxRAMPercentage=${share}` }).config.memoryLimit?.bytes ?? 0;
+      expect(limitOf(50) / limitOf(25)).to.be.closeTo(2, 0.001);
+    });
+  });
+
+  it("are not read from files that a start script has already sourced", () => {
+    const env = { ZABRA_ENV_FILES: "done", JVMFLAGS: "-Djute.maxbuffer=3000" };
+    const loaded = load("if true; then export JVMFLAGS=-Djute.maxbuffer=$(echo 5); fi", env);
+    expect([sizeOf(loaded), loaded.warnings]).to.deep.equal([3000, []]);
+  });
+
+  describe("in variables shared with other programs", () => {
+    const commandOf = (): Parameters<typeof loadCommandConfig>[0] => ({
+      kind: "serve",
+      positional: [writeConfig()],
+      options: {},
+      defines: [],
+    });
+    const harmful = "-Djava.security.auth.login.config=/nowhere/client.conf";
+
+    it("are ignored if they would prevent startup, while the remaining options still apply", async () => {
+      const env = {
+        JAVA_TOOL_OPTIONS: `${harmful} -Djute.maxbuffer=3000 -Dzookeeper.ssl.context.supplier.class=my.Own`,
+      };
+      const loaded = await loadCommandConfig(commandOf(), env, checkStart);
+      expect(sizeOf(loaded)).to.equal(3000);
+      expect(loaded.config.sasl.jaasFile).to.equal(undefined);
+      const errors = loaded.notices.filter(({ level }) => level === "error").map(({ text }) => text);
+      expect(errors).to.have.length(2);
+      expect(errors.join()).to.match(
+        /ssl\.context\.supplier\.class in JAVA_TOOL_OPTIONS is ignored.*login\.config in JAVA_TOOL_OPTIONS is/,
+      );
+    });
+
+    it("are not blamed for errors that exist without them", async () => {
+      const command = { ...commandOf(), defines: ["-Djava.security.auth.login.config=/nowhere/own.conf"] };
+      const loaded = await loadCommandConfig(
+        command,
+        { JAVA_TOOL_OPTIONS: "-Djute.maxbuffer=3000" },
+        checkStart,
+      );
+      expect([sizeOf(loaded), loaded.warnings]).to.deep.equal([3000, []]);
+    });
+
+    it("are not ignored if the variable is specific to this server", async () => {
+      const loaded = await loadCommandConfig(commandOf(), { SERVER_JVMFLAGS: harmful });
+      expect(loaded.config.sasl.jaasFile).to.equal("/nowhere/client.conf");
+    });
+  });
+});

@@ -1,0 +1,531 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { expect } from "chai";
+import { ZabraError } from "../../../../src/core/zabraError.ts";
+import { ExitCode } from "../../../../src/node/exitCodes.ts";
+import { clientKerberos } from "../../../../src/server/config/jaasFile.ts";
+import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
+import type { ConfigInput } from "../../../../src/server/config/startArguments.ts";
+import type { ServerConfig } from "../../../../src/server/config/serverConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
+
+describe("loadConfig", () => {
+  let folder = "";
+  let file = "";
+
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), "zabra-config-"));
+    file = join(folder, "zoo.cfg");
+  });
+
+  afterEach(() => rmSync(folder, { recursive: true, force: true }));
+
+  /** Loads a zoo.cfg with the given text. A dataDir and a client port are prepended unless `raw` is set. */
+  function load(text: string, input: Partial<ConfigInput> & { raw?: boolean } = {}): LoadedConfig {
+    const base = input.raw === true ? "" : `dataDir=${folder}/data\nclientPort=2181\n`;
+    writeFileSync(file, `${base}${text}`);
+    return loadConfig({ file, ...input });
+  }
+
+  function failure(text: string, input: Partial<ConfigInput> & { raw?: boolean } = {}): ZabraError {
+    try {
+      load(text, input);
+    } catch (error) {
+      if (error instanceof ZabraError) return error;
+      throw error;
+    }
+    throw new Error(`accepted: ${text}`);
+  }
+
+  describe("a secure client port in server.N", () => {
+    beforeEach(() => {
+      mkdirSync(join(folder, "data"));
+      writeFileSync(join(folder, "data", "myid"), "1");
+    });
+    const lines = "initLimit=5\nsyncLimit=2\nserver.1=a:1:2;;10.0.0.1:2281\nserver.2=b:1:2;;2281\n";
+
+    it("sets secureClientPort and its address", () => {
+      const { network } = load(`dataDir=${folder}/data\n${lines}`, { raw: true }).config;
+      expect(network.clientAddress).to.equal(null);
+      expect(network.secureClientAddress).to.deep.equal({ host: "10.0.0.1", port: 2281 });
+    });
+
+    it("must agree with secureClientPort", () => {
+      expect(failure(`${lines}secureClientPort=2282`).message).to.include(
+        "secureClientPort=2282: differs from the secure client part of server.1",
+      );
+    });
+  });
+
+  describe("values", () => {
+    const cases: [string, (config: ServerConfig) => unknown, unknown][] = [
+      ["", (c) => c.sessions.tickTimeMs, 3000],
+      ["", (c) => [c.sessions.minSessionTimeoutMs, c.sessions.maxSessionTimeoutMs], [6000, 60000]],
+      ["tickTime=100", (c) => [c.sessions.minSessionTimeoutMs, c.sessions.maxSessionTimeoutMs], [200, 2000]],
+      ["minSessionTimeout=-1\nmaxSessionTimeout=7000", (c) => c.sessions.maxSessionTimeoutMs, 7000],
+      [" tickTime \t=  2000  ", (c) => c.sessions.tickTimeMs, 2000],
+      ["tickTime=1\ntickTime=2", (c) => c.sessions.tickTimeMs, 2],
+      ["", (c) => c.limits.maxClientCnxns, 60],
+      ["autopurge.purgeInterval=2", (c) => c.disk.autopurgePurgeIntervalHours, 2],
+      ["autopurge.purgeInterval=30m", (c) => c.disk.autopurgePurgeIntervalHours, 0.5],
+      ["autopurge.purgeInterval=900S", (c) => c.disk.autopurgePurgeIntervalHours, 0.25],
+      ["autopurge.purgeInterval=1800000ms", (c) => c.disk.autopurgePurgeIntervalHours, 0.5],
+      ["autopurge.purgeInterval=30d", (c) => c.disk.autopurgePurgeIntervalHours, 720],
+      ["", (c) => [c.limits.multiReadMaxOps, c.limits.multiReadMaxResponseBytes], [0, 0]],
+      ["multiRead.maxOps=5", (c) => c.limits.multiReadMaxOps, 5],
+      ["multiRead.maxResponseBytes=4096", (c) => c.limits.multiReadMaxResponseBytes, 4096],
+      ["", (c) => c.network.clientAddress, { host: null, port: 2181 }],
+      ["clientPortAddress=127.0.0.1", (c) => c.network.clientAddress, { host: "127.0.0.1", port: 2181 }],
+      ["clientPortAddress=0.0.0.0", (c) => c.network.clientAddress, { host: null, port: 2181 }],
+      ["clientPortAddress=[::1]", (c) => c.network.clientAddress, { host: "::1", port: 2181 }],
+      ["secureClientPort=2281", (c) => c.network.secureClientAddress, { host: null, port: 2281 }],
+      ["", (c) => c.disk.dataLogDir === c.disk.dataDir, true],
+      ["dataLogDir=/l", (c) => c.disk.dataLogDir, "/l"],
+      ["preAllocSize=16", (c) => c.disk.preAllocSizeBytes, 16384],
+      ["", (c) => c.disk.snapSizeLimitBytes, 4294967296],
+      ["txnLogSizeLimitInKb=0", (c) => c.disk.txnLogSizeLimitBytes, -1],
+      ["txnLogSizeLimitInKb=2", (c) => c.disk.txnLogSizeLimitBytes, 2048],
+      ["snapCount=1", (c) => c.disk.snapCount, 2],
+      ["snapCount=0x10", (c) => c.disk.snapCount, 16],
+      ["snapCount=010", (c) => c.disk.snapCount, 8],
+      ["commitLogCount=1", (c) => c.disk.commitLogCount, 500],
+      ["snapshotSizeFactor=1.5", (c) => c.disk.snapshotSizeFactor, 0.33],
+      ["snapshot.compression.method=GZ", (c) => c.disk.snapshotCompression, "gz"],
+      ["snapshot.compression.method=zip", (c) => c.disk.snapshotCompression, "none"],
+      ["autopurge.snapRetainCount=1", (c) => c.disk.autopurgeSnapRetainCount, 3],
+      ["flushDelay=10", (c) => c.source.effective.get("maxWriteQueuePollTime")?.value, "3"],
+      ["forceSync=NO", (c) => c.disk.forceSync, true],
+      ["forceSync=no", (c) => c.disk.forceSync, false],
+      ["skipACL=yes", (c) => c.auth.skipAcl, true],
+      ["skipACL=true", (c) => c.auth.skipAcl, false],
+      ["digest.enabled=TRUE", (c) => c.tree.digestEnabled, true],
+      ["digest.enabled=yes", (c) => c.tree.digestEnabled, false],
+      ["", (c) => [c.tree.digestEnabled, c.sessions.closeSessionTxnEnabled], [true, true]],
+      ["", (c) => [c.limits.juteMaxBufferBytes, c.limits.juteMaxBufferExtraBytes], [1048575, 1048575]],
+      ["jute.maxbuffer.extrasize=1", (c) => c.limits.juteMaxBufferExtraBytes, 1024],
+      ["largeRequestThreshold=0", (c) => c.limits.largeRequestThresholdBytes, -1],
+      ["maxCnxns=-5", (c) => c.limits.maxCnxns, 0],
+      ["4lw.commands.whitelist=ruok, srvr", (c) => c.fourLetterWords.whitelist, "ruok, srvr"],
+      ["", (c) => c.fourLetterWords.whitelist, null],
+      ["", (c) => [...c.auth.schemes], ["ip", "digest"]],
+      ["DigestAuthenticationProvider.enabled=false", (c) => [...c.auth.schemes], ["ip"]],
+      ["secureClientPort=1", (c) => [...c.auth.schemes], ["ip", "digest", "x509"]],
+      [
+        "connection_throttle_tokens=5\nconnection_throttle_weight_enabled=true",
+        (c) => [c.throttle.connections.tokens, c.throttle.connections.fillCount],
+        [15, 3],
+      ],
+      [
+        "connection_throttle_local_session_weight=9",
+        ({ throttle: { connections: c } }) => [
+          c.globalSessionWeight,
+          c.renewSessionWeight,
+          c.localSessionWeight,
+        ],
+        [9, 9, 9],
+      ],
+      ["jvm.pause.monitor=true", (c) => c.jvmPause.enabled, true],
+      ["ssl.keyStore.location=/k\nssl.keyStore.password=p", (c) => c.tls.settings.keyStore?.password, "p"],
+      ["ssl.handshakeDetectionTimeoutMillis=9", (c) => c.tls.settings.handshakeDetectionTimeoutMs, 9],
+      ["ssl.crl=false", (c) => c.tls.settings.crl, false],
+      ["secureClientPort=1\nssl.crl=true", (c) => c.tls.settings.crl, true],
+      ["client.portUnification=true\nssl.ocsp=True", (c) => c.tls.settings.ocsp, true],
+      [
+        "enforce.auth.enabled=true\nenforce.auth.schemes=ip, digest",
+        (c) => c.auth.enforceAuthSchemes,
+        ["ip", "digest"],
+      ],
+    ];
+    for (const [text, pick, expected] of cases) {
+      it(`${JSON.stringify(text)} yields ${JSON.stringify(expected)} for ${String(pick)}`, () => {
+        expect(pick(load(text).config)).to.deep.equal(expected);
+      });
+    }
+  });
+
+  describe("errors", () => {
+    const cases: [string, string, RegExp][] = [
+      ["no dataDir", "!clientPort=1", /dataDir is not set/],
+      ["no port at all", "!dataDir=/d", /clientPort: not set/],
+      ["a by-name number", "tickTime=abc", /line 3: tickTime=abc: must be a 32-bit whole number/],
+      ["a by-name number in hexadecimal", "tickTime=0x10", /must be/],
+      ["a by-name number past 32 bits", "tickTime=2147483648", /must be/],
+      ["an unread by-name number", "initLimit=five", /line 3: initLimit=five: must be/],
+      ["a strict boolean", "reconfigEnabled=yes", /line 3: reconfigEnabled=yes: must be true or false/],
+      ["a port out of range", "secureClientPort=65536", /a port, 0 to 65535/],
+      ["an interval for containers of 0", "znode.container.checkIntervalMs=0", /must be a positive/],
+      ["tickTime 0", "tickTime=0", /must be a positive/],
+      [
+        "min > max",
+        "minSessionTimeout=10\nmaxSessionTimeout=9",
+        /must not be larger than maxSessionTimeout \(9\)/,
+      ],
+      ["an address without a port", "secureClientPortAddress=::1", /secureClientPort is not; set both/],
+      ["electionAlg", "electionAlg=1", /only 3 exists/],
+      ["peerType", "peerType=boss", /participant or observer/],
+      ["SASL rules", "quorum.auth.serverRequireSasl=true", /needs quorum.auth.learnerRequireSasl/],
+      ["SASL rules of learners", "quorum.auth.learnerRequireSasl=true", /needs quorum.auth.enableSasl/],
+      [
+        "dynamicConfigFile beside server.N",
+        "dynamicConfigFile=/d\nserver.1=h:1:2",
+        /must stand in the file of/,
+      ],
+      ["dynamicConfigFile that is missing", "dynamicConfigFile=/nowhere/d", /cannot be read/],
+      ["two servers", "server.1=h:1:2\nserver.2=h:3:4", /myid is missing: write the number N/],
+      ["one server without standalone", "server.1=h:1:2\nstandaloneEnabled=false", /myid is missing/],
+      ["no server without standalone", "standaloneEnabled=false", /at least one server.N/],
+      ["an observer beside one", "server.1=h:1:2\nserver.2=h:1:2:observer", /at least two/],
+      ["a line that is none", "server.1=h:1", /must be host:port/],
+      ["a number that is none", "server.x=h:1:2", /must end in the number/],
+      ["an audit class", "audit.enable=true\naudit.impl.class=my.Audit", /Java class/],
+      [
+        "an auth class that clients must log in by",
+        "authProvider.my=my.Provider\nenforce.auth.enabled=true\nenforce.auth.schemes=my",
+        /"my" has no provider/,
+      ],
+      [
+        "an auth class for TLS clients",
+        "authProvider.my=my.Provider\nsecureClientPort=1\nssl.authProvider=my",
+        /authProvider\.my names a class that cannot run here/,
+      ],
+      ["ssl.context.supplier.class", "ssl.context.supplier.class=my.S", /Java class/],
+      ["revocation without TLS", "ssl.crl=true", /ssl\.crl.*would check nobody.*secureClientPort/],
+      ["testingonly", "testingonly.initialZxid=5", /refused/],
+      ["test", "test.allowDiscontinuousProposals=true", /refused/],
+      ["a drop that is no number", "connection_throttle_drop_increase=much", /must be a number/],
+      ["enforced without schemes", "enforce.auth.enabled=true", /must be set/],
+      [
+        "an enforced scheme that is missing",
+        "enforce.auth.enabled=true\nenforce.auth.schemes=sasl",
+        /"sasl" has no provider/,
+      ],
+      ["required SASL without a provider", "sessionRequireClientSASLAuth=true", /"sasl" has no provider/],
+      ["another TLS auth scheme", "secureClientPort=1\nssl.authProvider=my", /no authProvider.my/],
+      ["a bad escape", "x=\\u12", /line 3: .*hexadecimal/],
+    ];
+    for (const [name, text, message] of cases) {
+      it(name, () => {
+        const raw = text.startsWith("!");
+        const error = failure(raw ? text.slice(1) : text, { raw });
+        expect(error.message).to.match(message);
+        expect(error.exitCode).to.equal(ExitCode.INVALID_INVOCATION);
+      });
+    }
+
+    it("a missing file, with a hint if its name looks like a port", () => {
+      expect(() => loadConfig({ file: join(folder, "none") })).to.throw(
+        ZabraError,
+        /cannot be read \(ENOENT\)/,
+      );
+      expect(() => loadConfig({ file: "2181" })).to.throw(ZabraError, /--port 2181/);
+    });
+
+    it("a myid that is not a number", () => {
+      mkdirSync(join(folder, "data"));
+      writeFileSync(join(folder, "data/myid"), "one\n");
+      const ensemble = "server.1=h:1:2\nserver.2=i:1:2";
+      expect(failure(ensemble).message).to.match(
+        /myid: "one" is not a number; write the number of this server$/,
+      );
+      // A standalone server does not need a myid. Debian installs placeholder text that asks for the number.
+      expect(load("").warnings.join("\n")).to.match(
+        /myid: "one" is not a number.* or remove it\. A server alone needs no myid/,
+      );
+    });
+
+    it("unusable data directories, with exit code 3", () => {
+      writeFileSync(join(folder, "data"), "");
+      expect(failure("")).to.include({ exitCode: ExitCode.UNABLE_TO_ACCESS_DATADIR });
+      rmSync(join(folder, "data"));
+      expect(failure("datadir.autocreate=false")).to.include({ exitCode: ExitCode.UNABLE_TO_ACCESS_DATADIR });
+    });
+
+    it("a Kerberos login without a keytab, but only in the server's section", () => {
+      const jaas = join(folder, "jaas.conf");
+      const krb = "com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true;";
+      writeFileSync(jaas, `Client { ${krb} };\nServer { x.DigestLoginModule required user_a="};"; };`);
+      const input = { defines: [`-Djava.security.auth.login.config=${jaas}`] };
+      expect(load("", input).config.sasl).to.include({
+        jaasFile: jaas,
+        section: "Server",
+        sectionConfigured: false,
+      });
+      writeFileSync(jaas, `// Server { none; };\nServer { ${krb} };`);
+      expect(failure("", input).message).to.match(
+        /line 2: section Server logs in by Kerberos, but .*key tab/,
+      );
+      const keyTab = 'useKeyTab=true principal="zk/h" keyTab="/home/${zookeeper.tab}"';
+      writeFileSync(jaas, `Server { ${krb.replace("useTicketCache=true", keyTab)} };`);
+      const rules = "RULE:[1:$1@$0](.*@R)s/@.*//g DEFAULT";
+      const { sasl } = load(`tab=t\nsecurity.auth_to_local=${rules}`, input).config;
+      expect(clientKerberos(sasl)).to.include({ keyTab: "/home/t", principal: "zk/h" });
+      expect(sasl.kerberos.authToLocal).to.equal(rules);
+      writeFileSync(jaas, "");
+      expect(load("", input).config.sasl.jaasFile).to.equal(jaas);
+    });
+
+    it("do not contain secrets", () => {
+      const error = failure("tickTime=0\nDigestAuthenticationProvider.superDigest=super:x");
+      expect(error.message).not.to.contain("super:x");
+    });
+  });
+
+  describe("order of precedence", () => {
+    it("prefers zoo.cfg, then command-line -D options, then JVMFLAGS, then SERVER_JVMFLAGS", () => {
+      const input = {
+        defines: ["-Dzookeeper.snapCount=10", "-Dzookeeper.maxCnxns=1"],
+        env: {
+          SERVER_JVMFLAGS: "-Dzookeeper.maxCnxns=2 -Dzookeeper.commitLogCount=502",
+          JVMFLAGS: "-Dzookeeper.commitLogCount=503",
+        },
+      };
+      const { config, origins } = load("snapCount=20", input);
+      expect([config.disk.snapCount, config.limits.maxCnxns, config.disk.commitLogCount]).to.deep.equal([
+        20, 1, 503,
+      ]);
+      expect(origins.get("snapCount")).to.equal(`${file} line 3`);
+      expect(origins.get("maxCnxns")).to.equal("-Dzookeeper.maxCnxns in the arguments");
+      expect(origins.get("commitLogCount")).to.equal("-Dzookeeper.commitLogCount in JVMFLAGS");
+      expect(origins.get("tickTime")).to.equal("default");
+    });
+
+    it("reads settings that are not Java properties only from zoo.cfg", () => {
+      const { config, warnings } = load("", { defines: ["-Dzookeeper.tickTime=1"] });
+      expect(config.sessions.tickTimeMs).to.equal(3000);
+      expect(warnings.join()).to.match(/tickTime is read from zoo.cfg alone/);
+    });
+
+    it("accepts full property names in zoo.cfg with a notice, but prefers -D", () => {
+      const { config, notices, warnings } = load(
+        "jute.maxbuffer=100\nreadonlymode.enabled=true\nznode.container.checkIntervalMs=7",
+      );
+      expect(config.limits.juteMaxBufferBytes).to.equal(100);
+      expect(config.fourLetterWords.readOnlyModeEnabled).to.equal(true);
+      expect(config.containers.checkIntervalMs).to.equal(7);
+      expect(notices.map(({ level }) => level)).to.deep.equal(["info", "info", "info"]);
+      expect(notices[0].text).to.match(/jute.maxbuffer works here; .* only -Djute.maxbuffer=100/);
+      expect(warnings).to.deep.equal([]);
+      expect(
+        load("jute.maxbuffer=100", { defines: ["-Djute.maxbuffer=200"] }).config.limits.juteMaxBufferBytes,
+      ).to.equal(200);
+    });
+
+    it("accepts documented names that ZooKeeper ignores, but prefers the names that it reads", () => {
+      const { config, notices } = load("connectionMaxTokens=7\nthrottledOpWaitTime=8");
+      expect([config.throttle.connections.tokens, config.throttle.throttledOpWaitTimeMs]).to.deep.equal([
+        7, 8,
+      ]);
+      expect(notices[0]).to.deep.include({ level: "info" });
+      expect(notices[0].text).to.match(/connectionMaxTokens works here; .* connection_throttle_tokens/);
+      expect(
+        load("connectionMaxTokens=7\nconnection_throttle_tokens=9").config.throttle.connections.tokens,
+      ).to.equal(9);
+      expect(
+        load("", { defines: ["-Dzookeeper.requestThrottleLimit=4"] }).config.throttle.requests.maxRequests,
+      ).to.equal(4);
+    });
+
+    it("accepts fsync.warningthresholdms with and without the prefix", () => {
+      expect(
+        load("", { defines: ["-Dfsync.warningthresholdms=5"] }).config.disk.fsyncWarningThresholdMs,
+      ).to.equal(5);
+      expect(
+        load("fsync.warningthresholdms=6", { defines: ["-Dfsync.warningthresholdms=5"] }).config.disk
+          .fsyncWarningThresholdMs,
+      ).to.equal(6);
+    });
+
+    it("prefers command-line options to zoo.cfg", () => {
+      const { config, origins } = load("", { overrides: { port: "0", host: "::1", dataDir: "/x" } });
+      expect(config.network.clientAddress).to.deep.equal({ host: "::1", port: 0 });
+      expect(config.disk.dataDir).to.equal("/x");
+      expect(origins.get("clientPort")).to.equal("--port");
+    });
+
+    it("does not advise creating an empty log directory for a member with data", () => {
+      mkdirSync(join(folder, "data", "version-2"), { recursive: true });
+      writeFileSync(join(folder, "data", "myid"), "1");
+      const servers = [1, 2, 3].map((sid) => `server.${sid}=127.0.0.1:288${sid}:388${sid}\n`).join("");
+      const text = `${servers}initLimit=5\nsyncLimit=2\ndataLogDir=${folder}/logs\ndatadir.autocreate=false\n`;
+      expect(failure(text).advice).to.equal("create it");
+      writeFileSync(join(folder, "data", "version-2", "currentEpoch"), "3");
+      expect(failure(text).advice).to.match(/^mount its volume\..*can lose acknowledged writes$/);
+    });
+
+    it("honors ZOO_DATADIR_AUTOCREATE_DISABLE as the start script sets it", () => {
+      expect(() => load("", { env: { ZOO_DATADIR_AUTOCREATE_DISABLE: "1" } })).to.throw(
+        /autocreate is false/,
+      );
+    });
+  });
+
+  describe("a single server.N line", () => {
+    it("provides the client address, as in the official ZooKeeper container", () => {
+      mkdirSync(join(folder, "data"));
+      writeFileSync(join(folder, "data/myid"), "1\n");
+      const { config, notices, origins } = load(`dataDir=${folder}/data\nserver.1=localhost:2888:3888;2182`, {
+        raw: true,
+      });
+      expect(config.network.clientAddress).to.deep.equal({ host: null, port: 2182 });
+      expect(origins.get("clientPort")).to.equal("server.1");
+      expect(notices.filter(({ level }) => level === "error")).to.have.length(0);
+      expect(notices.find(({ reason }) => reason.includes("only one server"))?.level).to.equal("warn");
+      expect(failure("server.1=localhost:2888:3888;2182").message).to.match(
+        /differs from the client part of server.1/,
+      );
+    });
+
+    it("can come from a dynamic file, which must not contain other settings", () => {
+      const dynamic = join(folder, "zoo.cfg.dynamic");
+      writeFileSync(dynamic, "server.1=[::1]:1:2:participant;[::1]:3\n");
+      expect(load(`dynamicConfigFile=${dynamic}`).config.ensemble).to.equal(null);
+      writeFileSync(dynamic, "server.1=h:1:2\nserver.2=h:1:2\n");
+      expect(failure(`dynamicConfigFile=${dynamic}`).message).to.match(/myid is missing/);
+      writeFileSync(dynamic, "server.1=h:1:2\ntickTime=5\n");
+      expect(failure(`dynamicConfigFile=${dynamic}`).message).to.match(/tickTime may not stand/);
+    });
+  });
+
+  describe("warnings", () => {
+    const cases: [string, string, RegExp | null][] = [
+      [
+        "a property that is no number",
+        "snapCount=many",
+        /line 3: snapCount=many is not a 32-bit whole number; 100000 is used/,
+      ],
+      ["a boolean that is none", "digest.enabled=on", /is not true or false; false is used/],
+      ["a name that nothing reads", "tickTimee=5", /unknown key tickTimee.*did you mean tickTime\?/],
+      ["the prefix in zoo.cfg", "zookeeper.snapCount=5", /without "zookeeper."/],
+      [
+        "a key without effect",
+        "pathStats.enabled=true",
+        /pathStats.enabled=true has no effect: statistics by path/,
+      ],
+      ["its default", "pathStats.enabled=false", null],
+      ["tuning of Java threads", "nio.numWorkerThreads=5\ncommitProcessor.numWorkerThreads=2", null],
+      ["the AdminServer", "admin.serverPort=8081\nadmin.idleTimeout=1", null],
+      ["an AdminServer without a port", "admin.serverPort=80800", /is no port, 0 to 65535; the AdminServer/],
+      ["an unusable path", "admin.commandURL=/a*b", /letters, digits, - _ \. ~ and \/ only; \/commands is/],
+      ["HTTP/2", "admin.httpVersion=20", /AdminServer speaks HTTP\/1\.1 only/],
+      ["no AdminServer", "admin.enableServer=false\nadmin.serverPort=8081", null],
+      ["the audit log", "audit.enable=true\naudit.file=/var/log/audit.log", null],
+      ["no audit log", "audit.enable=false", null],
+      ["a file for no audit log", "audit.file=/var/log/audit.log", /no effect without audit.enable=true/],
+      ["an auth class", "authProvider.1=my.Provider", /authProvider\.1=my\.Provider: no such provider here/],
+      ["a duplicate", "snapCount=5\nsnapCount=6", /line 4: snapCount replaces the value of line 3/],
+      [
+        "keys of peers, which a lone server does not use",
+        "initLimit=5\nsyncLimit=2\nleaderServes=no\ncnxTimeout=1",
+        null,
+      ],
+      ["a client's name", "sasl.clientconfig=Client", null],
+      ["a relative folder", "dataLogDir=logs", /write .\/logs/],
+    ];
+    for (const [name, text, expected] of cases) {
+      it(`${name}: ${expected === null ? "none" : String(expected)}`, () => {
+        const { warnings } = load(text);
+        if (expected === null) expect(warnings).to.deep.equal([]);
+        else expect(warnings).to.have.length(1).and.to.have.property("0").that.matches(expected);
+      });
+    }
+
+    it("JVM options and JMX", () => {
+      const env = { SERVER_JVMFLAGS: "-Xmx1g -server -Dcom.sun.management.jmxremote=true", JMXPORT: "99" };
+      expect(load("", { env }).warnings.map((text) => text.split(" ")[0])).to.deep.equal([
+        "JMXPORT:",
+        "SERVER_JVMFLAGS:",
+        "JMX",
+      ]);
+    });
+
+    it("JVM security properties, with the settings that replace them", () => {
+      for (const [name, advice] of [
+        ["ocsp.enable", "write ssl.ocsp=true"],
+        ["com.sun.security.enableCRLDP", "write ssl.crl=true"],
+        ["com.sun.security.ocsp.timeout", "no JVM runs here"],
+        ["sun.security.krb5.debug", "KRB5_TRACE"],
+      ]) {
+        const { warnings } = load("", { env: { JVMFLAGS: `-D${name}=true` } });
+        expect(warnings, name).to.have.length(1);
+        expect(warnings[0]).to.include(`-D${name} in JVMFLAGS: the property ${name} has no effect`);
+        expect(warnings[0]).to.include(advice);
+        expect(load("", { env: { JVMFLAGS: `-D${name}=false` } }).warnings, name).to.deep.equal([]);
+        expect(load(`${name}=true`).warnings.join(), name).to.include(advice);
+      }
+    });
+
+    it("a metrics agent, with the settings that replace it", () => {
+      const agent = "-javaagent:/opt/jmx_prometheus_javaagent-1.0.jar";
+      for (const [name, words, port] of [
+        ["SERVER_JVMFLAGS", `${agent}=127.0.0.1:9404:/etc/rules.yml -server`, 9404],
+        ["JVMFLAGS", `${agent}=9405:/etc/rules.yml`, 9405],
+        ["JAVA_TOOL_OPTIONS", `${agent}=[::1]:9406:rules.yml`, 9406],
+        ["JVMFLAGS", "-javaagent:/opt/jolokia.jar=port=8778,password=secret", 7000],
+      ] as const) {
+        const { warnings } = load("", { env: { [name]: words } });
+        expect(warnings[0]).to.match(
+          new RegExp(
+            `^${name}: -javaagent:.*metricsProvider\\.className=\\S+ and metricsProvider\\.httpPort=${port} `,
+          ),
+        );
+        expect(warnings.join()).to.not.match(/secret/);
+      }
+    });
+
+    it("a property with a missing or extra prefix", () => {
+      const { warnings } = load("", {
+        defines: ["-DsnapCount=5", "-Dzookeeper.jute.maxbuffer=5", "-Djava.io.tmpdir=/t"],
+      });
+      expect(warnings).to.have.length(2);
+      expect(warnings[0]).to.match(/its name is zookeeper.snapCount/);
+      expect(warnings[1]).to.match(/its name is jute.maxbuffer/);
+    });
+  });
+
+  describe("without a zoo.cfg", () => {
+    it("uses convenient defaults on loopback", () => {
+      const { config, warnings } = loadConfig({});
+      expect(config.network.clientAddress).to.deep.equal({ host: "localhost", port: 2181 });
+      expect(config.disk.dataDir).to.equal("./zabra-data");
+      expect(config.sessions.tickTimeMs).to.equal(2000);
+      expect(config.disk.autopurgePurgeIntervalHours).to.equal(1);
+      expect(config.limits.maxClientCnxns).to.equal(0);
+      expect(config.fourLetterWords.whitelist).to.equal("*");
+      expect(warnings).to.deep.equal([]);
+    });
+
+    it("uses strict defaults on other addresses", () => {
+      const { config, warnings } = loadConfig({ overrides: { host: "0.0.0.0" } });
+      expect([config.limits.maxClientCnxns, config.fourLetterWords.whitelist]).to.deep.equal([60, null]);
+      expect(warnings).to.have.length(1);
+    });
+
+    it("prefers -D options and explicit settings to the convenient defaults", () => {
+      const defines = ["-Dzookeeper.4lw.commands.whitelist=ruok"];
+      expect(loadConfig({ defines }).config.fourLetterWords.whitelist).to.equal("ruok");
+      expect(loadConfig({ keys: { tickTime: "500" } }).config.sessions.tickTimeMs).to.equal(500);
+    });
+
+    it("accepts <port> <dataDir> [tickTime] [maxClientCnxns] with ServerConfig's defaults", () => {
+      const two = loadConfig({ args: ["2182", "/d"] }).config;
+      expect(two.network.clientAddress).to.deep.equal({ host: null, port: 2182 });
+      expect([two.disk.dataDir, two.sessions.tickTimeMs, two.limits.maxClientCnxns]).to.deep.equal([
+        "/d",
+        3000,
+        0,
+      ]);
+      const four = loadConfig({ args: ["2182", "/d", "100", "7"] }).config;
+      expect([four.sessions.tickTimeMs, four.limits.maxClientCnxns]).to.deep.equal([100, 7]);
+      expect(() => loadConfig({ args: ["1", "2", "3", "4", "5"] })).to.throw(ZabraError, /5 arguments/);
+      expect(() => loadConfig({ args: ["port", "/d"] })).to.throw(ZabraError, /argument 1: clientPort=port/);
+      expect(() => loadConfig({ args: ["start", "zoo.cfg"] })).to.throw(
+        /nor a command; write zabra <zoo\.cfg>/,
+      );
+    });
+
+    it("needs no data directory in memory-only mode", () => {
+      const { config } = load("clientPort=1", { raw: true, overrides: { memory: true } });
+      expect(config.disk.memoryOnly).to.equal(true);
+    });
+  });
+});

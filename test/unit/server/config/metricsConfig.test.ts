@@ -1,0 +1,97 @@
+import { expect } from "chai";
+import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
+import type { MetricsConfig } from "../../../../src/server/config/serverConfig.ts";
+
+const metricsPackage = "org.apache.zookeeper.metrics.";
+const className = `${metricsPackage}prometheus.PrometheusMetricsProvider`;
+
+function load(keys: Readonly<Record<string, string>>): {
+  readonly metrics: MetricsConfig | null;
+  readonly warnings: readonly string[];
+} {
+  const named = Object.entries(keys).map(([name, value]) => [`metricsProvider.${name}`, value]);
+  const { config, warnings } = loadConfig({
+    keys: Object.fromEntries(named),
+    overrides: { port: "0", memory: true },
+  });
+  return { metrics: config.metrics, warnings: warnings.filter((text) => text.includes("metricsProvider")) };
+}
+
+describe("metricsProvider.*", () => {
+  it("exports nothing by default or with a non-exporting provider", () => {
+    for (const keys of [
+      {},
+      { className: `${metricsPackage}impl.DefaultMetricsProvider` },
+      { className: `${metricsPackage}impl.NullMetricsProvider` },
+    ])
+      expect(load(keys)).to.deep.equal({ metrics: null, warnings: [] });
+  });
+
+  it("uses ZooKeeper's defaults", () => {
+    expect(load({ className }).metrics).to.deep.equal({
+      ports: [{ key: "metricsProvider.httpPort", address: { host: null, port: 7000 }, tls: null }],
+      exportJvmInfo: true,
+      hostNames: [],
+    });
+  });
+
+  it("reads the address, port and exportJvmInfo, and tolerates Java thread tuning", () => {
+    const keys = { httpHost: "127.0.0.1", httpPort: "7001", exportJvmInfo: "false", numWorkerThreads: "0" };
+    expect(load({ className, ...keys })).to.deep.equal({
+      metrics: {
+        ports: [{ key: "metricsProvider.httpPort", address: { host: "127.0.0.1", port: 7001 }, tls: null }],
+        exportJvmInfo: false,
+        hostNames: [],
+      },
+      warnings: [],
+    });
+  });
+
+  it("supports a TLS port on its own, alongside the plain port, or shared with it", () => {
+    const stores = { "ssl.keyStore.location": "/k.pem", "ssl.trustStore.location": "/t.pem" };
+    const portsOf = (keys: Readonly<Record<string, string>>): unknown =>
+      load({ className, ...stores, ...keys }).metrics?.ports.map(({ address, tls }) => [
+        address.port,
+        tls?.takesPlain ?? "plain",
+      ]);
+    expect(portsOf({ httpsPort: "7443" })).to.deep.equal([[7443, false]]);
+    expect(portsOf({ httpsPort: "7443", httpPort: "7000" })).to.deep.equal([
+      [7000, "plain"],
+      [7443, false],
+    ]);
+    expect(portsOf({ httpsPort: "7443", httpPort: "7443" })).to.deep.equal([[7443, true]]);
+    expect(() => portsOf({ httpPort: "-1" })).to.throw(/set one of them/);
+    expect(() => load({ className, httpsPort: "7443" })).to.throw(/trustStore\.location; set it/);
+  });
+
+  it("accepts copies of ZooKeeper's providers in other packages", () => {
+    const pulsar = "org.apache.pulsar.metrics.prometheus.zookeeper.PrometheusMetricsProvider";
+    expect(load({ className: pulsar, httpPort: "8000" })).to.deep.equal(
+      load({ className, httpPort: "8000" }),
+    );
+    const shaded = `org.apache.hadoop.shaded.${metricsPackage}impl.NullMetricsProvider`;
+    expect(load({ className: shaded })).to.deep.equal({ metrics: null, warnings: [] });
+  });
+
+  it("warns about an unknown class and opens no port for it", () => {
+    for (const unknown of ["my.Provider", "my.PrometheusPusher"]) {
+      const { metrics, warnings } = load({ className: unknown });
+      expect(metrics).to.equal(null);
+      expect(warnings.join()).to.include(`${unknown}: this Java class cannot run here, so no metrics`);
+    }
+  });
+
+  it("serves the configured port of an unknown Prometheus provider, with a warning", () => {
+    const { metrics, warnings } = load({ className: "my.PrometheusExporter", httpPort: "8000" });
+    expect(metrics?.ports[0].address.port).to.equal(8000);
+    expect(warnings.join()).to.include("the built-in Prometheus exporter is used");
+  });
+
+  it("rejects a port that is out of range", () => {
+    expect(() => load({ className, httpPort: "70000" })).to.throw(/httpPort=70000: must be a port/);
+  });
+
+  it("warns about a port without an exporter", () => {
+    expect(load({ httpPort: "7001" }).warnings).to.have.length(1);
+  });
+});

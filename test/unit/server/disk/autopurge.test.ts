@@ -1,0 +1,35 @@
+import { expect } from "chai";
+import { Autopurge } from "../../../../src/server/disk/autopurge.ts";
+import { logTo } from "../../../support/logTo.ts";
+
+const hourMs = 3_600_000;
+
+describe("Autopurge", () => {
+  it("retries a failed purge soon, then returns to the regular interval", async () => {
+    const delays: number[] = [];
+    const lines: string[] = [];
+    let run = (): void => undefined;
+    let hasFailed = false;
+    const storage = {
+      purge: (): Promise<string[]> => {
+        if (hasFailed) return Promise.resolve(["log.1"]);
+        hasFailed = true;
+        return Promise.reject(new Error("EMFILE: too many open files"));
+      },
+    };
+    const config = { autopurgePurgeIntervalHours: 24, autopurgeSnapRetainCount: 3, memoryOnly: false };
+    const purge = new Autopurge(config, storage, logTo(lines), (delayMs, onDue) => {
+      delays.push(delayMs);
+      run = onDue;
+      return { stop: () => undefined };
+    });
+    purge.start();
+    for (let i = 0; i < 2; i++) {
+      run();
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    expect(delays).to.deep.equal([24 * hourMs, 60_000, 24 * hourMs]);
+    expect(lines).to.deep.equal(["purge failed"]);
+    purge.stop();
+  });
+});

@@ -1,0 +1,169 @@
+import { expect } from "chai";
+import { PeerState } from "../../../../protocol/records/election.ts";
+import { createLog } from "../../../../src/server/log/log.ts";
+import { parseLogLevel, type LogLevel } from "../../../../src/server/log/logLevel.ts";
+import { logLevelCommand } from "../../../../src/server/admin/commands/logCommands.ts";
+import { formatLogLine } from "../../../../src/server/log/logFormat.ts";
+import { serverLog } from "../../../../src/server/log/serverLog.ts";
+import { logTo } from "../../../support/logTo.ts";
+
+function capture(terminal: boolean, level: LogLevel = "info") {
+  const lines: string[] = [];
+  const log = createLog({ level, terminal, destination: { write: (line) => void lines.push(line) } });
+  return { log, lines };
+}
+
+const ESCAPES = /\u001b\[[0-9;]*m/g; // oxlint-disable-line no-control-regex
+
+describe("createLog", () => {
+  it("writes JSON lines with level, time and message", () => {
+    const { log, lines } = capture(false);
+    log.info({ port: 2181 }, "ready");
+    log.debug("not shown");
+    expect(lines).to.have.length(1);
+    const { time, ...rest } = JSON.parse(lines[0]);
+    expect(rest).to.deep.equal({ level: "info", port: 2181, msg: "ready" });
+    expect(time).to.match(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/);
+    expect(lines[0].endsWith("\n")).to.equal(true);
+  });
+
+  it("escapes invisible and bidirectional characters without changing the parsed value", () => {
+    const { log, lines } = capture(false);
+    const path = "/a\u202eb\u200bc\u2028d\u0085é\u{e0041}";
+    log.info({ path }, path);
+    expect(lines[0]).to.include(String.raw`"msg":"/a\u202eb\u200bc\u2028d\u0085é\udb40\udc41"`);
+    expect(JSON.parse(lines[0])).to.include({ path, msg: path });
+  });
+
+  it("redacts secrets in fields and messages", () => {
+    const { log, lines } = capture(false, "trace");
+    log.trace({ password: "p1", session: { passwd: "p2" }, auth: "p3", superDigest: "p4" }, "login");
+    log.trace("id digest:bob:XsYtpmWm5EQm7Sy9uZ4ZQYkQvEo= asks");
+    const text = lines.join("");
+    for (const secret of ["p1", "p2", "p3", "p4", "XsYtpmWm5"]) expect(text).not.to.contain(secret);
+    expect(text).to.contain("bob:…");
+  });
+
+  it("writes short lines for a terminal", () => {
+    const { log, lines } = capture(true);
+    log.warn({ session: "0x1", note: "two words" }, "slow");
+    const plain = lines[0].replace(ESCAPES, "");
+    expect(plain).to.match(/^\d\d:\d\d:\d\d\.\d{3} WARN {2}slow session=0x1 note="two words"\n$/);
+  });
+
+  it("puts a stack trace below the line on a terminal", () => {
+    const { log, lines } = capture(true);
+    log.error({ err: new Error("full") }, "cannot write");
+    expect(lines[0].replace(ESCAPES, "")).to.match(/ERROR cannot write\nError: full\n\s+at /);
+  });
+
+  it("writes nothing at the silent level", () => {
+    const { log, lines } = capture(false, "silent");
+    log.fatal("end");
+    expect(lines).to.deep.equal([]);
+  });
+});
+
+describe("serverLog", () => {
+  /** A member that becomes the leader after an election. */
+  const elected: { state: PeerState } = { state: PeerState.LOOKING };
+  const machines = { core: null, peer: elected };
+
+  it("appends the server ID and current role to each line", () => {
+    const { log, lines } = capture(false);
+    const ofServer = serverLog(log, 3n, machines);
+    elected.state = PeerState.LOOKING;
+    ofServer.info("one");
+    elected.state = PeerState.LEADING;
+    ofServer.warn({ session: "0x1" }, "two");
+    log.info("also from the program itself");
+    expect(lines[0]).to.match(/"time":"[^"]*","msg":"one","sid":"3","role":"looking"}\n$/);
+    expect(lines[1]).to.match(/"session":"0x1","msg":"two","sid":"3","role":"leader"}\n$/);
+    expect(JSON.parse(lines[2])).to.include({ role: "leader" });
+  });
+
+  it("adds the same fields to the log of an embedding program", () => {
+    const calls: unknown[][] = [];
+    const keep = (...words: unknown[]): void => void calls.push(words);
+    const own = { trace: keep, debug: keep, info: keep, warn: keep, error: keep, fatal: keep };
+    elected.state = PeerState.FOLLOWING;
+    serverLog(own, 2n, machines).info("one");
+    serverLog(own, 2n, machines).error({ port: 1 }, "two");
+    serverLog(own, null, { core: null, peer: null }).info("alone");
+    expect(calls).to.deep.equal([
+      [{ sid: "2", role: "follower" }, "one"],
+      [{ port: 1, sid: "2", role: "follower" }, "two"],
+      ["alone"],
+    ]);
+  });
+
+  it("omits the role in terminal output for a standalone server", () => {
+    const { log, lines } = capture(true);
+    serverLog(log, null, { core: null, peer: null }).info("one");
+    serverLog(log, 1n, machines).info("two");
+    expect(lines[0].replace(ESCAPES, "")).to.match(/INFO {2}one\n$/);
+    expect(lines[1].replace(ESCAPES, "")).to.match(/INFO {2}two sid=1 role=follower\n$/);
+  });
+});
+
+describe("logLevelCommand", () => {
+  it("changes the level of a live logger and logs the change", () => {
+    const { log, lines } = capture(false);
+    log.debug("too early");
+    expect(logLevelCommand(log, null)).to.deep.equal({ level: "info", error: null });
+    expect(logLevelCommand(log, "DEBUG")).to.deep.equal({ level: "debug", error: null });
+    log.debug("in time");
+    expect(logLevelCommand(log, "off")).to.deep.equal({ level: "silent", error: null });
+    log.fatal("too late");
+    expect(lines.map((line) => String(JSON.parse(line).msg))).to.deep.equal([
+      "the log level is debug from now on; it was info",
+      "in time",
+      "the log level is silent from now on; it was debug",
+    ]);
+  });
+
+  it("rejects an unknown level and a logger that has no level", () => {
+    const { log } = capture(false);
+    expect(logLevelCommand(log, "loud"))
+      .to.include({ level: "info" })
+      .and.property("error")
+      .match(/"loud"/);
+    expect(logLevelCommand(logTo([]), "info"))
+      .to.include({ level: null })
+      .and.property("error")
+      .match(/no level/);
+  });
+});
+
+describe("formatLogLine", () => {
+  it("escapes cursor control and bidirectional characters", () => {
+    const line = formatLogLine(
+      JSON.stringify({ level: "info", time: "2026-01-01T00:00:00Z", msg: "a\u001b[2Jb\u202ec" }),
+    );
+    expect(line.replace(ESCAPES, "")).to.match(/ a\\u001b\[2Jb\\u202ec\n$/);
+  });
+
+  it("includes the date and omits colors when not writing to a terminal", () => {
+    const line = JSON.stringify({ level: "info", time: "2026-01-01T00:00:00Z", msg: "a", n: 1 });
+    expect(formatLogLine(line, false)).to.match(/^20\d\d-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} INFO {2}a n=1\n$/);
+  });
+
+  it("returns a line unchanged if it is not a JSON object", () => {
+    expect(formatLogLine("plain\n")).to.equal("plain\n");
+    expect(formatLogLine("[1]\n")).to.equal("[1]\n");
+  });
+});
+
+describe("parseLogLevel", () => {
+  for (const [text, level] of [
+    ["warn", "warn"],
+    [" WARN ", "warn"],
+    ["WARNING", "warn"],
+    ["ALL", "trace"],
+    ["off", "silent"],
+    ["loud", undefined],
+    ["constructor", undefined],
+  ] as const) {
+    it(`parses ${text} as ${String(level)}`, () => expect(parseLogLevel(text)).to.equal(level));
+  }
+});

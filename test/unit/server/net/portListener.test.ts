@@ -1,0 +1,121 @@
+import { once } from "node:events";
+import { connect, createServer, type Server } from "node:net";
+import { expect } from "chai";
+import { PortListener } from "../../../../src/server/net/portListener.ts";
+import { nameAddresses } from "../../../support/names.ts";
+import { skipUnless } from "../../../support/platform.ts";
+
+describe("PortListener", () => {
+  const names = {
+    "both.test": ["::1", "127.0.0.1"],
+    "absent.test": ["192.0.2.1", "127.0.0.1"],
+    "everywhere.test": ["0.0.0.0"],
+    localhost: ["127.0.0.1"],
+  };
+  let lookup: { forget(): void };
+  let warnings: string[];
+  let listener: PortListener;
+  const servers: Server[] = [];
+  const events = {
+    leftOut: (message: string) => void warnings.push(message),
+    acceptFailed: (error: Error) => void warnings.push(error.message),
+  };
+
+  beforeEach(() => {
+    lookup = nameAddresses(names);
+    warnings = [];
+    listener = new PortListener(() => kept(createServer((socket) => socket.end("here"))), events);
+  });
+  afterEach(async () => {
+    lookup.forget();
+    await listener.close();
+    for (const server of servers.splice(0)) server.close();
+  });
+
+  function kept(server: Server): Server {
+    servers.push(server);
+    return server;
+  }
+
+  async function answers(host: string): Promise<string> {
+    const socket = connect({ host, port: listener.address?.port ?? 0 });
+    const [data]: unknown[] = await once(socket, "data");
+    socket.destroy();
+    return String(data);
+  }
+
+  async function failure(open: Promise<void>): Promise<string> {
+    return open.then(
+      () => "opened",
+      (error: unknown) => String(error),
+    );
+  }
+
+  it("listens on both addresses of a name with one port, and reports the IPv4 address", async function () {
+    skipUnless(this, "ipv6");
+    await listener.open({ host: "both.test", port: 0 });
+    expect(listener.address?.address).to.equal("127.0.0.1");
+    expect(await answers("127.0.0.1")).to.equal("here");
+    expect(await answers("::1")).to.equal("here");
+    expect(warnings).to.deep.equal([]);
+  });
+
+  it("listens on IPv4 and IPv6 for 0.0.0.0, even if it comes from resolving a name", async function () {
+    skipUnless(this, "ipv6");
+    await listener.open({ host: "everywhere.test", port: 0 });
+    expect(await answers("::1")).to.equal("here");
+    expect(await answers("127.0.0.1")).to.equal("here");
+  });
+
+  it("listens on both loopback addresses for localhost, even if the hosts file lists only one", async function () {
+    skipUnless(this, "ipv6");
+    await listener.open({ host: "localhost", port: 0 });
+    expect(listener.address?.address).to.equal("127.0.0.1");
+    expect(await answers("::1")).to.equal("here");
+  });
+
+  it("listens on loopback for an empty host", async () => {
+    await listener.open({ host: "", port: 0 });
+    expect(listener.address?.address).to.equal("127.0.0.1");
+  });
+
+  it("skips an address that the machine does not have, with a warning", async () => {
+    await listener.open({ host: "absent.test", port: 0 });
+    expect(listener.address?.address).to.equal("127.0.0.1");
+    expect(warnings.join()).to.include("192.0.2.1");
+  });
+
+  it("fails if the port is in use on one of the addresses, and leaves nothing open", async function () {
+    skipUnless(this, "ipv6");
+    const other = kept(createServer().listen({ host: "::1", port: 0 }));
+    await once(other, "listening");
+    const taken = listener.open({ host: "both.test", port: portOf(other) });
+    expect(await failure(taken)).to.include("EADDRINUSE");
+    expect(servers.filter(({ listening }) => listening)).to.deep.equal([other]);
+  });
+
+  it("tries another free port if the first address's port is in use on the second address", async function () {
+    skipUnless(this, "ipv6");
+    let other: Server | null = null;
+    // Occupy the first socket's port on ::1 before the second socket binds to it.
+    const unlucky = new PortListener(() => {
+      const port = unlucky.address?.port;
+      if (port !== undefined) other ??= kept(createServer().listen({ host: "::1", port }));
+      return kept(createServer());
+    }, events);
+    await unlucky.open({ host: "both.test", port: 0 });
+    expect(unlucky.address?.port).to.not.equal(other === null ? undefined : portOf(other));
+  });
+
+  it("leaves nothing open if it is closed while opening", async () => {
+    const opening = failure(listener.open({ host: "127.0.0.1", port: 0 }));
+    await listener.close();
+    expect(await opening).to.include("closed before it listened");
+    expect(listener.address).to.equal(null);
+  });
+});
+
+function portOf(server: Server): number {
+  const address = server.address();
+  return typeof address === "object" && address !== null ? address.port : 0;
+}

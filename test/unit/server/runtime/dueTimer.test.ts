@@ -1,0 +1,67 @@
+import { EventEmitter, once } from "node:events";
+import { expect } from "chai";
+import { DueTimer } from "../../../../src/server/runtime/dueTimer.ts";
+import type { ServerContext } from "../../../../src/server/runtime/serverContext.ts";
+
+const tickTimeMs = 500;
+const syncLimit = 4;
+
+describe("DueTimer after an event-loop stall", () => {
+  let timer: DueTimer;
+  let calls: string[];
+  const clock = { monotonicMs: 0, enter: () => undefined };
+  const turns = new EventEmitter();
+
+  /** Advances the clock between two event-loop iterations. 100 ms or more counts as a stall. */
+  async function advance(ms: number): Promise<void> {
+    calls = [];
+    clock.monotonicMs += ms;
+    // The timer does not keep the process alive.
+    const keepAlive = setInterval(() => undefined, 1000);
+    await once(turns, "end");
+    clearInterval(keepAlive);
+  }
+
+  /** Returns how long it takes until the core may expire sessions again. */
+  async function measureHoldMs(): Promise<number> {
+    const startMs = clock.monotonicMs;
+    while (!calls.includes("core")) await advance(50);
+    return clock.monotonicMs - startMs;
+  }
+
+  beforeEach(() => {
+    const core = {
+      nextDueMs: 0,
+      connections: { size: 1 },
+      tick: () => calls.push("core"),
+      leases: { nextDueMs: Infinity, tick: () => calls.push("leases") },
+    };
+    timer = new DueTimer({
+      config: { sessions: { tickTimeMs }, ensemble: { syncLimit } },
+      log: { debug: () => undefined },
+      clock,
+      life: { isServing: true, guarded: (run: () => void) => run() },
+      turn: { run: () => turns.emit("end") },
+      machines: { core, peer: { nextDueMs: 0, tick: () => undefined } },
+    } as unknown as ServerContext);
+    timer.arm();
+  });
+
+  afterEach(() => timer.stop());
+
+  it("defers expiry by the total length of consecutive stalls", async () => {
+    await advance(451);
+    await advance(451);
+    expect(await measureHoldMs()).to.be.at.least(900);
+  });
+
+  it("defers expiry by at most syncLimit ticks", async () => {
+    await advance(60_000);
+    expect(await measureHoldMs()).to.equal(tickTimeMs * syncLimit);
+  });
+
+  it("enforces session leases while it defers expiry", async () => {
+    await advance(451);
+    expect(calls).to.deep.equal(["leases"]);
+  });
+});

@@ -1,0 +1,190 @@
+import { readFileSync } from "node:fs";
+import { createSecureContext } from "node:tls";
+import type { SecureContextOptions } from "node:tls";
+import { fileURLToPath } from "node:url";
+import type { TlsServerOptions } from "../../../../src/server/tls/tlsServerOptions.ts";
+
+import { expect } from "chai";
+
+import { DEFAULT_CIPHERSUITES, toOpensslSuites } from "../../../../src/server/tls/cipherSuites.ts";
+import { buildSecureContextOptions } from "../../../../src/server/tls/secureContext.ts";
+import { protocolOptions } from "../../../../src/server/tls/tlsProtocols.ts";
+import { defaultTlsSettings } from "../../../../src/server/tls/tlsDefaults.ts";
+import type { TlsPrefix, TlsSettings } from "../../../../src/server/tls/tlsDefaults.ts";
+import { makeCertificate, type TestCertificate } from "../../../support/certificates.ts";
+
+const folder = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));
+
+function build(settings: Partial<TlsSettings>, prefix: TlsPrefix = "ssl."): TlsServerOptions {
+  const stores = {
+    keyStore: { location: `${folder}server.pem` },
+    trustStore: { location: `${folder}ca.pem` },
+  };
+  return buildSecureContextOptions({ ...defaultTlsSettings(prefix), ...stores, ...settings }, (path) =>
+    readFileSync(path),
+  );
+}
+
+describe("buildSecureContextOptions", () => {
+  it("uses ZooKeeper's defaults", () => {
+    const { context, clientAuth, warnings } = build({});
+    expect(clientAuth).to.equal("NEED");
+    expect(warnings).to.deep.equal([]);
+    expect(context).to.include({ minVersion: "TLSv1.2", maxVersion: "TLSv1.3", honorCipherOrder: true });
+    expect(context.allowPartialTrustChain).to.equal(false);
+    createSecureContext(context);
+  });
+
+  it("offers only protocols that have a cipher suite", () => {
+    const both = { enabledProtocols: "TLSv1.3,TLSv1.2" };
+    expect(build({ ...both, ciphersuites: "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256" }).context).to.include({
+      minVersion: "TLSv1.2",
+      maxVersion: "TLSv1.2",
+    });
+  });
+
+  it("enables no extra cipher suites or protocols for a certificate signed with SHA-1", () => {
+    const ca = makeCertificate({ name: "CA", isCa: true });
+    const { pem } = makeCertificate({ issuer: ca, hash: "sha1" });
+    const buildWeak = (ciphersuites: string): SecureContextOptions =>
+      buildSecureContextOptions(
+        { ...defaultTlsSettings("ssl."), ciphersuites, keyStore: { location: "own.pem" } },
+        () => Buffer.from(pem),
+      ).context;
+    const only12 = buildWeak("TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
+    expect(only12).to.include({
+      ciphers: "ECDHE-ECDSA-AES128-GCM-SHA256:@SECLEVEL=0",
+      maxVersion: "TLSv1.2",
+    });
+    const only13 = buildWeak("TLS_AES_256_GCM_SHA384");
+    expect(only13).to.include({ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
+    for (const context of [only12, only13]) createSecureContext(context);
+  });
+
+  it("detects SHA-1 in an intermediate CA certificate but ignores it in a root CA", () => {
+    const isWeak = (issuer: TestCertificate): boolean | undefined =>
+      buildSecureContextOptions({ ...defaultTlsSettings("ssl."), keyStore: { location: "own.pem" } }, () =>
+        Buffer.from(makeCertificate({ issuer }).pem + root.certPem),
+      ).keys[0].isWeak;
+    const root = makeCertificate({ name: "root", isCa: true, kind: "rsa", hash: "sha1" });
+    expect(isWeak(root)).to.equal(undefined);
+    expect(isWeak(makeCertificate({ name: "inter", isCa: true, issuer: root, hash: "sha1" }))).to.equal(true);
+  });
+
+  it("presents one key of each type", () => {
+    const { context } = build({ keyStore: { location: `${folder}two-keys.p12`, password: "changeit" } });
+    expect(context.key).to.have.length(2);
+    createSecureContext(context);
+  });
+
+  it("warns if no client can be trusted", () => {
+    expect(build({ trustStore: undefined }).warnings.join()).to.include("ssl.trustStore.location is not set");
+    expect(build({ trustStore: undefined, clientAuth: "none" }).warnings).to.deep.equal([]);
+  });
+
+  const protocols: [TlsPrefix, Partial<TlsSettings>, string, string, number][] = [
+    ["ssl.", {}, "TLSv1.2", "TLSv1.3", 0],
+    ["ssl.", { protocol: "TLSv1.3" }, "TLSv1.3", "TLSv1.3", 0],
+    ["ssl.", { protocol: "TLSv1.2" }, "TLSv1.2", "TLSv1.2", 0],
+    ["ssl.", { enabledProtocols: "TLSv1.2,TLSv1.3" }, "TLSv1.2", "TLSv1.3", 0],
+    ["ssl.", { enabledProtocols: "TLSv1.3,TLSv1.1,TLSv1" }, "TLSv1.3", "TLSv1.3", 2],
+    ["ssl.", { protocol: "TLSv1.2", enabledProtocols: "TLSv1.3" }, "TLSv1.3", "TLSv1.3", 0],
+    ["ssl.quorum.", {}, "TLSv1.2", "TLSv1.3", 0],
+    ["ssl.quorum.", { protocol: "TLSv1.3" }, "TLSv1.2", "TLSv1.3", 0],
+    ["ssl.quorum.", { protocol: "TLSv1.2" }, "TLSv1.2", "TLSv1.2", 0],
+  ];
+  for (const [prefix, settings, minVersion, maxVersion, warnings] of protocols) {
+    it(`maps ${prefix} ${JSON.stringify(settings)} to ${minVersion} through ${maxVersion}`, () => {
+      const options = protocolOptions({ ...defaultTlsSettings(prefix), ...settings });
+      expect(options).to.include({ minVersion, maxVersion });
+      expect(options.warnings).to.have.length(warnings);
+    });
+  }
+
+  const refused: [Partial<TlsSettings>, string][] = [
+    [{ keyStore: undefined }, "ssl.keyStore.location is not set"],
+    [{ authProvider: "mine" }, "ssl.authProvider=mine"],
+    [{ clientAuth: "MAYBE" }, "use NEED, WANT or NONE"],
+    [{ protocol: "TLSv9" }, 'the protocol "TLSv9" is unknown'],
+    [{ enabledProtocols: "TLSv1.2, TLSv1.3" }, "no blanks"],
+    [{ enabledProtocols: "" }, "ssl.enabledProtocols="],
+    [{ enabledProtocols: "TLSv1,SSLv3" }, "only protocols that are switched off"],
+    [{ ciphersuites: "TLS_RSA_WITH_RC4_128_SHA" }, "TLS_RSA_WITH_RC4_128_SHA is unknown"],
+    [{ ciphersuites: "ECDHE-RSA-AES128-SHA" }, "names are the JVM's"],
+    [
+      { protocol: "TLSv1.3", ciphersuites: "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256" },
+      "none of its suites fits",
+    ],
+    [{ protocol: "TLSv1.2", ciphersuites: "TLS_AES_256_GCM_SHA384" }, "none of its suites fits"],
+  ];
+  for (const [settings, text] of refused) {
+    it(`rejects ${JSON.stringify(settings)}`, () => expect(() => build(settings)).to.throw(text));
+  }
+
+  it("matches setting values with the same case sensitivity as ZooKeeper", () => {
+    expect(build({ authProvider: "x509", clientAuth: "wAnT" }).clientAuth).to.equal("WANT");
+    expect(build({ authProvider: "", clientAuth: "" }).clientAuth).to.equal("NEED");
+  });
+});
+
+describe("toOpensslSuites", () => {
+  /** Avoids `getCiphers`, which omits ciphers that the host's OpenSSL configuration disables. */
+  const isKnown = (name: string): boolean => {
+    try {
+      createSecureContext({ ciphers: name });
+      return true;
+    } catch {
+      return false;
+    }
+  };
+
+  it("enables all Java 17 suites by default, strongest first, so that any client can connect", () => {
+    const { tls13, tls12 } = toOpensslSuites(DEFAULT_CIPHERSUITES, "x");
+    expect(tls12).to.have.length(20);
+    expect(tls12.findIndex((name) => !name.startsWith("ECDHE-"))).to.equal(14);
+    expect(tls12.slice(0, 5)).to.deep.equal([
+      "ECDHE-ECDSA-AES128-GCM-SHA256",
+      "ECDHE-RSA-AES128-GCM-SHA256",
+      "ECDHE-ECDSA-AES256-GCM-SHA384",
+      "ECDHE-RSA-AES256-GCM-SHA384",
+      "ECDHE-ECDSA-CHACHA20-POLY1305",
+    ]);
+    expect(tls13).to.deep.equal([
+      "TLS_AES_256_GCM_SHA384",
+      "TLS_AES_128_GCM_SHA256",
+      "TLS_CHACHA20_POLY1305_SHA256",
+    ]);
+    for (const name of [...tls13, ...tls12]) expect(isKnown(name), name).to.equal(true);
+    for (const name of ["TLS_AES_512_GCM_SHA384", "ECDHE-RSA-AES512-SHA"])
+      expect(isKnown(name), name).to.equal(false);
+  });
+
+  it("translates each suite to a valid OpenSSL name or rejects it", () => {
+    let translated = 0;
+    for (const keyExchange of ["ECDHE_ECDSA", "ECDHE_RSA", "DHE_RSA", "RSA", "ECDH_RSA", "DHE_DSS"]) {
+      for (const cipher of (
+        "AES_128_GCM_SHA256 AES_256_GCM_SHA384 CHACHA20_POLY1305_SHA256 AES_128_CBC_SHA256 AES_256_CBC_SHA384 " +
+        "AES_256_CBC_SHA256 AES_128_CBC_SHA AES_256_CBC_SHA 3DES_EDE_CBC_SHA"
+      ).split(" ")) {
+        const name = `TLS_${keyExchange}_WITH_${cipher}`;
+        let translation: string;
+        try {
+          translation = toOpensslSuites([name], "x").tls12[0];
+        } catch (error) {
+          expect(String(error)).to.include("cipher suite TLS_");
+          continue;
+        }
+        expect(isKnown(translation), name).to.equal(true);
+        translated++;
+      }
+    }
+    expect(translated).to.equal(27);
+  });
+
+  it("ignores the signaling cipher suite value (SCSV)", () => {
+    expect(toOpensslSuites(["TLS_EMPTY_RENEGOTIATION_INFO_SCSV"], "x")).to.deep.equal({
+      tls13: [],
+      tls12: [],
+    });
+  });
+});
