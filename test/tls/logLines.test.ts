@@ -1,4 +1,5 @@
-import { generateKeyPairSync, type KeyObject } from "node:crypto";
+import { rejects } from "node:assert/strict";
+import { generateKeyPairSync, X509Certificate, type KeyObject } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -6,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { text as readText } from "node:stream/consumers";
-import { connect as connectTls, type ConnectionOptions } from "node:tls";
+import tls, { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { expect } from "chai";
 import { connect as connectClient } from "../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../src/index.ts";
@@ -233,6 +234,32 @@ describe("TLS log messages", () => {
       socket.write("srvr");
       expect(await readText(socket)).to.contain("Mode: standalone");
     });
+  });
+
+  it("do not appear for an unused trust store entry with an unknown key type", async () => {
+    const raw = Buffer.from(makeCertificate({ name: "other CA", isCa: true }).x509.raw);
+    // Changes the last arc of id-ecPublicKey.
+    raw[raw.indexOf("2a8648ce3d0201", "hex") + 6] = 0x7f;
+    const trustStore = join(folder, "trusted.pem");
+    writeFileSync(trustStore, new X509Certificate(raw).toString() + ca.certPem);
+    await start(makeCertificate({ issuer: ca }), { "ssl.trustStore.location": trustStore });
+    const own = { key: client.keyPem, cert: client.certPem, rejectUnauthorized: false };
+    const socket = connectTls({ port: server.securePort, host: "127.0.0.1", ...own });
+    socket.write("srvr");
+    expect(await readText(socket)).to.contain("Mode: standalone");
+  });
+
+  it("name a key store that is too weak for a raised security level", async () => {
+    await start(makeCertificate({ issuer: ca }));
+    const { privateKey: key } = generateKeyPairSync("rsa", { modulusLength: 1024 });
+    const { DEFAULT_CIPHERS } = tls;
+    tls.DEFAULT_CIPHERS = "DEFAULT:@SECLEVEL=2";
+    try {
+      for (const spec of [{ key }, { hash: "sha1" }] as const)
+        await rejects(start(makeCertificate({ issuer: ca, ...spec })), /own\.pem.*too weak.*@SECLEVEL=2/s);
+    } finally {
+      tls.DEFAULT_CIPHERS = DEFAULT_CIPHERS;
+    }
   });
 
   it("do not appear for 1024-bit RSA keys, which are accepted on every Node version", async () => {

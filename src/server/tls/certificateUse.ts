@@ -5,7 +5,7 @@ import { createSecureContext } from "node:tls";
 import { errorText, isError } from "../../core/thrown.ts";
 import type { KeyStoreEntry } from "./keyStore.ts";
 import { Notice, ZabraError } from "../../core/zabraError.ts";
-import { withSecurityLevel } from "../../node/securityLevel.ts";
+import { getServerSecurityLevel, withSecurityLevel } from "../../node/securityLevel.ts";
 import { hasWeakHash } from "./revocation/signedBy.ts";
 
 /** The side that presents a certificate: the server accepts the connection, and the client initiates it. */
@@ -108,20 +108,23 @@ const EC_BITS_MIN = 160;
 export function usableKeys(entries: readonly KeyStoreEntry[]): { keys: KeyStoreEntry[]; warnings: Notice[] } {
   const keys: KeyStoreEntry[] = [];
   const warnings: Notice[] = [];
+  const level = getServerSecurityLevel();
   for (const entry of entries) {
-    const weakness = findRejection(entry, 1) ?? findWeakSignature(entry);
+    const weakness = findRejection(entry, level) ?? findWeakSignature(entry);
     if (weakness === null) {
       keys.push(entry);
       continue;
     }
     const { where } = entry;
-    const isWeak = hasLongEnoughKey(entry.chain[0]) && findRejection(entry, 0) === null;
+    // Never fall back to level 0 if the operator has raised the level.
+    const isWeak = level === 1 && hasLongEnoughKey(entry.chain[0]) && findRejection(entry, 0) === null;
     if (isWeak) keys.push({ ...entry, isWeak });
     const consequence = isWeak
       ? "it is served all the same, and clients with such certificates are let in"
       : "it cannot be served";
     const reason = `${where}: its certificate is too weak for OpenSSL (${weakness}): ${consequence}`;
-    warnings.push(new Notice("warn", reason, "make a new one, signed with SHA-256"));
+    const advice = `make a new one, signed with SHA-256${level > 1 ? `, whose keys satisfy @SECLEVEL=${level}` : ""}`;
+    warnings.push(new Notice("warn", reason, advice));
   }
   if (keys.length === 0)
     throw new ZabraError(warnings[0].reason, warnings[0].advice, { code: "ERR_TLS_STORE" });
@@ -129,7 +132,7 @@ export function usableKeys(entries: readonly KeyStoreEntry[]): { keys: KeyStoreE
 }
 
 /** Returns OpenSSL's reason for rejecting a key at a security level, or null if it accepts the key. */
-function findRejection({ key, cert }: KeyStoreEntry, level: 0 | 1): string | null {
+function findRejection({ key, cert }: KeyStoreEntry, level: number): string | null {
   try {
     createSecureContext(withSecurityLevel({ key, cert, ca: [] }, level));
     return null;
@@ -153,10 +156,16 @@ function findWeakSignature({ chain }: KeyStoreEntry): string | null {
   return null;
 }
 
-function hasLongEnoughKey({ publicKey }: X509Certificate): boolean {
-  const { modulusLength = RSA_BITS_MIN, namedCurve = "" } = publicKey.asymmetricKeyDetails ?? {};
-  const curveBits = Number(/\d{3}/.exec(namedCurve)?.[0] ?? EC_BITS_MIN);
-  return modulusLength >= RSA_BITS_MIN && curveBits >= EC_BITS_MIN;
+function hasLongEnoughKey(certificate: X509Certificate): boolean {
+  try {
+    const { modulusLength = RSA_BITS_MIN, namedCurve = "" } =
+      certificate.publicKey.asymmetricKeyDetails ?? {};
+    const curveBits = Number(/\d{3}/.exec(namedCurve)?.[0] ?? EC_BITS_MIN);
+    return modulusLength >= RSA_BITS_MIN && curveBits >= EC_BITS_MIN;
+  } catch {
+    // OpenSSL cannot decode this type of key, so it has not verified anything with it either.
+    return true;
+  }
 }
 
 /** Whether a certificate, or one of its direct or indirect issuers among `candidates`, has a short key. */
