@@ -6,6 +6,7 @@ const megabyte = 1024 * 1024;
 export interface HeapSettings {
   /** V8's combined limit for both generations. */
   readonly heapMb: number;
+  readonly nodeMajor?: number;
   /** Memory of the machine or container. */
   readonly memoryMb: number;
   /** NODE_OPTIONS, followed by Node's command-line options. */
@@ -21,8 +22,8 @@ function youngMbFor(semiSpaceMb: number): number {
 
 /** When V8 divides a given heap size, the young generation gets up to 19 %. */
 const oldShareMin = 0.8;
-/** The largest default young generation of all supported Node versions. */
-const defaultYoungMbMax = 192;
+/** The largest default young generation by major version of Node. Node 24 has the largest, 192 MB. */
+const defaultYoungMbMax: Readonly<Partial<Record<number, number>>> = { 20: 48, 22: 48, 26: 96 };
 /** A smaller old generation is unlikely, because a server can hardly start in it. */
 const oldMbMin = 32;
 
@@ -34,7 +35,13 @@ const oldMbMin = 32;
  * An option takes precedence only if it implies a valid young generation size, because a program can change
  * NODE_OPTIONS after V8 has read it.
  */
-export function deriveOldGenerationMb({ heapMb, memoryMb, options, workerYoungMb }: HeapSettings): number {
+export function deriveOldGenerationMb({
+  heapMb,
+  memoryMb,
+  options,
+  workerYoungMb,
+  nodeMajor = 24,
+}: HeapSettings): number {
   const readOption = (name: string): number => {
     const matches = options.replace(/_/g, "-").matchAll(new RegExp(`-max-${name}[= ]"?([\\d.]+)`, "g"));
     return Number([...matches].at(-1)?.[1] ?? 0);
@@ -63,7 +70,8 @@ export function deriveOldGenerationMb({ heapMb, memoryMb, options, workerYoungMb
   if (isHeapSizeSet) return heapMb * oldShareMin;
 
   // The option is not visible, for example because the program has removed NODE_OPTIONS. Assume the worst.
-  const smallest = candidates.find((mb) => mb >= oldMbMin && heapMb - mb <= defaultYoungMbMax);
+  const youngMbMax = defaultYoungMbMax[nodeMajor] ?? 192;
+  const smallest = candidates.find((mb) => mb >= oldMbMin && heapMb - mb <= youngMbMax);
   return Math.min(smallest ?? Infinity, heapMb * oldShareMin);
 }
 
@@ -77,5 +85,6 @@ export function readOldGenerationBytes(heapBytes: number, memoryBytes: number): 
   );
   const workerYoungMb = threads.resourceLimits.maxYoungGenerationSizeMb;
   const [heapMb, memoryMb] = [heapBytes / megabyte, memoryBytes / megabyte];
-  return deriveOldGenerationMb({ heapMb, memoryMb, options, workerYoungMb }) * megabyte;
+  const nodeMajor = Number.parseInt(process.versions.node);
+  return deriveOldGenerationMb({ heapMb, memoryMb, options, workerYoungMb, nodeMajor }) * megabyte;
 }

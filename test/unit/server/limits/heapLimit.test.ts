@@ -23,7 +23,6 @@ describe("deriveOldGenerationMb", () => {
     ["a lower bound for a heap size alone", 640, 24_000, "--max-heap-size=640", 512],
     ["the default if NODE_OPTIONS was set after the start", 4288, 24_000, "--max-old-space-size=64", 4096],
     ["a size that was removed from NODE_OPTIONS on Node 24", 320, 24_000, "", 128],
-    ["a lower bound for a size that was removed from NODE_OPTIONS on Node 20", 200, 24_000, "", 104],
     ["the requested size with an unknown young generation", 150, 24_000, "--max-old-space-size=100", 100],
   ];
   for (const [title, heapMb, memoryMb, options, oldMb] of cases)
@@ -32,6 +31,12 @@ describe("deriveOldGenerationMb", () => {
   it("subtracts the young generation of a worker thread", () => {
     expect(deriveOldGenerationMb({ heapMb: 74, memoryMb: 24_000, options: "", workerYoungMb: 20 })).to.equal(
       50,
+    );
+  });
+
+  it("assumes the young generation of the running Node version if the size option is hidden", () => {
+    expect(deriveOldGenerationMb({ heapMb: 228, memoryMb: 24_000, options: "", nodeMajor: 20 })).to.equal(
+      180,
     );
   });
 });
