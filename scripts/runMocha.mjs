@@ -42,7 +42,12 @@ if (given.includes("-h") || given.includes("--help")) {
 }
 for (const flag of given.filter((argument) => argument.startsWith("-"))) {
   if (!isMochaFlag(flag.replace(/^--no-|=.*/g, ""))) exitWithUsage(`unknown option ${flag}`);
-  if (/^(?:-R|--reporter)/.test(flag)) exitWithUsage(`${flag} is not supported: the output format is fixed`);
+  if (/^(?:-R|--reporter|-w|--watch)/.test(flag)) exitWithUsage(`this runner does not support ${flag}`);
+}
+try {
+  RegExp(grep ?? "");
+} catch (error) {
+  exitWithUsage(`--grep: ${error.message}`);
 }
 if (!Number.isInteger(Number(jobs)) || jobs < 1) exitWithUsage("--jobs must be a positive integer");
 const spec = (paths.length > 0 ? paths : ["test"]).map(toPattern);

@@ -58,6 +58,8 @@ describe("npm test", () => {
       "--only-slwo",
       "-Z",
       "--jobs=0",
+      "--grep=(",
+      "--watch",
       "--reporter=spec",
     ])
       expect(run(join(folder, "a.test.ts"), argument).status, argument).to.equal(2);
