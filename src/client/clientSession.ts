@@ -211,9 +211,7 @@ export class ClientSession {
   /** Called by `SessionProof` to fail over to another server. */
   changeServer(): void {
     if (this.#servers.length > 1)
-      this.#connection?.drop(
-        new Error("the server has answered no sync, so it may be cut off from the others"),
-      );
+      this.#connection?.drop(new Error("the server has answered no sync, so it may be partitioned"));
   }
 
   /**
@@ -291,9 +289,10 @@ export class ClientSession {
     // timeout has elapsed, or after the first failure if there is no other server to try.
     const suspectsDataLoss = this.#isLongOutage || (this.#servers.length === 1 && this.#servers.isRoundOver);
     const server = this.#servers.take();
-    // An address may be a load balancer that still routes to a dead server. While the session can be saved,
-    // one attempt must not use up its whole timeout.
-    const attempts = Math.max(this.#servers.length, this.#id === 0n || this.#isLongOutage ? 1 : 3);
+    // An address may be a load balancer that still routes to a dead server. Early attempts therefore leave
+    // time for another one. Later attempts are not shortened, because DNS or the network may just be slow.
+    const isEarly = Math.abs(this.world.nowMs() - this.#disconnectedMs) < this.#timeoutMs / 3;
+    const attempts = Math.max(this.#servers.length, isEarly ? 3 : 1);
     const connection = new ServerConnection(
       this.world,
       server,
@@ -467,9 +466,9 @@ async function hasLostData(ask: Ask, seenZxid: bigint): Promise<boolean> {
 
 function lossOf({ path, bytes, isSuspect }: AnyCall): ConnectionLossError {
   const why = isSuspect
-    ? "the connection was lost at this request again and again"
+    ? "the connection was lost at this request repeatedly"
     : `the connection was lost at a request of ${bytes} bytes; servers take no more than jute.maxbuffer, ` +
-      `which is ${requestBytesUsual} unless they are told otherwise`;
+      `which is ${requestBytesUsual} by default`;
   if (!isSuspect && bytes <= requestBytesUsual) return new ConnectionLossError(path);
   const error = new ConnectionLossError(path, path === "" ? why : `${path}: ${why}`);
   // `keepSession` does not retry an oversized request.

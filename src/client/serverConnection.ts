@@ -295,7 +295,7 @@ export class ServerConnection {
       this.#pingMs = nowMs;
       this.#write(Xid.PING, OpCode.ping, null);
     }
-    const dueMs = this.#pingMs === null ? pingDueMs : this.#heardMs + 2 * thirdMs;
+    const dueMs = this.#pingMs === null ? pingDueMs : Math.min(this.#heardMs + thirdMs, nowMs) + thirdMs;
     this.#cancelCheck = afterReading(this.#world, Math.max(1, dueMs - nowMs), () => this.#check());
   }
 

@@ -48,7 +48,7 @@ describe("a request that makes the server close the connection", () => {
     expect(good).not.to.include(null);
     const error = await bad;
     expect(error).to.be.instanceOf(ConnectionLossError).and.to.include({ path: "/bad" });
-    expect(error.message).to.equal("/bad: the connection was lost at this request again and again");
+    expect(error.message).to.equal("/bad: the connection was lost at this request repeatedly");
     expect(fault.hits).to.have.length(8);
   });
 

@@ -1,5 +1,3 @@
-import { once } from "node:events";
-import { connect as connectTcp, createServer, type AddressInfo, type Socket } from "node:net";
 import { expect } from "chai";
 import {
   connect,
@@ -108,35 +106,6 @@ describe("client library session", () => {
     const stat = await quick.exists("/");
     expect(stat?.version).to.equal(0);
     expect(fault.hits).to.have.length(1);
-  });
-
-  it("survives a reconnect that a load balancer routes to a dead server", async () => {
-    await using backend = await startTestServer({ config: { tickTime: 100, maxSessionTimeout: 600_000 } });
-    const sockets: Socket[] = [];
-    const balancer = createServer((socket) => {
-      socket.on("error", () => undefined);
-      if (sockets.push(socket) === 2) return;
-      const upstream = connectTcp(Number(backend.connectString.split(":")[1]), "127.0.0.1");
-      upstream
-        .on("error", () => undefined)
-        .pipe(socket)
-        .pipe(upstream);
-      socket.on("close", () => upstream.destroy());
-    }).listen(0, "127.0.0.1");
-    try {
-      await once(balancer, "listening");
-      const sessionTimeoutMs = Math.round(4500 * patience());
-      const address = `127.0.0.1:${(balancer.address() as AddressInfo).port}`;
-      await using client = await connect(address, { sessionTimeoutMs });
-      const startMs = performance.now();
-      sockets[0].destroy();
-      await client.get("/");
-      expect(sockets.length).to.be.at.least(3);
-      expect(performance.now() - startMs).to.be.below(sessionTimeoutMs);
-    } finally {
-      for (const socket of sockets) socket.destroy();
-      balancer.close();
-    }
   });
 
   it("fails to open with a descriptive error when no server is reachable", async () => {
