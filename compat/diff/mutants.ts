@@ -16,13 +16,13 @@ const fuzzer = fileURLToPath(new URL("main.ts", import.meta.url));
  * Matches the line that the fuzzer prints as soon as it sees a difference, before reproducing and shrinking
  * it.
  */
-const seenText = /: the servers differ|^the folders do not fit:/m;
+const seenText = /: the servers differ|^trees or folders do not fit:/m;
 /**
  * Matches the line for a reproduced difference: a reply, a failure, a difference in the final trees, or a
  * difference in the data directories.
  */
 const confirmedLine =
-  /^(?:the folders do not fit:\n|seed \d+ sequence \d+: )(?!the servers differ|not again|no difference)(.+)$/m;
+  /^(?:trees or folders do not fit:\n|seed \d+ sequence \d+: )(?!the servers differ|not again|differed twice|no difference)(.+)$/m;
 
 interface Finding {
   /**

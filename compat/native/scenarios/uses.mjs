@@ -81,6 +81,8 @@ export const uses = {
       await firstInLine(client, root, mine);
       assert.equal(++leaders, 1, "two lead");
       terms.push(mine);
+      // Lead for one round trip, so that a second leader would overlap with this one.
+      await firstInLine(client, root, mine);
       leaders--;
       await clients.close(client);
     };

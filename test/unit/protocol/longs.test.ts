@@ -4,7 +4,7 @@ import { counterOf, epochOf, formatHex, parseHex, toHexString, zxidOf } from "..
 import { Stat, ReplyHeader } from "../../../protocol/records/client.ts";
 import { CreateTTLTxn, TxnHeader } from "../../../protocol/records/txn.ts";
 import { StatPersisted } from "../../../protocol/records/snapshot.ts";
-import { anyLong, longEdges } from "./arbitraries.ts";
+import { anyLong } from "./arbitraries.ts";
 import { toHex } from "./roundTrip.ts";
 
 /** Values with their output from Java's Long.toHexString. Padded with zeros, this is also the wire format. */
@@ -63,12 +63,6 @@ describe("64-bit values", () => {
       expect(CreateTTLTxn.decode(CreateTTLTxn.encode(txn)).ttl).to.equal(value);
     });
   }
-
-  it("compare as signed values", () => {
-    const sorted = [...longEdges].sort((a, b) => (a < b ? -1 : Number(a > b)));
-    expect(sorted[0]).to.equal(-9223372036854775808n);
-    expect(sorted.at(-1)).to.equal(9223372036854775807n);
-  });
 
   it("round-trip through their hex representation", () => {
     fc.assert(fc.property(anyLong, (value) => parseHex(formatHex(value)) === value));

@@ -79,7 +79,7 @@ describe("revocation", () => {
       /about other cert/,
     ],
     [
-      "hears that a certificate is unknown",
+      "finds neither a responder nor a CRL in the certificate",
       "impostor",
       {},
       /names no OCSP responder; it names no revocation list/,
