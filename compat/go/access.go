@@ -33,14 +33,14 @@ func aclDigest(c *check) {
 	equal(c, "data", bob.read(path), "hers")
 	_, err = bob.Set(path, nil, -1)
 	c.want(err, zk.ErrNoAuth)
-	// Who may read, but not administer, does not see the digests.
+	// A client with READ but not ADMIN permission sees redacted digests.
 	acl, stat, err := bob.GetACL(path)
 	c.must(err)
 	equal(c, "aversion", stat.Aversion, 1)
 	equal(c, "acl", acl, []zk.ACL{{Perms: zk.PermAll, Scheme: "digest", ID: "ann:x"}, {Perms: zk.PermRead, Scheme: "digest", ID: "bob:x"}})
 	_, _, err = nobody.GetACL(path)
 	c.want(err, zk.ErrNoAuth)
-	// A connection may be several users at once.
+	// A connection can be authenticated as several users at the same time.
 	c.must(nobody.AddAuth("digest", []byte("bob:other")))
 	equal(c, "data", nobody.read(path), "hers")
 	c.must(nobody.AddAuth("digest", []byte("ann:secret")))
@@ -78,7 +78,7 @@ func aclIPWorld(c *check) {
 	}
 }
 
-// Each request with each permission alone.
+// aclNoAuth tests every request type against each individual permission.
 func aclNoAuth(c *check) {
 	k := c.begin()
 	_, err := k.Create(c.root+"/never", nil, zk.FlagPersistent, []zk.ACL{})
@@ -110,7 +110,7 @@ func aclNoAuth(c *check) {
 			equal(c, name, request.send(path), wanted)
 		}
 	}
-	// Who may not is not told what is there.
+	// Errors do not reveal a znode's children or version to an unauthorized client.
 	closed := k.make(c.root+"/closed", "", zk.FlagPersistent)
 	k.make(closed+"/child", "", zk.FlagPersistent)
 	_, err = k.SetACL(closed, zk.WorldACL(zk.PermAdmin), 0)
@@ -145,7 +145,8 @@ func aclAuthAfterReconnect(c *check) {
 	equal(c, "data", k.read(path), "changed")
 }
 
-// The server answers AuthFailed and ends the connection, but not the session.
+// aclUnknownScheme checks that the server replies with AuthFailed and closes the connection, but not the
+// session.
 func aclUnknownScheme(c *check) {
 	k := c.begin()
 	id := k.SessionID()

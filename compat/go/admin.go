@@ -15,7 +15,7 @@ var adminScenarios = []scenario{
 	{name: "words.helpers", run: wordHelpers},
 }
 
-// The library has sync, not whoAmI.
+// syncNode tests only sync, because the library does not support whoAmI.
 func syncNode(c *check) {
 	k, other := c.begin(), c.dial(c.world.common)
 	for _, path := range []string{"/", c.root, c.root + "/missing"} {
@@ -59,17 +59,17 @@ func reconfigStandalone(c *check) {
 	defer s.kill()
 	k = c.dial(s)
 	_, err = k.IncrementalReconfig(nil, []string{"2"}, -1)
-	// Unimplemented, which the library has no name for.
+	// The library has no named error for Unimplemented (-6).
 	c.that(err != nil && err.Error() == "unknown error: -6", "error is %v", err)
 }
 
-// The helpers read the texts of srvr, ruok and cons with expressions of their own.
+// wordHelpers tests the library's helpers that parse srvr, ruok and cons output with regular expressions.
 func wordHelpers(c *check) {
 	k := c.begin()
 	servers := []string{c.world.common.address}
 	oks := zk.FLWRuok(servers, limit)
 	equal(c, "ruok", oks, []bool{true})
-	// The library knows the date of the build only as servers before 3.5 wrote it, and reads nothing of this text.
+	// The library only understands the build date format from before 3.5, so it fails to parse this output.
 	stats, ok := zk.FLWSrvr(servers, limit)
 	c.that(!ok && stats[0].Error != nil, "srvr is read: %+v", stats[0])
 	before, zxid, after := c.srvrZxid(), k.set(c.root, "").Mzxid, c.srvrZxid()
@@ -89,7 +89,7 @@ func wordHelpers(c *check) {
 	c.fail("session %x is not in %v", k.SessionID(), clients[0].Clients)
 }
 
-// srvrZxid checks the text of srvr line by line.
+// srvrZxid validates every line of the srvr output and returns the zxid.
 func (c *check) srvrZxid() int64 {
 	text, err := c.world.common.word("srvr")
 	c.must(err)

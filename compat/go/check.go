@@ -10,13 +10,14 @@ import (
 	"time"
 )
 
-// limit bounds every wait for an event.
+// limit is the maximum time to wait for an event.
 const limit = 30 * time.Second
 
-// failure ends a scenario by panic; any other panic is reported as one too.
+// failure is the panic value that aborts a scenario. Any other panic is also reported as a failure.
 type failure struct{ why string }
 
-// check is what a scenario gets: its root znode, clients that are closed at its end, and assertions.
+// check is the context of a scenario. It provides the root znode, assertions, and clients that are closed
+// when the scenario finishes.
 type check struct {
 	world *world
 	name  string
@@ -26,7 +27,7 @@ type check struct {
 	clients []*client
 }
 
-// outcome runs a body and returns why it failed, or the empty string.
+// outcome runs body and returns the failure reason, or an empty string on success.
 func (c *check) outcome(body func()) (why string) {
 	defer func() {
 		switch cause := recover().(type) {
@@ -41,7 +42,7 @@ func (c *check) outcome(body func()) (why string) {
 	return ""
 }
 
-// fail ends the scenario; the message begins with the line of the scenario's file that called.
+// fail aborts the scenario. The message is prefixed with the file and line of the calling scenario code.
 func (c *check) fail(format string, values ...any) {
 	place := ""
 	for depth := 1; depth < 12; depth++ {
@@ -78,7 +79,7 @@ func (c *check) that(holds bool, format string, values ...any) {
 	}
 }
 
-// together runs a body n times at once and fails with the first failure of any.
+// together runs body in n goroutines and fails with the first failure, if any.
 func (c *check) together(n int, body func(i int)) {
 	var wg sync.WaitGroup
 	whys := make(chan string, n)
@@ -99,7 +100,7 @@ func (c *check) together(n int, body func(i int)) {
 	}
 }
 
-// within waits for one value of a channel.
+// within receives one value from a channel, and fails on timeout or if the channel is closed.
 func within[T any](c *check, what string, from <-chan T) T {
 	select {
 	case value, open := <-from:

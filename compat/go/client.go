@@ -18,7 +18,7 @@ type silentLogger struct{}
 
 func (silentLogger) Printf(string, ...interface{}) {}
 
-// client is a connection of the library whose network the scenario can cut, and whose session events it can await.
+// client wraps zk.Conn so that a scenario can disconnect it and wait for its session events.
 type client struct {
 	*zk.Conn
 	c      *check
@@ -52,7 +52,7 @@ func (c *check) dialWith(s *server, options clientOptions) *client {
 	return k
 }
 
-// open begins to connect a client.
+// open starts connecting a client without waiting for its session.
 func (c *check) open(s *server, options clientOptions) *client {
 	if options.timeout == 0 {
 		options.timeout = 20 * time.Second
@@ -93,7 +93,7 @@ func (c *check) open(s *server, options clientOptions) *client {
 	return k
 }
 
-// gate lets the client dial while it is not away and the server serves.
+// gate returns a dialer that fails while the client is partitioned or the server is not serving.
 func (k *client) gate(dial dialFunction) zk.Dialer {
 	return func(network, address string, timeout time.Duration) (net.Conn, error) {
 		k.mu.Lock()
@@ -112,7 +112,7 @@ func (k *client) gate(dial dialFunction) zk.Dialer {
 	}
 }
 
-// leave cuts the client's connection without a word to the server and keeps it away until comeBack.
+// leave drops the connection without closing the session, and blocks reconnects until comeBack is called.
 func (k *client) leave() {
 	k.mu.Lock()
 	k.away = true
@@ -128,7 +128,7 @@ func (k *client) comeBack() {
 	k.mu.Unlock()
 }
 
-// await waits until the client reports a state; the states before it are dropped.
+// await waits until the client reports the given state, discarding earlier states.
 func (k *client) await(state zk.State) {
 	deadline := time.After(limit)
 	var seen []string
@@ -145,7 +145,7 @@ func (k *client) await(state zk.State) {
 	}
 }
 
-// make creates a znode for everybody.
+// make creates a znode with the open ACL.
 func (k *client) make(path, data string, flags int32) string {
 	name, err := k.Create(path, []byte(data), flags, openACL)
 	if err != nil {

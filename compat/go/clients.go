@@ -13,7 +13,7 @@ var clientScenarios = []scenario{
 	{name: "clients.one-connection", run: clientsOneConnection},
 }
 
-// increment adds one to a number that others change too, by the version that was read.
+// increment adds one to a shared counter with a conditional write, retrying on version conflicts.
 func (k *client) increment(path string) {
 	for {
 		data, stat, err := k.Get(path)
@@ -78,7 +78,8 @@ func clientsMany(c *check) {
 	}
 }
 
-// Many goroutines share one connection: replies come back to who asked, in the order of the requests.
+// clientsOneConnection shares one connection among many goroutines. Each reply must reach its caller, in
+// request order.
 func clientsOneConnection(c *check) {
 	const hands, rounds = 100, 30
 	k := c.begin()

@@ -1,4 +1,5 @@
-// The scenarios of compat/ with go-zookeeper/zk: one line for each, then "N passed, N failed".
+// This program runs the compat/ scenarios with go-zookeeper/zk. It prints one line per scenario, then "N
+// passed, N failed".
 package main
 
 import (
@@ -9,7 +10,7 @@ import (
 	"syscall"
 )
 
-// scenario is one named check; skip says why the library cannot do it.
+// scenario is a named test. If skip is set, it explains why the library cannot run the test.
 type scenario struct {
 	name string
 	run  func(*check)
@@ -57,7 +58,7 @@ func main() {
 		fmt.Printf("FAIL start 0: %v\n0 passed, 1 failed\n", err)
 		os.Exit(1)
 	}
-	// A suite that is told to stop leaves no server behind.
+	// Kill all servers if the suite is interrupted or terminated.
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go func() {

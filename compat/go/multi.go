@@ -49,7 +49,8 @@ func multiSuccess(c *check) {
 	c.that(err != nil, "a string is taken for an operation")
 }
 
-// errBehind is what operations behind the one that failed get: RuntimeInconsistency, which the library has no name for.
+// errBehind is the result of every operation after the one that failed. It is RuntimeInconsistency, for which
+// the library has no named error.
 var errBehind = errors.New("unknown error: -2")
 
 func multiFailures(c *check) {
@@ -111,7 +112,8 @@ func multiFailures(c *check) {
 	nothingYet(c, "watch of a set that failed", watch)
 }
 
-// Two nodes that always change in one transaction: who reads one, then the other, never finds the second behind.
+// multiAtomic always updates two nodes in one transaction. A client that reads one node and then the other
+// must never see an older version in the second.
 func multiAtomic(c *check) {
 	const rounds = 400
 	k := c.begin()

@@ -13,8 +13,8 @@ var restartScenarios = []scenario{
 	{name: "sessions.restart-terminated", run: sessionsRestartTerminated},
 }
 
-// A server that is killed and started again on its folder has the tree, the sessions and their ephemerals; clients
-// bring their watches.
+// sessionsReconnectRestart checks that a server that is killed and restarted on the same data directory
+// recovers the tree, the sessions and their ephemeral nodes. Clients re-register their watches.
 func sessionsReconnectRestart(c *check) { restart(c, syscall.SIGKILL) }
 
 func sessionsRestartTerminated(c *check) { restart(c, syscall.SIGTERM) }
@@ -54,10 +54,10 @@ func restart(c *check, number syscall.Signal) {
 	equal(c, "session", writer.SessionID(), writerID)
 	equal(c, "owner", writer.stat(own).EphemeralOwner, id)
 	equal(c, "data", k.read(data), "before")
-	// The library gives the credentials of before by itself.
+	// The library resends its credentials automatically after reconnecting.
 	equal(c, "data under an ACL", k.read(secret), "hidden")
 
-	// A session that does not come back ends, though the server that knew it is gone.
+	// A session that does not reconnect expires, even though it was created before the restart.
 	if exists, _, events, err := writer.ExistsW(lostNode); exists {
 		c.must(err)
 		c.event(events, zk.EventNodeDeleted, lostNode)

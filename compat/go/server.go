@@ -16,7 +16,7 @@ import (
 
 const startLimit = 60 * time.Second
 
-// server is one process of the launcher on a folder and a port of its own.
+// server is a process started by the launcher, with a dedicated directory and port.
 type server struct {
 	folder     string
 	address    string
@@ -27,7 +27,8 @@ type server struct {
 	serving    bool
 }
 
-// newServer writes zoo.cfg: the given lines after those that every server has; lines that begin with -D are properties.
+// newServer writes a zoo.cfg with the common settings followed by the given lines. Lines that start with -D
+// are passed as system properties instead.
 func newServer(folder string, lines []string) (*server, error) {
 	if err := os.MkdirAll(filepath.Join(folder, "data"), 0o755); err != nil {
 		return nil, err
@@ -57,7 +58,8 @@ func newServer(folder string, lines []string) (*server, error) {
 
 func (s *server) configFile() string { return filepath.Join(s.folder, "zoo.cfg") }
 
-// start runs the launcher and waits until the server serves. It is used again after kill, on the same folder.
+// start runs the launcher and waits until the server is serving requests. Calling it after kill restarts the
+// server in the same directory.
 func (s *server) start() error {
 	launcher, err := filepath.Abs(os.Getenv("ZK_LAUNCH"))
 	if err != nil {
@@ -71,7 +73,7 @@ func (s *server) start() error {
 	command := exec.Command(launcher, s.configFile())
 	command.Env = append(os.Environ(), "ZK_PROPS="+os.Getenv("ZK_PROPS")+s.properties)
 	command.Dir, command.Stdout, command.Stderr = s.folder, log, log
-	// A group of its own: a launcher that does not replace itself by the server is killed with it.
+	// Use a new process group so that signals reach the server even if the launcher does not exec it.
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := command.Start(); err != nil {
 		return err
@@ -103,7 +105,7 @@ func (s *server) awaitServing(gone <-chan struct{}) error {
 	return fmt.Errorf("does not serve within %v", startLimit)
 }
 
-// kill ends the server with SIGKILL and waits until it is gone.
+// kill sends SIGKILL to the server and waits for it to exit.
 func (s *server) kill() { s.signal(syscall.SIGKILL) }
 
 func (s *server) signal(number syscall.Signal) {
@@ -125,15 +127,15 @@ func (s *server) setServing(serving bool) {
 	s.serving = serving
 }
 
-// isServing says whether clients may dial. A server that is only just starting may take a ConnectRequest and never
-// answer it, for which this library waits a minute.
+// isServing reports whether clients may dial. A server that is still starting may accept a ConnectRequest and
+// never reply, which blocks this library for a minute.
 func (s *server) isServing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.serving
 }
 
-// word asks a four-letter word.
+// word sends a four-letter command and returns the response.
 func (s *server) word(word string) (string, error) {
 	conn, err := net.DialTimeout("tcp", s.address, time.Second)
 	if err != nil {
@@ -154,8 +156,8 @@ func (s *server) lastLogLine() string {
 	return lines[len(lines)-1]
 }
 
-// freePort finds a port below the range of near ends of connections: a client that dials there in vain must not end
-// up at itself.
+// freePort returns a free port below the ephemeral port range. A client that keeps dialing a closed port in
+// that range can end up connected to itself.
 func freePort() (int, error) {
 	for tries := 0; tries < 100; tries++ {
 		port := 12000 + rand.Intn(18000)

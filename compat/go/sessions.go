@@ -23,13 +23,13 @@ func sessionsEphemerals(c *check) {
 		path := owner.make(fmt.Sprintf("%s/e%d", c.root, i), "", zk.FlagEphemeral)
 		equal(c, "owner", k.stat(path).EphemeralOwner, owner.SessionID())
 	}
-	// Anybody may delete one.
+	// Any client can delete an ephemeral node.
 	k.remove(c.root + "/e0")
 	last := k.watchExists(c.root + "/e49")
 	cversion := k.stat(c.root).Cversion
 	owner.Close()
 	c.event(last, zk.EventNodeDeleted, c.root+"/e49")
-	// They all go in one transaction.
+	// All of the session's ephemeral nodes are deleted in one transaction.
 	children, stat, err := k.Children(c.root)
 	c.must(err)
 	equal(c, "children", len(children), 0)
@@ -54,9 +54,10 @@ func sessionsClose(c *check) {
 	c.that(!c.connected(id), "session %x is among the connections after its end", id)
 }
 
-// connected says whether the common server lists a connection of the session.
+// connected reports whether the shared server lists a connection for the session.
 func (c *check) connected(id int64) bool {
-	// False with it: the connection that asks is listed too, in a form that the library cannot read.
+	// Ignore the ok result. It is false because the output also lists the connection that sent cons, in a
+	// format that the library cannot parse.
 	servers, _ := zk.FLWCons([]string{c.world.common.address}, limit)
 	for _, each := range servers[0].Clients {
 		if each.SessionID == id {
@@ -88,7 +89,8 @@ func sessionsStates(c *check) {
 	equal(c, "state", k.State(), zk.StateDisconnected)
 }
 
-// The server moves a timeout into its limits; `cons` shows what it granted.
+// sessionsTimeouts checks that the server clamps the session timeout to its limits. `cons` shows the
+// negotiated timeout.
 func sessionsTimeouts(c *check) {
 	s := c.world.commonServer(c)
 	for asked, granted := range map[time.Duration]int32{
@@ -140,7 +142,7 @@ func sessionsReconnect(c *check) {
 	equal(c, "owner", k.stat(ephemeral).EphemeralOwner, id)
 }
 
-// So many watches that the library hands them back in several requests.
+// sessionsManyWatches sets so many watches that the library needs several requests to re-register them.
 func sessionsManyWatches(c *check) {
 	const count = 4000
 	k, away := c.begin(), c.dial(c.world.common)
@@ -157,7 +159,8 @@ func sessionsManyWatches(c *check) {
 	k.make(path(0), "", zk.FlagPersistent)
 	away.comeBack()
 	c.event(watches[0], zk.EventNodeCreated, path(0))
-	// The library may still be handing back the others: a node made meanwhile counts as made while it was away.
+	// The library may still be re-registering the other watches. A node created during that time is treated
+	// as if it had been created while the client was disconnected.
 	for i := 1; i < count; i += 37 {
 		k.make(path(i), "", zk.FlagPersistent)
 	}
@@ -186,10 +189,10 @@ func sessionsExpiry(c *check) {
 	event := within(c, "end of the watch", watch)
 	equal(c, "event", event.Type, zk.EventNotWatching)
 	c.want(event.Err, zk.ErrSessionExpired)
-	// The library opens a session anew.
+	// The library opens a new session.
 	doomed.await(zk.StateHasSession)
 	c.that(doomed.SessionID() != id && doomed.SessionID() != 0, "session %x after %x", doomed.SessionID(), id)
 	equal(c, "owner of a new one", k.stat(doomed.make(path, "", zk.FlagEphemeral)).EphemeralOwner, doomed.SessionID())
-	// A client that only pings lives on.
+	// Pings alone keep an idle client's session alive.
 	equal(c, "owner", k.stat(idleNode).EphemeralOwner, idle.SessionID())
 }

@@ -20,7 +20,8 @@ var tlsScenarios = []scenario{
 
 func fixture(name string) string { return filepath.Join(os.Getenv("ZK_TLS_FIXTURES"), name) }
 
-// secureServer serves TLS on a port of its own; the stores are those of test/fixtures/tls.
+// secureServer starts a server with a separate TLS port, using the keystore and truststore in
+// test/fixtures/tls.
 func (c *check) secureServer(lines ...string) (*server, string) {
 	port, err := freePort()
 	c.must(err)
@@ -37,7 +38,7 @@ func (c *check) secureServer(lines ...string) (*server, string) {
 	return s, fmt.Sprintf("127.0.0.1:%d", port)
 }
 
-// tlsDial is a dialer that shakes hands, so that a refusal is its error.
+// tlsDial returns a dialer that completes the TLS handshake, so a rejected handshake is a dial error.
 func tlsDial(config *tls.Config) dialFunction {
 	return func(network, address string, timeout time.Duration) (net.Conn, error) {
 		return tls.DialWithDialer(&net.Dialer{Timeout: timeout}, network, address, config)
@@ -81,7 +82,7 @@ func tlsServer(c *check) {
 		only.MinVersion, only.MaxVersion = version, version
 		equal(c, "data", len(c.dialWith(s, clientOptions{dial: tlsDial(only), address: address}).read(c.root)), len(big))
 	}
-	// The server shows its own certificate: who trusts somebody else only, or expects another name, does not connect.
+	// The handshake fails if the client does not trust the server's certificate or expects another hostname.
 	_, err := tlsDial(&tls.Config{RootCAs: x509.NewCertPool()})("tcp", address, limit)
 	c.that(err != nil, "the server's certificate is trusted by anybody")
 	other := c.tlsConfig("")
@@ -90,7 +91,7 @@ func tlsServer(c *check) {
 	c.that(err != nil, "the server's certificate has any name")
 }
 
-// clientName is the subject of client.pem as Java writes it.
+// clientName is the subject of client.pem as formatted by Java.
 const clientName = `CN=zk client,1.2.840.113549.1.9.1=#1603614062,OU=Ops+UID=u1,O=Zabra\, Inc.,C=DE`
 
 func tlsClientCert(c *check) {
@@ -98,7 +99,7 @@ func tlsClientCert(c *check) {
 	defer s.kill()
 	k := c.dialWith(s, clientOptions{dial: tlsDial(c.tlsConfig("client.pem")), address: address})
 	k.make(c.root, "", zk.FlagPersistent)
-	// The certificate is an identity of the scheme x509.
+	// The certificate authenticates the client under the x509 scheme.
 	path, err := k.Create(c.root+"/a", []byte("mine"), zk.FlagPersistent, zk.AuthACL(zk.PermAll))
 	c.must(err)
 	acl, _, err := k.GetACL(path)
@@ -112,13 +113,14 @@ func tlsClientCert(c *check) {
 	for _, certificate := range []string{"", "stranger.pem"} {
 		c.refusedBy(address, c.tlsConfig(certificate))
 	}
-	// A version that is not enabled is refused.
+	// The server rejects a TLS version that is not enabled.
 	old := c.tlsConfig("client.pem")
 	old.MaxVersion = tls.VersionTLS12
 	c.refusedBy(address, old)
 }
 
-// refusedBy asserts that no session comes about. With TLS 1.3 the refusal arrives after the handshake, at the first read.
+// refusedBy asserts that the server rejects the connection. With TLS 1.3, the alert arrives after the
+// handshake, on the first read.
 func (c *check) refusedBy(address string, config *tls.Config) {
 	conn, err := tlsDial(config)("tcp", address, limit)
 	if err == nil {

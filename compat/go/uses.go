@@ -31,8 +31,8 @@ func (k *client) first(path string) (string, string, *zk.Stat) {
 	return path + "/" + names[0], string(data), stat
 }
 
-// writeUnderLock counts up without any check of versions: only the lock protects the number. Beside it stands the
-// fencing token of the writer, the zxid of its node in the queue.
+// writeUnderLock increments the counter without a version check, so only the lock protects it. The writer's
+// fencing token, which is the czxid of its lock node, is stored with the counter.
 func (k *client) writeUnderLock(lock, counter, me string) {
 	_, holder, stat := k.first(lock)
 	equal(k.c, "holder", holder, me)
@@ -67,7 +67,8 @@ func useLock(c *check) {
 	equal(c, "queue", k.stat(lockPath).NumChildren, 0)
 }
 
-// The holder's session ends: the next one gets the lock, and the one that lost it can write no more.
+// useLockLost checks that when the holder's session expires, the next waiter acquires the lock and the former
+// holder can no longer write.
 func useLockLost(c *check) {
 	k, next := c.begin(), c.dial(c.world.common)
 	lost := c.dialWith(c.world.common, clientOptions{timeout: 2 * time.Second})
@@ -92,7 +93,7 @@ func useLockLost(c *check) {
 	equal(c, "counter", strings.Fields(k.read(counter))[0], "2")
 }
 
-// One transaction for each change: the current value, and an entry in the list of changes.
+// useConfig writes each change in one transaction that updates the current value and appends to a change log.
 func useConfig(c *check) {
 	const readers, changes = 25, 80
 	writer := c.begin()
@@ -111,8 +112,8 @@ func useConfig(c *check) {
 	})
 }
 
-// followConfig reads every change in order, by watches, until the last; the current value is never older than a change
-// that was read. Some readers lose their connection half-way.
+// followConfig uses watches to read every change in order. The current value must never be older than a
+// change that has already been read. Some readers lose their connection halfway through.
 func (c *check) followConfig(k *client, current, log string, changes int, leaves bool) {
 	seen, before := 0, 0
 	for seen < changes {
@@ -147,7 +148,7 @@ type candidate struct {
 	why  string
 }
 
-// campaign queues up and returns when this candidate is the first.
+// campaign joins the election queue and returns when this candidate is first in line.
 func (k *client) campaign(queue string) candidate {
 	path, err := k.CreateProtectedEphemeralSequential(queue+"/c-", nil, openACL)
 	k.c.must(err)
@@ -171,7 +172,7 @@ func (k *client) campaign(queue string) candidate {
 	}
 }
 
-// rule writes as the leader, provided that it still is one.
+// rule performs a write that succeeds only if the candidate is still the leader.
 func (leader candidate) rule(term string) error {
 	_, err := leader.Multi(&zk.CheckVersionRequest{Path: leader.path, Version: 0},
 		&zk.SetDataRequest{Path: term, Data: []byte(leader.path), Version: -1})

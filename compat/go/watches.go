@@ -48,7 +48,7 @@ func watchesData(c *check) {
 	other.set(path, "changed")
 	c.event(first, zk.EventNodeDataChanged, path)
 	c.event(second, zk.EventNodeDataChanged, path)
-	// Once only: the next change finds no watch.
+	// Watches fire only once, so the next change triggers no event.
 	other.set(path, "again")
 	third := k.watchData(path)
 	other.make(path+"/child", "", zk.FlagPersistent)
@@ -73,7 +73,7 @@ func watchesExists(c *check) {
 	deleted := k.watchExists(path)
 	other.remove(path)
 	c.event(deleted, zk.EventNodeDeleted, path)
-	// A create and a delete in one transaction: the watch sees the create.
+	// If one transaction creates and deletes the node, the watch reports the create.
 	within := k.watchExists(path)
 	_, err := other.Multi(&zk.CreateRequest{Path: path, Acl: openACL}, &zk.DeleteRequest{Path: path, Version: -1})
 	c.must(err)
@@ -102,7 +102,7 @@ func watchesChildren(c *check) {
 	c.event(parent, zk.EventNodeChildrenChanged, c.root)
 }
 
-// The event of a change comes before any reply that shows the change or a later one.
+// watchesOrder checks that a watch event arrives before any reply that reflects that change or a later one.
 func watchesOrder(c *check) {
 	const rounds = 300
 	k, other := c.begin(), c.dial(c.world.common)
@@ -128,7 +128,7 @@ func watchesOrder(c *check) {
 			c.fail("round %d: a reply overtook the event of an earlier change", round)
 		}
 		equal(c, "writer", within(c, "writer", done), "")
-		// So does the event of an own change.
+		// The same ordering applies to the client's own writes.
 		events = k.watchData(path)
 		k.set(path, "own")
 		select {

@@ -12,7 +12,7 @@ import (
 
 const scenarioLimit = 60 * time.Second
 
-// world holds what scenarios share: the temporary folder and the common server.
+// world holds the state that scenarios share: the temporary directory and the shared server.
 type world struct {
 	folder  string
 	mu      sync.Mutex
@@ -28,7 +28,7 @@ func newWorld() (*world, error) {
 	return &world{folder: folder}, nil
 }
 
-// end kills every server; the folder with their logs stays unless all went well.
+// end kills all servers. The directory with their logs is removed only if the run succeeded.
 func (w *world) end(remove bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -42,7 +42,8 @@ func (w *world) end(remove bool) {
 	}
 }
 
-// commonServer starts the server of most scenarios on first use. Its short ticks make short session timeouts possible.
+// commonServer returns the server that most scenarios share, starting it on first use. Its short tickTime
+// allows short session timeouts.
 func (w *world) commonServer(c *check) *server {
 	if w.common == nil {
 		w.common = w.launch(c, "common", "tickTime=500", "maxSessionTimeout=40000",
@@ -61,7 +62,7 @@ func (w *world) launch(c *check, name string, lines ...string) *server {
 	return s
 }
 
-// runScenario prints the line of one scenario.
+// runScenario runs a scenario, prints its result line and reports whether it passed.
 func (w *world) runScenario(s scenario) bool {
 	c := &check{world: w, name: s.name, root: "/" + strings.ReplaceAll(s.name, ".", "-")}
 	began := time.Now()

@@ -23,7 +23,7 @@ var znodeScenarios = []scenario{
 	{name: "znodes.many-children", run: znodesManyChildren},
 }
 
-// begin connects a client to the common server and makes the scenario's root.
+// begin connects a client to the shared server and creates the scenario's root znode.
 func (c *check) begin() *client {
 	k := c.dial(c.world.commonServer(c))
 	k.make(c.root, "", zk.FlagPersistent)
@@ -104,7 +104,7 @@ func znodesTTLContainer(c *check) {
 	k := c.begin()
 	container, err := k.CreateContainer(c.root+"/container", nil, zk.FlagContainer, openACL)
 	c.must(err)
-	// What marks a container or a TTL in the tree is no owner for clients.
+	// The ephemeralOwner value that marks a container or TTL node internally is not exposed to clients.
 	equal(c, "owner of a container", k.stat(container).EphemeralOwner, 0)
 	_, _, containerGone, err := k.ExistsW(container)
 	c.must(err)
@@ -127,7 +127,8 @@ func znodesTTLContainer(c *check) {
 	equal(c, "event", within(c, "end of the TTL", shortGone).Type, zk.EventNodeDeleted)
 	equal(c, "event", within(c, "end of the TTL", sequentialGone).Type, zk.EventNodeDeleted)
 
-	// Older than what is gone by now, but in use: a node with a child, and containers before their first child.
+	// Some nodes are older than the expired ones but must still exist: the TTL node that has a child, and the
+	// containers that have never had one.
 	_, _, keptGone, err := k.ExistsW(kept)
 	c.must(err)
 	k.remove(kept + "/child")
@@ -141,7 +142,8 @@ func znodesTTLContainer(c *check) {
 	c.want(err, zk.ErrBadArguments)
 }
 
-// A set starts the time of a TTL node anew. The other node is younger, has the same TTL and is left alone.
+// znodesTTLRefreshed checks that a write resets a node's TTL. The other node is newer and has the same TTL,
+// but is never written, so it expires first.
 func znodesTTLRefreshed(c *check) {
 	k := c.begin()
 	used, err := k.CreateTTL(c.root+"/used", nil, zk.FlagTTL, openACL, 500*time.Millisecond)
@@ -156,7 +158,7 @@ func znodesTTLRefreshed(c *check) {
 	k.set(used, "")
 }
 
-// A write that is refused takes a zxid too.
+// znodesRefusedZxid checks that a rejected write also consumes a zxid.
 func znodesRefusedZxid(c *check) {
 	k := c.begin()
 	for _, refused := range []func() error{
@@ -198,7 +200,7 @@ func znodesSequence(c *check) {
 	for i, name := range all {
 		equal(c, "name", name, fmt.Sprintf("%s/n-%010d", c.root, i))
 	}
-	// Every create counts, also one without the flag; a delete does not.
+	// Every create advances the sequence number, even without the sequence flag. A delete does not.
 	k.remove(all[len(all)-1])
 	equal(c, "after a delete", k.make(c.root+"/m-", "", zk.FlagSequence), fmt.Sprintf("%s/m-%010d", c.root, clients*each))
 	k.make(c.root+"/plain", "", zk.FlagPersistent)
@@ -248,7 +250,7 @@ func znodesBadPaths(c *check) {
 		_, _, err = k.Get(path)
 		c.want(err, zk.ErrInvalidPath)
 	}
-	// The library lets these pass; the server refuses them.
+	// The library accepts these names, but the server rejects them.
 	for _, name := range []string{"\ue000", "\uffff", "😀"} {
 		_, err := k.Create(c.root+"/"+name, nil, zk.FlagPersistent, openACL)
 		c.want(err, zk.ErrBadArguments)
@@ -264,14 +266,14 @@ func znodesBadPaths(c *check) {
 	}
 }
 
-// frameMax is jute.maxbuffer where nothing is set.
+// frameMax is the default value of jute.maxbuffer.
 const frameMax = 0xfffff
 
 func znodesBigData(c *check) {
 	k := c.begin()
 	path := c.root + "/a"
 	k.make(path, "", zk.FlagPersistent)
-	// Around the data: xid, type, length of the path, path, length of the data, version.
+	// Subtract the request overhead: xid, type, path length, path, data length and version.
 	most := frameMax - 8 - 4 - len(path) - 4 - 4
 	data := bytes.Repeat([]byte("0123456789abcdef"), most/16+1)[:most+1]
 	_, err := k.Set(path, data[:most], -1)
@@ -287,7 +289,7 @@ func znodesBigData(c *check) {
 	equal(c, "version", stat.Version, 1)
 	equal(c, "dataLength", int(stat.DataLength), most)
 
-	// The library can refuse big replies: it drops the connection and comes back with its session.
+	// If a reply exceeds the library's buffer limit, the library disconnects and then resumes its session.
 	small := c.dialWith(c.world.common, clientOptions{maxBuffer: 100_000})
 	session = small.SessionID()
 	_, _, err = small.Get(path)

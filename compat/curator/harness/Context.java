@@ -18,7 +18,8 @@ import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
 
 /**
- * What a scenario works with: servers, clients, threads and a root of its own, all ended after it.
+ * Per-scenario resources: servers, clients, threads and a root znode path. The clients, threads and
+ * dedicated servers are shut down when the scenario finishes.
  */
 public final class Context {
   private final Deque<AutoCloseable> opened = new ArrayDeque<>();
@@ -32,58 +33,61 @@ public final class Context {
     this.shared = shared;
   }
 
-  /** The znode below which the scenario works; the first client makes it. */
+  /** Returns the path of the scenario's root znode. The scenario must create the znode. */
   public String root() {
     return root;
   }
 
-  /** A path below the root. */
+  /** Returns the path of {@code name} under the root znode. */
   public String at(String name) {
     return root + "/" + name;
   }
 
-  /** The server that clients get: the common one unless the scenario asked for its own. */
+  /** Returns the server that new clients connect to. Defaults to the shared server. */
   public synchronized Server server() throws Exception {
     if (server == null) server = shared.common();
     return server;
   }
 
-  /** The server with TLS and SASL, which clients get from now on. */
+  /** Returns the shared server with TLS and SASL, and uses it for subsequent clients. */
   public synchronized Server secured() throws Exception {
     return server = shared.secured();
   }
 
   /**
-   * The server that looks for empty containers and old TTL nodes all the time; clients get it from
-   * now on.
+   * Returns the shared server that checks frequently for empty containers and expired TTL nodes,
+   * and uses it for subsequent clients.
    */
   public synchronized Server tidy() throws Exception {
     return server = shared.tidy();
   }
 
-  /** A server for this scenario alone, which clients get from now on. */
+  /** Starts a dedicated server for this scenario and uses it for subsequent clients. */
   public synchronized Server ownServer(String lines) throws Exception {
     Server own = new Server(lines, "");
     opened.push(own::kill);
     return server = own.start();
   }
 
-  /** A network to the server that can fail; clients go through it if it is their connect string. */
+  /**
+   * Starts a fault injection proxy for the server. To route a client through the proxy, use the
+   * proxy's address as the connect string.
+   */
   public Relay relay() throws Exception {
     return keep(new Relay(server().port()));
   }
 
-  /** A client as most scenarios want it, started. */
+  /** Returns a connected client with the default settings. */
   public CuratorFramework client() throws Exception {
     return client(builder -> {});
   }
 
-  /** A client with a session of this length, started. */
+  /** Returns a connected client with the given session timeout. */
   public CuratorFramework client(int sessionTimeoutMs) throws Exception {
     return client(builder -> builder.sessionTimeoutMs(sessionTimeoutMs));
   }
 
-  /** A client of special make, started and connected. */
+  /** Returns a connected client with custom settings. */
   public CuratorFramework client(Consumer<CuratorFrameworkFactory.Builder> change)
       throws Exception {
     CuratorFramework client = unstarted(change);
@@ -94,7 +98,8 @@ public final class Context {
   }
 
   /**
-   * A client that is not started. Retries come soon, since what scenarios wait for is the server.
+   * Returns a client that has not been started. The retry interval is short so that scenarios wait
+   * only for the server.
    */
   public CuratorFramework unstarted(Consumer<CuratorFrameworkFactory.Builder> change)
       throws Exception {
@@ -108,20 +113,20 @@ public final class Context {
     return keep(builder.build());
   }
 
-  /** Is closed after the scenario, before what was opened earlier. */
+  /** Registers a resource to close after the scenario, in reverse order of registration. */
   public synchronized <T extends AutoCloseable> T keep(T closeable) {
     opened.push(closeable);
     return closeable;
   }
 
-  /** Runs something beside the scenario. */
+  /** Runs a task concurrently with the scenario. */
   public <T> Job<T> spawn(Callable<T> work) {
     return new Job<>(threads.submit(work));
   }
 
   /**
-   * Ends a client's session as another process with its id and password would; the client learns it
-   * later.
+   * Closes a client's session from a second connection that uses the same session ID and password.
+   * The client discovers the expiration later.
    */
   public void killSession(CuratorFramework client) throws Exception {
     ZooKeeper handle = client.getZookeeperClient().getZooKeeper();
@@ -139,17 +144,17 @@ public final class Context {
     }
   }
 
-  /** The folder of keys and certificates. */
+  /** Returns the directory that contains the keys and certificates. */
   public Path fixtures() {
     return shared.fixtures();
   }
 
-  /** The bytes of a text. */
+  /** Encodes a string as UTF-8. */
   public static byte[] bytes(String text) {
     return text.getBytes(UTF_8);
   }
 
-  /** The text of bytes. */
+  /** Decodes UTF-8 bytes. Returns null for null input. */
   public static String text(byte[] bytes) {
     return bytes == null ? null : new String(bytes, UTF_8);
   }
@@ -159,7 +164,7 @@ public final class Context {
     while (!opened.isEmpty()) closeQuietly(opened.pop());
   }
 
-  /** What is left in any state, closed already included, is no finding of a scenario. */
+  /** Ignores errors: a resource may be in any state, even closed, without failing the scenario. */
   private static void closeQuietly(AutoCloseable closeable) {
     try {
       closeable.close();
@@ -168,7 +173,7 @@ public final class Context {
     }
   }
 
-  /** Work beside the scenario, with its result. */
+  /** A background task and its result. */
   public static final class Job<T> {
     private final Future<T> future;
 
@@ -176,7 +181,7 @@ public final class Context {
       this.future = future;
     }
 
-    /** Waits for the end and hands on what the work threw. */
+    /** Waits for the task to finish and returns its result or rethrows its exception. */
     public T result() throws Exception {
       try {
         return future.get(Expect.PATIENCE_SECONDS, TimeUnit.SECONDS);
@@ -188,7 +193,7 @@ public final class Context {
       }
     }
 
-    /** Whether the work is over. */
+    /** Returns whether the task has finished. */
     public boolean isDone() {
       return future.isDone();
     }

@@ -7,34 +7,34 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
-/** What callbacks told, in order, to be waited for. */
+/** A FIFO queue of callback events that a scenario can wait on. */
 public final class Events<T> {
   private final BlockingQueue<T> queue = new LinkedBlockingQueue<>();
 
-  /** For the callback. */
+  /** Records an event. Called from the callback. */
   public void add(T event) {
     queue.add(event);
   }
 
-  /** The next one. */
+  /** Waits for the next event and returns it. */
   public T next(String what) throws InterruptedException {
     T event = queue.poll(Expect.PATIENCE_SECONDS, TimeUnit.SECONDS);
     if (event == null) throw new Expect.Unmet("waited in vain for " + what);
     return event;
   }
 
-  /** The next one must be this. */
+  /** Asserts that the next event equals the expected event. */
   public void expect(T expected) throws InterruptedException {
     Expect.same("event", expected, next("event " + expected));
   }
 
-  /** The next ones must be these, in this order. */
+  /** Asserts that the next events equal the expected events, in order. */
   @SafeVarargs
   public final void expectAll(T... expected) throws InterruptedException {
     for (T event : expected) expect(event);
   }
 
-  /** Skips to the first one that fits; the error tells what was skipped. */
+  /** Returns the first matching event. On timeout, the error lists the skipped events. */
   public T skipTo(String what, Predicate<T> fits) throws InterruptedException {
     List<T> skipped = new ArrayList<>();
     long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(Expect.PATIENCE_SECONDS);
@@ -46,7 +46,7 @@ public final class Events<T> {
     }
   }
 
-  /** Those that have come until now and were not taken. */
+  /** Removes and returns all queued events without waiting. */
   public List<T> rest() {
     List<T> all = new ArrayList<>();
     queue.drainTo(all);

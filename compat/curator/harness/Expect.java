@@ -9,37 +9,37 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.zookeeper.KeeperException;
 
-/** What a scenario asserts. */
+/** Assertions for scenarios. */
 public final class Expect {
-  /** How long anything may take that must come. */
+  /** Maximum time to wait for an expected event. */
   public static final int PATIENCE_SECONDS = 30;
 
   private Expect() {}
 
-  /** What is not as expected; the message is the reason that the run prints. */
+  /** An assertion failure. The runner prints the message as the failure reason. */
   public static final class Unmet extends RuntimeException {
     public Unmet(String message) {
       super(message);
     }
   }
 
-  /** Something that throws. */
+  /** An action that may throw. */
   public interface Action {
     void run() throws Exception;
   }
 
-  /** Both must be equal. */
+  /** Asserts that two values are equal. */
   public static void same(String what, Object expected, Object actual) {
     if (!Objects.equals(expected, actual))
       throw new Unmet(what + ": " + actual + ", expected " + expected);
   }
 
-  /** It must hold. */
+  /** Asserts that a condition is true. */
   public static void that(String what, boolean holds) {
     if (!holds) throw new Unmet("not so: " + what);
   }
 
-  /** The action must end with this error, which is given back. */
+  /** Asserts that the action throws a KeeperException with the given code, and returns it. */
   public static KeeperException fails(String what, KeeperException.Code code, Action action)
       throws Exception {
     try {
@@ -51,7 +51,7 @@ public final class Expect {
     throw new Unmet(what + ": no error, expected " + code);
   }
 
-  /** The action must end with an exception of this class. */
+  /** Asserts that the action throws an exception of the given class. */
   public static void raises(String what, Class<? extends Throwable> kind, Action action) {
     try {
       action.run();
@@ -68,7 +68,7 @@ public final class Expect {
       throw new Unmet("waited in vain for " + what);
   }
 
-  /** Asks again until it holds: for states of the library that no listener tells. */
+  /** Polls until the condition is true. Use this for Curator state that no listener reports. */
   public static void until(String what, Callable<Boolean> holds) throws Exception {
     long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
     while (!holds.call()) {
@@ -77,7 +77,9 @@ public final class Expect {
     }
   }
 
-  /** Asks again until it is this; the error tells in what the last answer differs. */
+  /**
+   * Polls until the map equals {@code expected}. On timeout, the error shows the last difference.
+   */
   public static <K, V> void untilSame(String what, Map<K, V> expected, Callable<Map<K, V>> actual)
       throws Exception {
     AtomicReference<Map<K, V>> last = new AtomicReference<>();

@@ -5,7 +5,7 @@ import java.util.Map;
 
 /** Scenarios by name, in the order in which they are printed. */
 public final class Registry {
-  /** What a scenario does. */
+  /** The body of a scenario. */
   public interface Scenario {
     void run(Context context) throws Exception;
   }
@@ -20,7 +20,7 @@ public final class Registry {
     return this;
   }
 
-  /** Says why a scenario that other languages have is not here. */
+  /** Records why a scenario that exists in other languages' suites is skipped here. */
   public Registry skip(String name, String why) {
     skips.put(name, why);
     return this;

@@ -11,7 +11,7 @@ import java.net.Socket;
 import java.util.HashSet;
 import java.util.Set;
 
-/** A network between clients and a server that can be cut and mended. */
+/** A TCP proxy between clients and a server that can simulate and heal a network partition. */
 public final class Relay implements Closeable {
   private final ServerSocket listener = new ServerSocket();
   private final int target;
@@ -26,24 +26,24 @@ public final class Relay implements Closeable {
     daemon(this::accept);
   }
 
-  /** What clients connect to. */
+  /** Returns the address that clients connect to. */
   public String address() {
     return "127.0.0.1:" + listener.getLocalPort();
   }
 
-  /** Ends every connection; new ones end at once. */
+  /** Closes all connections and starts closing new connections immediately. */
   public synchronized void cut() {
     cut = true;
     sockets.forEach(Relay::end);
     sockets.clear();
   }
 
-  /** From now on what the server says gets lost, though it still hears the clients. */
+  /** Starts dropping server-to-client traffic. The server still receives client requests. */
   public void deafen() {
     deaf = true;
   }
 
-  /** From now on connections get through; those that missed something have to be cut before. */
+  /** Restores traffic. Call {@code cut} first to close any connections that have lost data. */
   public synchronized void mend() {
     cut = false;
     deaf = false;
@@ -91,7 +91,7 @@ public final class Relay implements Closeable {
       for (int size = in.read(buffer); size >= 0; size = in.read(buffer))
         if (!toClient || !deaf) out.write(buffer, 0, size);
     } catch (IOException ended) {
-      // Either side has gone: the other one follows.
+      // One side has disconnected, so close the other side too.
     }
     end(from);
     end(to);

@@ -15,11 +15,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Runs the scenarios that words select, a few side by side since most of them wait, and prints a
- * line for each.
+ * Runs the scenarios that match the name filters and prints one line per scenario. A few scenarios
+ * run concurrently because most spend their time waiting.
  */
 public final class Runner {
-  /** A scenario that takes longer hangs. */
+  /** A scenario that runs longer than this is considered hung. */
   private static final int LIMIT_SECONDS = 75;
 
   private static final int SIDE_BY_SIDE = 4;
@@ -29,7 +29,7 @@ public final class Runner {
   private int failed;
 
   /**
-   * @param fixtures the folder of keys and certificates
+   * @param fixtures the directory that contains the keys and certificates
    */
   public Runner(Path fixtures) {
     this.shared = new SharedServers(fixtures);
@@ -87,7 +87,7 @@ public final class Runner {
         : "FAIL " + name + " " + ms + ": " + why.replaceAll("\\s+", " ");
   }
 
-  /** Why the scenario failed; empty if it did not. */
+  /** Runs the scenario and returns the failure reason, or an empty string on success. */
   private static String failureOf(Registry.Scenario scenario, Context context) {
     try {
       scenario.run(context);
@@ -99,7 +99,7 @@ public final class Runner {
     }
   }
 
-  /** The lines of scenarios that lead to the place. */
+  /** Formats the source locations of the top two scenario frames in a stack trace. */
   private static String place(StackTraceElement[] trace) {
     List<String> places = new ArrayList<>();
     Arrays.stream(trace)

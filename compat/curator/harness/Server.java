@@ -18,18 +18,18 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A server under test: a zoo.cfg in a folder of its own, and the process that $ZK_LAUNCH makes of
- * it.
+ * A server under test: a dedicated directory with a zoo.cfg, and the process that $ZK_LAUNCH starts
+ * from that file.
  */
 public final class Server {
   private static final String BASE =
       "tickTime=500\nminSessionTimeout=1000\nmaxSessionTimeout=60000\nmaxClientCnxns=0\n"
           + "clientPortAddress=127.0.0.1\nadmin.enableServer=false\n";
 
-  /** Who may do everything, and its digest. */
+  /** Superuser credentials. {@code WORDS} contains the corresponding digest. */
   public static final String SUPER = "super:admin";
 
-  /** TTL nodes are off in a server as it comes. */
+  /** System properties for every server. TTL nodes are disabled by default. */
   private static final String WORDS =
       "-Dzookeeper.extendedTypesEnabled=true"
           + " -Dzookeeper.DigestAuthenticationProvider.superDigest=super:xQJmxLMiHGwaqBvst5y6rkB6HQs=";
@@ -48,8 +48,8 @@ public final class Server {
   private Process process;
 
   /**
-   * @param lines added to the zoo.cfg; the word SECURE_PORT in it becomes a free port
-   * @param words -D words beyond those that every server here gets
+   * @param lines extra zoo.cfg lines; the placeholder SECURE_PORT is replaced with a free port
+   * @param words -D options in addition to those that every server gets
    */
   public Server(String lines, String words) throws IOException {
     this.folder = Files.createTempDirectory("server-");
@@ -59,22 +59,22 @@ public final class Server {
     Files.write(config(), (text + lines.replace("SECURE_PORT", "" + securePort)).getBytes(UTF_8));
   }
 
-  /** The address of plain connections. */
+  /** Returns the address for plaintext connections. */
   public String address() {
     return "127.0.0.1:" + port;
   }
 
-  /** The port of plain connections. */
+  /** Returns the port for plaintext connections. */
   public int port() {
     return port;
   }
 
-  /** The address of TLS connections, of a server that has them. */
+  /** Returns the address for TLS connections. Only valid if TLS is configured. */
   public String secureAddress() {
     return "127.0.0.1:" + securePort;
   }
 
-  /** Starts the process and returns when it serves. */
+  /** Starts the process and waits until it is serving requests. */
   public synchronized Server start() throws IOException, InterruptedException {
     ProcessBuilder builder = new ProcessBuilder(System.getenv("ZK_LAUNCH"), config().toString());
     builder
@@ -93,10 +93,10 @@ public final class Server {
     throw new IllegalStateException("the server did not start, see " + log);
   }
 
-  /** Ends the process as a crash does; it can be started again on its folder. */
+  /** Kills the process to simulate a crash. The server can be restarted with the same data. */
   public synchronized void kill() {
     if (process == null) return;
-    // A launcher that stays in front of its server would leave it behind.
+    // Kill descendants too: a launcher that does not exec the server would leave it orphaned.
     process.descendants().forEach(ProcessHandle::destroyForcibly);
     process.destroyForcibly();
     try {
@@ -124,8 +124,8 @@ public final class Server {
   }
 
   /**
-   * Below the range of near ends: a client that tries again on a port of that range can meet
-   * itself.
+   * Returns a free port below the ephemeral port range. A client that keeps retrying a port in that
+   * range can end up connected to itself.
    */
   static synchronized int freePort() {
     for (int attempt = 0; attempt < 200; attempt++) {

@@ -3,7 +3,7 @@ package harness;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Servers that several scenarios use, started when first asked for. */
+/** Servers shared between scenarios. Each is started on first use. */
 final class SharedServers {
   private final Path fixtures;
   private Server common;
@@ -11,7 +11,7 @@ final class SharedServers {
   private Server tidy;
 
   /**
-   * @param fixtures the folder of keys and certificates
+   * @param fixtures the directory that contains the keys and certificates
    */
   SharedServers(Path fixtures) {
     this.fixtures = fixtures;
@@ -26,13 +26,13 @@ final class SharedServers {
     return common;
   }
 
-  /** Empty containers and TTL nodes go at once, where others look once a minute. */
+  /** Returns a server that checks containers and TTL nodes every 200 ms, not once a minute. */
   synchronized Server tidy() throws Exception {
     if (tidy == null) tidy = new Server("", "-Dznode.container.checkIntervalMs=200").start();
     return tidy;
   }
 
-  /** With TLS on a second port, and DIGEST-MD5 with the user bob. */
+  /** Returns a server with TLS on a second port and DIGEST-MD5 authentication for user bob. */
   synchronized Server secured() throws Exception {
     if (secured != null) return secured;
     Path jaas = Files.createTempFile("jaas-", ".conf");

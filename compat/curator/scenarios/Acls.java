@@ -19,7 +19,7 @@ import org.apache.zookeeper.data.Id;
 import org.apache.zookeeper.data.Stat;
 import org.apache.zookeeper.server.auth.DigestAuthenticationProvider;
 
-/** Who may do what. */
+/** ACL and permission scenarios. */
 final class Acls {
   private static final String ANN = "ann:secret";
 
@@ -51,7 +51,7 @@ final class Acls {
     Expect.fails("read as bob", Code.NOAUTH, () -> bob.getData().forPath(context.at("private")));
     Expect.fails(
         "read as nobody", Code.NOAUTH, () -> nobody.getData().forPath(context.at("private")));
-    // Whoever may delete below the parent may delete it.
+    // Deleting a znode requires only the DELETE permission on its parent.
     bob.delete().forPath(context.at("private"));
     bob.create()
         .withACL(
@@ -108,7 +108,7 @@ final class Acls {
     else Expect.fails("read of " + address, Code.NOAUTH, () -> client.getData().forPath(path));
   }
 
-  /** Each right, and what is refused without it. */
+  /** Checks each permission and the operations that are rejected without it. */
   private static void noauth(Context context) throws Exception {
     CuratorFramework owner = context.client(as(ANN));
     CuratorFramework client = context.client();
@@ -149,7 +149,7 @@ final class Acls {
     Expect.same("read at last", "x", text(client.getData().forPath(path)));
   }
 
-  /** ACLs that a client gives by path, parents included. */
+  /** An ACLProvider assigns ACLs by path, including to implicitly created parents. */
   private static void provider(Context context) throws Exception {
     ACLProvider provider =
         new ACLProvider() {

@@ -29,7 +29,7 @@ import org.apache.zookeeper.WatchedEvent;
 import org.apache.zookeeper.Watcher.Event.EventType;
 
 /**
- * Curator's newer ways to say things: stages instead of callbacks, models instead of bytes, and
+ * Scenarios for Curator's newer APIs: the CompletionStage-based async DSL, typed models and
  * schemas.
  */
 final class AsyncDsl {
@@ -156,7 +156,7 @@ final class AsyncDsl {
     Expect.same("as models", "child b", await(models.child("b").read()));
   }
 
-  /** What a schema forbids does not reach the server. */
+  /** Operations that violate a schema are rejected before they reach the server. */
   private static void schema(Context context) throws Exception {
     Schema schema =
         Schema.builder(context.root())

@@ -25,7 +25,7 @@ import org.apache.curator.framework.recipes.cache.TreeCache;
 import org.apache.curator.framework.state.ConnectionState;
 import org.apache.zookeeper.KeeperException;
 
-/** In the end every cache holds what the server holds. */
+/** Checks that every cache type eventually converges to the server's state. */
 @SuppressWarnings("deprecation")
 final class CacheContents {
   private CacheContents() {}
@@ -38,7 +38,8 @@ final class CacheContents {
   }
 
   /**
-   * Several clients change a tree at random: in the end every cache holds it, with its versions.
+   * After several clients modify a tree at random, every cache converges to the same tree,
+   * including versions.
    */
   private static void converges(Context context) throws Exception {
     CuratorFramework witness = context.client();
@@ -54,8 +55,8 @@ final class CacheContents {
   }
 
   /**
-   * Without deletes: of a znode that is deleted and made again at the same moment a TreeCache can
-   * keep an entry without data, with any server.
+   * Omits deletes: with any server, a TreeCache can retain an entry without data if a znode is
+   * deleted and immediately recreated.
    */
   private static void treeConverges(Context context) throws Exception {
     CuratorFramework witness = context.client();
@@ -68,7 +69,7 @@ final class CacheContents {
       Expect.untilSame("a cache holds the tree", expected, () -> contents(cache));
   }
 
-  /** The tree after several clients have changed it at once. */
+  /** Modifies the tree from several clients concurrently and returns the final tree. */
   private static Map<String, String> changed(
       Context context, CuratorFramework witness, boolean deletes) throws Exception {
     List<Context.Job<Void>> jobs = new ArrayList<>();
@@ -131,8 +132,8 @@ final class CacheContents {
   }
 
   /**
-   * Of a tree cache that changes meanwhile the iterator can run out of what it promised: then
-   * nothing.
+   * Returns the cache's contents. If the TreeCache changes concurrently, its iterator can throw
+   * NoSuchElementException, in which case this method returns an empty map.
    */
   private static Map<String, String> contents(TreeCache cache) {
     Map<String, String> contents = new TreeMap<>();
@@ -145,8 +146,8 @@ final class CacheContents {
   }
 
   /**
-   * The server crashes and comes back, and others change the tree before the caches' client is
-   * back.
+   * The server crashes and restarts, and another client modifies the tree before the caches' client
+   * reconnects.
    */
   private static void overRestart(Context context) throws Exception {
     context.ownServer("");

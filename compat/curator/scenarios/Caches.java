@@ -12,7 +12,7 @@ import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.recipes.cache.CuratorCache;
 import org.apache.curator.framework.recipes.cache.CuratorCacheListener;
 
-/** CuratorCache: what its listeners are told. */
+/** Scenarios for the events that CuratorCache delivers to its listeners. */
 @SuppressWarnings("deprecation")
 final class Caches {
   private Caches() {}
@@ -24,7 +24,9 @@ final class Caches {
         .add("cache.curator-bridge", Caches::bridge);
   }
 
-  /** A cache that is filled, with its changes noted. */
+  /**
+   * Starts a cache that records its changes in {@code events}, and waits until it is initialized.
+   */
   static CuratorCache started(
       Context context,
       CuratorFramework client,
@@ -94,7 +96,7 @@ final class Caches {
     Expect.same("size", 1, cache.size());
   }
 
-  /** Listeners of the older kinds on the newer cache. */
+  /** Uses a legacy PathChildrenCache listener with CuratorCache. */
   private static void bridge(Context context) throws Exception {
     CuratorFramework client = context.client();
     Events<String> events = new Events<>();

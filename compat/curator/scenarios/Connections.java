@@ -25,7 +25,7 @@ import org.apache.curator.framework.state.SessionConnectionStateErrorPolicy;
 import org.apache.curator.retry.RetryNTimes;
 import org.apache.zookeeper.KeeperException;
 
-/** States of the connection, and recipes that go on when the server is killed and comes back. */
+/** Scenarios for connection states and for recipes that survive a server crash and restart. */
 final class Connections {
   private Connections() {}
 
@@ -41,8 +41,8 @@ final class Connections {
   }
 
   /**
-   * SUSPENDED and RECONNECTED with the session kept, then SUSPENDED, LOST and RECONNECTED with a
-   * new one.
+   * Expects SUSPENDED and RECONNECTED with the same session, then SUSPENDED, LOST and RECONNECTED
+   * with a new session.
    */
   private static void states(Context context) throws Exception {
     Relay relay = context.relay();
@@ -62,7 +62,7 @@ final class Connections {
     Expect.that("another session", Sessions.idOf(client) != first);
   }
 
-  /** A retry policy that ends gives the error to the caller, one that goes on hides it. */
+  /** A connection loss reaches the caller only if the retry policy gives up. */
   private static void retries(Context context) throws Exception {
     Relay relay = context.relay();
     CuratorFramework ending =
@@ -86,7 +86,7 @@ final class Connections {
     Expect.same("made at last", context.root(), job.result());
   }
 
-  /** Of several addresses one is enough. */
+  /** The client connects if at least one address in the connect string is reachable. */
   private static void firstServerDown(Context context) throws Exception {
     Relay down = context.relay();
     down.cut();
@@ -96,7 +96,7 @@ final class Connections {
     Expect.same("data", "x", text(client.getData().forPath(context.root())));
   }
 
-  /** Clients that count under a lock and under leases, while the server is killed twice. */
+  /** Clients increment a counter under a lock while the server is killed twice. */
   private static void locksOverRestart(Context context) throws Exception {
     context.ownServer("");
     CuratorFramework witness = context.client();
@@ -115,7 +115,7 @@ final class Connections {
                 for (int round = 0; round < 30; round++) {
                   mutex.acquire();
                   try {
-                    // A write that is tried again after a lost answer writes the same.
+                    // The write is idempotent, so a retry after a lost reply is safe.
                     int value =
                         Integer.parseInt(text(client.getData().forPath(context.at("counter"))));
                     client.setData().forPath(context.at("counter"), bytes("" + (value + 1)));
@@ -150,8 +150,8 @@ final class Connections {
   }
 
   /**
-   * By the usual policy a leader without connection leads no more; afterwards there is one leader
-   * again.
+   * With the default error policy, a disconnected leader gives up leadership. After the restart,
+   * there is exactly one leader again.
    */
   private static void latchOverRestart(Context context) throws Exception {
     context.ownServer("");
@@ -180,7 +180,7 @@ final class Connections {
     }
   }
 
-  /** By the session policy a leader goes on to lead while its session may live. */
+  /** With the session error policy, a leader keeps leadership while its session may be alive. */
   private static void latchSessionPolicy(Context context) throws Exception {
     Relay relay = context.relay();
     CuratorFramework client =
@@ -208,7 +208,7 @@ final class Connections {
     Expect.until("leads again", latch::hasLeadership);
   }
 
-  /** What is held over a crash of the server is held afterwards. */
+  /** Locks, leases and group memberships survive a server crash. */
   private static void recipesOverRestart(Context context) throws Exception {
     context.ownServer("");
     CuratorFramework client = context.client();

@@ -13,7 +13,7 @@ import org.apache.curator.framework.CuratorFramework;
 import org.apache.zookeeper.AddWatchMode;
 import org.apache.zookeeper.CreateMode;
 
-/** Znodes that go by themselves. */
+/** Scenarios for znodes that are deleted automatically: containers and TTL nodes. */
 final class Containers {
   private Containers() {}
 
@@ -65,7 +65,7 @@ final class Containers {
     Expect.same("left", List.of("long"), client.getChildren().forPath(context.root()));
   }
 
-  /** Parents that are made on the way are containers, and go when their last child has gone. */
+  /** Implicitly created parent containers are deleted after their last child is deleted. */
   private static void containerParents(Context context) throws Exception {
     context.tidy();
     CuratorFramework client = context.client();
@@ -75,7 +75,7 @@ final class Containers {
     Expect.same("children", 1, client.getChildren().forPath(context.at("a/b")).size());
     client.checkExists().usingWatcher(Watches.noting(events)).forPath(context.root());
     client.delete().forPath(context.at("a/b/leaf"));
-    // One that never had a child stays: it goes only after its first and last one has gone.
+    // A container that has never had a child is not deleted, so create and delete a child.
     client.create().forPath(context.at("made/child"));
     client.delete().forPath(context.at("made/child"));
     events.expect("NodeDeleted " + context.root());

@@ -11,8 +11,8 @@ import org.apache.curator.framework.CuratorFramework;
 import org.apache.zookeeper.KeeperException;
 
 /**
- * Clients that do the same at once, and count without any check: right only if something keeps them
- * apart.
+ * Helpers for concurrent clients that increment a counter without version checks. The total is
+ * correct only if the recipe provides mutual exclusion.
  */
 final class Contention {
   static final int CLIENTS = 8;
@@ -20,13 +20,14 @@ final class Contention {
 
   private Contention() {}
 
-  /** What is done under a lock. */
+  /** One round of work that runs under a lock. */
   interface Guarded {
     void run(int round) throws Exception;
   }
 
   /**
-   * Runs clients of their own side by side, each with some rounds of what it makes of its client.
+   * Runs {@code CLIENTS} clients concurrently. Each runs {@code ROUNDS} rounds of the task that
+   * {@code make} returns for it.
    */
   static void contend(Context context, java.util.function.Function<CuratorFramework, Guarded> make)
       throws Exception {
@@ -61,8 +62,8 @@ final class Contention {
   }
 
   /**
-   * The children of a recipe's znode; it is a container, so that it goes some time after its last
-   * child.
+   * Returns the children of a recipe's znode, or an empty list if the znode does not exist. The
+   * znode is a container, so it is deleted some time after its last child.
    */
   static List<String> left(CuratorFramework client, String path) throws Exception {
     try {

@@ -29,7 +29,7 @@ import org.apache.curator.framework.recipes.shared.VersionedValue;
 import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.RetryNTimes;
 
-/** Counters that clients share, and barriers at which they wait. */
+/** Scenarios for shared counters and barriers. */
 final class Counters {
   private static final int CLIENTS = 6;
 
@@ -76,7 +76,7 @@ final class Counters {
         new DistributedBarrier(witness, context.at("barrier")).waitOnBarrier(0, TimeUnit.SECONDS));
   }
 
-  /** Twice: nobody goes in before all have come, and nobody out before all have finished. */
+  /** In each of two rounds, no client enters until all arrive, or leaves until all finish. */
   private static void doubleBarrier(Context context) throws Exception {
     AtomicInteger came = new AtomicInteger();
     AtomicInteger finished = new AtomicInteger();
@@ -219,7 +219,7 @@ final class Counters {
     Expect.same("value", "y", text(value.get().postValue()));
   }
 
-  /** Numbers that are fetched in blocks: none comes twice. */
+  /** Numbers that are allocated in blocks are unique across clients. */
   private static void cached(Context context) throws Exception {
     Events<Long> numbers = new Events<>();
     CountDownLatch done = new CountDownLatch(3);

@@ -18,7 +18,7 @@ import org.apache.curator.x.discovery.ServiceProvider;
 import org.apache.curator.x.discovery.details.ServiceCacheListener;
 import org.apache.curator.x.discovery.strategies.RoundRobinStrategy;
 
-/** Services that are found by name. */
+/** Service discovery scenarios. */
 final class Discovery {
   private Discovery() {}
 
@@ -106,7 +106,7 @@ final class Discovery {
     Expect.same("each in turn", Set.of("n0", "n1", "n2"), asked);
   }
 
-  /** A service whose session was ended is registered again by its own client. */
+  /** A client re-registers its service after its session is killed. */
   private static void discoverySessionKilled(Context context) throws Exception {
     CuratorFramework witness = context.client();
     CuratorFramework client = context.client(4_000);

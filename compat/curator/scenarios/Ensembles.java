@@ -18,9 +18,7 @@ import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.data.ClientInfo;
 import org.apache.zookeeper.data.Stat;
 
-/**
- * What a client can ask of the server itself: who it is to it, and what it says of the ensemble.
- */
+/** Scenarios that query the server itself: the client's identity and the ensemble configuration. */
 final class Ensembles {
   private Ensembles() {}
 
@@ -78,7 +76,7 @@ final class Ensembles {
         "in background", CuratorEventType.GET_CONFIG, background.next("the answer").getType());
   }
 
-  /** What the configuration's znode says of the ensemble becomes the connect string. */
+  /** The ensemble tracker updates the connect string from the config znode. */
   private static void ensembleTracker(Context context) throws Exception {
     Server server = context.ownServer("");
     FixedEnsembleProvider provider = new FixedEnsembleProvider("localhost:" + server.port(), true);

@@ -15,7 +15,7 @@ import org.apache.curator.framework.api.CuratorEventType;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException.Code;
 
-/** What the framework itself adds: background work, protection, namespaces. */
+/** Scenarios for CuratorFramework features: background operations, protection and namespaces. */
 final class Frameworks {
   private Frameworks() {}
 
@@ -91,8 +91,8 @@ final class Frameworks {
   }
 
   /**
-   * A thousand writes without waiting: answered in the order in which they were sent, each by its
-   * version.
+   * Pipelines 1,000 writes and checks that the replies arrive in request order, each with the
+   * expected version.
    */
   private static void backgroundOrder(Context context) throws Exception {
     CuratorFramework client = context.client();
@@ -122,8 +122,8 @@ final class Frameworks {
   }
 
   /**
-   * The znode is made and its name gets lost on the way: the client finds it again and makes no
-   * second one.
+   * The create succeeds but its reply is lost. The client finds the existing znode instead of
+   * creating a duplicate.
    */
   private static void protectionLostReply(Context context) throws Exception {
     CuratorFramework witness = context.client();
@@ -152,7 +152,7 @@ final class Frameworks {
     Expect.same("cversion", 1, witness.checkExists().forPath(context.root()).getCversion());
   }
 
-  /** A delete that finds no connection is done when there is one again. */
+  /** A guaranteed delete issued while disconnected completes after the client reconnects. */
   private static void guaranteedDelete(Context context) throws Exception {
     CuratorFramework witness = context.client();
     Relay relay = context.relay();

@@ -21,7 +21,7 @@ import org.apache.curator.framework.recipes.leader.LeaderSelector;
 import org.apache.curator.framework.recipes.leader.LeaderSelectorListenerAdapter;
 import org.apache.curator.framework.recipes.leader.Participant;
 
-/** Leader election, by latch and by selector; use.leader is the one with fencing. */
+/** Leader election with LeaderLatch and LeaderSelector. See use.leader for fencing. */
 final class Leaders {
   private Leaders() {}
 
@@ -77,11 +77,11 @@ final class Leaders {
       leader.close();
       events.expect("l" + i + " leads no more");
     }
-    // Closing removes the last one's znode in the background.
+    // Closing the last latch deletes its znode in the background.
     Expect.until("no znode is left", () -> Contention.left(witness, context.at("latch")).isEmpty());
   }
 
-  /** The one whose session has ended steps back and joins again at the end. */
+  /** A leader whose session is killed steps down and rejoins at the end of the queue. */
   private static void latchSessionKilled(Context context) throws Exception {
     Events<String> events = new Events<>();
     CuratorFramework client = context.client(4_000);
@@ -115,7 +115,7 @@ final class Leaders {
     events.skipTo("the second one leads", event -> event.equals("second leads"));
   }
 
-  /** Each of five leads three times, and never two at once. */
+  /** Each of five selectors leads three times, and no two lead at the same time. */
   private static void selector(Context context) throws Exception {
     AtomicInteger leading = new AtomicInteger();
     AtomicInteger most = new AtomicInteger();
@@ -146,7 +146,7 @@ final class Leaders {
     Expect.same("leaders at once", 1, most.get());
   }
 
-  /** Leads until it is told to stop. */
+  /** Holds leadership until it is interrupted. */
   private static final class Reign extends LeaderSelectorListenerAdapter {
     private final String id;
     private final Events<String> events;
@@ -195,7 +195,7 @@ final class Leaders {
     Expect.that("as they see themselves", first.hasLeadership() && !second.hasLeadership());
   }
 
-  /** A leader that loses its connection stops to lead, though its session lives on. */
+  /** A leader that loses its connection steps down even though its session is still alive. */
   private static void selectorSuspended(Context context) throws Exception {
     Events<String> events = new Events<>();
     Relay relay = context.relay();

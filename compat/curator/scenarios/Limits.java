@@ -15,11 +15,11 @@ import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.client.ZKClientConfig;
 
-/** Where znodes end: bad paths, large data, many children. */
+/** Scenarios for znode limits: invalid paths, large data and many children. */
 final class Limits {
   /**
-   * The largest frame that a server takes as it comes, and what a setData adds to path and data in
-   * it.
+   * The default maximum frame size. {@code SET_DATA_OVERHEAD} is the size of a setData request
+   * excluding its path and data.
    */
   private static final int FRAME_MAX = 0xfffff;
 
@@ -67,7 +67,7 @@ final class Limits {
   private static void bigData(Context context) throws Exception {
     ZKClientConfig config = new ZKClientConfig();
     config.setProperty("jute.maxbuffer", "4194304");
-    // One retry: a frame that is too long ends the connection, every time.
+    // Retry only once: the server closes the connection on every oversized frame.
     CuratorFramework client =
         context.client(builder -> builder.zkClientConfig(config).retryPolicy(new RetryOneTime(50)));
     String path = context.root();

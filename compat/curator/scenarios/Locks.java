@@ -14,7 +14,7 @@ import org.apache.curator.framework.recipes.locks.InterProcessMultiLock;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.framework.recipes.locks.InterProcessReadWriteLock;
 
-/** Locks under contention, and what becomes of them when their holder does. */
+/** Scenarios for locks under contention and for the failure of a lock holder. */
 final class Locks {
   private Locks() {}
 
@@ -28,7 +28,7 @@ final class Locks {
         .add("lock.multi", Locks::multiLock);
   }
 
-  /** A mutex that tells the znode by which it is held: its sequence is the fence. */
+  /** A mutex that exposes its lock node, whose sequence number is the fencing token. */
   static final class FencedMutex extends InterProcessMutex {
     FencedMutex(CuratorFramework client, String path) {
       super(client, path);
@@ -39,7 +39,7 @@ final class Locks {
     }
   }
 
-  /** The fence is written with the counter, and the one that is found must be older. */
+  /** Each holder stores its fencing token with the counter. The previous token must be lower. */
   static void mutex(Context context) throws Exception {
     CuratorFramework witness = Contention.counter(context);
     witness.create().forPath(context.at("fence"), bytes("-1 -1"));
@@ -88,7 +88,7 @@ final class Locks {
         "release of what is not held", IllegalMonitorStateException.class, mutex::release);
   }
 
-  /** Whoever wants the lock asks its holder, by a write to its znode. */
+  /** A waiter asks the holder to release the lock by writing to the holder's lock node. */
   private static void revocable(Context context) throws Exception {
     CuratorFramework holder = context.client();
     CuratorFramework client = context.client();
@@ -104,7 +104,7 @@ final class Locks {
     Expect.same("its turn", true, waiting.result());
   }
 
-  /** A holder whose session is ended loses the lock to the next one. */
+  /** When the holder's session is killed, the next waiter acquires the lock. */
   private static void sessionKilled(Context context) throws Exception {
     CuratorFramework holder = context.client(4_000);
     FencedMutex mutex = new FencedMutex(holder, context.at("lock"));
@@ -118,7 +118,7 @@ final class Locks {
     Expect.that("its znode has gone", !other.getParticipantNodes().contains(held));
   }
 
-  /** Writers change two znodes one after the other: readers see both the same. */
+  /** Writers update two znodes in sequence, and readers always see the same value in both. */
   private static void readWrite(Context context) throws Exception {
     CuratorFramework witness = Contention.counter(context);
     witness.create().forPath(context.at("copy"), bytes("0"));

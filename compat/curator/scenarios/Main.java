@@ -8,14 +8,15 @@ import java.util.List;
 import java.util.logging.LogManager;
 
 /**
- * The run: first argument the folder of keys and certificates, then words that select scenarios.
+ * Entry point. The first argument is the directory of keys and certificates. Any further arguments
+ * select scenarios by name.
  */
 public final class Main {
   private Main() {}
 
-  /** Ends with the exit code of the run. */
+  /** Runs the selected scenarios and exits with the runner's exit code. */
   public static void main(String[] arguments) throws Exception {
-    // Some recipes complain of clients that are closed before them.
+    // Disable logging: some recipes log errors if their client is closed first.
     LogManager.getLogManager().reset();
     Path fixtures = Path.of(arguments[0]).toRealPath();
     List<String> words = Arrays.asList(arguments).subList(1, arguments.length);

@@ -17,7 +17,7 @@ import org.apache.curator.framework.recipes.nodes.PersistentNode;
 import org.apache.curator.framework.recipes.nodes.PersistentTtlNode;
 import org.apache.zookeeper.CreateMode;
 
-/** Znodes that are kept alive, and members of groups. */
+/** Scenarios for PersistentNode, PersistentTtlNode and GroupMember. */
 final class Nodes {
   private Nodes() {}
 
@@ -77,8 +77,8 @@ final class Nodes {
   }
 
   /**
-   * It is touched more often than its time runs out, and goes some time after nobody touches it any
-   * more.
+   * The node survives while it is touched more often than its TTL, and is deleted some time after
+   * the touches stop.
    */
   private static void ttlNode(Context context) throws Exception {
     context.tidy();

@@ -18,7 +18,7 @@ import org.apache.curator.framework.recipes.cache.TreeCache;
 import org.apache.curator.framework.recipes.watch.PersistentWatcher;
 import org.apache.curator.framework.state.ConnectionState;
 
-/** The caches before CuratorCache, and the watcher below it. */
+/** Scenarios for the caches that predate CuratorCache, and for its underlying PersistentWatcher. */
 @SuppressWarnings("deprecation")
 final class OldCaches {
   private OldCaches() {}
@@ -50,7 +50,7 @@ final class OldCaches {
                                 + " "
                                 + text(event.getData().getData()))));
     cache.start(PathChildrenCache.StartMode.POST_INITIALIZED_EVENT);
-    // Its notice of the connection may come before or after.
+    // The cache's connection event may arrive before or after these events.
     Expect.same("first", "CHILD_ADDED " + context.at("a") + " 1", nextOfChildren(events));
     Expect.same("then", "INITIALIZED", nextOfChildren(events));
     other.create().forPath(context.at("b"), bytes("2"));

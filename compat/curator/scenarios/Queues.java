@@ -27,7 +27,7 @@ import org.apache.curator.framework.recipes.queue.QueueSerializer;
 import org.apache.curator.framework.recipes.queue.SimpleDistributedQueue;
 import org.apache.curator.framework.state.ConnectionState;
 
-/** Queues: nothing is lost, nothing comes twice, and the order is that of the queue. */
+/** Queue scenarios: items are delivered in queue order, with no losses or duplicates. */
 final class Queues {
   private Queues() {}
 
@@ -55,7 +55,7 @@ final class Queues {
         }
       };
 
-  /** What is done with an item. */
+  /** Processes a queue item. */
   private interface Taker {
     void take(String item) throws Exception;
   }
@@ -128,7 +128,7 @@ final class Queues {
     Expect.same("items", expected, got);
   }
 
-  /** A consumer that fails gives the item back: it comes again. */
+  /** An item is redelivered if its consumer throws. */
   private static void lockSafe(Context context) throws Exception {
     Events<String> items = new Events<>();
     AtomicInteger deliveries = new AtomicInteger();

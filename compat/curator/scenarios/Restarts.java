@@ -13,7 +13,7 @@ import org.apache.curator.framework.state.ConnectionState;
 import org.apache.zookeeper.AddWatchMode;
 import org.apache.zookeeper.CreateMode;
 
-/** Sessions over a crash of the server. */
+/** Scenarios for sessions across a server crash and restart. */
 final class Restarts {
   private Restarts() {}
 
@@ -70,8 +70,8 @@ final class Restarts {
   }
 
   /**
-   * The server stays away for longer than the client waits for its session; whatever it does then,
-   * it has to work.
+   * The server stays down for longer than the session timeout. The client must work afterward,
+   * whether it resumes its session or opens a new one.
    */
   private static void lostRestart(Context context) throws Exception {
     context.ownServer("");

@@ -25,7 +25,7 @@ import org.apache.zookeeper.data.ACL;
 import org.apache.zookeeper.data.ClientInfo;
 import org.apache.zookeeper.data.Id;
 
-/** TLS and SASL, against a server that has both. */
+/** TLS and SASL scenarios, run against a server that has both enabled. */
 final class Secure {
   private Secure() {}
 
@@ -38,7 +38,7 @@ final class Secure {
         .add("tls.client-cert", Secure::tlsClientCertificate);
   }
 
-  /** The JAAS sections of the clients: one for each way to log in. */
+  /** The clients' JAAS configuration, with one section per set of credentials. */
   private static final class Logins extends Configuration {
     @Override
     public AppConfigurationEntry[] getAppConfigurationEntry(String name) {
@@ -56,7 +56,7 @@ final class Secure {
     ZKClientConfig config = new ZKClientConfig();
     config.setProperty(ZKClientConfig.ENABLE_CLIENT_SASL_KEY, "true");
     config.setProperty(ZKClientConfig.LOGIN_CONTEXT_NAME_KEY, section);
-    // The client as it comes refuses DIGEST-MD5.
+    // By default, the client runs in FIPS mode and rejects DIGEST-MD5.
     config.setProperty("zookeeper.fips-mode", "false");
     return config;
   }
@@ -153,7 +153,8 @@ final class Secure {
     client.start();
     return context.spawn(
         () -> {
-          // Where the machine is so busy that Curator has given up on the session by then, it says so instead.
+          // On a heavily loaded machine, Curator may have given up on the session by this point and
+          // throw SessionExpiredException instead.
           try {
             client.checkExists().forPath("/");
           } catch (KeeperException.ConnectionLossException

@@ -17,7 +17,7 @@ import org.apache.curator.framework.recipes.locks.InterProcessSemaphoreV2;
 import org.apache.curator.framework.recipes.locks.Lease;
 import org.apache.curator.framework.recipes.shared.SharedCount;
 
-/** Leases, and the mutex that is made of one. */
+/** Scenarios for semaphores and the semaphore-based mutex. */
 final class Semaphores {
   private Semaphores() {}
 
@@ -46,7 +46,7 @@ final class Semaphores {
     Contention.expectCounted(context, witness);
   }
 
-  /** Of three leases no fourth is given; each of those who hold one has a znode. */
+  /** A semaphore with three leases never grants a fourth, and each lease has a znode. */
   private static void semaphore(Context context) throws Exception {
     CuratorFramework witness = context.client();
     java.util.concurrent.atomic.AtomicInteger inside =
@@ -74,7 +74,7 @@ final class Semaphores {
     Expect.same("left", List.of(), Contention.left(witness, context.at("semaphore/leases")));
   }
 
-  /** The number of leases is a SharedCount that can be raised. */
+  /** The maximum number of leases is a SharedCount that can be increased. */
   private static void semaphoreCount(Context context) throws Exception {
     CuratorFramework client = context.client();
     SharedCount count = context.keep(new SharedCount(client, context.at("count"), 2));

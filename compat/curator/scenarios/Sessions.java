@@ -17,7 +17,7 @@ import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
 
-/** Sessions: what they own, how they end, and what lives on when the connection does not. */
+/** Session scenarios: ephemeral nodes, expiration, closing and recovery after a disconnect. */
 final class Sessions {
   static final int SHORT_MS = 2_000;
 
@@ -36,7 +36,7 @@ final class Sessions {
     return client.getZookeeperClient().getZooKeeper().getSessionId();
   }
 
-  /** The states of the connection after the first, which may be told late. */
+  /** Records connection state changes, except the initial CONNECTED, which may arrive late. */
   static Events<ConnectionState> statesOf(CuratorFramework client) {
     Events<ConnectionState> states = new Events<>();
     client
@@ -57,7 +57,7 @@ final class Sessions {
     other.create().withMode(CreateMode.EPHEMERAL).forPath(context.at("theirs"));
     ZooKeeper handle = client.getZookeeperClient().getZooKeeper();
     Expect.same("getEphemerals", 5, handle.getEphemerals(context.root()).size());
-    // What is asked for is how the path begins, not where it is.
+    // getEphemerals matches a string prefix, not a parent path.
     Expect.same("getEphemerals of a beginning", 5, handle.getEphemerals(context.at("mi")).size());
     Expect.same(
         "owner",
@@ -73,8 +73,8 @@ final class Sessions {
   }
 
   /**
-   * The network fails for longer than the session lives: what it owned goes, and the client gets a
-   * new one.
+   * A partition outlasts the session timeout. The session's ephemeral nodes are deleted, and the
+   * client opens a new session.
    */
   private static void expiry(Context context) throws Exception {
     CuratorFramework witness = context.client();
@@ -123,7 +123,7 @@ final class Sessions {
   }
 
   /**
-   * What happened while the client was away is told when it comes back, in one event for each
+   * Changes made while the client is disconnected are delivered on reconnect, as one event per
    * watch.
    */
   private static void missedEvents(Context context) throws Exception {
@@ -178,7 +178,7 @@ final class Sessions {
     long id = handle.getSessionId();
     byte[] passwd = handle.getSessionPasswd();
     client.close();
-    // The answer to the close comes when it is done, so there is nothing to wait for.
+    // The server replies only after it has closed the session, so there is no need to wait.
     Expect.same("gone", null, witness.checkExists().forPath(context.at("e")));
     Expect.raises(
         "use after close", IllegalStateException.class, () -> client.getData().forPath("/"));

@@ -25,9 +25,9 @@ import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooDefs.Perms;
 import org.apache.zookeeper.data.ACL;
 
-/** Transactions: all or nothing, and what is said of each operation. */
+/** Transaction scenarios: atomicity and per-operation results. */
 final class Transactions {
-  /** Said of an operation behind the one that failed. */
+  /** The result code of every operation after the one that failed. */
   private static final int NOT_TRIED = Code.RUNTIMEINCONSISTENCY.intValue();
 
   private Transactions() {}
@@ -119,13 +119,13 @@ final class Transactions {
         client,
         Code.NOCHILDRENFOREPHEMERALS,
         op.create().forPath(context.at("ephemeral/child")));
-    // The first operation of the same transaction counts for the second one.
+    // The second operation sees the effect of the first operation in the same transaction.
     expectFailure(context, client, Code.NODEEXISTS, op.create().forPath(context.at("made")));
   }
 
   /**
-   * The operation fails in the second place of three: nothing is done, and the list says which one
-   * it was.
+   * Runs {@code failing} as the second of three operations. Asserts that nothing is applied and
+   * that the results identify the failed operation.
    */
   private static void expectFailure(
       Context context, CuratorFramework client, Code code, CuratorOp failing) throws Exception {
@@ -189,7 +189,7 @@ final class Transactions {
     Expect.that("nothing was done", client.checkExists().forPath(context.at("a")) != null);
   }
 
-  /** The older way to say it. */
+  /** Uses the deprecated inTransaction() API. */
   @SuppressWarnings("deprecation")
   private static void inTransaction(Context context) throws Exception {
     CuratorFramework client = context.client();

@@ -20,8 +20,8 @@ import org.apache.zookeeper.Watcher.Event.EventType;
 import org.apache.zookeeper.data.Stat;
 
 /**
- * What people use it for, with contention: configuration, leaders, and many clients at once; locks
- * are in Locks.
+ * Common use cases under contention: configuration, leader election and many concurrent clients.
+ * See Locks for the lock scenarios.
  */
 final class Uses {
   private static final int CLIENTS = 60;
@@ -85,7 +85,7 @@ final class Uses {
     return client;
   }
 
-  /** Read, add, write if nobody else has written: again until it works. */
+  /** Increments the counter with a conditional write, retrying on version conflicts. */
   private static void add(CuratorFramework client, String path) throws Exception {
     while (true) {
       Stat stat = new Stat();
@@ -100,8 +100,8 @@ final class Uses {
   }
 
   /**
-   * One writer, many readers: each is told of every change, in order, and reads nothing older than
-   * it was told.
+   * One writer and many readers. Each reader is notified of every change in order, and never reads
+   * a value older than its last notification.
    */
   private static void config(Context context) throws Exception {
     int changes = 200;
@@ -155,8 +155,8 @@ final class Uses {
   }
 
   /**
-   * Leaders come and go by close and by lost session; what a leader writes holds only while its own
-   * znode stands.
+   * Leadership changes when a latch is closed or a session is lost. A leader's writes succeed only
+   * while its znode exists.
    */
   private static void leader(Context context) throws Exception {
     CuratorFramework witness = context.client();
@@ -205,8 +205,8 @@ final class Uses {
   }
 
   /**
-   * Writes the number of the leader's znode, on condition that the znode stands; false if it does
-   * not.
+   * Writes the sequence number of the leader's znode, provided that the znode exists. Returns false
+   * if it does not.
    */
   private static boolean govern(CuratorFramework client, LeaderLatch latch, Context context)
       throws Exception {

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.api.CuratorWatcher;
 
-/** Events come before the reads that show the change. */
+/** Checks that a watch event arrives before any read that reflects the change. */
 final class WatchOrder {
   private WatchOrder() {}
 
@@ -20,7 +20,7 @@ final class WatchOrder {
         .add("watches.order-of-own-writes", WatchOrder::orderOfOwnWrites);
   }
 
-  /** Reads in a row while another client writes: between two versions there must be an event. */
+  /** Reads repeatedly while another client writes. An event must precede each new version. */
   private static void order(Context context) throws Exception {
     CuratorFramework client = context.client();
     CuratorFramework other = context.client();
@@ -61,8 +61,8 @@ final class WatchOrder {
   }
 
   /**
-   * Reads and writes sent without waiting: each write's event comes before its own reply and the
-   * read behind it.
+   * Pipelines reads and writes. Each write's watch event must arrive before the reply to that write
+   * and before the next read.
    */
   private static void orderOfOwnWrites(Context context) throws Exception {
     CuratorFramework client = context.client();

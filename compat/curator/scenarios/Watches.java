@@ -15,7 +15,7 @@ import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.Watcher.Event.EventType;
 
-/** Watches: each kind, and their removal. */
+/** Scenarios for each watch type and for watch removal. */
 final class Watches {
   private Watches() {}
 
@@ -30,13 +30,14 @@ final class Watches {
         .add("watches.remover", Watches::remover);
   }
 
-  /** A watcher that notes type and path. */
+  /** Returns a watcher that records each event's type and path. */
   static CuratorWatcher noting(Events<String> events) {
     return event -> events.add(event.getType() + " " + event.getPath());
   }
 
   /**
-   * Nothing may have come: what a write of the same client answers is behind every event before it.
+   * Asserts that no events have arrived. Syncs first, because a reply to the same client is ordered
+   * after all earlier events.
    */
   private static void expectQuiet(CuratorFramework client, Events<String> events) throws Exception {
     client.sync().forPath("/");
@@ -195,7 +196,7 @@ final class Watches {
     client.watchers().removeAll().locally().forPath(path);
   }
 
-  /** A facade that takes its watches away with one call. */
+  /** WatcherRemoveCuratorFramework removes all of its watches with one call. */
   private static void remover(Context context) throws Exception {
     CuratorFramework client = context.client();
     String path = context.root();

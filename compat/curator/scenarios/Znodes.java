@@ -14,7 +14,7 @@ import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.data.Stat;
 
-/** Znodes: what can be made, read, changed and removed. */
+/** Scenarios for creating, reading, updating and deleting znodes. */
 final class Znodes {
   private Znodes() {}
 
@@ -150,7 +150,7 @@ final class Znodes {
           client.create().withMode(CreateMode.PERSISTENT_SEQUENTIAL).forPath(name));
     client.delete().forPath(name + "0000000002");
     client.create().forPath(context.at("plain"));
-    // The number counts the children ever made, so that it never comes twice.
+    // The sequence number counts all children ever created, so it is never reused.
     Expect.same(
         "after a delete and a create",
         context.at("0000000004"),
@@ -208,7 +208,7 @@ final class Znodes {
     Expect.same("stat with children", client.checkExists().forPath(context.at("n")), listed);
   }
 
-  /** A write that is refused takes a zxid like any other; nobody else may write meanwhile. */
+  /** A rejected write also consumes a zxid. Uses a dedicated server to exclude other writers. */
   private static void zxidOfRefusals(Context context) throws Exception {
     context.ownServer("");
     CuratorFramework client = context.client();
