@@ -19,7 +19,10 @@ import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.Stat;
 
-/** What the official client asks of a server, one step a line. Works below /java-tour and removes it again. */
+/**
+ * Exercises a server with the official client and prints one line per step. Creates its znodes under
+ * /java-tour and deletes them afterward.
+ */
 public final class Tour {
   private static int passed;
   private static int failed;
@@ -28,7 +31,7 @@ public final class Tour {
     Object run() throws Exception;
   }
 
-  /** Runs a step and compares what it gives, or the code of the error that it ends with, with what is expected. */
+  /** Runs a step and compares its result, or its error code if it fails, with the expected value. */
   private static void step(String what, Object expected, Step step) {
     Object got;
     try {

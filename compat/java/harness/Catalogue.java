@@ -6,7 +6,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.apache.zookeeper.Version;
 
-/** Every scenario, in the order in which they run, with the version of the client that first has what it needs. */
+/** Lists all scenarios in execution order, each with the minimum client version it requires. */
 final class Catalogue {
   static final List<Entry> ENTRIES = new ArrayList<>();
 
@@ -47,7 +47,7 @@ final class Catalogue {
 
   private Catalogue() {}
 
-  /** Scenarios of one class: name=method, by blanks. */
+  /** Registers the scenarios of one class, given as space-separated name=method pairs. */
   private static void since(String version, String group, String scenarios) {
     for (String scenario : scenarios.split(" ")) {
       String[] parts = scenario.split("=");
@@ -55,12 +55,12 @@ final class Catalogue {
     }
   }
 
-  /** Why the client of this run cannot have the scenario, or null. */
+  /** Returns the reason why the client under test cannot run the scenario, or null if it can. */
   static String missing(Entry entry) {
     return olderThan(entry.since) ? "client " + version() + " has not what it needs; " + entry.since + " has" : null;
   }
 
-  /** Whether the client of this run came before this version. */
+  /** Returns whether the client under test is older than the given version. */
   static boolean olderThan(String version) {
     int[] wanted = Arrays.stream(version.split("\\.")).mapToInt(Integer::parseInt).toArray();
     int[] here = Arrays.stream(version().split("\\.")).mapToInt(Integer::parseInt).limit(wanted.length).toArray();

@@ -2,38 +2,41 @@ package harness;
 
 import org.apache.zookeeper.KeeperException;
 
-/** What scenarios say about what they got. */
+/** Assertions for scenarios. */
 public final class Check {
-  /** Longer than anything takes on a busy machine; a wait that ends here is a failure. */
+  /** Timeout for waits, long enough for any operation on a busy machine. Reaching it is a failure. */
   public static final int PATIENCE_SECONDS = 25;
 
-  /** An expectation that does not hold; its text is the reason that is printed. */
+  /** A failed assertion. Its message is printed as the failure reason. */
   public static final class Unmet extends AssertionError {
     public Unmet(String why) {
       super(why);
     }
   }
 
-  /** A piece of a scenario that may fail. */
+  /** A scenario step that may throw. */
   public interface Action {
     void run() throws Exception;
   }
 
   private Check() {}
 
-  /** Fails with the text unless the condition holds. */
+  /** Fails with the given message unless the condition is true. */
   public static void holds(boolean condition, String what) {
     if (!condition) throw new Unmet(what);
   }
 
-  /** Fails unless both look the same when printed: numbers of different width and lists of different classes compare. */
+  /**
+   * Asserts that both values have the same string representation, so that different numeric types and
+   * different list classes can be compared.
+   */
   public static void equal(Object expected, Object got, String what) {
     String wanted = String.valueOf(expected);
     String given = String.valueOf(got);
     if (!wanted.equals(given)) throw new Unmet(what + ": got " + brief(given) + ", expected " + brief(wanted));
   }
 
-  /** Runs what must be refused with this code, and returns the refusal. */
+  /** Asserts that the action fails with the given error code, and returns the exception. */
   public static KeeperException refused(KeeperException.Code code, Action action) throws Exception {
     try {
       action.run();

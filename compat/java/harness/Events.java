@@ -8,7 +8,10 @@ import java.util.concurrent.TimeUnit;
 import org.apache.zookeeper.WatchedEvent;
 import org.apache.zookeeper.Watcher;
 
-/** A watcher that keeps what it is told, in order: events of nodes as "NodeCreated /path", of the connection as "Expired". */
+/**
+ * A watcher that records events in order: znode events as "NodeCreated /path", and connection states as
+ * "Expired".
+ */
 public final class Events implements Watcher {
   private final BlockingQueue<String> queue = new LinkedBlockingQueue<>();
   private final boolean ofConnection;
@@ -17,12 +20,12 @@ public final class Events implements Watcher {
     this.ofConnection = ofConnection;
   }
 
-  /** Keeps events of nodes only. */
+  /** Returns a watcher that records only znode events. */
   public static Events ofNodes() {
     return new Events(false);
   }
 
-  /** Keeps states of the connection only. */
+  /** Returns a watcher that records only connection state changes. */
   public static Events ofConnection() {
     return new Events(true);
   }
@@ -34,14 +37,14 @@ public final class Events implements Watcher {
     queue.add(connection ? event.getState().name() : event.getType() + " " + event.getPath());
   }
 
-  /** The next one, waiting for it. */
+  /** Waits for the next event and returns it. */
   public String next() throws InterruptedException {
     String event = queue.poll(Check.PATIENCE_SECONDS, TimeUnit.SECONDS);
     if (event == null) throw new Check.Unmet("no event within " + Check.PATIENCE_SECONDS + " s");
     return event;
   }
 
-  /** The next ones must be these. */
+  /** Asserts that the given events arrive next, in order. */
   public void expect(String... wanted) throws InterruptedException {
     List<String> got = new ArrayList<>();
     for (String event : wanted) {
@@ -51,7 +54,7 @@ public final class Events implements Watcher {
     }
   }
 
-  /** Takes events up to the first of this name. */
+  /** Consumes events up to and including the first match. */
   public void until(String wanted) throws InterruptedException {
     List<String> passed = new ArrayList<>();
     for (;;) {
@@ -62,7 +65,10 @@ public final class Events implements Watcher {
     }
   }
 
-  /** Nothing more has come. To be called when something that must come later has come: see {@link World#settle}. */
+  /**
+   * Asserts that no events are queued. Call this only after receiving something that is ordered after any
+   * unexpected event; see {@link World#settle}.
+   */
   public void none() {
     String event = queue.poll();
     if (event != null) throw new Check.Unmet("an unexpected event: " + event);

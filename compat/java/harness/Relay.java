@@ -12,7 +12,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
-/** A network between client and server that can fail: down, it ends its connections and takes no new ones. */
+/**
+ * A TCP proxy that injects network faults between client and server. While down, it closes existing
+ * connections and rejects new ones.
+ */
 public final class Relay implements Closeable {
   private final ServerSocket listener;
   private final int target;
@@ -31,33 +34,33 @@ public final class Relay implements Closeable {
     return "127.0.0.1:" + listener.getLocalPort();
   }
 
-  /** Ends all connections; new ones are ended at once. */
+  /** Closes all connections and rejects new ones. */
   public void down() {
     up = false;
     cut();
   }
 
-  /** Connections that are there live on; new ones are ended at once. */
+  /** Rejects new connections but leaves existing ones open. */
   public void refuseNew() {
     up = false;
   }
 
-  /** Ends all connections; new ones are taken. */
+  /** Closes all connections but continues to accept new ones. */
   public void cut() {
     for (Socket socket : sockets) close(socket);
   }
 
-  /** Returns when so many connections have ended since the last call. */
+  /** Waits until the given number of connections have closed since the last call. */
   public void awaitEnds(int count) throws InterruptedException {
     if (!ended.tryAcquire(count, Check.PATIENCE_SECONDS, TimeUnit.SECONDS)) throw new Check.Unmet("the connection does not end");
   }
 
-  /** From now on nothing arrives on either side, and nothing is seen to be wrong. */
+  /** Silently drops all traffic in both directions without closing any connections. */
   public void silence() {
     silent = true;
   }
 
-  /** Works again. Connections that were silenced have lost bytes, so they end. */
+  /** Resumes forwarding. Closes any connections whose traffic was dropped, because they have lost bytes. */
   public void restore() {
     if (silent) cut();
     silent = false;
@@ -78,7 +81,7 @@ public final class Relay implements Closeable {
       } catch (IOException closed) {
         return;
       }
-      // Not a byte of a client may reach the server now: a ConnectRequest keeps its session alive.
+      // Forward nothing while the relay is down, because a ConnectRequest would keep the session alive.
       if (!up) {
         close(near);
         continue;
@@ -93,7 +96,8 @@ public final class Relay implements Closeable {
               pump(far, near);
               ended.release();
             });
-        // It may have gone down in the meantime; a pump that loses one end closes the other.
+        // The relay may have gone down since the check above. Closing one socket makes `pump` close the
+        // other.
         if (!up) close(near);
       } catch (IOException refused) {
         close(near);
@@ -107,7 +111,7 @@ public final class Relay implements Closeable {
         OutputStream sink = to.getOutputStream()) {
       for (int count; (count = source.read(buffer)) >= 0; ) if (!silent) sink.write(buffer, 0, count);
     } catch (IOException ended) {
-      // Both ends go below.
+      // Both sockets are closed below.
     }
     close(from);
     close(to);
@@ -118,7 +122,7 @@ public final class Relay implements Closeable {
     try {
       socket.close();
     } catch (IOException gone) {
-      // That is what was wanted.
+      // Ignored, because the socket is being discarded.
     }
   }
 

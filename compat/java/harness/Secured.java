@@ -11,23 +11,23 @@ import javax.security.auth.login.AppConfigurationEntry;
 import javax.security.auth.login.AppConfigurationEntry.LoginModuleControlFlag;
 import javax.security.auth.login.Configuration;
 
-/** What servers and clients need to prove who they are: passwords for SASL, certificates for TLS. */
+/** Authentication helpers for servers and clients: SASL passwords and TLS certificates. */
 public final class Secured {
   private static final String USERS =
       "Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob=\"secret\" user_ann=\"word\"; };\n";
 
   private Secured() {}
 
-  /** A started server that knows the users bob and ann. */
+  /** Starts a server with the SASL users bob and ann. */
   public static Server saslServer(World world, String lines) throws Exception {
     Path jaas = Files.createTempFile(Suite.folder(), "jaas-", ".conf");
     Files.write(jaas, USERS.getBytes(UTF_8));
-    // Without it Apache's server refuses DIGEST-MD5 since 3.9.6.
+    // Since 3.9.6, the ZooKeeper server rejects DIGEST-MD5 unless fips-mode is disabled.
     String provider = "fips-mode=false\nauthProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n";
     return world.ownServer(provider + lines, "-Djava.security.auth.login.config=" + jaas, false);
   }
 
-  /** A started server with a TLS port besides the plain one. */
+  /** Starts a server with a TLS port in addition to the plaintext port. */
   public static Server tlsServer(World world, String lines) throws Exception {
     String text =
         "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n"
@@ -45,7 +45,10 @@ public final class Secured {
     return new String(Files.readAllBytes(fixture("password.txt")), UTF_8).trim();
   }
 
-  /** Runs something while clients of this process log in: section of the JAAS configuration, name, password. */
+  /**
+   * Runs the action with a process-wide JAAS configuration for clients. Each entry in {@code logins} consists
+   * of a JAAS section, a username and a password.
+   */
   public static void loggedIn(String[][] logins, Check.Action action) throws Exception {
     Map<String, AppConfigurationEntry> sections = new HashMap<>();
     for (String[] login : logins) sections.put(login[0], entry(login[1], login[2]));
@@ -57,7 +60,7 @@ public final class Secured {
             return entry == null ? null : new AppConfigurationEntry[] {entry};
           }
         });
-    // Since 3.9 a client keeps from MD5 unless it is told.
+    // Since 3.9, the client does not use MD5 unless FIPS mode is disabled.
     System.setProperty("zookeeper.fips-mode", "false");
     try {
       action.run();

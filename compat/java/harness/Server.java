@@ -16,12 +16,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
-/** A server under test: a zoo.cfg in a folder of its own, and the process that $ZK_LAUNCH makes of it. */
+/**
+ * A server under test: a dedicated directory with a zoo.cfg, and the process that $ZK_LAUNCH starts from that
+ * file.
+ */
 public final class Server {
   private static final String BASE =
       "tickTime=500\nminSessionTimeout=1000\nmaxSessionTimeout=60000\nmaxClientCnxns=0\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n";
   private static final int START_SECONDS = 90;
-  /** Whatever ends the run, these are ended with it. */
+  /** Running server processes, which a shutdown hook kills when the JVM exits. */
   private static final Set<Process> RUNNING = ConcurrentHashMap.newKeySet();
 
   static {
@@ -35,11 +38,11 @@ public final class Server {
   private Process process;
 
   /**
-   * Writes the configuration; nothing runs yet.
+   * Writes the configuration without starting the server.
    *
-   * @param lines what zoo.cfg says besides the usual
-   * @param words -D words for the launcher
-   * @param secure whether there is a second port with TLS
+   * @param lines additional zoo.cfg lines
+   * @param words -D options for the launcher
+   * @param secure whether to add a TLS port
    */
   public Server(String lines, String words, boolean secure) throws IOException {
     this.words = words;
@@ -58,7 +61,7 @@ public final class Server {
     return "127.0.0.1:" + securePort;
   }
 
-  /** Starts the process, on the folder as it is, and returns when it serves. */
+  /** Starts the process with any existing data, and waits until the server is serving requests. */
   public Server start() throws Exception {
     File log = folder.resolve("log").toFile();
     ProcessBuilder builder =
@@ -79,12 +82,12 @@ public final class Server {
     throw new Check.Unmet("the server did not start: " + said.substring(Math.max(0, said.length() - 500)));
   }
 
-  /** Ends it as a crash does: SIGKILL. */
+  /** Simulates a crash by sending SIGKILL. */
   public void kill() throws InterruptedException {
     end(true);
   }
 
-  /** Ends it as an operator does: SIGTERM. */
+  /** Stops the server gracefully by sending SIGTERM. */
   public void stop() throws InterruptedException {
     end(false);
   }
@@ -98,7 +101,9 @@ public final class Server {
     process = null;
   }
 
-  /** The answer to a four-letter word; nothing if nobody listens. */
+  /**
+   * Sends a four-letter command and returns the response, or an empty string if the server is unreachable.
+   */
   public String word(String word) {
     try (Socket socket = new Socket()) {
       socket.connect(new InetSocketAddress("127.0.0.1", port), 5000);
@@ -112,7 +117,10 @@ public final class Server {
     }
   }
 
-  /** A free port below the range of near ends: a client that tries again on a port of that range can meet itself. */
+  /**
+   * Returns a free port below the ephemeral port range. A client that keeps retrying a port in that range can
+   * end up connected to itself.
+   */
   static int freePort() {
     for (int tries = 0; tries < 200; tries++) {
       int port = ThreadLocalRandom.current().nextInt(12_000, 30_000);

@@ -13,16 +13,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Runs the scenarios whose names contain one of the given words, or all: a line for each, then the counts. */
+/**
+ * Runs the scenarios whose names contain any of the arguments, or all scenarios if there are no arguments.
+ * Prints one line per scenario, then the totals.
+ */
 public final class Suite {
-  /** A scenario that takes longer hangs. */
+  /** A scenario that exceeds this limit is considered hung. */
   private static final int LIMIT_SECONDS = 75;
 
   private static Path folder;
 
   private Suite() {}
 
-  /** The folder of this run: gone after it, unless something failed. */
+  /** Returns the temporary directory for this run, which is deleted afterward unless a scenario failed. */
   static synchronized Path folder() {
     try {
       if (folder == null) folder = Files.createTempDirectory("zabra-java-");
@@ -53,11 +56,11 @@ public final class Suite {
     if (failed > 0) System.err.println("logs are in " + folder());
     else remove(folder());
     System.out.println(passed + " passed, " + failed + " failed");
-    // Threads of a scenario that hung do not keep the process.
+    // Exit explicitly so that threads from a hung scenario cannot keep the process alive.
     System.exit(failed == 0 && passed > 0 ? 0 : 1);
   }
 
-  /** Runs one scenario; returns why it failed, on one line, or null. */
+  /** Runs one scenario. Returns a single-line failure reason, or null if the scenario passed. */
   private static String attempt(Catalogue.Entry entry) throws Exception {
     Method method = Catalogue.method(entry);
     World world = new World(entry.name);
@@ -86,7 +89,7 @@ public final class Suite {
     return text.replaceAll("\\s+", " ") + " (" + where(why.getStackTrace()) + ")";
   }
 
-  /** The lines of the scenario in a stack. */
+  /** Formats the stack frames that belong to scenario code. */
   private static String where(StackTraceElement[] stack) {
     return Arrays.stream(stack)
         .filter(frame -> frame.getClassName().startsWith("scenarios."))

@@ -15,12 +15,15 @@ import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooKeeper;
 
-/** What one scenario works with: servers, clients, threads and a root node of its own. All of it ends with the scenario. */
+/**
+ * Per-scenario fixture that provides servers, clients, threads and a dedicated root znode. Its resources are
+ * released when the scenario ends.
+ */
 public final class World {
   public static final int SESSION_MS = 20_000;
   private static Server common;
 
-  /** The node below which the scenario works. */
+  /** Path of the scenario's root znode. */
   public final String root;
 
   private final List<Check.Action> endings = Collections.synchronizedList(new ArrayList<>());
@@ -29,13 +32,13 @@ public final class World {
     root = "/" + scenario.replace('.', '-');
   }
 
-  /** The server that scenarios share. */
+  /** Returns the server shared by all scenarios. */
   public Server server() throws Exception {
     if (common == null) common = new Server("", "", false).start();
     return common;
   }
 
-  /** A started server for this scenario alone. */
+  /** Starts a dedicated server for this scenario. */
   public Server ownServer(String lines, String words, boolean secure) throws Exception {
     Server server = new Server(lines, words, secure);
     endings.add(server::kill);
@@ -46,7 +49,7 @@ public final class World {
     return ownServer(lines, "", false);
   }
 
-  /** A network to a server that can fail. */
+  /** Creates a fault-injecting proxy in front of the server. */
   public Relay relay(Server server) throws Exception {
     return relay(server.port);
   }
@@ -57,7 +60,7 @@ public final class World {
     return relay;
   }
 
-  /** A connected client of the shared server, and the scenario's root exists. */
+  /** Connects a client to the shared server and ensures that the scenario's root znode exists. */
   public ZooKeeper rooted() throws Exception {
     return rooted(server());
   }
@@ -68,7 +71,7 @@ public final class World {
     return client;
   }
 
-  /** One more connected client of the shared server. */
+  /** Connects a new client to the shared server. */
   public ZooKeeper client() throws Exception {
     return client(server().address());
   }
@@ -81,12 +84,15 @@ public final class World {
     return connected(watcher, gate -> new ZooKeeper(address, sessionMs, gate));
   }
 
-  /** Makes a client with a watcher. */
+  /** Factory that creates a client with the given watcher. */
   public interface Maker {
     ZooKeeper make(Watcher watcher) throws Exception;
   }
 
-  /** Waits until a new client has its session; what it hears goes on to the watcher, the first connection included. */
+  /**
+   * Creates a client and waits for its session to be established. All events are forwarded to the watcher,
+   * including the initial connection event.
+   */
   public ZooKeeper connected(Watcher watcher, Maker maker) throws Exception {
     CountDownLatch up = new CountDownLatch(1);
     ZooKeeper client =
@@ -100,14 +106,14 @@ public final class World {
     return client;
   }
 
-  /** A client that is closed with the scenario, and may never be connected. */
+  /** Creates a client without waiting for it to connect. The client is closed when the scenario ends. */
   public ZooKeeper open(Maker maker, Watcher watcher) throws Exception {
     ZooKeeper client = maker.make(watcher);
     endings.add(client::close);
     return client;
   }
 
-  /** Runs something beside the scenario; its result, or what it failed with, is in {@link #result}. */
+  /** Runs a task in a background thread. Use {@link #result} to get its result or exception. */
   public <T> CompletableFuture<T> spawn(java.util.concurrent.Callable<T> work) {
     CompletableFuture<T> future = new CompletableFuture<>();
     Thread thread =
@@ -126,7 +132,7 @@ public final class World {
     return future;
   }
 
-  /** Waits for a result and hands on what the work failed with. */
+  /** Waits for the task's result, and rethrows its exception if it failed. */
   public static <T> T result(CompletableFuture<T> future) throws Exception {
     try {
       return future.get(2L * Check.PATIENCE_SECONDS, TimeUnit.SECONDS);
@@ -137,7 +143,7 @@ public final class World {
     }
   }
 
-  /** Creates an open, persistent, empty node. */
+  /** Creates an empty persistent znode with an open ACL. */
   public static String make(ZooKeeper client, String path) throws KeeperException, InterruptedException {
     return make(client, path, "", CreateMode.PERSISTENT);
   }
@@ -154,14 +160,17 @@ public final class World {
     return client.setData(path, data.getBytes(UTF_8), -1).getVersion();
   }
 
-  /** The children in order of name. */
+  /** Returns the children sorted by name. */
   public static List<String> children(ZooKeeper client, String path) throws KeeperException, InterruptedException {
     List<String> names = new ArrayList<>(client.getChildren(path, false));
     Collections.sort(names);
     return names;
   }
 
-  /** Returns when all events that the server sent before have been handed to their watchers: one thread hands on all. */
+  /**
+   * Waits until all events that the server has already sent are delivered to their watchers. This works
+   * because a single thread dispatches both events and callbacks.
+   */
   public static void settle(ZooKeeper client) throws InterruptedException {
     CountDownLatch done = new CountDownLatch(1);
     client.sync("/", (code, path, context) -> done.countDown(), null);
@@ -174,7 +183,7 @@ public final class World {
       try {
         ending.run();
       } catch (Exception gone) {
-        // A client whose server is gone cannot say goodbye.
+        // A client cannot close its session cleanly if the server is down.
       }
     }
   }

@@ -14,7 +14,7 @@ import org.apache.zookeeper.admin.ZooKeeperAdmin;
 import org.apache.zookeeper.data.Stat;
 import org.apache.zookeeper.server.auth.DigestAuthenticationProvider;
 
-/** The node with the ensemble's configuration, and changing it: a server that stands alone has none. */
+/** Tests the config znode and reconfiguration. A standalone server has no ensemble configuration. */
 public final class Admin {
   private Admin() {}
 

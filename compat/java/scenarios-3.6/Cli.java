@@ -11,14 +11,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.apache.zookeeper.ZooKeeper;
 
-/** The client's own command line, as operators type into it. */
+/** Tests the client's interactive command-line interface. */
 public final class Cli {
   private Cli() {}
 
   public static void commands(World world) throws Exception {
     ZooKeeper client = world.rooted();
     String root = world.root;
-    // What is typed, and a line that must follow it.
+    // Each entry is a command and a line expected in its output.
     String[][] talk = {
       {"create " + root + "/a one", "Created " + root + "/a"},
       {"create -s " + root + "/n- x", "Created " + root + "/n-0000000001"},
@@ -55,7 +55,7 @@ public final class Cli {
     for (String[] line : talk) {
       int found = said.indexOf(line[1], at);
       holds(found >= 0, "after \"" + line[0] + "\" no \"" + line[1] + "\" in: " + said.substring(Math.min(at, said.length())));
-      // Events come when they come: the line that names one may be followed by what came before it.
+      // Watch events are printed asynchronously, so do not advance the search position when matching one.
       if (!line[1].startsWith("WatchedEvent")) at = found;
     }
     Check.equal("[n-0000000001]", World.children(client, root), "what is left");

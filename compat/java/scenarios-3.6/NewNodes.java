@@ -27,7 +27,7 @@ import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.ACL;
 import org.apache.zookeeper.data.Stat;
 
-/** Kinds of nodes and calls that clients have had since 3.5 and 3.6. */
+/** Tests the znode types and APIs added in clients 3.5 and 3.6. */
 public final class NewNodes {
   private NewNodes() {}
 
@@ -56,7 +56,7 @@ public final class NewNodes {
     refreshed(world, client);
   }
 
-  /** A node that is written to all the time outlives one with twice its TTL. */
+  /** A continuously updated znode outlives an idle znode with twice its TTL. */
   private static void refreshed(World world, ZooKeeper client) throws Exception {
     String quiet = client.create(world.root + "/quiet", null, Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT_WITH_TTL, null, 3000);
     String busy = client.create(world.root + "/busy", null, Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT_WITH_TTL, null, 1500);
@@ -69,14 +69,14 @@ public final class NewNodes {
     if (client.exists(path, events) != null) events.expect("NodeDeleted " + path);
   }
 
-  /** A server that is not told to know TTL nodes refuses them. */
+  /** The server rejects TTL znodes unless they are enabled. */
   public static void ttlOff(World world) throws Exception {
     ZooKeeper client = world.rooted();
     refused(Code.UNIMPLEMENTED, () -> client.create(world.root + "/t", null, Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT_WITH_TTL, null, 1000));
     equal("[]", children(client, world.root), "children");
   }
 
-  /** create that answers with the stat of what it has made. */
+  /** Tests the create variant that returns the new znode's stat. */
   public static void createWithStat(World world) throws Exception {
     ZooKeeper client = world.rooted();
     for (CreateMode mode : Arrays.asList(CreateMode.PERSISTENT, CreateMode.EPHEMERAL_SEQUENTIAL, CreateMode.CONTAINER)) {
@@ -116,7 +116,7 @@ public final class NewNodes {
     equal("[ab]", children(client, world.root), "what is left after a recursive delete");
   }
 
-  /** Several reads at one moment. */
+  /** A read-only multi performs several reads atomically. */
   public static void multiRead(World world) throws Exception {
     ZooKeeper client = world.rooted();
     String path = make(client, world.root + "/a", "one", CreateMode.PERSISTENT);
@@ -143,7 +143,7 @@ public final class NewNodes {
     consistent(world, client);
   }
 
-  /** Two nodes that a transaction keeps alike are never read unlike. */
+  /** A read-only multi always sees matching values in two znodes that are updated in one transaction. */
   private static void consistent(World world, ZooKeeper client) throws Exception {
     ZooKeeper writer = world.client();
     String left = make(client, world.root + "/left");

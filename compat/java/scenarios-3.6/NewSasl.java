@@ -16,7 +16,7 @@ import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.client.ZKClientConfig;
 
-/** Several logins in one process: each client names its section. */
+/** Tests multiple SASL users in one process. Each client selects its own JAAS section. */
 public final class NewSasl {
   private static final String[][] LOGINS = {{"Bob", "bob", "secret"}, {"Ann", "ann", "word"}, {"Wrong", "bob", "guess"}, {"Nobody", "eve", "x"}};
 
@@ -49,7 +49,7 @@ public final class NewSasl {
         });
   }
 
-  /** A server that lets nobody in who has not logged in. */
+  /** A server that requires SASL rejects unauthenticated clients. */
   public static void required(World world) throws Exception {
     Server server = Secured.saslServer(world, "sessionRequireClientSASLAuth=true\n");
     ZooKeeper stranger = world.client(server.address());

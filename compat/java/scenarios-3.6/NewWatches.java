@@ -19,7 +19,7 @@ import org.apache.zookeeper.Op;
 import org.apache.zookeeper.Watcher.WatcherType;
 import org.apache.zookeeper.ZooKeeper;
 
-/** Watches that stay, and taking watches away. */
+/** Tests persistent watches and watch removal. */
 public final class NewWatches {
   private NewWatches() {}
 
@@ -41,7 +41,7 @@ public final class NewWatches {
     make(other, path);
     String children = "NodeChildrenChanged " + path;
     events.expect("NodeCreated " + path, "NodeDataChanged " + path, "NodeDataChanged " + path, children, children, "NodeDeleted " + path, "NodeCreated " + path);
-    // A watch that fires once besides, by the same watcher: one call.
+    // A watcher that also has a one-time watch on the path is still called only once per event.
     client.getData(path, events, null);
     write(other, path, "3");
     write(other, path, "4");
@@ -56,7 +56,8 @@ public final class NewWatches {
     Events events = Events.ofNodes();
     String root = world.root;
     client.addWatch(root, events, AddWatchMode.PERSISTENT_RECURSIVE);
-    // Without a watcher: the client's own. In another client, since those before 3.9 tell the events of one watch to the other too.
+    // Omitting the watcher selects the default watcher. Use a separate client, because clients before 3.9
+    // also deliver one watch's events to the other watch.
     ZooKeeper third = world.client();
     Events session = Events.ofNodes();
     third.register(session);
@@ -84,7 +85,7 @@ public final class NewWatches {
     return client.getChildren(root + "/c", false);
   }
 
-  /** Persistent watches come back with a connection, and hear nothing of what was in between. */
+  /** Persistent watches are restored on reconnect, but do not report changes made while disconnected. */
   public static void persistentAway(World world) throws Exception {
     world.rooted();
     Relay relay = world.relay(world.server());
@@ -111,7 +112,8 @@ public final class NewWatches {
       write(other, each, "after");
       make(other, each + "/child");
     }
-    // A persistent watch that comes back is told of the missed change too, if a watch of the same path was.
+    // A restored persistent watch also receives the missed change if it triggered another watch on the same
+    // path.
     one.until("NodeDataChanged " + path);
     one.until("NodeChildrenChanged " + path);
     all.expect("NodeDataChanged " + parent, "NodeCreated " + parent + "/child");

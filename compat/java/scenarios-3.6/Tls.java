@@ -22,13 +22,16 @@ import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.client.ZKClientConfig;
 import org.apache.zookeeper.data.Id;
 
-/** Clients over TLS, which is the client's Netty side; also without TLS. */
+/** Tests the client's Netty transport, with and without TLS. */
 public final class Tls {
   private static final String SUBJECT = "CN=zk client,1.2.840.113549.1.9.1=#1603614062,OU=Ops+UID=u1,O=Zabra\\, Inc.,C=DE";
 
   private Tls() {}
 
-  /** What a client says that trusts the test's authority; with a certificate of its own unless that is null. */
+  /**
+   * Returns the properties for a client that trusts the test CA. Includes a client certificate unless {@code
+   * certificate} is null.
+   */
   private static Map<String, String> words(String certificate) throws Exception {
     Map<String, String> words = new LinkedHashMap<>();
     words.put("zookeeper.clientCnxnSocket", "org.apache.zookeeper.ClientCnxnSocketNetty");
@@ -59,7 +62,7 @@ public final class Tls {
     equal(client.getSessionId(), client.exists(world.root + "/e", false).getEphemeralOwner(), "owner after a restart");
   }
 
-  /** What any connection can do, large answers and events too. */
+  /** Checks basic operations on a connection, including large responses and watch events. */
   private static void basics(World world, ZooKeeper client, ZooKeeper other) throws Exception {
     make(client, world.root);
     byte[] large = new byte[900_000];
@@ -92,7 +95,7 @@ public final class Tls {
     }
   }
 
-  /** The client, too, does not take everybody. */
+  /** The client rejects an untrusted server certificate. */
   public static void stranger(World world) throws Exception {
     Server server = Secured.tlsServer(world, "ssl.clientAuth=none\n");
     Relay relay = world.relay(server.securePort);
@@ -104,7 +107,7 @@ public final class Tls {
     equal(0, client.getSessionId(), "session");
   }
 
-  /** As operators do it: -D words for the whole process. */
+  /** Configures TLS through process-wide system properties, as operators do with -D options. */
   public static void systemProperties(World world) throws Exception {
     Server server = Secured.tlsServer(world, "");
     Map<String, String> words = words("client.pem");
@@ -118,7 +121,7 @@ public final class Tls {
     }
   }
 
-  /** The Netty side of the client without TLS. */
+  /** Tests the client's Netty transport without TLS. */
   public static void netty(World world) throws Exception {
     Map<String, String> words = new LinkedHashMap<>();
     words.put("zookeeper.clientCnxnSocket", "org.apache.zookeeper.ClientCnxnSocketNetty");

@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.ClientInfo;
 
-/** What the server knows of who asks. */
+/** Tests the identities that the server reports for the calling client. */
 public final class WhoAmI {
   private WhoAmI() {}
 

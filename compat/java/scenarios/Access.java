@@ -25,7 +25,7 @@ import org.apache.zookeeper.data.Id;
 import org.apache.zookeeper.data.Stat;
 import org.apache.zookeeper.server.auth.DigestAuthenticationProvider;
 
-/** Who may do what. */
+/** Tests authentication and ACL enforcement. */
 public final class Access {
   private Access() {}
 
@@ -41,7 +41,7 @@ public final class Access {
     equal(Arrays.asList(new ACL(Perms.ALL, id)), ann.getACL(path, null), "ACL");
     equal("private", read(ann, path), "data");
     refused(Code.NOAUTH, () -> read(stranger, path));
-    // Who may not manage the ACL sees it without the digest.
+    // getACL requires READ or ADMIN permission. Without ADMIN, the digest is redacted.
     refused(Code.NOAUTH, () -> stranger.getACL(path, null));
     stranger.addAuthInfo("digest", "ann:wrong".getBytes(UTF_8));
     refused(Code.NOAUTH, () -> read(stranger, path));
@@ -85,7 +85,7 @@ public final class Access {
     return client.create(path, "x".getBytes(UTF_8), Arrays.asList(new ACL(Perms.ALL, new Id("ip", id))), CreateMode.PERSISTENT);
   }
 
-  /** Each right alone: what it allows, and what it does not. */
+  /** Checks what each individual permission allows and denies. */
   public static void noAuth(World world) throws Exception {
     ZooKeeper client = world.rooted();
     String read = with(client, world.root + "/r", Perms.READ);
@@ -96,7 +96,7 @@ public final class Access {
     refused(Code.NOAUTH, () -> client.delete(read + "/child", -1));
     refused(Code.NOAUTH, () -> client.setACL(read, Ids.OPEN_ACL_UNSAFE, -1));
     client.exists(read, false);
-    // Who may not change the children does not learn which there are.
+    // Without permission to create or delete children, the error does not reveal whether a child exists.
     refused(Code.NOAUTH, () -> make(client, read + "/child"));
     refused(Code.NOAUTH, () -> client.delete(read + "/none", -1));
     refused(Code.NONODE, () -> write(client, read + "/none", "x"));
@@ -119,11 +119,11 @@ public final class Access {
     equal("", read(client, admin), "data once the ACL is open");
     String nothing = with(client, world.root + "/n", 0);
     refused(Code.NOAUTH, () -> client.getACL(nothing, null));
-    // A watch needs READ when it is laid.
+    // Setting a watch requires READ permission.
     refused(Code.NOAUTH, () -> client.getData(write, event -> {}, null));
   }
 
-  /** A node with a child, for everybody with these rights. */
+  /** Creates a znode with one child and grants the given permissions to everyone. */
   private static String with(ZooKeeper client, String path, int perms) throws Exception {
     make(client, path);
     make(client, path + "/child");
@@ -131,7 +131,7 @@ public final class Access {
     return path;
   }
 
-  /** Authentication that the server refuses ends the connection, and the session with it. */
+  /** Failed authentication closes the connection and ends the session. */
   public static void unknownScheme(World world) throws Exception {
     world.rooted();
     Events states = Events.ofConnection();
@@ -141,7 +141,7 @@ public final class Access {
     refused(Code.AUTHFAILED, () -> read(client, world.root));
   }
 
-  /** The superuser of the command line may do everything. */
+  /** The superuser configured on the command line bypasses all ACLs. */
   public static void superUser(World world) throws Exception {
     String digest = DigestAuthenticationProvider.generateDigest("super:admin");
     Server server = world.ownServer("", "-Dzookeeper.DigestAuthenticationProvider.superDigest=" + digest, false);

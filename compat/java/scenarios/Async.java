@@ -22,13 +22,13 @@ import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.ACL;
 import org.apache.zookeeper.data.Stat;
 
-/** Calls with callbacks. */
+/** Tests the asynchronous, callback-based API. */
 public final class Async {
   private static final int PIPELINED = 9000;
 
   private Async() {}
 
-  /** Each call once with success, once with an error, and what its callback gets. */
+  /** Checks the callback arguments of each operation on success and on failure. */
   public static void calls(World world) throws Exception {
     ZooKeeper client = world.rooted();
     String path = world.root + "/node";
@@ -46,7 +46,7 @@ public final class Async {
     client.getChildren(world.root, false, (int code, String at, Object ctx, List<String> names, Stat stat) -> told(got, 9, code, at, ctx, names + " " + stat.getNumChildren()), 9);
     client.getACL(path, new Stat(), (int code, String at, Object ctx, List<ACL> acl, Stat stat) -> told(got, 10, code, at, ctx, acl.size()), 10);
     client.setACL(path, Ids.READ_ACL_UNSAFE, 0, (code, at, ctx, stat) -> told(got, 11, code, at, ctx, stat.getAversion()), 11);
-    // Apache checks a write that it takes while setACL is under way against the old ACL.
+    // ZooKeeper checks a write against the old ACL if it arrives while setACL is still in flight.
     settle(client);
     client.setData(path, null, -1, (code, at, ctx, stat) -> told(got, 12, code, at, ctx, stat), 12);
     client.sync(path, (code, at, ctx) -> told(got, 13, code, at, ctx, ""), 13);
@@ -66,12 +66,12 @@ public final class Async {
     equal(wanted.size(), texts.size(), "callbacks");
   }
 
-  /** All callbacks run in one thread, in the order of the calls. */
+  /** Records a callback's arguments. All callbacks run on one thread, in request order. */
   private static void told(List<CompletableFuture<String>> got, int call, int code, String path, Object context, Object result) {
     got.add(CompletableFuture.completedFuture(call + " " + code + " " + path + " " + context + " " + result));
   }
 
-  /** Thousands of requests under way at once: answered in order, each for itself. */
+  /** Thousands of pipelined requests each receive their own response, in order. */
   public static void pipeline(World world) throws Exception {
     ZooKeeper client = world.rooted();
     String path = make(client, world.root + "/counter");
@@ -109,7 +109,7 @@ public final class Async {
     for (int index = 0; index < PIPELINED; index++) equal(index, order.get(index), "order");
   }
 
-  /** A client's own writes and the events of its watches: an event comes before the answer to the write that made it. */
+  /** When a client's write triggers its own watch, the event arrives before the response to the write. */
   public static void ordering(World world) throws Exception {
     ZooKeeper client = world.rooted();
     ZooKeeper other = world.client();
@@ -124,7 +124,7 @@ public final class Async {
         heard.add("made " + number);
         done.countDown();
       }, null);
-      // Somebody else's load in between.
+      // Interleave load from another client.
       other.setData(world.root, null, -1, (code, at, ctx, stat) -> {}, null);
     }
     holds(done.await(60, TimeUnit.SECONDS), done.getCount() + " calls are not answered");

@@ -22,7 +22,7 @@ import org.apache.zookeeper.Op;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.Stat;
 
-/** Many clients at once. */
+/** Tests many concurrent clients. */
 public final class Clients {
   private static final int CLIENTS = 60;
   private static final int STEPS = 60;
@@ -73,7 +73,7 @@ public final class Clients {
     return client.getSessionId();
   }
 
-  /** Adds one to the counter, as often as another is faster. */
+  /** Increments the counter, retrying on version conflicts. */
   private static void raise(ZooKeeper client, String counter) throws Exception {
     for (;;) {
       Stat stat = new Stat();
@@ -93,11 +93,11 @@ public final class Clients {
       client.getChildren(other, false);
       holds(read(client, other).length() > 0, "no data");
     } catch (KeeperException.NoNodeException early) {
-      // It has not come yet.
+      // The other client has not created its znode yet.
     }
   }
 
-  /** Sessions that come and go, one after the other in each of many threads. */
+  /** Opens and closes sessions repeatedly from many threads. */
   public static void churn(World world) throws Exception {
     ZooKeeper client = world.rooted();
     List<CompletableFuture<Integer>> jobs = new ArrayList<>();

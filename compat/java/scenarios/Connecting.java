@@ -16,7 +16,7 @@ import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Op;
 import org.apache.zookeeper.ZooKeeper;
 
-/** Connect strings and the way to a server. */
+/** Tests connect strings and connection establishment. */
 public final class Connecting {
   private Connecting() {}
 
@@ -40,7 +40,7 @@ public final class Connecting {
     equal("NONODE", refused(Code.NONODE, () -> read(inside, world.root)).code(), "outside");
   }
 
-  /** Servers that are not there are passed over, also by a session that has lost its server. */
+  /** The client skips unreachable servers, both on the initial connection and on reconnect. */
   public static void hostList(World world) throws Exception {
     Server server = world.ownServer("");
     Server absent = new Server("", "", false);
@@ -54,7 +54,7 @@ public final class Connecting {
     equal(client.getSessionId(), client.exists("/e", false).getEphemeralOwner(), "owner");
   }
 
-  /** A client that takes a server that can only read gets one that can write. */
+  /** A client that allows read-only mode gets a read-write connection to a writable server. */
   public static void readOnlyAllowed(World world) throws Exception {
     String address = world.server().address();
     Events states = Events.ofConnection();

@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
 
-/** Election of a leader among clients that come to an end in two ways. */
+/** Tests leader election among clients whose sessions either close or expire. */
 public final class Leader {
   private static final int CANDIDATES = 5;
   private static final int SESSION_MS = 3000;
@@ -45,7 +45,8 @@ public final class Leader {
   public static void election(World world) throws Exception {
     ZooKeeper observer = world.rooted();
     String line = make(observer, world.root + "/line");
-    // Who thinks that it leads. It stops thinking so when it hears that it has lost the server, and before it closes.
+    // Candidates that consider themselves the leader. A candidate steps down when it is notified of a
+    // disconnect, and before it closes its session.
     Set<Integer> leading = ConcurrentHashMap.newKeySet();
     BlockingQueue<Integer> elected = new LinkedBlockingQueue<>();
     Map<Integer, Candidate> candidates = new HashMap<>();
@@ -77,7 +78,7 @@ public final class Leader {
     holds(elected.isEmpty(), "one more leader");
   }
 
-  /** Closes the leader's session in an orderly way, or takes its network away until the server has expired it. */
+  /** Closes the leader's session gracefully, or partitions the leader so that its session expires. */
   private static void end(Candidate leader, int term, Set<Integer> leading) throws Exception {
     if (term % 2 == 1) {
       leader.relay.down();
@@ -100,7 +101,7 @@ public final class Leader {
       throws Exception {
     Recipes.awaitFirst(candidate.client, line, place);
     leading.add(candidate.number);
-    // Two at once would both be in the set now.
+    // If there were two leaders, both would be in the set at this point.
     elected.add(leading.size() == 1 ? candidate.number : -leading.size());
     return null;
   }

@@ -25,7 +25,7 @@ import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.Stat;
 
-/** Transactions: all of it or nothing. */
+/** Tests atomic multi transactions. */
 public final class Multi {
   private static final byte[] NEW = "new".getBytes(UTF_8);
 
@@ -61,7 +61,7 @@ public final class Multi {
     Stat parent = client.exists(root, false);
     equal(parent.getPzxid(), client.exists(root + "/a", false).getCzxid(), "one zxid for all");
     equal(stat.getMzxid(), parent.getPzxid(), "one zxid for all");
-    // The children of the root changed three times, of which a watch hears once.
+    // The root's children changed three times, but the watch fires only once.
     settle(client);
     List<String> heard = new ArrayList<>(Arrays.asList(events.next(), events.next()));
     Collections.sort(heard);
@@ -113,7 +113,7 @@ public final class Multi {
     equal(codes, got, code + ": codes of the operations");
   }
 
-  /** The builder, and the asynchronous call. */
+  /** Tests the Transaction builder and the asynchronous multi API. */
   public static void builder(World world) throws Exception {
     ZooKeeper client = world.rooted();
     String root = world.root;
@@ -130,7 +130,7 @@ public final class Multi {
     equal("[u]", children(client, root), "children");
   }
 
-  /** Hundreds of operations, beside another client that sees all of them or none. */
+  /** A concurrent reader sees either all or none of a transaction with hundreds of operations. */
   public static void large(World world) throws Exception {
     ZooKeeper client = world.rooted();
     ZooKeeper reader = world.client();

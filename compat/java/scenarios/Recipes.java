@@ -12,16 +12,18 @@ import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
 
-/** The queue of ephemeral sequential nodes that locks and elections are made of. */
+/** The queue of ephemeral sequential znodes that underlies the lock and election recipes. */
 final class Recipes {
   private Recipes() {}
 
-  /** Gets in line, and returns the own place. */
+  /** Joins the queue and returns the path of the new znode. */
   static String enter(ZooKeeper client, String line, String data) throws Exception {
     return make(client, line + "/n-", data, CreateMode.EPHEMERAL_SEQUENTIAL);
   }
 
-  /** Returns when the place is the first, watching only the one before it, so that no herd wakes. */
+  /**
+   * Waits until the given znode is first in the queue. Watches only its predecessor to avoid the herd effect.
+   */
   static void awaitFirst(ZooKeeper client, String line, String place) throws Exception {
     for (; ; ) {
       String before = before(client, line, place);

@@ -19,7 +19,7 @@ import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.ACL;
 import org.apache.zookeeper.data.Id;
 
-/** Logging in with SASL DIGEST-MD5. */
+/** Tests SASL DIGEST-MD5 authentication. */
 public final class Sasl {
   private Sasl() {}
 

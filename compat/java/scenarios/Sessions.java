@@ -18,7 +18,7 @@ import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.Stat;
 
-/** Sessions: what they own, how they end, and what they survive. */
+/** Tests the session lifecycle: ephemeral znodes, closing, expiration and reconnection. */
 public final class Sessions {
   private Sessions() {}
 
@@ -62,7 +62,7 @@ public final class Sessions {
     equal("[]", children(other, world.root), "children");
   }
 
-  /** A silent network: neither side hears that the other is gone. */
+  /** The network silently drops all traffic, so neither side sees the connection close. */
   public static void silence(World world) throws Exception {
     ZooKeeper other = world.rooted();
     Relay relay = world.relay(world.server());
@@ -137,7 +137,7 @@ public final class Sessions {
     again.expect("Expired");
   }
 
-  /** A session goes on in another client, which knows its id and password; the first client cannot come back. */
+  /** A second client takes over a session using its ID and password. The first client cannot reconnect. */
   public static void reuse(World world) throws Exception {
     ZooKeeper other = world.rooted();
     Relay relay = world.relay(world.server());
@@ -147,7 +147,8 @@ public final class Sessions {
     String path = make(first, world.root + "/e", "", CreateMode.EPHEMERAL);
     Events lost = Events.ofNodes();
     first.exists(path, lost);
-    // It may not try again, or both would take the session from each other for ever.
+    // Block the first client from reconnecting, or the two clients would keep taking the session from each
+    // other.
     relay.refuseNew();
     long session = first.getSessionId();
     byte[] password = first.getSessionPasswd();
@@ -174,7 +175,7 @@ public final class Sessions {
     Events states = Events.ofConnection();
     world.open(watcher -> new ZooKeeper(address, World.SESSION_MS, watcher, session, new byte[16]), states);
     states.expect("Expired");
-    // The owner may lose its connection over it, as with Apache, but not its session.
+    // As in ZooKeeper, the failed attempt may disconnect the session's owner, but the session survives.
     Events again = Events.ofConnection();
     client.register(again);
     for (boolean done = false; !done; ) {
@@ -190,7 +191,8 @@ public final class Sessions {
 
   public static void timeouts(World world) throws Exception {
     Server server = world.ownServer("");
-    // Of the configuration: 1 to 60 s. A client that asks for much less than here gives itself no time to connect.
+    // The configured range is 1 to 60 s. A much shorter requested timeout would leave the client no time to
+    // connect.
     equal(1000, world.client(server.address(), 400, event -> {}).getSessionTimeout(), "too short");
     equal(7777, world.client(server.address(), 7777, event -> {}).getSessionTimeout(), "between");
     equal(60_000, world.client(server.address(), 100_000, event -> {}).getSessionTimeout(), "too long");

@@ -21,9 +21,9 @@ import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooKeeper;
 
-/** Much data in one node, and many nodes in one. */
+/** Tests znodes with large data or many children. */
 public final class Sizes {
-  /** jute.maxbuffer of a server that is not told otherwise: the largest frame that it takes. */
+  /** The default jute.maxbuffer, which is the largest frame that the server accepts. */
   private static final int FRAME_BYTES_MAX = 0xfffff;
 
   private static final int CHILDREN = 25_000;
@@ -36,7 +36,8 @@ public final class Sizes {
     ZooKeeper client = world.client(world.server().address(), World.SESSION_MS, states);
     states.expect("SyncConnected");
     String path = make(client, world.root + "/big");
-    // setData: header, path, data, version. The answer to getData is longer than that by less than 100 bytes.
+    // A setData request consists of the header, path, data and version. The getData response is less than 100
+    // bytes longer.
     int most = FRAME_BYTES_MAX - 8 - 4 - path.getBytes(UTF_8).length - 4 - 4;
     byte[] readable = pattern(most - 100);
     equal(1, client.setData(path, readable, -1).getVersion(), "version");

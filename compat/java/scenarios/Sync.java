@@ -8,7 +8,7 @@ import harness.World;
 import java.util.concurrent.CompletableFuture;
 import org.apache.zookeeper.ZooKeeper;
 
-/** sync, which orders a read behind the writes of others. */
+/** Tests sync, which orders a read after other clients' writes. */
 public final class Sync {
   private Sync() {}
 

@@ -6,7 +6,7 @@ import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.proto.RequestHeader;
 
-/** A client that also sends what the official one refuses to, so that the server has to. */
+/** A client that skips the official client's request validation, in order to test server-side validation. */
 final class Unchecked extends ZooKeeper {
   private Unchecked(String address, Watcher watcher) throws Exception {
     super(address, World.SESSION_MS, watcher);
@@ -17,7 +17,7 @@ final class Unchecked extends ZooKeeper {
     return (Unchecked) world.connected(event -> {}, watcher -> new Unchecked(address, watcher));
   }
 
-  /** The error code of the answer. */
+  /** Sends a raw request and returns the error code from the response. */
   int submit(int opcode, Record request, Record response) throws InterruptedException {
     RequestHeader header = new RequestHeader();
     header.setType(opcode);

@@ -24,7 +24,7 @@ import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooKeeper;
 
-/** A lock and a shared configuration; {@link Leader} is the third use. */
+/** Tests two use cases: locking and shared configuration. See {@link Leader} for leader election. */
 public final class Uses {
   private static final int LOCKERS = 10;
   private static final int ROUNDS = 15;
@@ -33,12 +33,13 @@ public final class Uses {
 
   private Uses() {}
 
-  /** What the lock guards: a counter in ZooKeeper that is read and written without any condition. */
+  /** The lock protects a counter in ZooKeeper that is read and written without version checks. */
   public static void lock(World world) throws Exception {
     ZooKeeper client = world.rooted();
     String line = make(client, world.root + "/lock");
     String counter = make(client, world.root + "/counter", "0", CreateMode.PERSISTENT);
-    // Numbers of the holders in the order in which they came to write: a fence would refuse a smaller one.
+    // The lock holders' fencing tokens, in write order. A fenced resource would reject a token lower than the
+    // previous one.
     List<Long> fence = Collections.synchronizedList(new ArrayList<>());
     List<CompletableFuture<Integer>> lockers = new ArrayList<>();
     for (int index = 0; index < LOCKERS; index++) {
@@ -69,7 +70,7 @@ public final class Uses {
         client.delete(place, -1);
         continue;
       }
-      // Ends with the lock in its hands: the end of its session gives it back.
+      // Close the session while holding the lock, which releases the lock.
       client.close();
       client = world.client();
     }
@@ -77,8 +78,8 @@ public final class Uses {
   }
 
   /**
-   * One writer sets the configuration and notes each change, in one transaction; every reader sees all notes in order, and never a
-   * configuration that is older than a note that it has seen.
+   * One writer updates the configuration and logs each change in the same transaction. Every reader sees
+   * all log entries in order, and never reads a configuration older than an entry it has already seen.
    */
   public static void config(World world) throws Exception {
     ZooKeeper client = world.rooted();

@@ -24,7 +24,7 @@ import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooKeeper;
 
-/** Watches that fire once. */
+/** Tests one-time watches. */
 public final class Watches {
   private Watches() {}
 
@@ -76,7 +76,7 @@ public final class Watches {
     make(other, path);
     settle(client);
     events.none();
-    // The watcher of the session, given with the client.
+    // Use the client's default watcher.
     Events session = Events.ofNodes();
     client.register(session);
     client.exists(path, true);
@@ -109,7 +109,7 @@ public final class Watches {
     events.expect("NodeChildrenChanged " + world.root);
   }
 
-  /** One change, many watchers: each is told once, one that stands there as two kinds of watch too. */
+  /** One change notifies each watcher exactly once, even a watcher registered for two watch types. */
   public static void kinds(World world) throws Exception {
     ZooKeeper client = world.rooted();
     String path = make(client, world.root + "/node");
@@ -129,7 +129,9 @@ public final class Watches {
     for (Events each : List.of(data, exists, children, all)) each.none();
   }
 
-  /** What changes while a client is away is told when it is back: the client lays its watches again. */
+  /**
+   * The client restores its watches on reconnect and is notified of changes made while it was disconnected.
+   */
   public static void away(World world) throws Exception {
     world.rooted();
     Relay relay = world.relay(world.server());
@@ -171,7 +173,7 @@ public final class Watches {
     events[4].expect("NodeChildrenChanged " + quiet);
   }
 
-  /** A client hears of a change before it reads it. */
+  /** A client receives the watch event before it can read the changed data. */
   public static void order(World world) throws Exception {
     ZooKeeper client = world.rooted();
     ZooKeeper other = world.client();
@@ -182,7 +184,7 @@ public final class Watches {
       client.getData(path, watcher, null);
       String value = String.valueOf(round);
       other.setData(path, value.getBytes(UTF_8), -1, (code, at, context, stat) -> {}, null);
-      // One thread calls watchers and callbacks, in the order in which the server sent them.
+      // A single thread invokes watchers and callbacks in the order that the server sent the messages.
       AtomicInteger reads = new AtomicInteger();
       CountDownLatch seen = new CountDownLatch(1);
       AsyncCallback.DataCallback[] read = new AsyncCallback.DataCallback[1];
@@ -201,7 +203,7 @@ public final class Watches {
     }
   }
 
-  /** Thousands of watches of one client, all fired by one other. */
+  /** One client sets thousands of watches, and a second client triggers them all. */
   public static void many(World world) throws Exception {
     ZooKeeper client = world.rooted();
     ZooKeeper other = world.client();

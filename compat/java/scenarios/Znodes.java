@@ -27,7 +27,7 @@ import org.apache.zookeeper.data.Stat;
 import org.apache.zookeeper.proto.CreateRequest;
 import org.apache.zookeeper.proto.CreateResponse;
 
-/** Nodes: what they hold, how they are named and counted. */
+/** Tests znode data, naming and counters. */
 public final class Znodes {
   private Znodes() {}
 
@@ -163,7 +163,7 @@ public final class Znodes {
     ZooKeeper client = world.rooted();
     Unchecked unchecked = Unchecked.connect(world);
     make(client, world.root + "/a");
-    // Below the root of the scenario but for those that begin without a slash.
+    // Paths that start with a slash are appended to the scenario's root.
     List<String> paths = Arrays.asList("", "a", "/a/", "//a", "/a//b", "/.", "/a/..", "/a/./b", "/\u0000", "/\u0001", "/\u007f", "/\ud834\udd1e", "/\uf8ff", "/\ufff0");
     List<Integer> answers = new ArrayList<>();
     for (String path : paths) {
@@ -172,10 +172,10 @@ public final class Znodes {
         make(client, whole);
         throw new Unmet("the client takes " + path);
       } catch (IllegalArgumentException refusedByClient) {
-        // The official client looks at paths itself, so that a server sees such a one only from other clients.
+        // The official client validates paths, so the server receives invalid paths only from other clients.
         answers.add(create(unchecked, whole));
       } catch (KeeperException refusedByServer) {
-        // An older client lets some pass.
+        // Older clients do not catch every invalid path.
         answers.add(refusedByServer.code().intValue());
       }
     }
@@ -187,7 +187,7 @@ public final class Znodes {
     refused(Code.BADARGUMENTS, () -> client.delete("/zookeeper", -1));
   }
 
-  /** Sends a create without the client's own look at the path; returns the code of the answer. */
+  /** Sends a create request without client-side path validation and returns the response's error code. */
   private static int create(Unchecked client, String path) throws Exception {
     return client.submit(ZooDefs.OpCode.create, new CreateRequest(path, new byte[0], Ids.OPEN_ACL_UNSAFE, 0), new CreateResponse());
   }

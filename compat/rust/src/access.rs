@@ -26,7 +26,7 @@ async fn create_mine(client: &Client, path: &str) -> Result<(), Error> {
     client.create(path, b"mine", &options).await.map(|_| ())
 }
 
-/// What the server makes of ann:secret and bob:other.
+/// The digest IDs that the server derives from ann:secret and bob:other.
 const ANN: &str = "ann:7RJfAeIvrl4zdj6sS2fXrQHDvHM=";
 const BOB: &str = "bob:OPvMIE3SHMvpuUQOlE6StbVL8VQ=";
 
@@ -45,11 +45,11 @@ async fn digest(world: Arc<World>, name: &'static str) {
     assert_eq!(ann.set_acl(&path, &both, Some(0)).await.unwrap().aversion, 1);
     assert_eq!(read(&bob, &path).await, "mine");
     assert_eq!(bob.set_data(&path, b"", None).await.unwrap_err(), Error::NoAuth);
-    // Who may read, but not administer, does not see the digests.
+    // Digests are redacted for a client that has READ but not ADMIN permission.
     let hidden = [acl(Permission::ALL, "digest", "ann:x"), acl(Permission::READ, "digest", "bob:x")];
     assert_eq!(bob.get_acl(&path).await.unwrap().0, hidden);
     assert_eq!(nobody.get_acl(&path).await.unwrap_err(), Error::NoAuth);
-    // A connection may be several users at once.
+    // A connection can be authenticated as several users at the same time.
     nobody.auth("digest", b"bob:other").await.unwrap();
     assert_eq!(read(&nobody, &path).await, "mine");
     nobody.auth("digest", b"ann:secret").await.unwrap();
@@ -84,7 +84,7 @@ async fn ip_world(world: Arc<World>, name: &'static str) {
     }
 }
 
-/// Whether each request is allowed, in the order of the names of `REQUESTS`.
+/// Returns whether each request is allowed, in the same order as `REQUESTS`.
 async fn attempts(client: &Client, path: &str) -> Vec<bool> {
     let child = format!("{path}/child");
     let options = CreateMode::Persistent.with_acls(Acls::anyone_all());
@@ -111,7 +111,7 @@ async fn attempts(client: &Client, path: &str) -> Vec<bool> {
 
 const REQUESTS: [&str; 9] = ["data", "children", "exists", "getACL", "sync", "set", "create", "delete", "setACL"];
 
-/// Each request with each permission alone.
+/// Tries every request type against each individual permission.
 async fn no_auth(world: Arc<World>, name: &'static str) {
     let (client, root) = world.begin(name).await;
     let cases = [
@@ -130,7 +130,7 @@ async fn no_auth(world: Arc<World>, name: &'static str) {
         let names: Vec<&str> = REQUESTS.into_iter().zip(allowed).filter(|each| each.1).map(|each| each.0).collect();
         assert_eq!(names, expected, "with {permission}");
     }
-    // Who may not is not told what is there.
+    // Errors do not reveal to an unauthorized client whether a child exists or a version matches.
     let closed = format!("{root}/WRITE");
     assert_eq!(client.delete(&format!("{closed}/missing"), None).await, Err(Error::NoAuth));
     assert_eq!(client.delete(&format!("{closed}/child"), Some(7)).await, Err(Error::NoAuth));
@@ -161,7 +161,7 @@ async fn auth_after_reconnect(world: Arc<World>, name: &'static str) {
     assert!(after.is_empty(), "{after:?} are new");
 }
 
-/// The library gives its session up when the server answers AuthFailed.
+/// The library abandons its session when the server responds with AuthFailed.
 async fn unknown_scheme(world: Arc<World>, name: &'static str) {
     let (client, root) = world.begin(name).await;
     let mut states = client.state_watcher();
@@ -196,7 +196,7 @@ async fn sasl(world: Arc<World>, name: &'static str) {
     assert_eq!(read(&ann, "/bob").await, "mine");
     let plain = connect(connector(), &server.address()).await;
     assert_eq!(plain.get_data("/bob").await.unwrap_err(), Error::NoAuth);
-    // After a reconnect the client shows who it is once more.
+    // The client authenticates again after reconnecting.
     let mut states = bob.state_watcher();
     gate.cut();
     reaches(&mut states, SessionState::Disconnected).await;

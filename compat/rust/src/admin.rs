@@ -62,7 +62,7 @@ async fn reconfig(world: Arc<World>, name: &'static str) {
     server.end("KILL");
 }
 
-/// Hard limits of a path, where the server enforces them.
+/// Tests hard quotas on a path with quota enforcement enabled.
 async fn quota(world: Arc<World>, name: &'static str) {
     let server = world.launch(name, &["enforceQuota=true"]).await;
     let client = connect(connector(), &server.address()).await;

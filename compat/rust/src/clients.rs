@@ -13,7 +13,7 @@ pub const SCENARIOS: &[Scenario] = &[scenario!("clients.many", many), scenario!(
 const CLIENTS: usize = 64;
 const ROUNDS: usize = 6;
 
-/// Adds one to a number that others change too, by the version that was read.
+/// Increments a shared counter with a version check, retrying on conflicts.
 async fn increment(client: &Client, path: &str) {
     loop {
         let (data, stat) = client.get_data(path).await.unwrap();
@@ -47,7 +47,8 @@ async fn work(client: &Client, root: &str, i: usize) {
     }
 }
 
-/// A quarter closes, a quarter loses its connection, the others stay.
+/// A quarter of the clients close their sessions, a quarter lose their connections and reconnect, and the
+/// rest stay connected.
 async fn member(gate: Gate, root: String, i: usize) -> Option<Client> {
     let client = connect(connector(), &gate.address()).await;
     work(&client, &root, i).await;
@@ -96,7 +97,8 @@ async fn many(world: Arc<World>, name: &'static str) {
     }
 }
 
-/// Requests go out when they are made, not when they are awaited: all are under way at once, and take effect in order.
+/// Requests are sent when they are created, not when they are awaited, so they are all in flight together and
+/// are applied in order.
 async fn pipelined(world: Arc<World>, name: &'static str) {
     const COUNT: i32 = 2000;
     let (client, root) = world.begin(name).await;
@@ -105,7 +107,7 @@ async fn pipelined(world: Arc<World>, name: &'static str) {
     let versions: Vec<i32> = join_all(writes).await.into_iter().map(|stat| stat.unwrap().version).collect();
     assert_eq!(versions, (1..=COUNT).collect::<Vec<i32>>());
     assert_eq!(shown.await.unwrap().0, COUNT.to_string().into_bytes());
-    // An error is the answer to its own request only.
+    // An error affects only the request that caused it.
     let mixed: Vec<_> = (0..COUNT).map(|i| client.set_data(&root, b"", Some(COUNT + i - i % 2))).collect();
     let mut expected = COUNT;
     for (i, written) in join_all(mixed).await.into_iter().enumerate() {

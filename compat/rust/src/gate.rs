@@ -1,4 +1,4 @@
-//! A network that a scenario can cut: clients that dial the gate reach the server behind it, or do not.
+//! A TCP proxy that lets a scenario partition clients from the server.
 
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex};
@@ -21,7 +21,7 @@ struct State {
 }
 
 impl Gate {
-    /// An open gate before the server.
+    /// Starts a proxy in front of the server. The proxy initially accepts connections.
     pub async fn before(server: &Server) -> Gate {
         let listener = loop {
             if let Ok(listener) = TcpListener::bind((Ipv4Addr::LOCALHOST, crate::server::free_port())).await {
@@ -39,7 +39,7 @@ impl Gate {
         loop {
             let Ok((mut client, _)) = listener.accept().await else { continue };
             let mut state = self.state.lock().unwrap();
-            // Dropped otherwise, which closes it.
+            // If the gate is closed, the socket is dropped, which closes the connection.
             if state.open {
                 state.connections.spawn(async move {
                     if let Ok(mut connection) = TcpStream::connect((Ipv4Addr::LOCALHOST, server)).await {
@@ -54,7 +54,7 @@ impl Gate {
         format!("127.0.0.1:{}", self.port)
     }
 
-    /// Ends every connection without a word to client or server, and lets nobody through until `open`.
+    /// Abruptly closes all connections and rejects new ones until `open` is called.
     pub fn cut(&self) {
         let mut state = self.state.lock().unwrap();
         state.open = false;

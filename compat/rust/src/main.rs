@@ -1,4 +1,5 @@
-//! The scenarios of compat/ with the crate zookeeper-client: one line for each, then "N passed, N failed".
+//! Runs the compat/ scenarios with the zookeeper-client crate. Prints one line per scenario, then "N passed,
+//! N failed".
 
 mod access;
 mod admin;
@@ -25,13 +26,13 @@ const SCENARIO_LIMIT: Duration = Duration::from_secs(60);
 
 type Body = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// One named check, or why the library cannot do it.
+/// A named scenario to run, or a skipped scenario with the reason why the library cannot run it.
 pub enum Scenario {
     Run(&'static str, fn(Arc<World>, &'static str) -> Body),
     Skip(&'static str, &'static str),
 }
 
-/// An entry of a table of scenarios: the name, and the function that takes the world and that name.
+/// Builds a scenario table entry from a name and a function that takes the `World` and that name.
 #[macro_export]
 macro_rules! scenario {
     ($name:literal, $body:path) => {
@@ -41,7 +42,7 @@ macro_rules! scenario {
 
 static PANICS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Keeps where and why the scenario's tasks fail, instead of printing it.
+/// Installs a panic hook that records the location and message of each panic instead of printing them.
 fn note_panics() {
     std::panic::set_hook(Box::new(|panic| {
         let place = panic.location().map(|place| format!("{}:{}: ", place.file(), place.line())).unwrap_or_default();
@@ -118,7 +119,7 @@ async fn main() {
             println!("{passed} passed, {failed} failed");
             std::process::exit(i32::from(failed > 0));
         }
-        // A suite that is told to stop leaves no server behind.
+        // On SIGINT or SIGTERM, fall through and kill all servers.
         _ = tokio::signal::ctrl_c() => {}
         _ = terminate.recv() => {}
     }

@@ -79,7 +79,7 @@ static ANYONE: [Acl; 1] = [Acl::new_const(Permission::ALL, "world", "anyone")];
 static NOBODY_KNOWN: [Acl; 1] = [Acl::new_const(Permission::ALL, "auth", "")];
 static CLOSED: [Acl; 1] = [Acl::new_const(Permission::ADMIN, "world", "anyone")];
 
-/// What fails, and with what.
+/// Returns failing operations, each with its expected error.
 fn failing(root: &str) -> Vec<(Add, Error)> {
     let path = |name: &str| format!("{root}/{name}");
     let (node, missing, closed) = (path("node"), path("missing"), path("closed"));
@@ -130,7 +130,7 @@ async fn failures(world: Arc<World>, name: &'static str) {
     nothing_yet("watch of a set that failed", watcher.changed()).await;
 }
 
-/// Each read by itself: an error is the result of its own place.
+/// The reads in a multi are independent: a failed read produces an error only in its own result.
 async fn reads(world: Arc<World>, name: &'static str) {
     let (client, root) = world.begin(name).await;
     let (a, closed) = (format!("{root}/a"), format!("{root}/closed"));
@@ -171,7 +171,7 @@ async fn write_pair(client: &Client, a: &str, b: &str) {
     writer.commit().await.unwrap();
 }
 
-/// Two nodes that always change in one transaction are always found at the same version by a transaction of reads.
+/// A read-only multi always sees matching versions in two znodes that are updated in one transaction.
 async fn atomic(world: Arc<World>, name: &'static str) {
     const ROUNDS: i32 = 400;
     let (client, root) = world.begin(name).await;
@@ -206,7 +206,7 @@ async fn atomic(world: Arc<World>, name: &'static str) {
     together(parts).await;
 }
 
-/// The library's writer that depends on another node.
+/// Tests the library's check writer, which makes writes conditional on another znode.
 async fn checked(world: Arc<World>, name: &'static str) {
     use zookeeper_client::CheckWriteError::*;
     let (client, root) = world.begin(name).await;

@@ -19,12 +19,13 @@ async fn terminated(world: Arc<World>, name: &'static str) {
     restart(world, name, "TERM").await;
 }
 
-/// A server that ends and starts again on its folder has the tree, the sessions and their ephemerals; clients bring
-/// their watches.
+/// A server restarted with the same data directory recovers the tree, the sessions and their ephemeral
+/// znodes. Clients restore their watches.
 async fn restart(world: Arc<World>, name: &'static str, signal: &str) {
     use EventType::*;
     let server = world.launch(name, &["tickTime=500"]).await;
-    // Closed until the server serves: one that is only starting may take a ConnectRequest and never answer.
+    // The gate stays closed until the server is ready, because a server that is still starting may accept a
+    // ConnectRequest and never respond.
     let gate = Gate::before(&server).await;
     let root = format!("/{}", name.replace('.', "-"));
     let path = |name: &str| format!("{root}/{name}");
@@ -61,13 +62,13 @@ async fn restart(world: Arc<World>, name: &'static str, signal: &str) {
     reaches(&mut writer.state_watcher(), SessionState::SyncConnected).await;
     assert_eq!(stat(&writer, &path("own")).await.ephemeral_owner, client.session_id().0);
     assert_eq!(read(&client, &path("data")).await, "before");
-    // The library gives the credentials of before by itself.
+    // The library automatically resends the earlier credentials.
     assert_eq!(read(&client, &path("secret")).await, "hidden");
     let away = connect(connector().with_session(away_session.clone()), &gate.address()).await;
     assert_eq!(away.session_id(), away_session.id());
     assert_eq!(stat(&away, &path("away")).await.ephemeral_owner, away.session_id().0);
 
-    // A session that does not come back ends, though the server that knew it is gone.
+    // A session created before the restart still expires if its client never reconnects.
     let (found, gone) = writer.check_and_watch_stat(&path("lost")).await.unwrap();
     if let Some(found) = found {
         assert_eq!(found.ephemeral_owner, lost_session.0);

@@ -1,4 +1,4 @@
-//! One process of the launcher on a folder and a port of its own.
+//! A server process started by the launcher, with its own directory and port.
 
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, TcpListener};
@@ -22,7 +22,8 @@ pub struct Server {
 }
 
 impl Server {
-    /// Writes zoo.cfg: the given lines after those that every server has; lines that begin with -D are properties.
+    /// Writes zoo.cfg with the common settings followed by the given lines. Lines that start with -D are
+    /// passed as system properties instead.
     pub fn new(folder: PathBuf, lines: &[String]) -> Server {
         fs::create_dir_all(folder.join("data")).expect("folder of a server");
         let port = free_port();
@@ -46,7 +47,8 @@ impl Server {
         format!("127.0.0.1:{}", self.port)
     }
 
-    /// Runs the launcher and waits until the server serves; also after `end`, on the same folder.
+    /// Runs the launcher and waits until the server is serving requests. After `end`, restarts the server
+    /// with the same directory.
     pub async fn start(&self) {
         let launcher = fs::canonicalize(std::env::var("ZK_LAUNCH").expect("ZK_LAUNCH")).expect("the launcher");
         let log = File::options().create(true).append(true).open(self.folder.join("log")).expect("log");
@@ -58,7 +60,8 @@ impl Server {
             .stdin(Stdio::null())
             .stdout(log.try_clone().expect("log"))
             .stderr(log)
-            // A group of its own: a launcher that does not replace itself by the server is ended with it.
+            // Use a new process group so that signals reach both processes if the launcher does not exec the
+            // server.
             .process_group(0)
             .spawn()
             .expect("the launcher");
@@ -76,7 +79,7 @@ impl Server {
         }
     }
 
-    /// Ends the server with a signal and waits until it is gone.
+    /// Sends the signal to the server and waits for it to exit.
     pub fn end(&self, signal: &str) {
         let Some(mut child) = self.child.lock().unwrap().take() else { return };
         let group = format!("-{}", child.id());
@@ -84,7 +87,7 @@ impl Server {
         child.wait().expect("the end of a server");
     }
 
-    /// Asks a four-letter word; empty if nobody answers.
+    /// Sends a four-letter command and returns the response, or an empty string if there is none.
     pub async fn word(&self, word: &str) -> String {
         let ask = async {
             let mut stream = TcpStream::connect(self.address()).await?;
@@ -102,12 +105,13 @@ impl Server {
     }
 }
 
-/// A file of test/fixtures/tls.
+/// Returns the path of a file in test/fixtures/tls.
 pub fn fixture(name: &str) -> PathBuf {
     Path::new(&std::env::var("ZK_TLS_FIXTURES").expect("ZK_TLS_FIXTURES")).join(name)
 }
 
-/// A port below the range of near ends of connections: a client that dials there in vain must not end up at itself.
+/// Returns a free port below the ephemeral port range, so that a client retrying a closed port cannot connect
+/// to itself.
 pub fn free_port() -> u16 {
     let from = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().subsec_nanos() % 18000;
     (0..18000)

@@ -24,14 +24,14 @@ async fn ephemerals(world: Arc<World>, name: &'static str) {
         let (_, created) = create_as(&owner, &format!("{root}/e{i}"), "", CreateMode::Ephemeral).await;
         assert_eq!(created.ephemeral_owner, owner.session_id().0);
     }
-    // Anybody may delete one.
+    // Any client can delete an ephemeral znode.
     delete(&client, &format!("{root}/e0")).await;
     let last = format!("{root}/e49");
     let (_, watcher) = client.check_and_watch_stat(&last).await.unwrap();
     let before = stat(&client, &root).await;
     drop(owner);
     let zxid = fires(watcher, EventType::NodeDeleted, &last).await;
-    // They all go in one transaction.
+    // All of the session's ephemeral znodes are deleted in one transaction.
     let after = stat(&client, &root).await;
     assert_eq!((after.num_children, after.cversion, after.pzxid), (0, before.cversion + 49, zxid));
 }
@@ -77,11 +77,12 @@ async fn states(world: Arc<World>, name: &'static str) {
     assert!(server.word("ruok").await == "imok");
 }
 
-/// The server moves a timeout into its limits.
+/// The server clamps the session timeout to its configured range.
 async fn timeouts(world: Arc<World>, _name: &'static str) {
     let server = world.common().await;
     for (asked, granted) in [(10, 1000), (4321, 4321), (100_000, 40_000)] {
-        // The library gives a connection no longer than the session it asks for: on a busy machine 10 ms may be too few.
+        // The library limits the connection attempt to the requested session timeout, and 10 ms may be too
+        // short on a busy machine.
         let connects = async {
             loop {
                 let connector = Client::connector().with_session_timeout(Duration::from_millis(asked));
@@ -132,7 +133,8 @@ async fn reconnect(world: Arc<World>, name: &'static str) {
     set(&client, &path("later"), "after the return").await;
     let event = within("a change after the return", later).await;
     assert_eq!((event.event_type, event.path), (NodeDataChanged, path("later")));
-    // The library tells persistent watches of the way, but does not hand them back: 0.11.2 never sends setWatches2.
+    // The library notifies persistent watchers of connection state changes but does not restore the watches,
+    // because 0.11.2 never sends setWatches2.
     for state in [SessionState::Disconnected, SessionState::SyncConnected] {
         assert_eq!(within("state", persistent.changed()).await, WatchedEvent::new_session(state));
     }
@@ -140,8 +142,8 @@ async fn reconnect(world: Arc<World>, name: &'static str) {
     assert_eq!(stat(&client, &ephemeral).await.ephemeral_owner, away.session_id().0);
 }
 
-/// A session whose client is gone without closing it is taken up by another client. Gates keep the former ones away:
-/// two clients of one session would take it from each other again and again.
+/// A new client takes over a session that its previous client did not close. Gates block the previous
+/// clients, because two clients would keep taking the session from each other.
 async fn detached(world: Arc<World>, name: &'static str) {
     let (client, root) = world.begin(name).await;
     let server = world.common().await;
@@ -155,7 +157,7 @@ async fn detached(world: Arc<World>, name: &'static str) {
     assert_eq!(stat(&second, &path).await, created);
     let users = second.list_auth_users().await.unwrap();
     assert!(users.iter().all(|user| user.scheme() != "digest"), "a connection keeps its users to itself: {users:?}");
-    // This one does not know yet that it has lost its connection.
+    // The second client has not yet noticed that it lost its connection.
     gates[1].cut();
     let third = connect(connector().with_session(session.clone()), &server.address()).await;
     set(&third, &path, "still there").await;
@@ -192,6 +194,6 @@ async fn expiry(world: Arc<World>, name: &'static str) {
     assert_eq!(doomed.get_data(&root).await.unwrap_err(), Error::SessionExpired);
     let back = short().with_session(doomed.into_session()).connect(&server.address()).await;
     assert_eq!(back.unwrap_err(), Error::SessionExpired);
-    // A client that only pings lives on.
+    // Pings alone keep a session alive.
     assert_eq!(stat(&client, &idle_node).await.ephemeral_owner, idle.session_id().0);
 }

@@ -10,7 +10,8 @@ use crate::Scenario;
 
 pub const SCENARIOS: &[Scenario] = &[scenario!("tls.server", server), scenario!("tls.client-cert", client_cert)];
 
-/// A server with TLS on a port of its own, and that port; the stores are those of test/fixtures/tls.
+/// Starts a server with a separate TLS port, and returns the server and that port. Uses the keystore and
+/// truststore in test/fixtures/tls.
 async fn secure_server(world: &World, name: &str, more: &[&str]) -> (Arc<Server>, u16) {
     let password = fs::read_to_string(fixture("password.txt")).expect("password.txt");
     let port = free_port();
@@ -59,18 +60,18 @@ async fn server(world: Arc<World>, name: &'static str) {
     let big = "x".repeat(1_000_000);
     set(&secure, "/a", &big).await;
     assert!(read(&secure, "/a").await == big, "a big node comes back changed");
-    // One cluster may be named with both ways in.
+    // The connect string can also select TLS, with the tcp+tls scheme.
     let cluster = format!("tcp+tls://localhost:{port}");
     let named = connector().with_tls(trusting()).connect(&cluster);
     assert_eq!(within("a session", named).await.unwrap().get_data("/a").await.unwrap().0.len(), big.len());
-    // Who trusts somebody else only does not connect, nor does one who speaks no TLS.
+    // A client that trusts only a different CA cannot connect, and neither can a plaintext client.
     refused(TlsOptions::new().with_pem_ca(&pem("stranger.pem")).unwrap(), &address).await;
     let plaintext = within("a refusal", connector().with_fail_eagerly().connect(&address)).await;
     assert_eq!(plaintext.unwrap_err(), Error::NoHosts);
     server.end("KILL");
 }
 
-/// The subject of client.pem as Java writes it.
+/// The subject of client.pem, as formatted by Java.
 const CLIENT_NAME: &str = "CN=zk client,1.2.840.113549.1.9.1=#1603614062,OU=Ops+UID=u1,O=Zabra\\, Inc.,C=DE";
 
 async fn client_cert(world: Arc<World>, name: &'static str) {
@@ -78,7 +79,7 @@ async fn client_cert(world: Arc<World>, name: &'static str) {
     let address = format!("127.0.0.1:{port}");
     let client = connector().with_tls(identified("client.pem")).secure_connect(&address);
     let client = within("a session", client).await.unwrap();
-    // The certificate is an identity of the scheme x509.
+    // The certificate authenticates the client under the x509 scheme.
     let users = client.list_auth_users().await.unwrap();
     assert!(users.contains(&AuthUser::new("x509", CLIENT_NAME)), "{users:?}");
     client.create("/a", b"mine", &CreateMode::Persistent.with_acls(Acls::creator_all())).await.unwrap();

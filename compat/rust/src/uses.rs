@@ -26,8 +26,8 @@ fn options() -> LockOptions<'static> {
     LockOptions::new(Acls::anyone_all()).with_ancestor_options(parents).unwrap()
 }
 
-/// Counts up without any check of versions: only the lock protects the number. Beside it stands the fencing token of
-/// the writer, the zxid of its node in the queue.
+/// Increments the counter without a version check, so only the lock protects it. Also stores the writer's
+/// fencing token, which is the zxid of its lock node.
 async fn write_under_lock(lock: &LockClient<'_>, counter: &str) {
     let client = lock.client();
     let token = stat(client, lock.lock_path()).await.czxid;
@@ -41,7 +41,7 @@ async fn write_under_lock(lock: &LockClient<'_>, counter: &str) {
 async fn contend(client: Client, root: String, i: usize, rounds: usize, inside: Arc<AtomicUsize>) {
     let (dir, counter) = (format!("{root}/locks/the-lock"), format!("{root}/counter"));
     for round in 0..rounds {
-        // The kinds of names may be mixed, since all end in the same sequence.
+        // The naming schemes can be mixed, because all names use the same sequence counter as their suffix.
         let prefix = match (i + round) % 2 {
             0 => LockPrefix::new_curator(&dir, "lock-"),
             _ => LockPrefix::new_custom(format!("{dir}/lock-{}-", client.session_id()), "lock-"),
@@ -68,7 +68,8 @@ async fn lock(world: Arc<World>, name: &'static str) {
     assert_eq!(written.split(' ').next(), Some((CLIENTS * ROUNDS).to_string().as_str()));
 }
 
-/// The holder's session ends: the next one gets the lock, and the one that lost it can write no more.
+/// When the holder's session expires, the next waiter acquires the lock, and the former holder can no longer
+/// write.
 async fn lock_lost(world: Arc<World>, name: &'static str) {
     let ((client, root), next) = (world.begin(name).await, world.client().await);
     let gate = Gate::before(&*world.common().await).await;
@@ -92,7 +93,7 @@ async fn lock_lost(world: Arc<World>, name: &'static str) {
     gate.open();
     reaches(&mut lost.state_watcher(), SessionState::Expired).await;
     assert_eq!(held.set_data(&counter, b"late", None).await.unwrap_err(), Error::SessionExpired);
-    // A lock whose node somebody took away is lost too.
+    // A lock is also lost if another client deletes its lock node.
     delete(&client, lock.lock_path()).await;
     assert_eq!(lock.set_data(&counter, b"late", None).await.unwrap_err(), Error::RuntimeInconsistent);
     assert!(read(&client, &counter).await.starts_with("2 "));
@@ -100,7 +101,7 @@ async fn lock_lost(world: Arc<World>, name: &'static str) {
 
 const CHANGES: usize = 80;
 
-/// One transaction for each change: the current value, and an entry in the list of changes.
+/// Each change is one transaction that updates the current value and appends an entry to the change log.
 async fn config(world: Arc<World>, name: &'static str) {
     const READERS: usize = 24;
     let (writer, root) = world.begin(name).await;
@@ -134,7 +135,8 @@ async fn config(world: Arc<World>, name: &'static str) {
     }
 }
 
-/// Reads the entry and the current value, which is never older than an entry that was read, nor than itself before.
+/// Reads a log entry and the current value. Asserts that the value is at least as recent as both the entry
+/// and the previously read value.
 async fn read_change(client: &Client, root: &str, entry: &str, i: usize, before: &mut usize) {
     assert_eq!(read(client, entry).await, i.to_string());
     let value = read(client, &format!("{root}/current")).await.parse().unwrap();
@@ -142,7 +144,8 @@ async fn read_change(client: &Client, root: &str, entry: &str, i: usize, before:
     *before = value;
 }
 
-/// Sees every change by one-time watches and lists; with a gate, loses the connection half-way.
+/// Follows every change using one-time watches and child listings. If a gate is given, drops the connection
+/// halfway through.
 async fn follow_lists(client: Client, root: &str, mut gate: Option<Gate>, ready: mpsc::UnboundedSender<()>) {
     let log = format!("{root}/log");
     let (mut seen, mut before) = (0, 0);
@@ -169,7 +172,7 @@ async fn follow_lists(client: Client, root: &str, mut gate: Option<Gate>, ready:
     }
 }
 
-/// Sees every change as an event of a recursive watch.
+/// Follows every change using a persistent recursive watch.
 async fn follow_events(client: Client, root: &str, ready: mpsc::UnboundedSender<()>) {
     let mut watcher = client.watch(&format!("{root}/log"), AddWatchMode::PersistentRecursive).await.unwrap();
     ready.send(()).unwrap();
@@ -184,7 +187,7 @@ async fn follow_events(client: Client, root: &str, ready: mpsc::UnboundedSender<
     }
 }
 
-/// Writes as the leader, provided that it still is one.
+/// Performs a write that succeeds only if the client is still the leader.
 async fn rule(leader: &OwnedLockClient, term: &str) -> Result<(), Error> {
     leader.set_data(term, leader.lock_path().as_bytes(), None).await.map(|_| ())
 }
@@ -223,7 +226,7 @@ async fn leader(world: Arc<World>, name: &'static str) {
                 gate.cut();
                 deposed.push((leader, gate));
             }
-            // The session goes with its last client.
+            // The session closes when its last client is dropped.
             _ => leader.client().delete(leader.lock_path(), None).await.unwrap(),
         }
     }

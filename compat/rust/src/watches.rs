@@ -28,7 +28,7 @@ async fn data(world: Arc<World>, name: &'static str) {
     let changed = set(&other, &path, "changed").await;
     assert_eq!(fires(first, EventType::NodeDataChanged, &path).await, changed.mzxid, "zxid of the event");
     fires(second, EventType::NodeDataChanged, &path).await;
-    // Once only: the next change finds no watch.
+    // Watches fire only once, so the next change triggers nothing.
     set(&other, &path, "again").await;
     let (_, _, third) = client.get_and_watch_data(&path).await.unwrap();
     create(&other, &format!("{path}/child"), "").await;
@@ -57,7 +57,7 @@ async fn exists(world: Arc<World>, name: &'static str) {
     let (_, watcher) = client.check_and_watch_stat(&path).await.unwrap();
     delete(&other, &path).await;
     fires(watcher, EventType::NodeDeleted, &path).await;
-    // A create and a delete in one transaction: the watch sees the create.
+    // If one transaction creates and deletes the znode, the watch reports the creation.
     let (_, watcher) = client.check_and_watch_stat(&path).await.unwrap();
     let mut writer = other.new_multi_writer();
     writer.add_create(&path, b"", &CreateMode::Persistent.with_acls(Acls::anyone_all())).unwrap();
@@ -91,7 +91,7 @@ async fn children(world: Arc<World>, name: &'static str) {
     fires(parent, EventType::NodeChildrenChanged, &root).await;
 }
 
-/// The next events of a persistent watch, in order.
+/// Asserts that a persistent watcher receives the expected events next, in order.
 pub async fn sees(watcher: &mut PersistentWatcher, expected: &[(EventType, &str)]) {
     for (kind, path) in expected {
         let event = within(&format!("{kind} of {path}"), watcher.changed()).await;
@@ -99,7 +99,7 @@ pub async fn sees(watcher: &mut PersistentWatcher, expected: &[(EventType, &str)
     }
 }
 
-/// Makes every kind of change at a node and below it.
+/// Makes every type of change to a znode and its descendants.
 async fn change_all(client: &Client, path: &str) {
     let (child, grandchild) = (format!("{path}/c"), format!("{path}/c/d"));
     create(client, path, "").await;
@@ -130,7 +130,7 @@ async fn persistent(world: Arc<World>, name: &'static str) {
         sees(&mut watcher, &expected).await;
     }
     nothing_yet("more than happened", watcher.changed()).await;
-    // A persistent watch of the parent sees the names of children come and go, not what is below them.
+    // A persistent watch on the parent reports the creation and deletion of children, but no deeper changes.
     let mut parent = client.watch(&root, AddWatchMode::Persistent).await.unwrap();
     change_all(&other, &path).await;
     sees(&mut parent, &[(NodeChildrenChanged, &root), (NodeChildrenChanged, &root)]).await;
@@ -155,7 +155,7 @@ async fn recursive(world: Arc<World>, name: &'static str) {
         (NodeDeleted, &path),
     ];
     sees(&mut watcher, &expected).await;
-    // A name that begins alike is not below.
+    // A sibling whose name has the same prefix is not a descendant.
     create(&other, &format!("{root}-beside"), "").await;
     set(&other, &root, "").await;
     sees(&mut watcher, &[(NodeDataChanged, &root)]).await;
@@ -171,7 +171,7 @@ async fn recursive(world: Arc<World>, name: &'static str) {
     }
 }
 
-/// Waits until the server's list of watches by path does (not) have the path.
+/// Waits until the path is present in (or, if `wanted` is false, absent from) the `wchp` output.
 async fn listed(world: &World, path: &str, wanted: bool) {
     let server = world.common().await;
     let line = format!("{path}\n");
@@ -205,7 +205,7 @@ async fn remove(world: Arc<World>, name: &'static str) {
     }
 }
 
-/// The event of a change comes before any reply that shows the change or a later one.
+/// A watch event arrives before any response that reflects that change or a later one.
 async fn order(world: Arc<World>, name: &'static str) {
     let ((client, root), other) = (world.begin(name).await, world.client().await);
     let (path, flag) = (format!("{root}/a"), format!("{root}/flag"));
@@ -223,7 +223,7 @@ async fn order(world: Arc<World>, name: &'static str) {
         let event = event.unwrap_or_else(|_| panic!("round {round}: a reply overtook the event of an earlier change"));
         assert_eq!(event.event_type, EventType::NodeDataChanged);
         writes.await.expect("the writer");
-        // So does the event of an own change.
+        // The same applies to the client's own writes.
         let (_, _, watcher) = client.get_and_watch_data(&path).await.unwrap();
         let changed = set(&client, &path, "own").await;
         let event = tokio::time::timeout(Duration::ZERO, watcher.changed()).await;
@@ -231,7 +231,7 @@ async fn order(world: Arc<World>, name: &'static str) {
     }
 }
 
-/// The same for a recursive watch: all changes, in order, none behind a reply that shows it.
+/// A recursive watch reports all changes in order, each before any response that reflects the change.
 async fn order_recursive(world: Arc<World>, name: &'static str) {
     const CHANGES: i32 = 500;
     let ((client, root), other) = (world.begin(name).await, world.client().await);

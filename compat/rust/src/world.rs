@@ -1,4 +1,4 @@
-//! What scenarios share: the temporary folder, the common server, waiting for events, clients.
+//! Shared fixtures and helpers: the temporary directory, the shared server, event waits and clients.
 
 use std::future::Future;
 use std::path::PathBuf;
@@ -12,7 +12,7 @@ use zookeeper_client::{
 
 use crate::server::Server;
 
-/// Bounds every wait for an event.
+/// Maximum time to wait for any event.
 pub const LIMIT: Duration = Duration::from_secs(30);
 
 pub struct World {
@@ -28,7 +28,7 @@ impl World {
         World { folder, servers: Mutex::default(), common: OnceCell::new() }
     }
 
-    /// The server of most scenarios. Its short ticks make short session timeouts possible.
+    /// Returns the server shared by most scenarios. Its short tickTime allows short session timeouts.
     pub async fn common(&self) -> Arc<Server> {
         let lines = [
             "tickTime=500",
@@ -53,7 +53,8 @@ impl World {
         file
     }
 
-    /// Kills every server; the folder with their logs stays unless all went well.
+    /// Kills all servers. Their directory, including the logs, is removed only if `remove` is set (on
+    /// success).
     pub fn end(&self, remove: bool) {
         self.servers.lock().unwrap().iter().for_each(|server| server.end("KILL"));
         match remove {
@@ -62,7 +63,8 @@ impl World {
         }
     }
 
-    /// A client of the common server, and the scenario's root that it has made.
+    /// Connects to the shared server and creates the scenario's root znode. Returns the client and the root
+    /// path.
     pub async fn begin(&self, name: &str) -> (Client, String) {
         let root = format!("/{}", name.replace('.', "-"));
         let client = self.client().await;
@@ -97,7 +99,7 @@ pub async fn nothing_yet<T: std::fmt::Debug>(what: &str, event: impl Future<Outp
     }
 }
 
-/// Runs all at once, each in a task of its own; the first failure of any fails the scenario.
+/// Runs the futures concurrently, each in its own task. The first failure fails the scenario.
 pub async fn together<F: Future<Output = ()> + Send + 'static>(all: impl IntoIterator<Item = F>) {
     let mut tasks: tokio::task::JoinSet<()> = all.into_iter().collect();
     while let Some(ended) = tasks.join_next().await {
@@ -105,12 +107,12 @@ pub async fn together<F: Future<Output = ()> + Send + 'static>(all: impl IntoIte
     }
 }
 
-/// Creates a node for everybody.
+/// Creates a persistent znode with an open ACL.
 pub async fn create(client: &Client, path: &str, data: &str) -> Stat {
     create_as(client, path, data, CreateMode::Persistent).await.1
 }
 
-/// Creates a node of a mode and answers its name.
+/// Creates a znode with the given mode and returns its path and stat.
 pub async fn create_as(client: &Client, path: &str, data: &str, mode: CreateMode) -> (String, Stat) {
     let (stat, sequence) = client
         .create(path, data.as_bytes(), &mode.with_acls(Acls::anyone_all()))

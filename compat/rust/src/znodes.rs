@@ -77,7 +77,7 @@ async fn create_modes(world: Arc<World>, name: &'static str) {
             assert_eq!(refused.unwrap_err(), Error::NoChildrenForEphemerals);
         }
     }
-    // A client for servers before 3.5 sends the old create, which answers no stat.
+    // A client configured for servers before 3.5 sends the original create request, which returns no stat.
     let old = connect(connector().with_server_version(3, 4, 14), &world.common().await.address()).await;
     let (path, created) = create_as(&old, &format!("{root}/old-"), "", CreateMode::EphemeralSequential).await;
     assert!(created.is_invalid());
@@ -115,7 +115,8 @@ async fn ttl_container(world: Arc<World>, name: &'static str) {
     assert_eq!(sequential, format!("{root}/ttl-0000000004"));
     gone(&client, &short).await;
     gone(&client, &sequential).await;
-    // Older than what is gone by now, but in use: a node with a child, and containers before their first child.
+    // A TTL znode with a child and containers that never had a child all survive, even though they are older
+    // than the expired znodes.
     stat(&client, &kept).await;
     delete(&client, &child).await;
     gone(&client, &kept).await;
@@ -126,7 +127,7 @@ async fn ttl_container(world: Arc<World>, name: &'static str) {
     stat(&client, &unused).await;
 }
 
-/// A set starts the time of a TTL node anew. The other node is younger, has the same TTL and is left alone.
+/// setData resets a znode's TTL. The other znode is newer and has the same TTL, but is never updated.
 async fn ttl_refreshed(world: Arc<World>, name: &'static str) {
     let (client, root) = world.begin(name).await;
     let used = create_ttl(&client, &format!("{root}/used"), CreateMode::Persistent).await;
@@ -137,7 +138,7 @@ async fn ttl_refreshed(world: Arc<World>, name: &'static str) {
     set(&client, &used, "").await;
 }
 
-/// A write that is refused takes a zxid too.
+/// A rejected write still consumes a zxid.
 async fn refused_zxid(world: Arc<World>, name: &'static str) {
     let (client, root) = world.begin(name).await;
     let before = set(&client, &root, "").await.mzxid;
@@ -174,7 +175,7 @@ async fn sequence(world: Arc<World>, name: &'static str) {
     all.sort();
     let expected: Vec<String> = (0..CLIENTS * EACH).map(|i| format!("{root}/n-{i:010}")).collect();
     assert_eq!(all, expected);
-    // Every create counts, also one without the flag; a delete does not.
+    // Every create advances the sequence counter, even a non-sequential one. A delete does not.
     delete(&client, &all[CLIENTS * EACH - 1]).await;
     let (next, _) = create_as(&client, &format!("{root}/m-"), "", CreateMode::PersistentSequential).await;
     assert_eq!(next, format!("{root}/m-{:010}", CLIENTS * EACH));
@@ -216,7 +217,7 @@ async fn bad_paths(world: Arc<World>, name: &'static str) {
         assert!(matches!(created, Err(Error::BadArguments(_))), "create {path:?}: {created:?}");
         assert!(matches!(client.get_data(&path).await, Err(Error::BadArguments(_))), "get {path:?}");
     }
-    // The library lets these pass; the server refuses them.
+    // The library accepts these paths, but the server rejects them.
     for path in ["😀", ".", ".."].map(|name| format!("{root}/{name}")) {
         let created = client.create(&path, b"", &CreateMode::Persistent.with_acls(Acls::anyone_all())).await;
         assert_eq!(created.unwrap_err(), Error::BadArguments(&"server error"), "create {path}");
@@ -229,7 +230,7 @@ async fn bad_paths(world: Arc<World>, name: &'static str) {
     }
 }
 
-/// jute.maxbuffer where nothing is set.
+/// The default jute.maxbuffer.
 const FRAME_MAX: usize = 0xfffff;
 
 async fn big_data(world: Arc<World>, name: &'static str) {
@@ -238,7 +239,7 @@ async fn big_data(world: Arc<World>, name: &'static str) {
     let client = connect(connector(), &gate.address()).await;
     let path = format!("{root}/a");
     create(&client, &path, "").await;
-    // Around the data: xid, type, length of the path, path, length of the data, version.
+    // Subtract the request overhead: xid, type, path length, path, data length and version.
     let most = FRAME_MAX - 8 - 4 - path.len() - 4 - 4;
     let data: Vec<u8> = (0..=most).map(|i| (i % 251) as u8).collect();
     client.set_data(&path, &data[..most], None).await.unwrap();
@@ -279,7 +280,8 @@ async fn many_children(world: Arc<World>, name: &'static str) {
     assert_eq!(stat(&client, &root).await.num_children, 0);
 }
 
-/// A client below a node sees it as the root; clients of one session may have several.
+/// A chrooted client sees its chroot znode as the root. Clients that share a session can have different
+/// chroots.
 async fn chroot(world: Arc<World>, name: &'static str) {
     let (client, root) = world.begin(name).await;
     let address = format!("{}{root}/deep/er", world.common().await.address());
@@ -316,7 +318,7 @@ async fn descendants(world: Arc<World>, name: &'static str) {
     }
     create_as(&other, &format!("{root}/other"), "", CreateMode::Ephemeral).await;
     mine.sort();
-    // By the beginning of the path, not by its parts.
+    // Paths are matched by string prefix, not by path segment.
     for (below, wanted) in [("", &mine[..]), ("/a", &mine[..2]), ("/e", &mine[2..]), ("/missing", &[])] {
         let mut listed = client.list_ephemerals(&format!("{root}{below}")).await.unwrap();
         listed.sort();
