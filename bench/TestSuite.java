@@ -9,15 +9,16 @@ import org.apache.curator.test.TestingServer;
 import zabra.ZabraServer;
 
 /**
- * A small suite of tests, each with an empty ZooKeeper: TestSuite &lt;zabra|curator&gt; &lt;number of tests&gt;. Prints the ms to the end of
- * the first test, the ms of all of them, and the most megabytes of this process and its server.
+ * Runs a small test suite in which each test gets an empty ZooKeeper. Prints the time to the end of the first
+ * test and the total time, both in ms, and the peak memory of this process and its server in MB.
+ * Usage: TestSuite &lt;zabra|curator&gt; &lt;number of tests&gt;
  */
 public class TestSuite {
   public static void main(String[] args) throws Exception {
     int tests = Integer.parseInt(args[1]);
     long start = System.nanoTime();
     long firstMs = 0;
-    // Curator's users start a server for each test. Zabra's have one, which is emptied.
+    // Curator users start a server for each test. Zabra users share one server and reset it.
     ZabraServer zabra = args[0].equals("zabra") ? new ZabraServer().start() : null;
     for (int i = 0; i < tests; i++) {
       if (zabra != null) {
@@ -39,7 +40,7 @@ public class TestSuite {
     System.exit(0);
   }
 
-  /** What tests of locks and of configuration do. */
+  /** Performs the typical operations of a lock test and a configuration test. */
   private static void test(String address) throws Exception {
     try (var client = CuratorFrameworkFactory.newClient(address, new RetryOneTime(100))) {
       client.start();

@@ -1,4 +1,4 @@
-// Preloaded into a server, makes each sync of a file take SLOW_MS longer, as a disk in trouble does.
+// LD_PRELOAD library that adds SLOW_MS of latency to every file sync, to simulate a degraded disk.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <unistd.h>

@@ -1,2 +1,2 @@
-/** The module of a WebAssembly text, in base64. */
+/** Assembles WebAssembly text and returns the module in base64. */
 export function assemble(text: string): Promise<string>;

@@ -3,6 +3,6 @@ export interface FoundNode {
   readonly version: string;
 }
 
-/** This machine, as `linux-x64`. */
+/** The current platform, such as `linux-x64`. */
 export const here: string;
 export function fetchNode(platform: string, wanted: string, cache: string): FoundNode;

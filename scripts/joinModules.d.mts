@@ -13,7 +13,7 @@ export interface JoinedModules {
   readonly modules: readonly string[];
 }
 
-/** Throws if a module is in two files. `modules` has the paths of the modules as keys. */
+/** Throws if a module appears in two files. `modules` is keyed by module path. */
 export function refuseCopies(
   files: readonly { readonly fileName: string; readonly modules: Readonly<Record<string, unknown>> }[],
 ): void;

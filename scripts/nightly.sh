@@ -24,7 +24,7 @@ part() {
   if [ "$code" -eq 0 ] && [ "$p" -eq 0 ] && grep -m 1 '^skipped: ' "$log"; then rm "$log" && return; fi
   if [ "$f" -eq 0 ] && { [ "$code" -ne 0 ] || [ "$p" -eq 0 ]; }; then f=1; fi
   echo "$p $f" >>"$counts"
-  # One write, so that the two lanes do not mix their lines.
+  # Use a single write so that foreground and background output does not interleave.
   printf '%s\n== %s: %s passed, %s failed in %s s\n' "$(tail -n 5 "$log")" "$*" "$p" "$f" $((SECONDS - start))
   if [ "$f" -eq 0 ]; then rm "$log"; else printf '== what it said is in %s\n' "$log"; fi
 }
@@ -111,7 +111,7 @@ wanted ensemble && part npx tsx compat/ensemble/oracle.ts
 wanted ensemble && part npx tsx compat/restore/loop.ts "$(share 300)"
 wanted ensemble && part npx tsx compat/ensemble/falseDigests.ts
 wanted ensemble && part npx tsx compat/ensemble/manyAddresses.ts
-# The other lane takes its share of the processor, so the members may need longer than 5 s.
+# The background checks compete for CPU, so the members may need more than 5 s.
 wanted ensemble && part npx tsx compat/ensemble/newAddresses.ts --lag 6000 --most 10000
 wanted ensemble && part npx tsx compat/ensemble/scale.ts
 wanted ensemble && part npx tsx compat/deploy/scaling.ts --all
@@ -121,7 +121,7 @@ wanted ensemble && part npm run --silent compat:migrate -- --voters 5 --observer
 wanted ensemble && part npm run --silent compat:migrate -- --observers 1 --reconfig
 wanted ensemble && part npm run --silent compat:migrate -- --service --light
 wanted ensemble && part npm run --silent compat:migrate -- --service --from apache
-# The client of 3.10.0 is part of "suites".
+# The 3.10.0 client is covered by "suites".
 if wanted apache310; then
   with310=(env APACHE_VERSION=3.10.0 npm run --silent)
   part npx tsx compat/ensemble/apache310.ts

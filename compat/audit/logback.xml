@@ -1,4 +1,4 @@
-<!-- The audit appender of Apache's conf/logback.xml, in use, with the file in -Daudit.path. -->
+<!-- The audit appender from ZooKeeper's conf/logback.xml, enabled. -Daudit.path sets the log file. -->
 <configuration>
   <appender name="RFAAUDIT" class="ch.qos.logback.core.rolling.RollingFileAppender">
     <File>${audit.path}</File>

@@ -16,8 +16,9 @@ import org.apache.curator.retry.RetryNTimes;
 import org.apache.curator.x.discovery.*;
 
 /**
- * Does with Curator what curator.ts says. A line "number actor verb path word" gets the answer
- * "number ok result" or "number failed why". Each actor is a thread, as Curator's locks need it.
+ * Runs Curator operations on behalf of curator.ts. Each input line "number actor verb path argument" gets the
+ * response "number ok result" or "number failed reason". Each actor runs in its own thread, because Curator
+ * locks are owned by a thread.
  */
 public final class CuratorPuppet {
   private static volatile CuratorFramework client;

@@ -1,4 +1,4 @@
-/** What the scenarios have found: the errors by the names of those that have failed. */
+/** Scenario results. `failed` maps the name of each failed scenario to its error. */
 export interface ScenarioResult {
   readonly count: number;
   readonly failed: Readonly<Record<string, string>>;
@@ -9,6 +9,6 @@ export function runScenarios(form: {
   readonly client: unknown;
   /** A connect string. */
   readonly url: string;
-  /** Ends the connection of a session, whose id is `0x…`. */
+  /** Closes the connection of the session with the given ID (`0x…`). */
   readonly cut: (session: string) => Promise<void>;
 }): Promise<ScenarioResult>;

@@ -2,7 +2,7 @@ import java.util.concurrent.CountDownLatch;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.client.ZKClientConfig;
 
-/** Logs in with the official client: Login <host:port> <section of the JAAS file> [principal of the server]. */
+/** Authenticates with the Java client: Login <host:port> <JAAS section> [server principal]. */
 public class Login {
   public static void main(String[] words) throws Exception {
     ZKClientConfig config = new ZKClientConfig();

@@ -1,4 +1,7 @@
-/* Logs in with Apache's C client, and prints the id that the server has for it: login <host:port> <node to make> */
+/*
+ * Authenticates with the ZooKeeper C client and prints the identity that the server assigned.
+ * Usage: login <host:port> <znode to create>
+ */
 #include <stdio.h>
 #include <sasl/sasl.h>
 #include <zookeeper/zookeeper.h>

@@ -1,4 +1,4 @@
-"""Logs in with kazoo, and prints the id that the server has for it: login.py <host:port> <node to make>"""
+"""Authenticates with kazoo and prints the resulting identity: login.py <host:port> <znode to create>"""
 
 import sys
 

@@ -1,4 +1,4 @@
-# Tests of docs/monitoring/alerts.yml: promtool test rules compat/metrics/alerts.test.yml
+# Tests for docs/monitoring/alerts.yml: promtool test rules compat/metrics/alerts.test.yml
 rule_files:
   - ../../docs/monitoring/alerts.yml
 evaluation_interval: 15s
@@ -40,7 +40,7 @@ tests:
       - { eval_time: 20m, alertname: ZooKeeperCertificateEnds }
       - { eval_time: 20m, alertname: ZooKeeperCertificateExpired }
 
-  # Everything is wrong at once.
+  # All failure conditions at the same time.
   - interval: 15s
     input_series:
       - { series: 'up{job="zookeeper", instance="c"}', values: "0x80" }

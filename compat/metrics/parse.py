@@ -1,4 +1,4 @@
-"""Reads the text of an exporter with the parser of Prometheus's own client, and prints its samples as JSON."""
+"""Parses exporter output with the official Prometheus client and prints the samples as JSON."""
 
 import json
 import sys
@@ -11,7 +11,7 @@ json.dump(
         {
             "name": family.name,
             "type": family.type,
-            # As text, since JSON has no NaN.
+            # Values are strings because JSON has no NaN.
             "samples": [[sample.name, sample.labels, str(sample.value)] for sample in family.samples],
         }
         for family in families

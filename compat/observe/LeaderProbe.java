@@ -4,9 +4,10 @@ import java.net.*;
 import java.util.Collection;
 
 /**
- * An agent in the JVM of an Apache server, which tells what no metric does while a snapshot is sent. To a word of four
- * letters it answers: the learners with an id above 100, the packets and the bytes that wait for them, and the bytes of
- * the heap that have outlived a collection. The word "tidy" collects first.
+ * A Java agent for a ZooKeeper server that reports state that no metric exposes during a snapshot transfer.
+ * It responds to any four-letter command with the number of learners whose ID is above 100, the packets and
+ * bytes queued for them, and the heap bytes that have survived a garbage collection. The command "tidy" runs
+ * a garbage collection first.
  */
 public class LeaderProbe {
   public static void premain(String port) throws Exception {

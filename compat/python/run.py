@@ -1,4 +1,4 @@
-"""Runs the scenarios whose names contain one of the given words, or all: run.py [word…]"""
+"""Runs the scenarios whose names contain one of the filters (default: all): run.py [filter…]"""
 import importlib
 import logging
 import os
@@ -9,7 +9,7 @@ import sys
 from harness.runner import run
 from harness.server import kill_all
 
-# What kazoo logs about lost connections is what the scenarios provoke.
+# Silence kazoo's logs, because the scenarios cause connection losses on purpose.
 logging.disable(logging.CRITICAL)
 for file in sorted(pathlib.Path(__file__).with_name("scenarios").glob("*.py")):
     importlib.import_module("scenarios." + file.stem)
@@ -22,5 +22,5 @@ except SystemExit as end:
 finally:
     kill_all()
     sys.stdout.flush()
-    # Threads of a scenario that hung do not keep the process.
+    # Exit immediately so that the threads of a hung scenario cannot keep the process alive.
     os._exit(code)

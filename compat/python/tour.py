@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A tour with kazoo (pip install kazoo): tour.py [host:port]. Works below /python-tour and removes it again."""
+"""A tour with kazoo (pip install kazoo): tour.py [host:port]. Creates and then deletes /python-tour."""
 import queue
 import sys
 

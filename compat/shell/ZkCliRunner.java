@@ -8,9 +8,9 @@ import org.apache.zookeeper.ZooKeeperMain;
 import org.apache.zookeeper.util.ServiceUtils;
 
 /**
- * Runs many one-line commands of Apache's zkCli in one JVM, because each start of a JVM takes a second. Reads the words
- * of a command from each line, in Base64 with blanks between them. Answers with its exit code and what it has written to
- * standard output and standard error, in the same form.
+ * Runs many one-shot ZooKeeper zkCli commands in one JVM, because each JVM startup takes a second. Each input
+ * line holds the arguments of one command, Base64-encoded and separated by spaces. Each output line holds the
+ * exit code, followed by stdout and stderr in the same encoding.
  */
 public class ZkCliRunner {
   private static final class Exit extends Error {
@@ -26,7 +26,7 @@ public class ZkCliRunner {
     PrintStream answers = System.out;
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ByteArrayOutputStream err = new ByteArrayOutputStream();
-    // Once, because the commands keep the streams that they find when their classes are loaded.
+    // Redirect only once, because the commands capture the streams when their classes are loaded.
     System.setOut(new PrintStream(out, true, "UTF-8"));
     System.setErr(new PrintStream(err, true, "UTF-8"));
     ServiceUtils.setSystemExitProcedure(code -> {
@@ -43,7 +43,7 @@ public class ZkCliRunner {
       } catch (Exit exit) {
         code = exit.code;
       } catch (Throwable thrown) {
-        // What a JVM does with an exception that nobody catches.
+        // Mimic the JVM's handling of an uncaught exception.
         System.err.print("Exception in thread \"main\" ");
         thrown.printStackTrace();
         code = 1;
@@ -57,7 +57,7 @@ public class ZkCliRunner {
     return new String(Base64.getDecoder().decode(word.substring(1)), java.nio.charset.StandardCharsets.UTF_8);
   }
 
-  /** The dash keeps an empty text visible. */
+  /** The dash prefix keeps an empty string from disappearing between separators. */
   private static String encode(ByteArrayOutputStream bytes) {
     return "-" + Base64.getEncoder().encodeToString(bytes.toByteArray());
   }

@@ -1,4 +1,4 @@
-"""`zabra shell` at a pseudo terminal, as a person uses it: python3 compat/shell/terminal.py <host:port>"""
+"""Tests `zabra shell` interactively in a pseudoterminal: python3 compat/shell/terminal.py <host:port>"""
 import os
 import pty
 import re
@@ -21,7 +21,7 @@ passed = 0
 
 
 class Shell:
-    """A shell, or another tool, at a terminal of its own."""
+    """Runs the shell, or another subcommand, in its own pseudoterminal."""
 
     def __init__(self, *words, tool="shell"):
         self.seen = ""
@@ -36,7 +36,7 @@ class Shell:
         os.write(self.end, text.encode())
 
     def until(self, pattern):
-        """Reads until the pattern has come. Returns what was read."""
+        """Reads until the output matches the pattern, and returns the output."""
         until = time.monotonic() + patience_s
         while not re.search(pattern, self.seen):
             if not select.select([self.end], [], [], max(0, until - time.monotonic()))[0]:
@@ -48,7 +48,7 @@ class Shell:
         return self.seen
 
     def code(self):
-        """Waits for the end. Returns the exit code."""
+        """Waits for the process to exit and returns its exit code."""
         try:
             while os.read(self.end, 65536):
                 pass
@@ -58,7 +58,7 @@ class Shell:
 
 
 def check(name):
-    """Runs a check and notes whether it has passed."""
+    """Runs a check and records the result."""
 
     def run(body):
         global passed

@@ -1,9 +1,10 @@
 # shellcheck shell=sh
-# Read by the scripts beside it: finds the program zabra, the configuration and the folders. Files and variables are
-# those of Apache's scripts. ZOOBINDIR is the folder in which the calling script was found, which may hold only a link
-# to it; package is the folder of the script itself.
+# Sourced by the other scripts in this directory. Locates the zabra executable, the configuration, and the
+# directories, using the same files and variables as ZooKeeper's scripts. ZOOBINDIR is the directory from
+# which the calling script was invoked, which may hold only a symlink. `package` is the script's real
+# directory.
 
-# Apache's scripts run in bash, so java.env may be written for it.
+# ZooKeeper's scripts run in bash, so java.env may use bash syntax.
 if [ -z "${BASH_VERSION:-}" ] && command -v bash >/dev/null; then exec bash "$0" "$@"; fi
 
 named=''
@@ -16,17 +17,17 @@ if [ -z "$given" ]; then
   for ZOOCFGDIR in "$ZOOBINDIR/../conf" "$ZOOBINDIR/../etc/zookeeper" /etc/zookeeper; do
     [ ! -d "$ZOOCFGDIR" ] || break
   done
-  # Debian and Ubuntu have a folder for each configuration, and a link to the one in use.
+  # Debian and Ubuntu have one directory per configuration and a symlink to the active one.
   if [ ! -f "$ZOOCFGDIR/${ZOOCFG:-zoo.cfg}" ] && [ -d "$ZOOCFGDIR/conf" ]; then ZOOCFGDIR=$ZOOCFGDIR/conf; fi
 fi
 
-# Runs Apache's zkEnv.sh, into which operators write options. It runs zookeeper-env.sh and java.env itself.
+# Sources ZooKeeper's zkEnv.sh, where operators often add options. It sources zookeeper-env.sh and java.env.
 run_zkenv() {
   old_config=${ZOOCFG:-} old_log_dir=${ZOO_LOG_DIR:-} old_heap=${ZK_SERVER_HEAP:-}
-  # The script exits if it finds no Java, which is not needed here.
+  # zkEnv.sh exits if it cannot find Java, which is not needed here.
   # shellcheck disable=SC2317,SC2329
   java() { :; }
-  # The script may have been edited to use another default directory.
+  # zkEnv.sh may have been edited to use a different default directory.
   if [ -z "$given" ] && [ "$ZOOCFGDIR" = "$ZOOBINDIR/../conf" ] && grep -q '^[^#]*ZOOCFGDIR=' "$ZABRA_ZKENV"; then
     ZOOCFGDIR=''
   fi
@@ -35,9 +36,9 @@ run_zkenv() {
   unset -f java
   : "${ZOOCFGDIR:=$ZOOBINDIR/../conf}"
   [ -z "$named" ] || ZOOCFGDIR=$named
-  # The script puts the directory before any name, even before a path.
+  # zkEnv.sh prepends the directory to ZOOCFG even if it is already a path.
   case $old_config in */*) ZOOCFG=$old_config ;; esac
-  # Its defaults are not the operator's choices, so they do not apply.
+  # Ignore the defaults from zkEnv.sh, because the operator did not choose them.
   [ "${ZOO_LOG_DIR:-}" != . ] || ZOO_LOG_DIR=$old_log_dir
   [ "${ZOO_LOG_DIR:-}" != "$ZOOBINDIR/../logs" ] || ZOO_LOG_DIR=$old_log_dir
   if [ -z "$old_heap" ] && [ "${ZK_SERVER_HEAP:-}" = 1000 ] &&
@@ -49,21 +50,21 @@ run_zkenv() {
   fi
 }
 
-# Each variable that these files set is for the server, too.
+# Export every variable that these files set, so that the server sees it.
 set -a
-# The server checks the scripts there for options that it would lose.
+# The server scans the scripts in this directory for options that would be lost.
 export ZABRA_SCRIPT_DIR="$ZOOBINDIR"
 ZABRA_ZKENV=''
-# Debian's zkEnv.sh only leads to the file environment, see below.
+# Skip Debian's zkEnv.sh, which only sources the `environment` file handled below.
 for file in "$ZOOBINDIR/zkEnv.sh" "$ZOOBINDIR/../libexec/zkEnv.sh"; do
   if [ -f "$file" ] && ! grep -qs '^[^#]*conf/environment' "$file"; then ZABRA_ZKENV=$file; fi
 done
 [ -z "$ZABRA_ZKENV" ] || run_zkenv
-# Debian's and Ubuntu's file, to which their zkEnv.sh leads. It names the configuration in use.
+# On Debian and Ubuntu, zkEnv.sh sources this file, which selects the active configuration.
 if [ -z "$named" ] && [ -f "$ZOOCFGDIR/environment" ]; then
   # shellcheck disable=SC1091
   . "$ZOOCFGDIR/environment"
-  # It is for a JVM, and the server would warn of it.
+  # This variable only applies to a JVM, and the server would warn about it.
   unset JMXLOCALONLY
 fi
 for file in zookeeper-env.sh java.env; do
@@ -71,12 +72,12 @@ for file in zookeeper-env.sh java.env; do
   # shellcheck disable=SC1090
   [ ! -f "$ZOOCFGDIR/$file" ] || . "$ZOOCFGDIR/$file"
 done
-# The image has options of its own in this variable, which java.env may have set as a whole.
+# Restore the container image's options if java.env overwrote this variable.
 case ${SERVER_JVMFLAGS:-} in
   "${ZABRA_IMAGE_FLAGS:-}"*) ;;
   *) SERVER_JVMFLAGS="$ZABRA_IMAGE_FLAGS $SERVER_JVMFLAGS" ;;
 esac
-# Without this, the server would read the two files by itself.
+# Prevent the server from reading zookeeper-env.sh and java.env again.
 export ZABRA_ENV_FILES='done'
 set +a
 
@@ -85,8 +86,8 @@ case ${ZOOCFG:=zoo.cfg} in
   *) ZOOCFG=$ZOOCFGDIR/$ZOOCFG ;;
 esac
 
-# cron and service managers set a short PATH. npm installs Node beside its folder of global packages.
-# The calling script has set the folder.
+# cron and service managers set a minimal PATH, so add the bin directory of npm's global prefix, where Node is
+# installed. The calling script sets `package`.
 # shellcheck disable=SC2154
 PATH=$PATH:/usr/local/bin:$package/../../../../../bin
 export PATH
@@ -100,12 +101,12 @@ if ! command -v "$ZABRA_PROGRAM" >/dev/null; then
   exit 1
 fi
 
-# Reads the configuration as a start does, for value_of.
+# Loads the configuration as the server does at startup, for use by value_of.
 read_config() {
   settings=$("$ZABRA_PROGRAM" --print-config "$ZOOCFG" 2>/dev/null)
 }
 
-# Prints the value of a key. If the program refuses the file, the value counts as it is written.
+# Prints the value of a setting. If zabra rejects the file, falls back to the literal value in the file.
 value_of() {
   found=$(printf '%s\n' "$settings" | sed -n "s/^$1=\(.*\)  # .*/\1/p")
   if [ -z "$found" ] && [ -f "$ZOOCFG" ]; then

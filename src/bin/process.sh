@@ -1,13 +1,13 @@
 # shellcheck shell=sh
-# Read by zkServer.sh: tells whether a process is the server of its configuration. After a power loss, another program
-# may have the number that a server has left in its file.
+# Sourced by zkServer.sh. Checks whether a process is the server for the current configuration. After a power
+# loss, the PID in a stale PID file may belong to another program.
 
-# Prints the command line of a process. It is empty if the process has ended.
+# Prints the command line of a process, or nothing if the process has exited.
 command_of() {
   if [ -d /proc/self ]; then
     tr '\0' ' ' <"/proc/$1/cmdline"
   else
-    # The words of an ended process whose parent has not asked for it yet stand in brackets.
+    # ps shows the command of a zombie process in parentheses.
     ps -ww -o args= -p "$1" | grep -v '^(.*)$'
   fi 2>/dev/null | sed 's/ *$//'
 }
@@ -16,7 +16,8 @@ lives() {
   [ -n "$(command_of "$1")" ]
 }
 
-# Succeeds if the process is a server, Apache's or ours, that uses the data folder $data or was started with $ZOOCFG.
+# Succeeds if the process is a ZooKeeper or Zabra server that uses the data directory $data or was started
+# with $ZOOCFG.
 is_server() {
   case $1 in
     '' | *[!0-9]*) return 1 ;;
@@ -24,17 +25,17 @@ is_server() {
   has_folder "$1" || has_arguments "$1"
 }
 
-# A running server has a lock on its data folder, which Linux shows.
+# A running server holds a lock on its data directory, which Linux exposes in /proc.
 has_folder() {
   for file in "/proc/$1/fd"/*; do
-    # Every shell has -ef. The caller has set the folder.
+    # All shells support -ef. The caller sets `data`.
     # shellcheck disable=SC3013,SC2154
     if [ "$file" -ef "$data" ] && grep -q '^lock:' "/proc/$1/fdinfo/${file##*/}"; then return 0; fi
   done 2>/dev/null
   return 1
 }
 
-# The last word is the configuration, and the one before it the program or Apache's class.
+# The last argument must be the configuration file, preceded by the executable or ZooKeeper's main class.
 has_arguments() {
   command=$(command_of "$1")
   case $command in

@@ -1,8 +1,9 @@
 #!/bin/sh
-# Deletes old snapshots and logs, as the script of this name in Apache ZooKeeper does: zkCleanup.sh -n 3. The server may
-# run meanwhile.
+# Deletes old snapshots and transaction logs, like the Apache ZooKeeper script of the same name. It is safe to
+# run while the server is running. Example: zkCleanup.sh -n 3
 
-# A script that reads this file with a dot goes on after it. Bash and zsh tell the name of the file, dash does not.
+# If this file is sourced, run it in a child shell so that the caller can continue. Bash and zsh expose the
+# name of a sourced file, but dash does not.
 # shellcheck disable=SC3028
 if [ "${BASH_SOURCE:-$0}" != "$0" ] || [ "${ZSH_EVAL_CONTEXT:-toplevel}" != toplevel ]; then
   sh "${BASH_SOURCE:-$0}" "$@"

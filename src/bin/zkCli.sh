@@ -1,7 +1,9 @@
 #!/bin/sh
-# Looks at znodes and changes them, as the script of this name in Apache ZooKeeper does: zkCli.sh -server host:port get /a
+# Reads and modifies znodes, like the Apache ZooKeeper script of the same name.
+# Example: zkCli.sh -server host:port get /a
 
-# A script that reads this file with a dot goes on after it. Bash and zsh tell the name of the file, dash does not.
+# If this file is sourced, run it in a child shell so that the caller can continue. Bash and zsh expose the
+# name of a sourced file, but dash does not.
 # shellcheck disable=SC3028
 if [ "${BASH_SOURCE:-$0}" != "$0" ] || [ "${ZSH_EVAL_CONTEXT:-toplevel}" != toplevel ]; then
   sh "${BASH_SOURCE:-$0}" "$@"

@@ -1,7 +1,8 @@
 #!/bin/sh
-# Prepares the empty folders of a new server, as the script of this name in Apache ZooKeeper does.
+# Initializes the data directories of a new server, like the Apache ZooKeeper script of the same name.
 
-# A script that reads this file with a dot goes on after it. Bash and zsh tell the name of the file, dash does not.
+# If this file is sourced, run it in a child shell so that the caller can continue. Bash and zsh expose the
+# name of a sourced file, but dash does not.
 # shellcheck disable=SC3028
 if [ "${BASH_SOURCE:-$0}" != "$0" ] || [ "${ZSH_EVAL_CONTEXT:-toplevel}" != toplevel ]; then
   sh "${BASH_SOURCE:-$0}" "$@"
@@ -17,7 +18,7 @@ ZOOBINDIR=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=src/bin/env.sh
 . "$package/env.sh"
 
-# As in Apache, everything goes to standard output.
+# As in ZooKeeper, errors also go to standard output.
 fail() {
   echo "$1"
   exit 1
@@ -61,7 +62,7 @@ for folder in "$data" "$logs"; do
     continue
   fi
   [ -n "$force" ] || fail "ZooKeeper $kind directory already exists at $folder; --force deletes all data of this server, with myid: $data/version-2, $logs/version-2"
-  # A running server has a lock on the folder.
+  # A running server holds a lock on the directory.
   if command -v flock >/dev/null && ! flock -n "$folder" true; then
     fail "a server uses $folder; stop it first"
   fi
@@ -69,8 +70,8 @@ done
 
 for folder in "$data" "$logs"; do
   rm -rf "$folder/myid" "$folder/version-2"
-  # With db.autocreate=false, a server begins with empty folders only if this file is there. Apache looks for it in
-  # dataLogDir.
+  # With db.autocreate=false, a server starts with empty directories only if the `initialize` file exists.
+  # ZooKeeper looks for it in dataLogDir.
   mkdir -p "$folder/version-2" || exit 1
   : >"$folder/initialize"
 done

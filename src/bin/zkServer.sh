@@ -1,8 +1,10 @@
 #!/bin/sh
-# Starts and stops a server as the script of this name in Apache ZooKeeper does: same verbs, variables, files, exit
-# codes, and the same words in standard output, where watchdogs look for them. The work is done by the program zabra.
+# Starts and stops a server, like the Apache ZooKeeper script of the same name. It has the same commands,
+# variables, files, and exit codes, and prints the same messages to standard output, because watchdogs match
+# them. The zabra executable does the actual work.
 
-# A script that reads this file with a dot goes on after it. Bash and zsh tell the name of the file, dash does not.
+# If this file is sourced, run it in a child shell so that the caller can continue. Bash and zsh expose the
+# name of a sourced file, but dash does not.
 # shellcheck disable=SC3028
 if [ "${BASH_SOURCE:-$0}" != "$0" ] || [ "${ZSH_EVAL_CONTEXT:-toplevel}" != toplevel ]; then
   sh "${BASH_SOURCE:-$0}" "$@"
@@ -26,12 +28,12 @@ case ${2:-} in
   */*) ZOOCFG=$2 ;;
   *) ZOOCFG=$ZOOCFGDIR/$2 ;;
 esac
-# Apache's script passes over further words without telling.
+# ZooKeeper's script silently ignores extra arguments.
 [ $# -le 2 ] || echo "$0: only the first two words count; write options into SERVER_JVMFLAGS, or lines into $ZOOCFG" >&2
 stop_seconds=30
 
-# Sets the data folder, and the files that keep the process number and the output of a server in the background. Fails
-# if the configuration does not name the data folder, and says why.
+# Determines the data directory, the PID file, and the output file of a background server. Fails with an error
+# message if the configuration does not specify a data directory.
 find_files() {
   if [ -z "${ZOO_LOG_DIR:-}" ] && [ -d "$ZOOBINDIR/../conf" ]; then ZOO_LOG_DIR=$ZOOBINDIR/../logs; fi
   read_config
@@ -49,7 +51,7 @@ fail() {
   exit 1
 }
 
-# Ends the script if the server may not create its folders and one is missing.
+# Exits if a data directory is missing and automatic creation is disabled.
 check_folders() {
   [ -n "${ZOO_DATADIR_AUTOCREATE_DISABLE:-}" ] || return 0
   read_config
@@ -71,11 +73,11 @@ start() {
     fail "already running as process $pid."
   fi
   mkdir -p "$(dirname "$ZOOPIDFILE")" "$ZOO_LOG_DIR" || fail 'FAILED TO START'
-  # The last words of an earlier server often say why it ended.
+  # Keep the previous server's output, which often explains why it exited.
   [ ! -s "$output" ] || mv -f "$output" "$output.1"
-  # A slow machine takes more than the second below to refuse a configuration.
+  # Validate first: on a slow machine, rejecting a configuration takes longer than the 1 s wait below.
   "$ZABRA_PROGRAM" "$ZOOCFG" --check-config >"$output" 2>&1 </dev/null || fail_to_start
-  # In a session of its own, the server does not get a Ctrl-C that is meant for others.
+  # Run the server in its own session so that it does not receive a Ctrl-C meant for other processes.
   "$(command -v setsid || echo nohup)" "$ZABRA_PROGRAM" "$ZOOCFG" >"$output" 2>&1 </dev/null &
   pid=$!
   if ! printf %s "$pid" >"$ZOOPIDFILE"; then
@@ -97,7 +99,7 @@ fail_to_start() {
   fail 'FAILED TO START'
 }
 
-# Without a server to stop, this is a success, as in Apache.
+# As in ZooKeeper, this succeeds even if no server is running.
 stop() {
   printf 'Stopping zookeeper ... '
   if ! find_files || [ ! -f "$ZOOPIDFILE" ]; then
@@ -107,7 +109,7 @@ stop() {
   pid=$(cat "$ZOOPIDFILE")
   if is_server "$pid"; then
     kill "$pid" || fail "cannot stop process $pid"
-    # The server first answers and syncs what is in flight.
+    # The server completes and syncs in-flight requests before it exits.
     while lives "$pid"; do
       [ "$stop_seconds" -gt 0 ] || fail "process $pid is still stopping"
       stop_seconds=$((stop_seconds - 1))
@@ -118,7 +120,7 @@ stop() {
   echo STOPPED
 }
 
-# DIFFERS: Apache stops a running server even if the new configuration cannot start.
+# DIFFERS: ZooKeeper stops a running server even if the new configuration is invalid.
 restart() {
   if ! errors=$("$ZABRA_PROGRAM" "$ZOOCFG" --check-config 2>&1 </dev/null); then
     printf '%s\n' "$errors" "$0: the configuration is invalid, so no server was stopped" >&2
@@ -141,7 +143,7 @@ status() {
     echo "Client port found: $port. Client address: $address. Client SSL: $is_secure."
   fi
   "$ZABRA_PROGRAM" status "$ZOOCFG" && return
-  # Watchdogs start a server when they find these words.
+  # Watchdogs start the server when they see this message.
   [ -z "$port" ] || echo 'Error contacting service. It is probably not running.'
   exit 1
 }
@@ -158,7 +160,7 @@ case $verb in
   restart) restart ;;
   status) status ;;
   version)
-    # The second line is where tools look for the version.
+    # Tools parse the version from the second line.
     "$ZABRA_PROGRAM" version | sed 's/^zabra .*(as \(Apache ZooKeeper\) \([0-9.]*\).*/&\
 \1, version \2/'
     ;;
@@ -167,7 +169,7 @@ case $verb in
     echo "\"$ZABRA_PROGRAM\" \"$ZOOCFG\" > \"$output\" 2>&1 < /dev/null"
     ;;
   *)
-    # As in Apache, this is no error for the exit code.
+    # As in ZooKeeper, a usage error exits with code 0.
     echo "usage: $0 [--config <folder>] {start|start-foreground|stop|restart|status|version|print-cmd} [zoo.cfg]" >&2
     ;;
 esac

@@ -1,4 +1,5 @@
-// The C library's calls with C++ strings: the same names, answers as they come, no retries.
+// Thin wrappers around the C client API that use C++ strings. They keep the API's names, return results
+// unchanged, and do not retry.
 #pragma once
 #include "expect.hpp"
 #include <cstring>
@@ -18,7 +19,7 @@ inline std::ostream &operator<<(std::ostream &out, const Event &event) {
 
 using Events = Arrivals<Event>;
 
-// What a call answers beside its code.
+// The return code and output values of a call.
 struct Answer {
   int rc = 0;
   std::string text;
@@ -26,7 +27,7 @@ struct Answer {
   Stat stat{};
 };
 
-// All fields of a Stat, to compare two.
+// Returns all fields of a Stat, for comparison.
 inline std::vector<int64_t> numbers(const Stat &stat) {
   return {stat.czxid, stat.mzxid, stat.ctime, stat.mtime, stat.version, stat.cversion, stat.aversion,
           stat.ephemeralOwner, stat.dataLength, stat.numChildren, stat.pzxid};
@@ -42,7 +43,7 @@ inline std::ostream &operator<<(std::ostream &out, const AclEntry &entry) {
   return out << entry.scheme << ":" << entry.id << ":" << entry.perms;
 }
 
-// An ACL_vector that keeps its strings.
+// An ACL_vector that owns its strings.
 class Acl {
 public:
   Acl(std::vector<AclEntry> entries) : entries(std::move(entries)) {
@@ -59,22 +60,22 @@ private:
   ACL_vector vector;
 };
 
-// How a client connects.
+// Client connection options.
 struct Options {
   int timeoutMs = 20000;
   clientid_t id{};
-  // CA, certificate and key, as zookeeper_init_ssl takes them; empty for none.
+  // CA, certificate, and key in the format of zookeeper_init_ssl. Empty disables TLS.
   std::string certificates;
   std::string saslUser, saslPassword;
 };
 
 class Client {
 public:
-  // Begins to connect.
+  // Starts connecting without blocking.
   Client(const std::string &address, const Options &options = {});
   Client(const Client &) = delete;
   ~Client();
-  // Waits until it is connected.
+  // Blocks until the client is connected.
   void connected();
   int close();
 
@@ -88,17 +89,17 @@ public:
   int setAcl(const std::string &path, const ACL_vector *acl, int version = -1);
   int addAuth(const std::string &scheme, const std::string &credentials);
   Answer sync(const std::string &path);
-  // Everything below and the node itself.
+  // Deletes the znode and all of its descendants.
   void eraseTree(const std::string &path);
   int64_t id() const { return zoo_client_id(handle)->client_id; }
 
   zhandle_t *handle = nullptr;
-  // The session's own events; the path is empty.
+  // Session state events. Their path is empty.
   Events session;
 
 private:
   std::string passwordFile;
 };
 
-// Hands an event to the Events that are its context, a change of the connection's state excepted.
+// Watcher callback that appends the event to the `Events` queue in `context`. Ignores session events.
 void onEvent(zhandle_t *, int type, int state, const char *path, void *context);

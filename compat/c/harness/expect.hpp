@@ -1,4 +1,4 @@
-// What scenarios say about what they got, and how they wait: for something that happens, never for time to pass.
+// Assertions and wait helpers. Scenarios wait for a condition, never for a fixed time.
 #pragma once
 #include <chrono>
 #include <condition_variable>
@@ -11,15 +11,15 @@
 #include <thread>
 #include <vector>
 
-// Longer than anything takes on a busy machine; a wait that ends here is a failure.
+// Timeout for all waits, long enough for a busy machine. Reaching it fails the scenario.
 constexpr std::chrono::seconds patience(25);
 
-// An expectation that does not hold; its text is the reason that is printed.
+// A failed assertion. Its message is printed as the failure reason.
 struct Unmet : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// Fails with the text unless the condition holds.
+// Fails with the given message unless the condition is true.
 inline void check(bool holds, const std::string &what) {
   if (!holds) throw Unmet(what);
 }
@@ -36,12 +36,12 @@ template <class T> std::string shown(const std::vector<T> &values) {
   return all + "]";
 }
 
-// Fails unless both are equal.
+// Fails unless the two values are equal.
 template <class A, class B> void same(const A &got, const B &wanted, const std::string &what) {
   if (!(got == wanted)) throw Unmet(what + ": got " + shown(got) + ", expected " + shown(wanted));
 }
 
-// Asks again and again until it holds: for what can only be asked, not awaited.
+// Polls until the condition is true. Use it when there is no event to wait for.
 inline void eventually(const std::function<bool()> &holds, const std::string &what) {
   const auto end = std::chrono::steady_clock::now() + patience;
   while (!holds()) {
@@ -50,7 +50,7 @@ inline void eventually(const std::function<bool()> &holds, const std::string &wh
   }
 }
 
-// Things that other threads bring, taken in their order.
+// A blocking FIFO queue that other threads fill.
 template <class T> class Arrivals {
 public:
   void put(T item) {
@@ -59,7 +59,7 @@ public:
     changed.notify_all();
   }
 
-  // The next one, waiting for it.
+  // Removes and returns the next item, blocking until one is available.
   T next(const std::string &what) {
     std::unique_lock<std::mutex> guard(mutex);
     if (!changed.wait_for(guard, patience, [&] { return !items.empty(); }))
@@ -69,7 +69,7 @@ public:
     return item;
   }
 
-  // Takes one after the other up to the first for which wanted holds, and returns that.
+  // Consumes items until one satisfies `wanted`, and returns that item.
   T until(const std::function<bool(const T &)> &wanted, const std::string &what) {
     for (;;) {
       T item = next(what);
@@ -77,7 +77,7 @@ public:
     }
   }
 
-  // How many have come that nobody took.
+  // Returns the number of unconsumed items.
   size_t waiting() {
     std::lock_guard<std::mutex> guard(mutex);
     return items.size();
@@ -89,7 +89,7 @@ private:
   std::deque<T> items;
 };
 
-// Something that happens once.
+// A one-shot latch.
 class Signal {
 public:
   void set() {

@@ -1,5 +1,5 @@
-// Runs the scenarios whose names contain one of the given words, or all, each in a process of its own: one that crashes or
-// hangs is a failure like any other.
+// Runs the scenarios whose names contain one of the arguments, or all scenarios by default. Each runs in a
+// separate process, so a crash or hang is reported as an ordinary failure.
 #include "scenario.hpp"
 #include <algorithm>
 #include <csignal>
@@ -24,12 +24,12 @@ std::string attempt(const Scenario &scenario, Server *server) {
   } catch (const std::exception &error) {
     why = error.what();
   }
-  // After a failure its threads may still be at work: the process ends as it is.
+  // After a failure, the scenario's threads may still be running, so the process exits without cleanup.
   if (why.empty()) context->close();
   return why;
 }
 
-// Why the scenario failed; empty if it did not.
+// Runs the scenario in a child process. Returns the failure reason, or an empty string on success.
 std::string attemptApart(const Scenario &scenario, Server *server) {
   int channel[2];
   check(pipe(channel) == 0, "no pipe");

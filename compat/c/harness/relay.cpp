@@ -40,7 +40,8 @@ Relay::Relay(int target) : target(target), port(freePort()), listener(socket(AF_
   std::thread([this] { accept(); }).detach();
 }
 
-// Its threads run on, without connections, until the scenario's process ends; so does the object.
+// The relay's threads keep running, without connections, until the scenario's process exits. The object must
+// live that long too.
 Relay::~Relay() = default;
 
 std::string Relay::address() const { return "127.0.0.1:" + std::to_string(port); }

@@ -1,4 +1,4 @@
-// A network between client and server that can fail.
+// A TCP proxy that injects network faults between client and server.
 #pragma once
 #include <atomic>
 #include <condition_variable>
@@ -8,20 +8,20 @@
 #include <string>
 #include <thread>
 
-// Hands bytes on in both directions. Frozen, it takes bytes and keeps them; cut, it ends its connections.
+// Forwards bytes in both directions. `freeze` withholds incoming bytes, and `cut` closes all connections.
 class Relay {
 public:
   explicit Relay(int target);
   Relay(const Relay &) = delete;
   ~Relay();
   std::string address() const;
-  // How many connections there have been.
+  // Returns the number of connections accepted so far.
   int accepted() const { return count; }
-  // From now on nothing arrives, and nothing is seen to be wrong.
+  // Stops forwarding but keeps connections open, so neither side sees an error.
   void freeze();
-  // What was kept while frozen is lost with its connections; new ones work.
+  // Closes existing connections, discarding withheld bytes, and resumes forwarding for new ones.
   void thaw();
-  // Ends all connections; new ones are taken.
+  // Closes all connections. New connections are still accepted.
   void cut();
 
 private:

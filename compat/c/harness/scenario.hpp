@@ -1,4 +1,4 @@
-// Scenarios by name, and what they work with.
+// The scenario registry and the per-scenario context.
 #pragma once
 #include "client.hpp"
 #include "relay.hpp"
@@ -7,30 +7,30 @@
 #include <future>
 #include <memory>
 
-// Which common server a scenario needs to run; those with their own make them.
+// The shared server that a scenario needs. Scenarios marked `own` start their own servers.
 enum class Needs { common, secured, own };
 
-// One scenario's view of the world. What it hands out stays until the scenario's process ends.
+// Per-scenario resources. Everything it returns stays valid until the scenario's process exits.
 class Context {
 public:
   Context(const std::string &name, Server *server);
-  // The scenario's own node; clients that rooted() makes create it.
+  // The scenario's root znode, created by rooted().
   std::string root;
-  // The common server.
+  // The shared server.
   Server *server;
 
   Client &client(const Options &options = {});
   Client &clientAt(const std::string &address, const Options &options = {});
-  // A client, and the root exists.
+  // Returns a client after creating the root znode.
   Client &rooted(const Options &options = {});
   Server &ownServer(const std::string &lines = "", const std::string &words = "");
-  // A network to a port that can fail.
+  // Returns a fault-injecting proxy for the port.
   Relay &relay(int port);
-  // Also from the threads of a scenario.
+  // Returns a new event queue. Safe to call from any of the scenario's threads.
   Events &events();
-  // Runs something beside the scenario.
+  // Runs a function concurrently with the scenario.
   std::future<void> spawn(std::function<void()> run);
-  // Ends all clients in order, as a user would.
+  // Closes all clients gracefully, as an application would.
   void close();
 
 private:
@@ -41,14 +41,14 @@ private:
   std::vector<std::unique_ptr<Relay>> relays;
 };
 
-// Waits for what spawn began, and throws what it threw.
+// Waits for the jobs started by spawn() and rethrows their exceptions.
 void finish(std::vector<std::future<void>> &jobs);
 
 struct Scenario {
   std::string name;
   Needs needs;
   std::function<void(Context &)> run;
-  // Why the library cannot do it; empty for those that run.
+  // The reason why the library cannot run this scenario. Empty unless the scenario is skipped.
   std::string skip;
 };
 

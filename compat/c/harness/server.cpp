@@ -74,7 +74,8 @@ Server::~Server() { kill(); }
 std::string Server::address() const { return "127.0.0.1:" + std::to_string(port); }
 
 void Server::launch() {
-  // Between fork and exec only what a process with threads may do: everything is made before.
+  // Prepare everything first: a multithreaded process may only make async-signal-safe calls between fork and
+  // exec.
   const std::string config = folder + "/zoo.cfg", log = folder + "/log";
   const char *launcher = getenv("ZK_LAUNCH"), *already = getenv("ZK_PROPS");
   const std::string all = "ZK_PROPS=" + std::string(already ? already : "") + " " + words;

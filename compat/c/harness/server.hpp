@@ -1,26 +1,27 @@
-// A server under test: a zoo.cfg in a folder of its own, and the process that $ZK_LAUNCH makes of it.
+// A server under test: a zoo.cfg in a dedicated directory, and the process started by $ZK_LAUNCH.
 #pragma once
 #include <string>
 #include <sys/types.h>
 
-// A free port below the range of near ends: a client that tries again on a port of that range can meet itself.
+// Returns a free port below the ephemeral range, where a retrying client could connect to itself.
 int freePort();
 
-// The answer to a four-letter word; empty if nobody listens.
+// Returns the response to a four-letter command, which is empty if the connection fails.
 std::string fourLetterWord(int port, const std::string &word);
 
-// A folder of its own below the run's.
+// Creates a unique directory inside the run's directory.
 std::string newFolder(const std::string &prefix);
 
 class Server {
 public:
-  // lines go to zoo.cfg, words (-Dname=value) to the launcher; a secure server gets a second port.
+  // `lines` is appended to zoo.cfg, and `words` (-Dname=value) is passed to the launcher. A secure server
+  // gets a second port.
   explicit Server(const std::string &lines = "", const std::string &words = "", bool secure = false);
   Server(const Server &) = delete;
   ~Server();
-  // Starts the process and returns when it serves. It does not outlive the thread that starts it.
+  // Starts the process and waits until it serves requests. It is killed when the calling thread exits.
   void start();
-  // Ends it as a crash does, on the same folder it can start again.
+  // Kills the process to simulate a crash. The server can be restarted on the same data directory.
   void kill();
 
   std::string address() const;
@@ -34,9 +35,9 @@ private:
   pid_t process = -1;
 };
 
-// A server with TLS on its second port, which asks for a certificate, and with SASL DIGEST-MD5 for bob and ann.
+// Creates a server with mutual TLS on its second port and SASL DIGEST-MD5 users bob and ann.
 Server *securedServer();
 
-// A file of test/fixtures/tls.
+// Returns the path of a file in test/fixtures/tls.
 std::string fixture(const std::string &name);
 std::string contents(const std::string &file);

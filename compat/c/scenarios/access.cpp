@@ -1,18 +1,18 @@
-// Who may do what: ACLs and the ways to say who one is.
+// ACLs and authentication schemes.
 #include "scenario.hpp"
 #include <algorithm>
 
 namespace {
 using Entries = std::vector<AclEntry>;
 
-// The library sends what zoo_add_auth says only when it would send a ping: soon, with a brief timeout.
+// The library delays zoo_add_auth packets until the next ping. A short session timeout reduces the wait.
 Options brief() {
   Options options;
   options.timeoutMs = 3000;
   return options;
 }
 
-// SHA1 of ann:secret, as digest ACLs hold it.
+// The SHA-1 hash of ann:secret, as stored in digest ACLs.
 const AclEntry ann{ZOO_PERM_ALL, "digest", "ann:7RJfAeIvrl4zdj6sS2fXrQHDvHM="};
 
 Register digest("acl.digest", Needs::common, [](Context &t) {
@@ -32,7 +32,7 @@ Register digest("acl.digest", Needs::common, [](Context &t) {
   owner.getAcl(t.root + "/mine", entries);
   same(entries, Entries{ann}, "what auth became");
   same(t.client().create(t.root + "/x", "", 0, &ZOO_CREATOR_ALL_ACL).rc, ZINVALIDACL, "auth of a client that is nobody");
-  // The library says it again on a new connection.
+  // The library resends the credentials after reconnecting.
   Relay &relay = t.relay(t.server->port);
   Client &moving = t.clientAt(relay.address(), brief());
   moving.addAuth("digest", "ann:secret");
@@ -65,7 +65,7 @@ Register ipWorld("acl.ip-world", Needs::common, [](Context &t) {
 });
 
 Register noauth("acl.noauth", Needs::common, [](Context &t) {
-  // Each permission by itself: what it allows, and that nothing else does.
+  // Checks that each permission allows its operations and that no other permission does.
   Client &owner = t.rooted(brief()), &client = t.client();
   owner.addAuth("digest", "ann:secret");
   const std::vector<std::pair<int, std::function<int(const std::string &)>>> tries = {
@@ -100,7 +100,7 @@ Register noauth("acl.noauth", Needs::common, [](Context &t) {
   same(owner.setAcl(closed, &ZOO_READ_ACL_UNSAFE, 5), ZBADVERSION, "a wrong version");
   same(owner.setAcl(closed, &ZOO_READ_ACL_UNSAFE, 0), ZOK, "a version");
   same(owner.setAcl(closed, &ZOO_OPEN_ACL_UNSAFE), ZNOAUTH, "after giving ADMIN away");
-  // A reader without ADMIN sees who may do what, but no hash.
+  // A reader without ADMIN can see the ACL entries, but not the password hashes.
   const Acl mixed({ann, {ZOO_PERM_READ, "world", "anyone"}});
   owner.create(t.root + "/mixed", "", 0, mixed.get());
   client.getAcl(t.root + "/mixed", entries);
@@ -136,7 +136,7 @@ Register sasl("auth.sasl", Needs::secured, [](Context &t) {
   Client refused(t.server->address(), wrong);
   eventually([&] { return zoo_state(refused.handle) == ZOO_AUTH_FAILED_STATE; }, "a wrong password is refused");
   same(refused.exists("/").rc, ZINVALIDSTATE, "a call after that");
-  // The library shows it again on a new connection.
+  // The library authenticates again after reconnecting.
   Relay &relay = t.relay(t.server->port);
   Client &moving = t.clientAt(relay.address(), bob);
   relay.cut();
@@ -148,7 +148,7 @@ Register sasl("auth.sasl", Needs::secured, [](Context &t) {
 Register sasl("auth.sasl", "the library was built without SASL: no headers of Cyrus SASL");
 #endif
 
-// A client with this certificate, that trusts this authority.
+// Returns options for a client that presents this certificate and trusts this CA.
 Options tls(const std::string &certificate, const std::string &authority = "ca") {
   Options options;
   options.certificates = fixture(authority + ".pem") + "," + fixture(certificate + ".pem") + "," + fixture(certificate + ".pem") + ",none";
@@ -157,7 +157,7 @@ Options tls(const std::string &certificate, const std::string &authority = "ca")
 
 std::string securePort(Context &t) { return "127.0.0.1:" + std::to_string(t.server->securePort); }
 
-// A client that tries several times and is never connected.
+// Asserts that a client makes several attempts and never connects.
 void refused(Context &t, const Options &options, const std::string &what) {
   Relay &relay = t.relay(t.server->securePort);
   Client client(relay.address(), options);
@@ -172,7 +172,7 @@ Register tlsServer("tls.server", Needs::secured, [](Context &t) {
   check(client.get(path).text == data && plain.get(path).text == data, "it comes back through TLS and without");
   Events &events = t.events();
   for (int n = 0; n < 50; n++) {
-    // An event and an answer, one right behind the other: both have to arrive at once.
+    // A watch event and a response are sent back to back. Both must arrive without delay.
     client.get(path, &events);
     same(client.set(path, "y").rc, ZOK, "set");
     same(events.next("event").type, ZOO_CHANGED_EVENT, "an event through TLS");
@@ -195,7 +195,7 @@ Register tlsClient("tls.client-cert", Needs::secured, [](Context &t) {
 });
 
 Register sync("sync-whoami", Needs::common, [](Context &t) {
-  // The library has no whoAmI; what auth becomes in an ACL shows the same (acl.digest).
+  // The library has no whoAmI. Expanding an `auth` ACL reveals the same identities (see acl.digest).
   Client &client = t.rooted(), &other = t.client();
   for (int n = 0; n < 30; n++) {
     client.set(t.root, std::to_string(n));

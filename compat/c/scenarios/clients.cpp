@@ -1,8 +1,8 @@
-// What the library does around requests: asynchronous calls, chroot, server lists, contexts.
+// Client library features: asynchronous calls, chroot, server lists, and contexts.
 #include "scenario.hpp"
 
 namespace {
-// The names of the completions in the order in which they ran, with their codes.
+// Records the name and return code of each completion, in execution order.
 struct Log {
   std::mutex mutex;
   std::vector<std::string> lines;
@@ -31,7 +31,7 @@ Register asynchronous("client.async", Needs::common, [](Context &t) {
   const char *path = node.c_str();
   zhandle_t *zh = client.handle;
   Log log;
-  // Sent without waiting: answers come in the order of the requests, reads see the writes before them.
+  // Pipelined requests: responses arrive in request order, and reads see earlier writes.
   const auto onVoid = finished;
   const auto onString = [](int rc, const char *, const void *data) { finished(rc, data); };
   const auto onStringStat = [](int rc, const char *, const Stat *, const void *data) { finished(rc, data); };
@@ -78,7 +78,7 @@ Register pipelined("client.pipelined", Needs::common, [](Context &t) {
   for (int n = 0; n < all; n++)
     zoo_acreate(client.handle, (t.root + "/n-").c_str(), "x", 1, &ZOO_OPEN_ACL_UNSAFE, ZOO_PERSISTENT_SEQUENTIAL, [](int rc, const char *path, const void *data) {
       Count *count = static_cast<Count *>(const_cast<void *>(data));
-      // Each answer is that of its request: the numbers come in order.
+      // Sequence numbers must arrive in order, which shows that each response matches its request.
       const int number = count->answers++;
       if (rc != ZOK || std::stoi(std::string(path).substr(std::string(path).size() - 10)) != number) count->errors++;
       if (number == all - 1) count->done.set();
@@ -104,7 +104,8 @@ Register chroot("client.chroot", Needs::common, [](Context &t) {
 });
 
 Register servers("client.servers", Needs::common, [](Context &t) {
-  // Addresses where nobody listens are passed over; a new list counts from the next lost connection on, for the same session.
+  // Unreachable addresses are skipped. A new server list takes effect at the next connection loss, and the
+  // session is preserved.
   const std::string nobody = "127.0.0.1:" + std::to_string(freePort());
   Relay &first = t.relay(t.server->port), &second = t.relay(t.server->port);
   Client &client = t.clientAt(nobody + "," + first.address() + "," + nobody);

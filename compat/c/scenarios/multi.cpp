@@ -1,10 +1,10 @@
-// Transactions: all or nothing, with a result for each operation.
+// Multi transactions: atomicity and per-operation results.
 #include "scenario.hpp"
 
 namespace {
 Register read("multi.read", "the C client 3.8.2 has no read in its transactions");
 
-// The operations of one transaction, with the strings that they point to.
+// Holds the operations of a transaction and owns the strings that they point to.
 class Transaction {
 public:
   Transaction &create(const std::string &path, const std::string &data = "", int mode = 0, const ACL_vector *acl = &ZOO_OPEN_ACL_UNSAFE) {
@@ -67,7 +67,7 @@ Register success("multi.success", Needs::common, [](Context &t) {
   same(std::vector<int>{events.next("event").type, events.next("event").type}, std::vector<int>{ZOO_CHILD_EVENT, ZOO_DELETED_EVENT}, "events in the order of the operations");
 });
 
-// A transaction with a write before and after; the operation in the middle must fail with the error.
+// Runs an operation between two writes in a transaction, and asserts that it fails with `error`.
 void fails(Client &client, const std::string &root, int error, const std::function<void(Transaction &)> &add, int at = 0) {
   const auto before = numbers(client.exists(root).stat);
   Transaction all;
@@ -85,7 +85,7 @@ void fails(Client &client, const std::string &root, int error, const std::functi
 }
 
 Register failures("multi.failures", Needs::common, [](Context &t) {
-  // The library sends what zoo_add_auth says only when it would send a ping.
+  // The library delays zoo_add_auth packets until the next ping.
   Options brief;
   brief.timeoutMs = 3000;
   Client &client = t.rooted(), &owner = t.client(brief);
@@ -113,7 +113,8 @@ Register failures("multi.failures", Needs::common, [](Context &t) {
   fail(ZNOAUTH, [&](Transaction &tx) { tx.expect(secret, 0).erase(missing); });
   const Acl nonsense({{ZOO_PERM_ALL, "nonsense", "x"}});
   fail(ZINVALIDACL, [&](Transaction &tx) { tx.create(missing, "", 0, nonsense.get()); });
-  // A path that is not allowed is not tried: the library refuses it by itself, and then frees what it has not taken.
+  // Invalid paths are not tested: the library rejects them locally and then frees memory that it did not
+  // allocate.
   same(client.get(full).stat.version, 0, "a version that no failed transaction raised");
   same(client.exists(full + "/child").rc, ZOK, "a child that no failed transaction deleted");
   same(client.create(full + "/s-", "", ZOO_PERSISTENT_SEQUENTIAL).text, full + "/s-0000000001", "the next number");

@@ -1,8 +1,8 @@
-// Sessions: what belongs to them, how they end, what outlives a connection and a server.
+// Sessions: ephemeral ownership, termination, and survival across reconnects and server restarts.
 #include "scenario.hpp"
 
 namespace {
-// Waits for the next change of a client's state, and names it.
+// Waits for the client's next state change and returns the new state.
 int state(Client &client) { return client.session.next("state").state; }
 
 Register ephemerals("sessions.ephemerals", Needs::common, [](Context &t) {
@@ -46,7 +46,7 @@ Register expiry("sessions.expiry", Needs::common, [](Context &t) {
 });
 
 Register takeOver("sessions.take-over", Needs::common, [](Context &t) {
-  // The first client cannot come back and take it again: its network is frozen.
+  // Freeze the first client's network so that it cannot reconnect and reclaim the session.
   Relay &relay = t.relay(t.server->port);
   t.rooted();
   Client &first = t.clientAt(relay.address());
@@ -90,7 +90,8 @@ Register close("sessions.close", Needs::common, [](Context &t) {
 
 Register restart("sessions.reconnect-restart", Needs::own, [](Context &t) {
   Server &server = t.ownServer();
-  // The same server several times: the library then gives up sooner on a connection that is not answered while it starts.
+  // List the server several times to shorten the connect timeout, because a server that is starting may not
+  // respond.
   const std::string once = server.address(), hosts = once + "," + once + "," + once + "," + once;
   Options options;
   Client &client = t.clientAt(hosts, options);
@@ -100,7 +101,7 @@ Register restart("sessions.reconnect-restart", Needs::own, [](Context &t) {
   const int64_t id = client.id();
   client.exists("/deleted-meanwhile", &missed);
   for (int round = 0; round < 2; round++) {
-    // The library sets its watches again with the new connection.
+    // The library restores its watches after reconnecting.
     client.get("/node", &data);
     client.children("/node", &children);
     client.exists("/absent" + std::to_string(round), &absent);
@@ -127,7 +128,7 @@ Register restart("sessions.reconnect-restart", Needs::own, [](Context &t) {
 });
 
 Register missed("sessions.missed-changes", Needs::common, [](Context &t) {
-  // Changes while the client is away: its watches fire when it is back.
+  // Changes made while the client is disconnected trigger its watches when it reconnects.
   Relay &relay = t.relay(t.server->port);
   Client &client = t.clientAt(relay.address()), &other = t.rooted();
   const std::string path = t.root + "/";

@@ -1,15 +1,16 @@
-// What people use it for, with contention: a lock, a configuration, a leader; and many clients at once.
+// Common use cases under contention: locks, configuration, leader election, and many clients.
 #include "scenario.hpp"
 #include <algorithm>
 #include <atomic>
 
 namespace {
-// The lock of ZooKeeper's recipes: the lowest number holds, the others watch the one before them.
+// The ZooKeeper lock recipe: the lowest sequence number holds the lock, and each waiter watches its
+// predecessor.
 class Lock {
 public:
   Lock(Context &t, Client &client, const std::string &path) : t(t), client(client), path(path) {}
 
-  // Waits for the lock; the number of its node, which no later holder falls behind.
+  // Acquires the lock and returns the lock node's sequence number, which serves as a fencing token.
   int64_t acquire() {
     const std::string made = client.create(path + "/n-", "", ZOO_EPHEMERAL_SEQUENTIAL).text;
     mine = made.substr(path.size() + 1);
@@ -39,7 +40,7 @@ Options withTimeout(int ms) {
 }
 
 Register many("clients.many", Needs::common, [](Context &t) {
-  // 60 sessions with reads, writes, ephemerals and transactions; nothing may be lost or doubled.
+  // 60 sessions run reads, writes, ephemeral creates, and transactions. No update may be lost or duplicated.
   Client &setup = t.rooted();
   const int clients = 60, rounds = 6, counters = 6;
   setup.create(t.root + "/owners");
@@ -81,7 +82,7 @@ Register many("clients.many", Needs::common, [](Context &t) {
 });
 
 Register lock("use.lock", Needs::common, [](Context &t) {
-  // Every holder writes with the number of its lock node, which must never go back; one holder's session dies.
+  // Each holder writes its fencing token, which must never decrease. One holder's session expires.
   Client &setup = t.rooted();
   const std::string path = t.root + "/lock", counter = t.root + "/counter";
   const int workers = 8, rounds = 6;
@@ -119,7 +120,7 @@ Register lock("use.lock", Needs::common, [](Context &t) {
 });
 
 Register config("use.config", Needs::common, [](Context &t) {
-  // One writer; every reader sees versions in order, none older than one before, and the last.
+  // With one writer, every reader must see versions in order and eventually see the last one.
   Client &writer = t.rooted();
   const std::string path = t.root + "/config";
   const int readers = 12, changes = 150;
@@ -157,7 +158,7 @@ Register config("use.config", Needs::common, [](Context &t) {
 });
 
 Register leader("use.leader", Needs::common, [](Context &t) {
-  // Candidates in a row; leaders leave by losing their network, by closing, by resigning.
+  // Candidates queue for leadership. Leaders step down by network loss, session close, or resignation.
   Client &setup = t.rooted();
   const std::string path = t.root + "/election";
   setup.create(path);

@@ -1,4 +1,4 @@
-// Watches: each kind that the library has fires once, for what it is meant for, before the change can be read.
+// Watches: each supported type fires once, for the right events, before the change is readable.
 #include "scenario.hpp"
 
 namespace {
@@ -66,7 +66,7 @@ Register children("watches.children", Needs::common, [](Context &t) {
 });
 
 Register global("watches.global", Needs::common, [](Context &t) {
-  // The older calls with a flag: events go to the watcher of the session.
+  // The older API takes a watch flag and delivers events to the session's default watcher.
   Client &client = t.rooted(), &other = t.client();
   Events &events = t.events();
   zoo_set_watcher(client.handle, onEvent);
@@ -106,8 +106,8 @@ Register remove("watches.remove", Needs::common, [](Context &t) {
   check(!watched("wchp"), "the server has forgotten these too");
 });
 
-// What arrives, noted in the library's own order: answers and events of one connection come through one queue each, and the
-// library hands an event over before it hands over any answer that came after it.
+// Checks delivery order as seen by the library. It queues the responses and events of a connection, and
+// delivers an event before any response that arrived after it.
 Register order("watches.order", Needs::common, [](Context &t) {
   Client &client = t.rooted(), &other = t.client();
   for (int round = 0; round < 60; round++) {
@@ -121,7 +121,7 @@ Register order("watches.order", Needs::common, [](Context &t) {
     zoo_set_op_init(&operations[0], path.c_str(), "new", 3, -1, nullptr);
     zoo_create_op_init(&operations[1], ahead.c_str(), "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, nullptr, 0);
     same(zoo_multi(other.handle, 2, operations, results), ZOK, "the change");
-    // A synchronous call of the library answers outside its queue of events: an asynchronous one stands in it.
+    // Use an asynchronous call, because synchronous responses bypass the library's event queue.
     struct Seen {
       Signal done;
       Events *events, *created;

@@ -1,11 +1,11 @@
-// Nodes: what they hold, how they are named, counted and limited.
+// Znodes: data, names, counters, and limits.
 #include "scenario.hpp"
 #include <algorithm>
 #include <ctime>
 #include <set>
 
 namespace {
-// jute.maxbuffer of a server that is not told otherwise: the largest frame it takes.
+// The default jute.maxbuffer, which is the largest frame that the server accepts.
 constexpr size_t frameBytesMax = 0xfffff;
 
 Register crud("znodes.crud", Needs::common, [](Context &t) {
@@ -73,7 +73,7 @@ Register ttlContainer("znodes.ttl-container", Needs::common, [](Context &t) {
 });
 
 Register ttlRefreshed("znodes.ttl-refreshed", Needs::common, [](Context &t) {
-  // A node that is written outlives one that is not, though its TTL is shorter.
+  // A znode that keeps being written outlives an idle one, even though its TTL is shorter.
   Client &client = t.rooted();
   Events &gone = t.events();
   const std::string written = t.root + "/written", left = t.root + "/left";
@@ -140,7 +140,7 @@ Register stat("znodes.stat", Needs::common, [](Context &t) {
 
 Register badPaths("znodes.bad-paths", Needs::common, [](Context &t) {
   Client &client = t.rooted();
-  // The library refuses some by itself; what it lets through the server has to refuse.
+  // The library rejects some invalid paths locally. The server must reject the rest.
   for (const char *path : {"", "relative", "//", "/a/", "/a//b", "/.", "/a/..", "/a/./b"})
     same(client.create(path).rc, ZBADARGUMENTS, std::string("create ") + path);
   for (const char *part : {"\x01", "a\x1f", "\x7f", "\xc2\x85", "\xef\xa3\xbf", "\xef\xbf\xb0"})
@@ -156,7 +156,7 @@ Register bigData("znodes.big-data", Needs::common, [](Context &t) {
   Client &client = t.rooted();
   const std::string path = t.root + "/big";
   client.create(path);
-  // xid, opcode, the two lengths and the version stand beside path and data in the frame of a set.
+  // Besides path and data, a setData frame contains the xid, opcode, two lengths, and version.
   std::string data(frameBytesMax - 20 - path.size(), 0);
   for (size_t n = 0; n < data.size(); n++) data[n] = n * 31 + n / 256;
   same(client.set(path, data).rc, ZOK, "the largest data");

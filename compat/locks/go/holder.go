@@ -48,7 +48,8 @@ func main() {
 		}()
 	}
 	contender, _ := connect(os.Args[2], 30*time.Second)
-	// The library's lock leaves its znode behind after a connection loss, so wait for the holder's to go first.
+	// The library's lock leaks its znode after a connection loss, so first wait until the holder's znode is
+	// deleted.
 	fmt.Println("ready")
 	for {
 		children, _, changed, err := contender.ChildrenW(path)

@@ -1,5 +1,5 @@
-// Preloaded into a server, gives it a disk and a wall clock that the matrix controls while the server runs.
-// MATRIX_DISK names a folder. Its file "control" is the struct below, and disk.ts has the other side of it.
+// LD_PRELOAD library that lets the fault matrix control a running server's disk and wall clock. MATRIX_DISK
+// names a directory whose "control" file holds the struct below. disk.ts is the controlling side.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -47,7 +47,7 @@ __attribute__((constructor)) static void mapControl(void) {
   close(file);
 }
 
-// Copies the file to a file with the number of its inode. A power cut leaves only what such a copy holds.
+// Saves a copy of the file, named after its inode number. Only these copies survive a simulated power loss.
 static void keepSynced(int file) {
   char opened[64], copy[PATH_MAX], kept[PATH_MAX];
   struct stat status;
@@ -85,7 +85,7 @@ int fsync(int file) { return syncFile(SYS_fsync, file); }
 int fdatasync(int file) { return syncFile(SYS_fdatasync, file); }
 
 int clock_gettime(clockid_t clock, struct timespec *now) {
-  // The constructors of other libraries may ask before this one has run.
+  // Other libraries' constructors may call this function before `mapControl` has run.
   int result = realClock != NULL ? realClock(clock, now) : syscall(SYS_clock_gettime, clock, now);
   if (result == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
     now->tv_sec += control->clockOffsetSeconds;

@@ -1,5 +1,6 @@
-// What a test costs on a test server, in processor time of client and server together, and what spaces leave behind:
-// node --expose-gc cost.cjs
+// Measures the combined client and server CPU time per test on a test server, and the memory that removed
+// spaces retain.
+// Usage: node --expose-gc cost.cjs
 const { deepEqual, ok } = require("node:assert/strict");
 const { setImmediate: nextTurn } = require("node:timers/promises");
 const { getHeapStatistics } = require("node:v8");
@@ -9,7 +10,7 @@ const { startTestServer } = require("zabra/testing");
 const tests = 200;
 const testMsMax = 10;
 const spaces = 1000;
-/** The server keeps its last 100,000 events, and a test here has eleven of them. A space that stays has 6 KB. */
+/** The server retains its last 100,000 events, and each test adds 11. A leaked space takes 6 KB. */
 const spaceBytesMax = 3500;
 
 async function oneTest({ connectString }) {
@@ -22,7 +23,7 @@ async function oneTest({ connectString }) {
   await zk.close();
 }
 
-/** A busy machine raises processor time, too, so the best of a few rounds counts. */
+/** CPU time also increases on a busy machine, so use the best of several rounds. */
 async function hold(title, run) {
   for (let round = 0; round < 4; round++) {
     const before = process.cpuUsage();

@@ -1,4 +1,4 @@
-// What each project does with the installed package, as tests of whichever runner loads this.
+// Runner-independent tests that each project runs against the installed package.
 const { strict: assert } = require("node:assert");
 const { once } = require("node:events");
 const { mkdtempSync, readFileSync, rmSync } = require("node:fs");
@@ -13,13 +13,13 @@ const zabra = require("zabra");
 
 const { startTestServer } = zabra;
 
-/** The shortest session of a server with a tickTime of 100. */
+/** The minimum session timeout for a tickTime of 100. */
 const sessionMs = 200;
 
 const asked = (run) =>
   new Promise((resolve, reject) => run((error, value) => (error ? reject(error) : resolve(value))));
 
-/** Runs something with a client that is connected. */
+/** Runs a callback with a connected client. */
 async function withClient(server, run) {
   const client = zookeeper.createClient(server.connectString, { sessionTimeout: 4000, spinDelay: 10 });
   const connected = once(client, "connected");
@@ -80,7 +80,7 @@ async function withTls(startServer) {
   await server.stop();
 }
 
-/** A client writes; another one falls silent, and the server ends its session in real time. */
+/** One client writes. Another stays idle, and the server expires its session in real time. */
 async function whileFaked(server) {
   await write(server);
   const socket = connect(server.port, "127.0.0.1");
@@ -94,7 +94,7 @@ async function whileFaked(server) {
   await once(socket, "close");
 }
 
-/** A test breaks its server: a create is carried out, and its reply is lost. */
+/** Injects a fault: a create is applied, but its reply is lost. */
 async function withFault() {
   const server = await startTestServer();
   try {
@@ -114,7 +114,7 @@ async function withFault() {
   }
 }
 
-/** The package's own client, whose errors are classes of the package. */
+/** Uses the package's own client, which throws the package's error classes. */
 async function withOwnClient(startServer) {
   const server = await startServer();
   const zk = await zabra.connect(server.connectString);
@@ -131,7 +131,10 @@ async function withOwnClient(startServer) {
   }
 }
 
-/** `timers` fakes the runner's timers and clocks, but for process.nextTick, which clients need; and takes the fakes away. */
+/**
+ * `timers` installs and removes the runner's fake timers and clocks. It must not fake process.nextTick, which
+ * clients need.
+ */
 exports.usesOf = (startServer, timers) => ({
   "serves from memory": () => inMemory(startServer),
   "keeps its data over a restart": () => onDisk(startServer),

@@ -1,4 +1,4 @@
-"""What a scenario works with: servers, clients and a root of its own, all closed after it."""
+"""Per-scenario resources: servers, clients, and a root znode. Closed when the scenario ends."""
 import threading
 
 from kazoo.client import KazooClient
@@ -10,7 +10,7 @@ from harness.server import Server
 
 
 class SharedServers:
-    """Servers that several scenarios use, started when first asked for."""
+    """Servers shared between scenarios, started on first use."""
 
     def __init__(self):
         self.made = {}
@@ -26,7 +26,7 @@ class SharedServers:
 
 
 class Context:
-    """One scenario's view of the world."""
+    """The resources of one scenario."""
 
     def __init__(self, name, shared):
         self.root = "/" + name.replace(".", "-")
@@ -38,28 +38,28 @@ class Context:
 
     @property
     def server(self):
-        """The common server."""
+        """The shared server."""
         return self.shared.get("common", Server)
 
     @property
     def secured(self):
-        """The common server with TLS and SASL."""
+        """The shared server with TLS and SASL."""
         return self.shared.get("secured", secured_server)
 
     def own_server(self, lines=""):
-        """A server for this scenario alone, started."""
+        """Starts a dedicated server for this scenario."""
         server = Server(lines)
         self.servers.append(server)
         return server.start()
 
     def relay(self, server=None):
-        """A network to the server that can fail."""
+        """Returns a fault-injecting proxy for the server."""
         relay = Relay((server or self.server).port)
         self.relays.append(relay)
         return relay
 
     def raw_client(self, address=None, **options):
-        """A client that is not started. Retries come soon, since what scenarios wait for is the server."""
+        """Returns an unstarted client. Retry delays are short, so scenarios wait only for the server."""
         options.setdefault("timeout", 20)
         options.setdefault("connection_retry", dict(max_tries=-1, delay=0.05, backoff=1.3, max_delay=0.5))
         options.setdefault("command_retry", dict(max_tries=-1, delay=0.05, backoff=1.3, max_delay=0.5))
@@ -68,19 +68,19 @@ class Context:
         return client
 
     def client(self, address=None, **options):
-        """A started client."""
+        """Returns a started client."""
         client = self.raw_client(address, **options)
         client.start(PATIENCE)
         return client
 
     def rooted(self, address=None, **options):
-        """A started client, and the scenario's root exists."""
+        """Returns a started client after creating the scenario's root znode."""
         client = self.client(address, **options)
         client.ensure_path(self.root)
         return client
 
     def spawn(self, run, *args):
-        """Runs something beside the scenario; join_all waits for it and hands on what it raised."""
+        """Runs a function in a thread. join_all waits for it and re-raises its exception."""
         job = Job(run, args)
         self.threads.append(job)
         return job
@@ -91,7 +91,7 @@ class Context:
         self.threads = []
 
     def close(self):
-        """Ends everything. A client whose network is gone would wait for its goodbye: relays open up first."""
+        """Releases all resources. Thaws the relays first, or clients would block while closing."""
         for relay in self.relays:
             relay.thaw()
         for client in self.clients:
@@ -127,7 +127,7 @@ class Job:
 
 
 def leave(client):
-    """Closes a client in whatever state it is."""
+    """Closes a client regardless of its state."""
     try:
         client.stop()
         client.close()

@@ -1,34 +1,34 @@
-"""What scenarios say about what they got, and how they wait: for something that happens, never for time to pass."""
+"""Assertions and wait helpers. Scenarios wait for a condition, never for a fixed time."""
 import queue
 import time
 
-# Longer than anything takes on a busy machine; a wait that ends here is a failure.
+# Timeout for all waits, long enough for a busy machine. Reaching it fails the scenario.
 PATIENCE = 25
 
 
 class Unmet(AssertionError):
-    """An expectation that does not hold; its text is the reason that is printed."""
+    """A failed assertion. Its message is printed as the failure reason."""
 
 
 def check(holds, what):
-    """Fails with the text unless the condition holds."""
+    """Fails with the given message unless the condition is true."""
     if not holds:
         raise Unmet(what)
 
 
 def equal(got, wanted, what):
-    """Fails unless both are equal."""
+    """Fails unless the two values are equal."""
     check(got == wanted, "%s: got %r, expected %r" % (what, brief(got), brief(wanted)))
 
 
 def brief(value):
-    """A value that fits on a line."""
+    """Truncates a long value for display."""
     text = repr(value)
     return value if len(text) < 300 else text[:300] + "…"
 
 
 def raises(error, run, *args, **kwargs):
-    """Runs something that must fail with this class of error, and nothing less exact; returns the error."""
+    """Asserts that the call raises exactly this exception class, and returns the exception."""
     try:
         got = run(*args, **kwargs)
     except Exception as caught:
@@ -39,7 +39,7 @@ def raises(error, run, *args, **kwargs):
 
 
 class Events:
-    """Collects what a callback is called with, in order; the object itself is the callback."""
+    """A callable that records the arguments of each call, in order."""
 
     def __init__(self):
         self.items = queue.Queue()
@@ -48,21 +48,21 @@ class Events:
         self.items.put(args[0] if len(args) == 1 else args)
 
     def next(self, what="event"):
-        """The next one, waiting for it."""
+        """Removes and returns the next item, blocking until one is available."""
         try:
             return self.items.get(timeout=PATIENCE)
         except queue.Empty:
             raise Unmet("no %s within %s s" % (what, PATIENCE)) from None
 
     def until(self, wanted, what):
-        """Takes one after the other up to the first for which wanted holds, and returns that."""
+        """Consumes items until one satisfies `wanted`, and returns that item."""
         while True:
             item = self.next(what)
             if wanted(item):
                 return item
 
     def none(self, what="event"):
-        """Fails if one has come that nobody took. Call it after something that must come later has come."""
+        """Fails if an unconsumed item exists. Call it only after observing something that comes later."""
         try:
             raise Unmet("an unexpected %s: %r" % (what, self.items.get_nowait()))
         except queue.Empty:
@@ -75,7 +75,7 @@ def happens(event, what):
 
 
 def eventually(holds, what):
-    """Asks again and again until it holds: for what can only be asked, not awaited."""
+    """Polls until the condition is true. Use it when there is no event to wait for."""
     end = time.monotonic() + PATIENCE
     while not holds():
         check(time.monotonic() < end, "%s: not within %s s" % (what, PATIENCE))

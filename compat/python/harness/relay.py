@@ -1,4 +1,4 @@
-"""A network between client and server that can fail."""
+"""A TCP proxy that injects network faults between client and server."""
 import socket
 import threading
 
@@ -6,7 +6,7 @@ from harness.server import free_port
 
 
 class Relay:
-    """Hands bytes on in both directions. Frozen, it takes bytes and keeps them; cut, it ends its connections."""
+    """Forwards bytes in both directions. `freeze` withholds them, and `cut` closes all connections."""
 
     def __init__(self, port):
         self.target = port
@@ -24,16 +24,16 @@ class Relay:
         return "127.0.0.1:%s" % self.port
 
     def freeze(self):
-        """From now on nothing arrives, and nothing is seen to be wrong."""
+        """Stops forwarding but keeps connections open, so neither side sees an error."""
         self.flowing.clear()
 
     def thaw(self):
-        """What was kept while frozen is lost with its connections; new ones work."""
+        """Closes existing connections, discarding withheld bytes, and resumes forwarding for new ones."""
         self.cut()
         self.flowing.set()
 
     def cut(self):
-        """Ends all connections; new ones are taken."""
+        """Closes all connections. New connections are still accepted."""
         with self.lock:
             sockets, self.sockets = self.sockets, set()
         for one in sockets:

@@ -1,4 +1,4 @@
-"""Scenarios by name, and the run over them: a line for each, then the counts."""
+"""The scenario registry and runner. Prints one line per scenario, then the totals."""
 import faulthandler
 import os
 import shutil
@@ -11,14 +11,14 @@ import traceback
 from harness.context import Context, SharedServers
 from harness.expect import Unmet
 
-# A scenario that takes longer hangs.
+# Timeout in seconds, after which a scenario is considered hung.
 LIMIT = 75
 scenarios = {}
 skips = {}
 
 
 def scenario(name):
-    """Registers a function of a Context under the name."""
+    """Registers a function that takes a Context as the named scenario."""
 
     def register(run):
         scenarios[name] = run
@@ -28,12 +28,12 @@ def scenario(name):
 
 
 def skip(name, why):
-    """Says why a scenario that other languages have is not here."""
+    """Records why a scenario from the suites for other languages is skipped here."""
     skips[name] = why
 
 
 def attempt(run, context):
-    """Runs one scenario and its clean-up; returns why it failed, or None."""
+    """Runs one scenario and cleans up. Returns the failure reason, or None."""
     outcome = []
 
     def body():
@@ -58,7 +58,7 @@ def attempt(run, context):
 
 
 def run(words):
-    """Runs what the words select; returns the exit code."""
+    """Runs the scenarios that match the filters and returns the exit code."""
     folder = tempfile.mkdtemp(prefix="zabra-python-")
     tempfile.tempdir = folder
     passed = failed = 0

@@ -1,4 +1,4 @@
-"""A server with a TLS port that asks for a client certificate, and with SASL DIGEST-MD5."""
+"""A server with SASL DIGEST-MD5 and a TLS port that requires a client certificate."""
 import pathlib
 import tempfile
 
@@ -9,7 +9,7 @@ USERS = 'Server { org.apache.zookeeper.server.auth.DigestLoginModule required us
 
 
 def secured_server():
-    """Not started yet."""
+    """Creates the server without starting it."""
     folder = pathlib.Path(tempfile.mkdtemp(prefix="jaas-"))
     (folder / "jaas.conf").write_text(USERS)
     password = (FIXTURES / "password.txt").read_text().strip()

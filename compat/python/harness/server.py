@@ -1,4 +1,4 @@
-"""A server under test: a zoo.cfg in a folder of its own, and the process that $ZK_LAUNCH makes of it."""
+"""A server under test: a zoo.cfg in a dedicated directory, and the process started by $ZK_LAUNCH."""
 import os
 import pathlib
 import random
@@ -17,12 +17,12 @@ clientPortAddress=127.0.0.1
 admin.enableServer=false
 4lw.commands.whitelist=*
 """
-# Whatever ends the run, these are ended with it.
+# Running servers, which are killed however the run ends.
 running = set()
 
 
 def free_port():
-    """A free port below the range of near ends: a client that tries again on a port of that range can meet itself."""
+    """Returns a free port below the ephemeral range, where a retrying client could connect to itself."""
     for _ in range(200):
         port = random.randrange(12000, 30000)
         with socket.socket() as probe:
@@ -36,7 +36,7 @@ def free_port():
 
 
 def four_letter_word(port, word):
-    """The answer to a four-letter word; nothing if nobody listens."""
+    """Returns the response to a four-letter command, which is empty if the connection fails."""
     try:
         with socket.create_connection(("127.0.0.1", port), 5) as connection:
             connection.sendall(word)
@@ -49,7 +49,7 @@ def four_letter_word(port, word):
 
 
 class Server:
-    """One server; start and kill as often as wanted, the folder stays. A secure server gets a second port."""
+    """A restartable server that keeps its data directory. A secure server gets a second port."""
 
     def __init__(self, lines="", words="", secure=False):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="server-"))
@@ -68,7 +68,7 @@ class Server:
         return "127.0.0.1:%s" % self.port
 
     def start(self):
-        """Starts the process and returns when it serves."""
+        """Starts the process and waits until it serves requests."""
         environment = dict(os.environ)
         environment["ZK_PROPS"] = (environment.get("ZK_PROPS", "") + " " + self.words).strip()
         with open(self.folder / "log", "ab") as log:
@@ -85,7 +85,7 @@ class Server:
         raise RuntimeError("the server did not start: " + (self.folder / "log").read_text()[-2000:])
 
     def end(self, signum):
-        """Sends the signal and waits for the end."""
+        """Sends the signal and waits for the process to exit."""
         if self.process is not None:
             self.process.send_signal(signum)
             self.process.wait(30)
@@ -93,15 +93,15 @@ class Server:
             running.discard(self)
 
     def kill(self):
-        """As a crash does it."""
+        """Kills the server to simulate a crash."""
         self.end(signal.SIGKILL)
 
     def stop(self):
-        """As an operator does it."""
+        """Stops the server gracefully."""
         self.end(signal.SIGTERM)
 
 
 def kill_all():
-    """Ends every server that runs."""
+    """Kills all running servers."""
     for server in list(running):
         server.kill()

@@ -1,4 +1,4 @@
-"""Who may do what: ACLs and the ways to say who one is."""
+"""ACLs and authentication schemes."""
 from kazoo.exceptions import (
     AuthFailedError,
     BadVersionError,
@@ -30,13 +30,13 @@ def digest(t):
     raises(NoAuthError, other.get, path)
     other.add_auth("digest", "ann:sécret")
     equal(other.get(path)[0], b"private", "whoever knows the password reads it")
-    # auth stands for all that the client has shown.
+    # The `auth` scheme expands to all of the client's authenticated identities.
     mine = t.root + "/mine"
     other.create(mine, acl=CREATOR_ALL_ACL)
     ids = sorted(one.id.id.split(":")[0] + ":" + str(one.perms) for one in other.get_acls(mine)[0])
     equal(ids, ["ann:31", "ann:31"], "the ids that auth became")
     raises(InvalidACLError, t.client().create, t.root + "/x", acl=CREATOR_ALL_ACL)
-    # What was shown counts for a new connection of the session too.
+    # The credentials still apply after the session reconnects.
     relay = t.relay()
     moving, states = t.client(relay.address, auth_data=[("digest", "ann:sécret")]), Events()
     moving.add_listener(states)
@@ -71,7 +71,7 @@ def ip_world(t):
 
 @scenario("acl.noauth")
 def noauth(t):
-    """Each permission by itself: what it allows, and that nothing else does."""
+    """Checks that each permission allows its operations and that no other permission does."""
     owner, client = t.rooted(), t.client()
     owner.add_auth("digest", "ann:secret")
     tries = {
@@ -96,7 +96,7 @@ def noauth(t):
     raises(NoAuthError, client.get_acls, closed)
     raises(NoAuthError, client.get_children, closed)
     raises(NoAuthError, client.exists, closed)
-    # What is asked first: may he, then is it there, then which version.
+    # The server checks permissions first, then existence, then the version.
     raises(NoAuthError, client.create, closed + "/child")
     raises(NoAuthError, client.delete, closed + "/missing")
     raises(NoAuthError, client.set, closed, b"", version=7)
@@ -112,7 +112,7 @@ def noauth(t):
 
 @scenario("acl.masked")
 def masked(t):
-    # A reader without ADMIN sees who may do what, but no password hash.
+    # A reader without ADMIN can see the ACL entries, but not the password hashes.
     owner, reader, path = t.rooted(), t.client(), t.root + "/node"
     owner.add_auth("digest", "ann:secret")
     acl = [make_digest_acl("ann", "secret", all=True), make_acl("world", "anyone", read=True)]
@@ -151,14 +151,14 @@ def auth_sasl(t):
         states = Events()
         client.add_listener(states)
         client.start_async()
-        # kazoo says CONNECTED before it shows who it is.
+        # kazoo reports CONNECTED before it authenticates.
         equal([states.next("state"), states.next("state")], ["CONNECTED", "LOST"], "states with a wrong password")
         eventually(lambda: client.client_state == "CLOSED", "kazoo gives up after AUTH_FAILED")
         raises(ConnectionClosedError, client.get, path)
 
 
 def tls(t, host="localhost", **options):
-    """A client over TLS that checks the server's certificate and name."""
+    """Returns a TLS client that verifies the server's certificate and hostname."""
     options = {"use_ssl": True, "ca": str(FIXTURES / "ca.pem"), "check_hostname": True, **options}
     return t.raw_client("%s:%s" % (host, t.secured.secure_port), **options)
 
@@ -185,7 +185,7 @@ def tls_server(t):
     for answer in answers:
         answer.get(timeout=25)
     equal(len(client.get_children(t.root)), 500, "many requests at once")
-    # A client that does not know the issuer stays away, and so does one without TLS.
+    # A client that does not trust the issuer cannot connect, and neither can a plaintext client.
     raises(KazooTimeoutError, tls(t, ca=str(FIXTURES / "stranger.pem"), **certificate("client")).start, 1)
     raises(KazooTimeoutError, t.raw_client("127.0.0.1:%s" % t.secured.secure_port).start, 1)
 
@@ -207,7 +207,7 @@ def tls_client_cert(t):
 
 @scenario("sync-whoami")
 def sync(t):
-    # kazoo has no whoAmI; what auth becomes in an ACL shows the same.
+    # kazoo has no whoAmI. Expanding an `auth` ACL reveals the same identities.
     client, other = t.rooted(), t.client()
     for n in range(30):
         client.set(t.root, b"%d" % n)

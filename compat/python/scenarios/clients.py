@@ -1,4 +1,4 @@
-"""What kazoo's client does around requests: chroot, asynchronous answers, retries, words."""
+"""kazoo client features: chroot, asynchronous calls, retries, and four-letter commands."""
 import threading
 
 from kazoo.exceptions import ConnectionClosedError, ConnectionLoss, NoNodeError
@@ -43,8 +43,8 @@ def asynchronous(t):
     def note(name):
         return lambda result: order.append((name, result.successful()))
 
-    # Sent without waiting: answers come in the order of the requests, reads see the writes before them.
-    # (kazoo itself answers a create later than the server does: its own callback stands in between.)
+    # Pipelined requests: responses arrive in request order, and reads see earlier writes. (kazoo completes a
+    # create later than the server does, because it chains an internal callback.)
     created = client.create_async(path, b"0")
     client.set_async(path, b"1").rawlink(note("set"))
     got = client.get_async(path)
@@ -71,7 +71,7 @@ def asynchronous(t):
 
 @scenario("client.retry-restart")
 def retry_restart(t):
-    """Writers with KazooRetry go on while the server is killed and comes back, three times; all that was said to be written is there."""
+    """Writers use KazooRetry across three server crashes. No acknowledged write may be lost."""
     server = t.own_server()
     hosts = ",".join([server.address] * 4)
     clients = [t.client(hosts) for _ in range(4)]
@@ -158,7 +158,7 @@ def words(t):
 
 @scenario("client.hosts")
 def hosts(t):
-    """Addresses where nobody listens are passed over; set_hosts counts from the next lost connection on."""
+    """Unreachable addresses are skipped. set_hosts takes effect at the next connection loss."""
     first, second = t.relay(), t.relay()
     client = t.raw_client("127.0.0.1:%d,%s,127.0.0.1:%d" % (free_port(), first.address, free_port()))
     client.start(25)
@@ -174,7 +174,7 @@ def hosts(t):
 
 @scenario("sessions.ahead")
 def ahead(t):
-    """A server that has seen less than the client does not serve it: the client would go back in time."""
+    """A server rejects a client that has seen a newer zxid, which would otherwise read older state."""
     behind, relay = t.own_server(), t.relay()
     client = t.rooted(relay.address)
     for n in range(50):

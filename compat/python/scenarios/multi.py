@@ -1,4 +1,4 @@
-"""Transactions: all or nothing, with a result for each operation."""
+"""Multi transactions: atomicity and per-operation results."""
 from kazoo.exceptions import (
     BadArgumentsError,
     BadVersionError,
@@ -51,7 +51,7 @@ def success(t):
 
 
 def fails(client, at, error, *operations):
-    """A transaction with a write before and after the operations; the one at this place must fail with the error."""
+    """Runs the operations between two writes, and asserts that the one at `at` fails with `error`."""
     root, before = client.scenario_root, client.exists(client.scenario_root)
     transaction = client.transaction()
     transaction.create(root + "/never", b"", ephemeral=True)
@@ -95,7 +95,7 @@ def failures(t):
     fails(client, 0, BadArgumentsError, lambda tx: tx.create(t.root + "/\0"))
     equal(client.get(full)[1].version, 0, "a version that no failed transaction raised")
     check(client.exists(full + "/child"), "a child that no failed transaction deleted")
-    # Sequence numbers of a failed transaction are given again.
+    # Sequence numbers from a failed transaction are reused.
     made = client.create(full + "/s-", sequence=True)
     equal(made, full + "/s-0000000001", "the next number")
 

@@ -1,4 +1,4 @@
-"""kazoo's recipes that share data: parties, counters, queues, caches, sets."""
+"""kazoo's data-sharing recipes: parties, counters, queues, caches, and set partitioners."""
 import threading
 
 from kazoo.protocol.states import EventType
@@ -217,7 +217,7 @@ def partitioner(t):
     clients = [t.client() for _ in range(2)]
 
     def drive(n, stop):
-        """As kazoo's documentation says a member has to act."""
+        """Runs the member loop from kazoo's documentation."""
         mine = clients[n].SetPartitioner(path, items, identifier="c%d" % n, time_boundary=0.3, state_change_event=threading.Event())
         while not stop.is_set() and not mine.failed:
             if mine.release:

@@ -1,4 +1,4 @@
-"""kazoo's recipes that keep others out, or wait for them."""
+"""kazoo's mutual exclusion and synchronization recipes."""
 import datetime
 import threading
 
@@ -24,7 +24,7 @@ def lock(t):
     mine.cancel()
     again.result()
     equal(theirs.contenders(), ["second"], "after the first has given up")
-    # The holder's session ends: the lock is free.
+    # Closing the holder's session releases the lock.
     second.stop()
     with first.Lock(path, "third"):
         equal(len(first.get_children(path)), 1, "the only contender")

@@ -1,4 +1,4 @@
-"""Sessions: what belongs to them, how they end, what outlives a connection and a server."""
+"""Sessions: ephemeral ownership, termination, and survival across reconnects and server restarts."""
 from kazoo.client import KazooState
 from kazoo.exceptions import ConnectionClosedError, ConnectionLoss, SessionExpiredError
 from kazoo.protocol.states import EventType
@@ -22,7 +22,7 @@ def ephemerals(t):
     equal([states.next(), states.next()], [KazooState.SUSPENDED, KazooState.CONNECTED], "a connection lost and found")
     equal(owner.client_id[0], session_id, "the session after that")
     equal(owner.get(path)[0], b"mine", "the node after that")
-    # Answered after everything before it: an event would be here by now.
+    # The sync response follows all earlier events, so any event would have arrived by then.
     watcher.sync(path)
     events.none()
     watcher.set(path, b"others may write it")
@@ -60,7 +60,8 @@ def expiry(t):
 
 @scenario("sessions.timeouts")
 def timeouts(t):
-    # kazoo asks; the server's smallest and largest timeouts hold. A session that is pinged lives longer than its timeout.
+    # The server clamps the requested timeout to its minimum and maximum. Pings keep a session alive beyond
+    # its timeout.
     for asked, granted in ((0.1, 1000), (5, 5000), (300, 60000)):
         client = t.client(timeout=asked)
         dump = client.command(b"cons")
@@ -70,7 +71,7 @@ def timeouts(t):
 
 @scenario("sessions.take-over")
 def take_over(t):
-    # The first client cannot come back and take it again: its network is frozen.
+    # Freeze the first client's network so that it cannot reconnect and reclaim the session.
     relay = t.relay()
     t.rooted()
     first = t.client(relay.address)
@@ -84,7 +85,7 @@ def take_over(t):
     equal(second.client_id, (session_id, password), "the session in its second client")
     equal(states.next("state"), KazooState.SUSPENDED, "the first client's state")
     equal(second.exists(path).ephemeralOwner, session_id, "its ephemeral")
-    # A wrong password gets no session, and kazoo asks for a new one.
+    # The server rejects a wrong session password, and kazoo requests a new session.
     other = t.client()
     session_id, password = other.client_id
     wrong = t.client(client_id=(session_id, bytes(16)))
@@ -117,7 +118,8 @@ def close(t):
 @scenario("sessions.reconnect-restart")
 def reconnect_restart(t):
     server = t.own_server()
-    # The same server several times: kazoo then gives up sooner on a connection that is not answered while it starts.
+    # List the server several times to shorten the connect timeout, because a server that is starting may not
+    # respond.
     hosts = ",".join([server.address] * 4)
     client, path = t.client(hosts), t.root + "/node"
     client.ensure_path(t.root)
@@ -142,7 +144,7 @@ def reconnect_restart(t):
         equal(datas.until(lambda data: data == b"%d" % round, "data"), b"%d" % round, "a data watch lives on")
         client.create("%s/r%d" % (t.root, round))
         children.until(lambda names: "r%d" % round in names, "a children watch that lives on")
-    # kazoo does not hand plain watches to the next connection: it tells them that theirs was lost.
+    # kazoo does not restore plain watches after reconnecting. It notifies them of the connection loss.
     equal(dropped.next().type, EventType.NONE, "what a plain watch hears")
     client.stop()
     other = t.client(hosts)
@@ -156,7 +158,7 @@ def expiry_over_restart(t):
     relay, path = t.relay(server), "/ephemeral"
     client = t.client(relay.address, timeout=3)
     client.create(path, ephemeral=True)
-    # Its owner does not come back: the restarted server has to know the session, and to end it.
+    # The owner never reconnects, so the restarted server must restore the session and then expire it.
     relay.freeze()
     server.kill()
     server.start()
@@ -182,7 +184,7 @@ def states(t):
     equal(client.connected, False, "connected while suspended")
     session_id = client._session_id
     watcher, gone = t.client(), Events()
-    # The server forgets the session while the network is down; the client hears of it when the network is back.
+    # The session expires while the network is down. The client finds out when it reconnects.
     eventually(lambda: "0x%x" % session_id not in watcher.command(b"dump"), "the session expires")
     waiting = client.get_async(t.root)
     relay.thaw()

@@ -1,4 +1,4 @@
-"""What people use it for, with contention: a lock, a configuration, a leader; and many clients at once."""
+"""Common use cases under contention: locks, configuration, leader election, and many clients."""
 import threading
 
 from kazoo.exceptions import BadVersionError, KazooException
@@ -9,7 +9,7 @@ from harness.runner import scenario
 
 @scenario("clients.many")
 def many(t):
-    """60 sessions, each with reads, writes, watches, ephemerals and transactions; nothing may be lost or doubled."""
+    """60 sessions mix reads, writes, watches, ephemerals, and multis with no lost or duplicate updates."""
     setup, count, rounds, counters = t.rooted(), 60, 6, 6
     for name in ["/owners", "/logs"] + ["/counter%d" % n for n in range(counters)]:
         setup.create(t.root + name, b"0")
@@ -47,7 +47,7 @@ def many(t):
 
 
 def increment(client, path, guard):
-    """Adds one, by version, in a transaction."""
+    """Increments the counter with a versioned write in a transaction."""
     while True:
         data, stat = client.get(path)
         transaction = client.transaction()
@@ -61,7 +61,7 @@ def increment(client, path, guard):
 
 @scenario("use.lock")
 def lock(t):
-    """Every holder writes with the number of its lock node, which must never go back; one holder's session dies."""
+    """Each holder writes its fencing token, which must never decrease. One holder's session expires."""
     setup, workers, rounds = t.rooted(), 8, 6
     counter, path, relay = t.root + "/counter", t.root + "/lock", t.relay()
     setup.create(counter, b"0 -1")
@@ -97,7 +97,7 @@ def lock(t):
 
 @scenario("use.config")
 def config(t):
-    """One writer; every reader sees versions in order, none older than one before, and the last."""
+    """With one writer, every reader must see versions in order and eventually see the last one."""
     writer, readers, changes = t.rooted(), [t.client() for _ in range(15)], 150
     path, done = t.root + "/config", b"v%d" % changes
     writer.create(path, b"v0")
@@ -122,7 +122,7 @@ def config(t):
         equal(versions, sorted(set(versions)), "versions that reader %d saw" % n)
         equal(zxids, sorted(set(zxids)), "zxids that reader %d saw" % n)
         check(all(data == b"v%d" % version for data, version, _ in mine), "data and version belong together")
-    # A change that a reader has acknowledged is one that no other reader may miss.
+    # After a sync, no reader may miss an acknowledged change.
     for n in range(20):
         version = writer.set(path, b"w%d" % n).version
         for reader in readers:
@@ -133,7 +133,7 @@ def config(t):
 
 @scenario("use.leader")
 def leader(t):
-    """Candidates with recipes.Election; leaders leave by cutting their network, by closing, by resigning."""
+    """Runs recipes.Election. Leaders step down by network loss, session close, or resignation."""
     setup, path = t.rooted(), t.root + "/election"
     relays = [t.relay() for _ in range(6)]
     clients = [t.client(relay.address, timeout=2) for relay in relays]
@@ -150,7 +150,7 @@ def leader(t):
         try:
             election.run(lead)
         except KazooException:
-            pass  # The leader's session is gone: so is its leadership.
+            pass  # The leader lost its session, and therefore its leadership.
 
     for n, client in enumerate(clients):
         t.spawn(run, n, client)

@@ -1,4 +1,4 @@
-"""Watches: each kind that kazoo has fires once, for what it is meant for, before the change can be read."""
+"""Watches: each supported type fires once, for the right events, before the change is readable."""
 from kazoo.handlers.threading import SequentialThreadingHandler
 from kazoo.protocol.states import EventType, WatchedEvent
 
@@ -70,7 +70,7 @@ def children(t):
     other.delete(path + "/child")
     equal(events.next(), changed(EventType.CHILD, path), "a child less, but no news of a child's data or children")
     events.none()
-    # kazoo calls a function once for each kind of watch that fires: here for data and for children.
+    # kazoo invokes a callback once per watch type that fires, in this case data and children.
     client.get_children(path, watch=events)
     both = Events()
     client.get(path, watch=both)
@@ -83,7 +83,7 @@ def children(t):
 
 
 class Arrivals(SequentialThreadingHandler):
-    """Notes an event where it arrives, in the thread that also takes answers: what it saw first came first."""
+    """Records events in the thread that also reads responses, which preserves their arrival order."""
 
     def __init__(self):
         super().__init__()

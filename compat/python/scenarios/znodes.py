@@ -1,4 +1,4 @@
-"""Nodes: what they hold, how they are named, counted and limited."""
+"""Znodes: data, names, counters, and limits."""
 import time
 
 from kazoo.exceptions import (
@@ -15,7 +15,7 @@ from harness.expect import check, equal, raises
 from harness.runner import scenario, skip
 
 skip("znodes.ttl-container", "kazoo creates neither TTL nor container nodes")
-# jute.maxbuffer of a server that is not told otherwise: the largest frame it takes.
+# The default jute.maxbuffer, which is the largest frame that the server accepts.
 FRAME_BYTES_MAX = 0xFFFFF
 
 
@@ -79,7 +79,7 @@ def sequence(t):
     equal(zero, 0, "the first number")
     equal(number("b-")[1], 1, "prefixes share the parent's counter")
     client.delete(first)
-    # The counter counts creations; a Stat shows a cversion that counts deletions too.
+    # The sequence counter counts only creations, whereas the cversion in a Stat also counts deletions.
     equal(number("a-")[1], 2, "the number after a deletion")
     client.create(t.root + "/plain")
     equal(number("")[1], 4, "the number after a plain node, without a prefix")
@@ -139,7 +139,7 @@ def bad_paths(t):
     raises(BadArgumentsError, client.delete, "/")
     raises(BadArgumentsError, client.delete, "/zookeeper")
     raises(NoNodeError, client.get, t.root + "/\0")
-    # kazoo puts these right by itself.
+    # kazoo normalizes these paths on the client side.
     equal(client.create(t.root + "//twice/"), t.root + "/twice", "slashes that are too many")
     equal(client.create(t.root.lstrip("/") + "/relative"), t.root + "/relative", "a path without its slash")
 
@@ -148,7 +148,7 @@ def bad_paths(t):
 def big_data(t):
     client, path = t.rooted(), t.root + "/big"
     client.create(path, b"")
-    # xid, opcode, the two lengths and the version stand beside path and data in the frame of a set.
+    # Besides path and data, a setData frame contains the xid, opcode, two lengths, and version.
     most = FRAME_BYTES_MAX - 20 - len(path)
     data = bytes(range(256)) * 4096
     client.set(path, data[:most])

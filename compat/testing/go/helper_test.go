@@ -12,7 +12,7 @@ import (
 	"github.com/go-zookeeper/zk"
 )
 
-// connect returns a client that is connected, and its states from then on.
+// connect returns a connected client and a channel of its subsequent session events.
 func connect(t *testing.T, server *zabraserver.Server) (*zk.Conn, <-chan zk.Event) {
 	client, events, err := zk.Connect(server.Addresses(), 10*time.Second, zk.WithLogInfo(false))
 	if err != nil {
@@ -107,7 +107,7 @@ func TestHelperLetsTimePass(t *testing.T) {
 	server.LiftFaults()
 }
 
-// refused panics where a test would end.
+// refused is a testing.TB whose Fatalf panics instead of ending the test.
 type refused struct{ testing.TB }
 
 func (refused) Fatalf(format string, values ...any) { panic(fmt.Sprintf(format, values...)) }

@@ -1,4 +1,4 @@
-"""Each act of docs/testing/zabra_server.py, as kazoo feels it."""
+"""Tests each operation of docs/testing/zabra_server.py with a kazoo client."""
 import os
 import queue
 import signal

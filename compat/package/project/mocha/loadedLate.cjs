@@ -1,6 +1,6 @@
 const fakeTimers = require("@sinonjs/fake-timers");
 
-// Before the package is loaded, as by a setup file of a test runner.
+// Install fake timers before loading the package, as a test runner's setup file would.
 const clock = fakeTimers.install({ toNotFake: ["nextTick", "queueMicrotask"] });
 const { startServer } = require("zabra");
 const { usesOf } = require("../uses.cjs");
