@@ -5,7 +5,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
-    <!-- Override the older client that Curator 5.9.0 depends on (the nearest declaration wins). -->
+    <!-- Curator 5.9.0 asks for an older client: the nearest declaration wins. -->
     <dependency><groupId>org.apache.zookeeper</groupId><artifactId>zookeeper</artifactId><version>3.9.6</version></dependency>
     <dependency><groupId>org.apache.zookeeper</groupId><artifactId>zookeeper-jute</artifactId><version>3.9.6</version></dependency>
     <dependency><groupId>org.apache.curator</groupId><artifactId>curator-client</artifactId><version>5.9.0</version></dependency>

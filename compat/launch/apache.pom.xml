@@ -14,13 +14,13 @@
   <dependencies>
     <dependency>
       <groupId>org.apache.zookeeper</groupId><artifactId>zookeeper</artifactId><version>${zookeeper.version}</version>
-      <!-- Older versions use log4j. Exclude it so that all versions use logback. -->
+      <!-- Older servers log by log4j; here all of them log by logback. -->
       <exclusions>
         <exclusion><groupId>org.slf4j</groupId><artifactId>slf4j-log4j12</artifactId></exclusion>
         <exclusion><groupId>org.slf4j</groupId><artifactId>slf4j-reload4j</artifactId></exclusion>
       </exclusions>
     </dependency>
-    <!-- Runtime dependencies that the server does not declare. -->
+    <!-- What the server needs at run time beyond its declared dependencies. -->
     <dependency><groupId>org.xerial.snappy</groupId><artifactId>snappy-java</artifactId><version>1.1.10.5</version></dependency>
     <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-core</artifactId><version>4.1.12.1</version></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId><version>1.5.0</version></dependency>
@@ -34,7 +34,7 @@
     <profile>
       <id>metrics</id>
       <dependencies>
-        <!-- The newest version in Maven Central. It works with every 3.9 release. -->
+        <!-- The newest one in Maven Central; it works with all of 3.9. -->
         <dependency>
           <groupId>org.apache.zookeeper</groupId><artifactId>zookeeper-prometheus-metrics</artifactId><version>3.9.4</version>
         </dependency>

@@ -21,8 +21,8 @@ export interface KeepOptions {
    */
   readonly setup?: Task<unknown>;
   /**
-   * Called with the cause of each retry. Also called once per session timeout during an outage or while a
-   * recipe's request keeps failing. By default, errors are logged with `console.warn`.
+   * Called with the cause of each retry. Also called with an error once per session timeout during an outage
+   * or while a recipe's request keeps failing. By default, errors are logged with `console.warn`.
    */
   readonly onError?: (error: unknown) => unknown;
 }

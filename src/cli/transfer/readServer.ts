@@ -94,8 +94,9 @@ export async function readServer(
   };
   try {
     await new Promise<void>(goOn);
-    // The server redacts hashes for any client that cannot change the ACL, and writing a redacted ACL back
-    // would lock out its owners. A superuser sees ACLs unredacted, so there the `x` is the stored value.
+    // The server replaces hashes with `x` for any client that cannot change the ACL, and writing a redacted
+    // ACL back would lock out its owners. A superuser sees ACLs unredacted, so there the `x` is the stored
+    // value.
     if (hidden === null || (await isSuperUser(zk))) return tree;
   } catch (error) {
     throw explainRefusal(error);

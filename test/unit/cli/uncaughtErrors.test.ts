@@ -1,13 +1,13 @@
 import { spawnSync } from "node:child_process";
 import { expect } from "chai";
 
-const path = (name: string): string => new URL(`../../../../src/server/${name}`, import.meta.url).href;
+const path = (name: string): string => new URL(`../../../src/${name}`, import.meta.url).href;
 
 describe("logProcessErrors", () => {
   it("logs Node warnings and uncaught errors, and exits with code 1 on an uncaught error", () => {
     const program = `
       import { logProcessErrors } from ${JSON.stringify(path("cli/uncaughtErrors.ts"))};
-      import { programLog } from ${JSON.stringify(path("log/programLog.ts"))};
+      import { programLog } from ${JSON.stringify(path("server/log/programLog.ts"))};
       logProcessErrors(programLog({ level: "info" }).log);
       process.emitWarning("old");
       setTimeout(() => void Promise.reject(new Error("lost")), 0);`;

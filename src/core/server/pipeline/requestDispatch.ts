@@ -160,8 +160,8 @@ export class RequestDispatch {
 
   /**
    * Touches the session, and returns false if the request must be dropped. If the session is expiring, the
-   * in-flight closeSession closes the connection (ZooKeeperServer.submitRequestNow). If the session no longer
-   * exists, this method closes it.
+   * in-flight closeSession closes the connection (ZooKeeperServer.submitRequestNow). If the session has moved
+   * or no longer exists, this method closes the connection.
    */
   #touch(connection: ClientConnection): boolean {
     const { sessions, clock, connections } = this.#server;

@@ -68,8 +68,9 @@ export class WritePath {
   }
 
   /**
-   * Stops accepting writes for this role. In-flight writes complete. Clients that send further writes are
-   * disconnected, as if the epoch were exhausted. Every caller of `submit` checks `isExhausted` first.
+   * Ends this role's transaction history, for example before a restore. In-flight writes complete. Clients
+   * that send further writes are disconnected, as if the epoch were exhausted. Every caller of `submit`
+   * checks `isExhausted` first.
    */
   close(): void {
     this.#isClosed = true;
