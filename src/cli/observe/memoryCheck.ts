@@ -3,6 +3,8 @@ import { megabytes } from "../backup/takeBackup.ts";
 import { impossible } from "./findEnsemble.ts";
 
 const processShareMax = 0.95;
+/** V8 aborts before the heap is full, once several consecutive collections near the limit free too little. */
+const heapReserveShare = 0.12;
 
 /**
  * Throws a `ZabraError` shortly before the process runs out of memory. A member can reject writes instead,
@@ -10,10 +12,11 @@ const processShareMax = 0.95;
  */
 export function checkMemory(): void {
   const { used, limit, shortBelow = 0 } = heapUse();
-  if (limit - used < shortBelow / 2) {
+  const reserve = Math.max(shortBelow, limit * heapReserveShare);
+  if (limit - used < reserve) {
     collectGarbage();
     // The larger margin avoids forcing a garbage collection on every check.
-    if (limit - heapUse().used < shortBelow)
+    if (limit - heapUse().used < reserve * 1.25)
       throw impossible(
         `out of memory: the ensemble's data does not fit into a heap of ${megabytes(limit)}`,
         "raise the limit with NODE_OPTIONS=--max-old-space-size=<MB>",
