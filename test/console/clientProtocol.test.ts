@@ -223,6 +223,19 @@ describe("ZooKeeper over WebSocket", () => {
     expect(posted.status, posted.body).to.equal(200);
   });
 
+  it("answers a WebSocket handshake that has a body as an ordinary request", async () => {
+    await start();
+    const headers = {
+      connection: "Upgrade",
+      upgrade: "websocket",
+      "sec-websocket-version": "13",
+      "sec-websocket-key": "dGhlIHNhbXBsZSBub25jZQ==",
+      "content-length": "2",
+    };
+    const { status } = await server.ask("/zk", { headers, body: "ab" });
+    expect(status).to.equal((await server.ask("/zk")).status);
+  });
+
   it("authenticates a client by its certificate", async () => {
     const [own, bob] = ["server", "bob"].map((name) => makeCertificate({ name }));
     const stores = ["keyStore.location=<DIR>/own.pem", "trustStore.location=<DIR>/trusted.pem"];

@@ -157,6 +157,9 @@ export class HttpPort {
   #answer(request: IncomingMessage, response: ServerResponse): void {
     const connection = this.#bySocket.get(request.socket);
     if (connection === undefined) return void request.destroy();
+    // Node 22 and later drop requests that are pipelined behind a declined upgrade. Make the client resend
+    // them.
+    if (request.headers.upgrade !== undefined) response.setHeader("Connection", "close");
     connection.asked(request, response, steadyMs());
     response.once("close", () => connection.answered(response, steadyMs()));
     this.#routes.answer(request, response, connection);
@@ -166,6 +169,8 @@ export class HttpPort {
     return (
       this.#bySocket.get(socket)?.isSpare === false &&
       headers.upgrade?.toLowerCase() === "websocket" &&
+      headers["transfer-encoding"] === undefined &&
+      Number(headers["content-length"] ?? 0) === 0 &&
       this.#options.webSockets?.has(url.split("?")[0]) === true
     );
   }

@@ -130,7 +130,7 @@ function remedyOf(code: string, sides: Sides): string {
       );
     case "UNSPECIFIED":
     case "CA_MD_TOO_WEAK":
-      return ": OpenSSL refuses it, most often for a signature with SHA-1; have it signed with SHA-256";
+      return ": OpenSSL refuses it, most often for a signature with SHA-1; have it signed with SHA-256, and check that its keys are long enough";
     case "DEPTH_ZERO_SELF_SIGNED_CERT":
     case "SELF_SIGNED_CERT_IN_CHAIN":
     case "UNABLE_TO_GET_ISSUER_CERT":
