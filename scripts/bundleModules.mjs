@@ -29,7 +29,7 @@ function generateConsoleAssetsModule() {
 const lazyModules = new Set([
   join(root, "src/server/httpServers.ts"),
   join(root, "src/console/feed/webSocketServer.ts"),
-  join(root, "src/testing/faults/controllerServer.ts"),
+  join(root, "src/testing/consoleFaults/controllerServer.ts"),
   join(root, "src/cli/console/command.ts"),
   consoleAssetsModule,
   join(root, "src/testing/startTestServer.ts"),

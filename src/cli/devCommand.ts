@@ -4,8 +4,11 @@ import { isatty } from "node:tty";
 import { ExitCode, getExitCode } from "../node/exitCodes.ts";
 import { delay } from "../node/realTime.ts";
 import type { MessageFirstLog, MessageFirstMethod } from "../server/log/embeddedLogger.ts";
-import { openFaultControllerPort, type FaultControllerPort } from "../testing/faults/controllerPort.ts";
-import { DevFaultController, type ControlledTestServer } from "../testing/faults/devController.ts";
+import {
+  openFaultControllerPort,
+  type FaultControllerPort,
+} from "../testing/consoleFaults/controllerPort.ts";
+import { DevFaultController, type ControlledTestServer } from "../testing/consoleFaults/devController.ts";
 import { getErrorMessage } from "../util/errorInspection.ts";
 import { stopSignals } from "./shutdownSignals.ts";
 

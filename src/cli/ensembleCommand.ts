@@ -5,9 +5,9 @@ import { join, resolve } from "node:path";
 import { ExitCode } from "../node/exitCodes.ts";
 import { clearTimeout, delay, setTimeout } from "../node/realTime.ts";
 import { escapePath } from "../server/config/lenientParser.ts";
-import { checkPortOverlap } from "../server/net/portListener.ts";
-import { openFaultControllerPort } from "../testing/faults/controllerPort.ts";
-import { EnsembleFaultController, type MemberSpec } from "../testing/faults/ensembleController.ts";
+import { checkPortOverlap } from "../server/net/portInUseProbe.ts";
+import { openFaultControllerPort } from "../testing/consoleFaults/controllerPort.ts";
+import { EnsembleFaultController, type MemberSpec } from "../testing/consoleFaults/ensembleController.ts";
 import { handleHangup, stopSignals } from "./shutdownSignals.ts";
 
 export interface EnsembleOptions {

@@ -1,5 +1,5 @@
 import { ExitCode } from "../node/exitCodes.ts";
-import { formatVersion } from "../server/runtime/formatVersion.ts";
+import { formatVersion } from "../server/runtime/productVersion.ts";
 import { escapeInvisible } from "../util/escapeInvisible.ts";
 import { ZabraError } from "../util/zabraError.ts";
 import {

@@ -1,6 +1,6 @@
 import type { ReconfigRequest } from "../../protocol/records/client.ts";
 import { parseHex } from "../../protocol/zxidAndHex.ts";
-import { decodeUtf8 } from "../core/auth/charsets.ts";
+import { decodeUtf8 } from "../core/auth/utf8AndLatin1.ts";
 import { checkOptions, type OptionRule, type OptionRules } from "../util/optionValidation.ts";
 
 /** Path of the ensemble configuration znode. The chroot does not apply to it. */

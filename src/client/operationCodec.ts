@@ -3,7 +3,7 @@ import { OpCode } from "../../protocol/opcodes.ts";
 import type { ACL, CreateRequest, CreateTTLRequest, Stat } from "../../protocol/records/client.ts";
 import type { MultiRequestOp, MultiResult as WireMultiResult } from "../../protocol/records/multiRecords.ts";
 import { formatPerms, parsePermLetter } from "../core/auth/aclFormat.ts";
-import { encodeUtf8 } from "../core/auth/charsets.ts";
+import { encodeUtf8 } from "../core/auth/utf8AndLatin1.ts";
 import {
   anyRule,
   checkOps,

@@ -3,6 +3,7 @@ import type { Stat } from "../../protocol/records/client.ts";
 import { checkOptions, describeValue } from "../util/optionValidation.ts";
 import { onAbort } from "./abort.ts";
 import { toClientPath, toServerPath } from "./chroot.ts";
+import { deleteTree } from "./deleteTree.ts";
 import {
   configPath,
   encodeReconfigRequest,
@@ -10,7 +11,7 @@ import {
   type EnsembleConfig,
   type ReconfigureOptions,
 } from "./ensembleConfig.ts";
-import { BadArgumentsError, NodeExistsError, NoNodeError, NotEmptyError, ZooKeeperError } from "./errors.ts";
+import { BadArgumentsError, NodeExistsError, NoNodeError, ZooKeeperError } from "./errors.ts";
 import { ignoreError } from "./ignoreError.ts";
 import {
   decodeAcl,
@@ -50,70 +51,6 @@ import type { ClientSession, SessionEnd, SessionState } from "./session/clientSe
 import type { ReplyBody, RequestBody, RequestType } from "./session/pendingRequest.ts";
 import { addStateListener, type SessionEvent } from "./session/stateEvents.ts";
 import type { Watch, WatchManager } from "./session/watchManager.ts";
-
-/** Maximum number of concurrent requests during a recursive delete. */
-const maxConcurrentDeletes = 256;
-
-/** The client methods that `deleteTree` needs. */
-interface TreeDeleter {
-  children(path: string): Promise<string[]>;
-  delete(path: string): Promise<void>;
-}
-
-/**
- * Deletes all descendants of a znode, then calls `deleteRoot` to delete the znode itself. Rejects with a
- * `NoNodeError` if the znode does not exist.
- */
-export async function deleteTree(
-  client: TreeDeleter,
-  path: string,
-  deleteRoot: () => Promise<unknown>,
-): Promise<void> {
-  for (;;) {
-    await deleteDescendants(client, path);
-    try {
-      return void (await deleteRoot());
-    } catch (error) {
-      // Retry if another client has created a new child.
-      if (!(error instanceof NotEmptyError)) throw error;
-    }
-  }
-}
-
-/**
- * Deletes all descendants of a znode, deepest first. Tolerates concurrent creates and deletes by other
- * clients.
- */
-async function deleteDescendants(client: TreeDeleter, path: string): Promise<void> {
-  const prefix = path === "/" ? "" : path;
-  const levels: string[][] = [(await client.children(path)).map((name) => `${prefix}/${name}`)];
-  for (let level = levels[0]; level.length > 0; levels.push(level)) {
-    const nextLevel: string[] = [];
-    await forEachConcurrently(level, async (parent) => {
-      const names = await client.children(parent).catch(ignoreError(NoNodeError, []));
-      for (const name of names) nextLevel.push(`${parent}/${name}`);
-    });
-    level = nextLevel;
-  }
-  for (const level of levels.reverse())
-    await forEachConcurrently(level, async (descendant) => {
-      await client
-        .delete(descendant)
-        .catch(ignoreError(NoNodeError, undefined))
-        .catch(ignoreError(NotEmptyError, undefined));
-    });
-}
-
-async function forEachConcurrently(
-  paths: readonly string[],
-  run: (path: string) => Promise<void>,
-): Promise<void> {
-  let nextIndex = 0;
-  const runWorker = async (): Promise<void> => {
-    while (nextIndex < paths.length) await run(paths[nextIndex++]);
-  };
-  await Promise.all(Array.from({ length: Math.min(maxConcurrentDeletes, paths.length) }, runWorker));
-}
 
 /** `Error.captureStackTrace`, which is only available in V8. */
 const captureStackTrace: ((error: Error) => void) | undefined = Reflect.get(Error, "captureStackTrace");

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { ServerMetrics } from "../core/metrics/serverMetrics.ts";
-import type { TreeLoader } from "../core/requests/maintenance/treeLoader.ts";
+import type { TreeLoader } from "../core/requests/maintenance/treeAndSessionRecovery.ts";
 import type { ServerOptions } from "../core/requests/serverOptions.ts";
 import { ServerHooks } from "../core/requests/telemetry/hooks.ts";
 import type { ZooKeeperServer } from "../core/requests/zooKeeperServer.ts";

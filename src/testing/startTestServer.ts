@@ -25,9 +25,9 @@ import { startCluster, type TestCluster } from "./cluster/testCluster.ts";
 import type { ClusterOptions, FaultHit, SessionId, SessionInfo } from "./cluster/types.ts";
 import { withUnrefPorts } from "./cluster/unrefPorts.ts";
 import type { RemoteFault, RemoteServer, RemoteSpace } from "./control/remoteServer.ts";
+import type { TestSpace } from "./spaces.ts";
 import type { FaultSpec, TestFault } from "./testOperations.ts";
 import { TestServer, type PartitionOptions, type TestServerMember } from "./testServer.ts";
-import type { TestSpace } from "./testSpace.ts";
 import type { TestEvent } from "./timeline.ts";
 import type { TreeEntry, TreeSpec } from "./znodes/treeFormat.ts";
 

@@ -3,10 +3,9 @@ import { ZabraError } from "../util/zabraError.ts";
 import type { ClusterMember } from "./cluster/clusterMember.ts";
 import type { PartitionMode } from "./cluster/memberNetwork.ts";
 import type { TestCluster } from "./cluster/testCluster.ts";
-import type { FaultControllerPort } from "./faults/controllerPort.ts";
-import type { SpaceRegistry, SpaceRegistryDeps } from "./spaceRegistry.ts";
+import type { FaultControllerPort } from "./consoleFaults/controllerPort.ts";
+import type { SpaceRegistry, SpaceRegistryDeps, TestSpace } from "./spaces.ts";
 import { TestOperations } from "./testOperations.ts";
-import type { TestSpace } from "./testSpace.ts";
 import { Timeline } from "./timeline.ts";
 import { TreeCounters } from "./znodes/rollback.ts";
 import { SuperuserClient } from "./znodes/superuserClient.ts";
@@ -186,7 +185,7 @@ export class TestServer extends TestOperations {
    * A space's operations affect only its own clients and znodes. Rejects if 1000 spaces already exist.
    */
   async space(): Promise<TestSpace> {
-    const { SpaceRegistry } = await import("./spaceRegistry.ts");
+    const { SpaceRegistry } = await import("./spaces.ts");
     this.#spaceRegistry ??= new SpaceRegistry({ ...this.#spaceDeps, controlUrl: this.control });
     return this.#spaceRegistry.add();
   }

@@ -4,8 +4,8 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, w
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { build } from "esbuild";
-import { loadDataDir } from "../../src/cli/transfer/dataDirLoader.ts";
-import { withProgress } from "../../src/cli/transfer/progress.ts";
+import { loadDataDir } from "../../src/cli/storedData/dataDirLoader.ts";
+import { withProgress } from "../../src/cli/terminal/progress.ts";
 import { connect } from "../../src/client/node/nodeClient.ts";
 import { startServer } from "../../src/index.ts";
 import { getGoldenDiskPath, withGoldenCopy } from "../harness/goldenDisk.ts";

@@ -5,8 +5,8 @@ import type { FaultControllerState } from "../../src/console/messages/faults.ts"
 import {
   openFaultControllerPort,
   type FaultControllerPort,
-} from "../../src/testing/faults/controllerPort.ts";
-import { DevFaultController } from "../../src/testing/faults/devController.ts";
+} from "../../src/testing/consoleFaults/controllerPort.ts";
+import { DevFaultController } from "../../src/testing/consoleFaults/devController.ts";
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
 import { sendHttpRequest } from "../harness/httpClient.ts";
 import { openWebSocket } from "./webSocketClient.ts";

@@ -3,12 +3,13 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { disconnectedStatus, formatMetrics } from "../../src/cli/observe/reportFormat.ts";
+import { formatMetrics } from "../../src/cli/observe/metrics.ts";
+import { disconnectedStatus } from "../../src/cli/observe/statusAndEvents.ts";
 import { healthCodes } from "../../src/core/metrics/healthReasons.ts";
 import { createCertificate } from "../harness/certificates.ts";
 import { alwaysZeroMetrics, jvmOnlyMetrics, recordedMetrics } from "../harness/metricNames.ts";
-import { findMissingReference, readAlertQueries, readDashboardQueries } from "../harness/promQueries.ts";
 import { parsePrometheus, type MetricFamily } from "../harness/prometheusText.ts";
+import { findMissingReference, readAlertQueries, readDashboardQueries } from "../harness/promQueries.ts";
 import { encodeCreateBody, encodeInt, encodeString, RawClient } from "../harness/rawClient.ts";
 import {
   runFourLetterCommand,

@@ -9,15 +9,15 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { toConnectionArgs } from "../connection/options.ts";
-import { detectClockError, groupHistories, parseBackupTime } from "../transfer/backupCatalog.ts";
-import { isAdminUrl } from "../transfer/downloadSnapshot.ts";
+import { isAdminUrl } from "../storedData/downloadSnapshot.ts";
 import {
   findObserverDirectory,
   findStaleReason,
   observerStateFileName,
-} from "../transfer/observerStaleness.ts";
+} from "../storedData/observerStaleness.ts";
+import { formatCount, withProgress } from "../terminal/progress.ts";
 import { createStopSignal } from "../transfer/options.ts";
-import { formatCount, withProgress } from "../transfer/progress.ts";
+import { detectClockError, groupHistories, parseBackupTime } from "./catalog/catalog.ts";
 import { deleteBackup, deleteHistory, formatDeleteCommand, printBackups } from "./listAndDelete.ts";
 import { pruneBackups, type RetentionPolicy } from "./retention.ts";
 import { takeBackup, type BackupOptions, type BackupResult } from "./takeBackup.ts";

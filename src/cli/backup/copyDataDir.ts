@@ -13,10 +13,10 @@ import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { classifyTailStrictly } from "../../core/storage/logReader.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { listLogs, scanLog } from "../transfer/pointInTimeSearch.ts";
-import { setProgress } from "../transfer/progress.ts";
-import { maxRecordBytes } from "../transfer/snapshotLoader.ts";
-import { syncFile } from "../transfer/syncFile.ts";
+import { listLogs, scanLog } from "../storedData/pointInTime.ts";
+import { maxRecordBytes } from "../storedData/snapshotLoader.ts";
+import { syncFile } from "../storedData/syncFile.ts";
+import { setProgress } from "../terminal/progress.ts";
 
 /** Maximum number of copy attempts. A running server may purge its oldest files during the copy. */
 const maxCopyAttempts = 3;

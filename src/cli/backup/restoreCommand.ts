@@ -7,19 +7,18 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { openConnection } from "../connection/openConnection.ts";
 import { toConnectionArgs } from "../connection/options.ts";
-import { isEmptyTree } from "../transfer/historyFingerprint.ts";
-import { loadState } from "../transfer/loadState.ts";
+import { formatLocalTime, parseRecoveryTarget } from "../storedData/pointInTime.ts";
+import { formatCount, withProgress } from "../terminal/progress.ts";
+import { reconcile } from "../transfer/applyImportOrRestore.ts";
+import { loadState } from "../transfer/loadSource.ts";
 import {
   createStopSignal,
-  formatLocalTime,
   parsePathOption,
-  parseRecoveryTarget,
   parseMaxSequenceSkips,
   rejectChroot,
 } from "../transfer/options.ts";
-import { reconcile } from "../transfer/planAndApply.ts";
-import { formatCount, withProgress } from "../transfer/progress.ts";
 import { createSubtreeFilter, readServerTree } from "../transfer/readServerTree.ts";
+import { isEmptyTree } from "./catalog/historyFingerprint.ts";
 
 function rejectSource(reason: string): never {
   throw new ZabraError(reason, "Nothing was restored; use --force to restore anyway", { code: "FAILED" });

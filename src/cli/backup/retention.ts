@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import { rename } from "../../server/disk/windowsFileRetry.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
+import { matchesChecksum } from "./catalog/backupJson.ts";
 import {
   groupHistories,
   hasData,
@@ -11,8 +12,7 @@ import {
   type BackupEntry,
   type BackupHistory,
   type RecordedBackup,
-} from "../transfer/backupCatalog.ts";
-import { matchesChecksum } from "../transfer/backupRecord.ts";
+} from "./catalog/catalog.ts";
 
 /**
  * The retention policy. A backup is retained if it satisfies either `count` or `days`. If neither is set, all

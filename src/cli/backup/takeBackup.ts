@@ -14,21 +14,21 @@ import { rename } from "../../server/disk/windowsFileRetry.ts";
 import { formatMegabytes } from "../../util/byteSizes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
+import { findDataDir, hasLogs, loadDataDir } from "../storedData/dataDirLoader.ts";
+import { isAdminUrl, requestSnapshot, type AdminSnapshot } from "../storedData/downloadSnapshot.ts";
+import { findObserverDirectory } from "../storedData/observerStaleness.ts";
+import type { StoredState } from "../storedData/snapshotLoader.ts";
+import { syncFile } from "../storedData/syncFile.ts";
+import { setProgress } from "../terminal/progress.ts";
+import { loadSnapshotFile, rejectLogsOption } from "../transfer/loadSource.ts";
+import { writeRecord, type BackupRecord } from "./catalog/backupJson.ts";
 import {
   createRecord,
   formatBackupName,
   listBackups,
   readCatalog,
   type BackupCatalog,
-} from "../transfer/backupCatalog.ts";
-import { writeRecord, type BackupRecord } from "../transfer/backupRecord.ts";
-import { findDataDir, hasLogs, loadDataDir } from "../transfer/dataDirLoader.ts";
-import { isAdminUrl, requestSnapshot, type AdminSnapshot } from "../transfer/downloadSnapshot.ts";
-import { loadSnapshotFile, rejectLogsOption } from "../transfer/loadState.ts";
-import { findObserverDirectory } from "../transfer/observerStaleness.ts";
-import { setProgress } from "../transfer/progress.ts";
-import type { StoredState } from "../transfer/snapshotLoader.ts";
-import { syncFile } from "../transfer/syncFile.ts";
+} from "./catalog/catalog.ts";
 import { copyDataDir } from "./copyDataDir.ts";
 import { formatDeleteCommand } from "./listAndDelete.ts";
 import { completePendingDeletions, findDeletableBackups } from "./retention.ts";

@@ -2,7 +2,6 @@ import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { readTextFile } from "../../node/textFile.ts";
-import { standardJvmProperties } from "../../server/config/javaProperties.ts";
 import type { Environment } from "../../server/config/jvmOptions.ts";
 import type { LoadedConfig } from "../../server/config/loadConfig.ts";
 import {
@@ -12,10 +11,11 @@ import {
   type LogbackTarget,
   type VariableLookup,
 } from "../../server/config/logbackXml.ts";
+import { standardJvmProperties } from "../../server/config/propertiesFileParser.ts";
 import { ConfigNotices, type Settings } from "../../server/config/settingsStore.ts";
 import { apacheLogPattern, createPatternLayout } from "../../server/log/logbackPattern.ts";
 import type { RotatingFileConfig } from "../../server/log/rotatingFile.ts";
-import { findWriteProblem } from "../../server/log/writableFile.ts";
+import { findWriteProblem } from "../../server/log/writePermissionCheck.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 
 interface LogbackContext {

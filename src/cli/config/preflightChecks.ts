@@ -9,7 +9,7 @@ import {
 import { loadClientKerberosOptions } from "../../server/config/saslAndJaasConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { buildAuthOptions } from "../../server/coreOptions.ts";
-import { checkWritable } from "../../server/log/writableFile.ts";
+import { checkWritable } from "../../server/log/writePermissionCheck.ts";
 import { isTlsEnabled, openClientStores, readStoreFile } from "../../server/net/clientTlsStores.ts";
 import { checkPortConflicts } from "../../server/net/conflictingPortSettings.ts";
 import { createElectionListenError, createListenError } from "../../server/net/listenErrors.ts";

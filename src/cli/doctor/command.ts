@@ -4,7 +4,7 @@ import { createFileError } from "../../node/textFile.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { toConnectionArgs, type ConnectionArgs } from "../connection/options.ts";
-import { withProgress } from "../transfer/progress.ts";
+import { withProgress } from "../terminal/progress.ts";
 import { diagnoseConfig } from "./configDiagnosis.ts";
 import { diagnoseData } from "./dataDiagnosis.ts";
 import { getLocationFromPath } from "./dataLocation.ts";

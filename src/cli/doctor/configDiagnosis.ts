@@ -9,7 +9,7 @@ import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { checkStartScripts } from "../../server/config/startScriptChecks.ts";
 import { readPropertiesFile } from "../../server/config/zooCfgReader.ts";
 import { resolveListenAddresses } from "../../server/net/addresses.ts";
-import { checkPortOverlap } from "../../server/net/portListener.ts";
+import { checkPortOverlap } from "../../server/net/portInUseProbe.ts";
 import { getErrorCode, isError } from "../../util/errorInspection.ts";
 import { ZabraError, type Notice } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";

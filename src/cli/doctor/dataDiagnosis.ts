@@ -9,16 +9,11 @@ import { assertLogsPresent } from "../scaling/bootstrapEnsemble.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import { checkLayout, checkOwnership, checkReadability, listDir } from "./directoryChecks.ts";
 import { checkDiskSpace } from "./diskSpaceChecks.ts";
+import { checkOlderLogs, createFailureFinding, describeState, warningsToFindings } from "./dryRunFindings.ts";
 import { dryRunStartup, type DryRunResult } from "./dryRunStartup.ts";
 import { checkClocks, summarizeLogs, type LogSummary } from "./logAnalysis.ts";
 import { planRepair } from "./repair.ts";
 import type { Diagnosis, Finding } from "./reportFormat.ts";
-import {
-  checkOlderLogs,
-  createFailureFinding,
-  describeState,
-  warningsToFindings,
-} from "./startupFindings.ts";
 
 /** Maximum number of attempts to read a directory that a running server is modifying. */
 const maxReadAttempts = 3;

@@ -1,5 +1,5 @@
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
-import { TreeLoader } from "../../core/requests/maintenance/treeLoader.ts";
+import { TreeLoader } from "../../core/requests/maintenance/treeAndSessionRecovery.ts";
 import { loadEpochs } from "../../core/storage/epochFiles.ts";
 import type { DirectoryEntry, FileHandle, FileSystem } from "../../core/storage/fileSystem.ts";
 import { recover } from "../../core/storage/startupRecovery.ts";
@@ -8,9 +8,9 @@ import type { Tree } from "../../core/tree/tree.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
 import { getReadLimitBytes } from "../../util/byteSizes.ts";
 import { toError } from "../../util/errorInspection.ts";
-import { createReadOnlyFileSystem, noopWriteMethods } from "../transfer/dataDirLoader.ts";
-import { formatCount, setProgress } from "../transfer/progress.ts";
-import { createTree } from "../transfer/snapshotLoader.ts";
+import { createReadOnlyFileSystem, noopWriteMethods } from "../storedData/dataDirLoader.ts";
+import { createTree } from "../storedData/snapshotLoader.ts";
+import { formatCount, setProgress } from "../terminal/progress.ts";
 import type { DataLocation } from "./dataLocation.ts";
 
 /**

@@ -8,9 +8,9 @@ import { readRecordZxid } from "../../core/storage/logGapDetection.ts";
 import { classifyTail, readLog, type LogScan, type TailStatus } from "../../core/storage/logReader.ts";
 import { readInt64 } from "../../core/tree/znode/statLayout.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
-import { listLogs, scanLog } from "../transfer/pointInTimeSearch.ts";
-import { setProgress } from "../transfer/progress.ts";
-import { txnTimeOffset } from "../transfer/snapshotLoader.ts";
+import { listLogs, scanLog } from "../storedData/pointInTime.ts";
+import { txnTimeOffset } from "../storedData/snapshotLoader.ts";
+import { setProgress } from "../terminal/progress.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import type { Finding } from "./reportFormat.ts";
 

@@ -6,7 +6,7 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
-import { setProgress } from "../transfer/progress.ts";
+import { setProgress } from "../terminal/progress.ts";
 import { configPath, parseMembers } from "./quorumChecks.ts";
 import type { Diagnosis, Finding } from "./reportFormat.ts";
 

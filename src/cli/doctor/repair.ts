@@ -11,7 +11,7 @@ import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { rename } from "../../server/disk/windowsFileRetry.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { syncFile } from "../transfer/syncFile.ts";
+import { syncFile } from "../storedData/syncFile.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import { dryRunStartup, type DryRunResult, type RepairStep } from "./dryRunStartup.ts";
 

@@ -1,8 +1,8 @@
 import { wallMs } from "../../node/realTime.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { findCurrentPod } from "../scaling/kubernetes/kubectlCommands.ts";
+import { promptForConfirmation } from "../terminal/confirmationPrompt.ts";
 import { createStopSignal } from "../transfer/options.ts";
-import { promptForConfirmation } from "../transfer/confirmationPrompt.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import { getSudoPrefix } from "./directoryChecks.ts";
 import { applyRepair } from "./repair.ts";

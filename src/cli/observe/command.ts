@@ -13,12 +13,11 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
 import { handleHangup } from "../shutdownSignals.ts";
-import { heartbeatIntervalMs } from "../transfer/observerStaleness.ts";
+import { heartbeatIntervalMs } from "../storedData/observerStaleness.ts";
+import { withProgress } from "../terminal/progress.ts";
 import { createStopSignal } from "../transfer/options.ts";
-import { withProgress } from "../transfer/progress.ts";
 import { AccessPolicy } from "./accessControl.ts";
 import { ObserverDataDir } from "./dataDirectory.ts";
-import { getDefaultAdminUrls } from "./digestVerifier.ts";
 import { createFailure, discoverEnsemble } from "./discoverEnsemble.ts";
 import { Watchdog, runWatchdog } from "./hangWatchdog.ts";
 import { waitForInitialSync } from "./initialSync.ts";
@@ -37,7 +36,8 @@ import {
   formatDifferenceDetails,
   formatReportLine,
   type ReportLine,
-} from "./reportFormat.ts";
+} from "./statusAndEvents.ts";
+import { getDefaultAdminUrls } from "./voterDigests.ts";
 
 const tickIntervalMs = 100;
 const reportIntervalMs = 5000;

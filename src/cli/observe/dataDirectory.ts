@@ -17,10 +17,10 @@ import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
 import { replaceFile } from "../../server/config/dynamicConfigWriter.ts";
 import { findDirectoryOwner, formatOwner } from "../../server/disk/directoryLock.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
-import { getBackupRecordPath } from "../transfer/backupRecord.ts";
-import { heartbeatFileName, observerStateFileName, readMyid } from "../transfer/observerStaleness.ts";
+import { getBackupRecordPath } from "../backup/catalog/backupJson.ts";
+import { heartbeatFileName, observerStateFileName, readMyid } from "../storedData/observerStaleness.ts";
 import { createFailure, type DiscoveredEnsemble } from "./discoverEnsemble.ts";
-import type { DifferenceDetails } from "./reportFormat.ts";
+import type { DifferenceDetails } from "./outliers.ts";
 
 /** The state that observe.json persists across restarts. Zxids and digests are formatted as `0x…`. */
 export interface PersistedState {

@@ -15,7 +15,7 @@ import type { DialTarget } from "../../server/peers/transport.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import type { ZabraError } from "../../util/zabraError.ts";
-import { setProgress } from "../transfer/progress.ts";
+import { setProgress } from "../terminal/progress.ts";
 import { createFailure } from "./discoverEnsemble.ts";
 import type { Observer } from "./observer.ts";
 import type { ObserverLog } from "./observerConfig.ts";

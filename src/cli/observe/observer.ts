@@ -18,16 +18,11 @@ import type { ObserverDataDir } from "./dataDirectory.ts";
 import { createFailure, queryMembers, type DiscoveredEnsemble } from "./discoverEnsemble.ts";
 import { EnsembleVerifier } from "./ensembleVerifier.ts";
 import type { MemberList } from "./memberList.ts";
+import { formatMetrics, omitZnodeNames } from "./metrics.ts";
 import type { ObserveOptions } from "./options.ts";
+import { type DifferenceDetails } from "./outliers.ts";
 import { RateLimitedLeaderLink } from "./rateLimitedLeaderLink.ts";
-import {
-  disconnectedStatus,
-  formatMetrics,
-  omitZnodeNames,
-  type DifferenceDetails,
-  type ReportLine,
-  type VerificationStatus,
-} from "./reportFormat.ts";
+import { disconnectedStatus, type ReportLine, type VerificationStatus } from "./statusAndEvents.ts";
 import { copyZnode } from "./znodeVerifier.ts";
 
 /** The reason why the observer stops. */

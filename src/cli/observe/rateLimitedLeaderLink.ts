@@ -11,7 +11,7 @@ import type { PacketStream } from "../../server/peers/packetSocket.ts";
 import { formatMegabytes } from "../../util/byteSizes.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { setProgress } from "../transfer/progress.ts";
+import { setProgress } from "../terminal/progress.ts";
 import type { ObserverDataDir } from "./dataDirectory.ts";
 import { createFailure } from "./discoverEnsemble.ts";
 import { checkMemory } from "./memoryCheck.ts";

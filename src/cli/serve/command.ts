@@ -10,7 +10,7 @@ import { parseLogLevel, type LogLevel } from "../../server/log/levels.ts";
 import { parseLogFormat, type LogFormat } from "../../server/log/lineFormat.ts";
 import type { Log } from "../../server/log/logger.ts";
 import type { ProcessLogOptions } from "../../server/log/processLogger.ts";
-import { checkWritable } from "../../server/log/writableFile.ts";
+import { checkWritable } from "../../server/log/writePermissionCheck.ts";
 import type { ServerDeps } from "../../server/server.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";

@@ -2,7 +2,7 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import { NodeExistsError, NoNodeError } from "../../client/errors.ts";
 import { ignoreError } from "../../client/ignoreError.ts";
 import { openAcl } from "../../client/subtree/batchOps.ts";
-import { encodeUtf8 } from "../../core/auth/charsets.ts";
+import { encodeUtf8 } from "../../core/auth/utf8AndLatin1.ts";
 import {
   getLimitsPath,
   getStatsPath,

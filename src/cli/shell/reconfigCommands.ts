@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { GetDataResponse, ReconfigRequest } from "../../../protocol/records/client.ts";
 import { sortInPropertiesOrder } from "../../core/jvm/propertiesOrder.ts";
-import { parseJavaProperties } from "../../server/config/javaProperties.ts";
+import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { configPath } from "../../util/znodePaths.ts";
 import { createUsageError, parseInt64, type ParsedShellArgs, type ShellCommand } from "./commandRunner.ts";

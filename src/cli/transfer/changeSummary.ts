@@ -2,7 +2,7 @@ import { changeDescriptions, type Change } from "../../client/subtree/diff.ts";
 import { monotonicMs, setImmediate } from "../../node/realTime.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { getParentPath } from "../../util/znodePaths.ts";
-import { formatCount } from "./progress.ts";
+import { formatCount } from "../terminal/progress.ts";
 
 /** Maximum number of paths displayed for each kind of change. */
 const maxDisplayedPaths = 5;

@@ -19,10 +19,11 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { defaultConnectString, openConnection } from "../connection/openConnection.ts";
 import { toConnectionArgs, type ConnectionArgs } from "../connection/options.ts";
+import { parseRecoveryTarget } from "../storedData/pointInTime.ts";
+import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { nodeCodec } from "./exportLineCodec.ts";
-import { loadState } from "./loadState.ts";
-import { createStopSignal, parsePathOption, parseRecoveryTarget, rejectChroot } from "./options.ts";
-import { formatCount, setProgress, withProgress } from "./progress.ts";
+import { loadState } from "./loadSource.ts";
+import { createStopSignal, parsePathOption, rejectChroot } from "./options.ts";
 import { createSubtreeFilter, readServerTree } from "./readServerTree.ts";
 
 /** Maximum number of skipped ephemeral znodes to list. */

@@ -17,12 +17,12 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { openConnection } from "../connection/openConnection.ts";
 import { toConnectionArgs } from "../connection/options.ts";
+import { createTree } from "../storedData/snapshotLoader.ts";
+import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
+import { reconcile } from "./applyImportOrRestore.ts";
 import { nodeCodec } from "./exportLineCodec.ts";
 import { createStopSignal, parseMaxSequenceSkips, rejectChroot } from "./options.ts";
-import { reconcile } from "./planAndApply.ts";
-import { formatCount, setProgress, withProgress } from "./progress.ts";
 import { readServerTree } from "./readServerTree.ts";
-import { createTree } from "./snapshotLoader.ts";
 
 /** Maximum line length. A znode can hold 1 MB of data, and JSON escaping can make it six times as large. */
 const maxLineBytes = 64 * 1024 * 1024;

@@ -4,8 +4,8 @@ import { openAcl } from "../../client/subtree/batchOps.ts";
 import type { ZnodeSource } from "../../client/subtree/znodeSource.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
+import { formatCount } from "../terminal/progress.ts";
 import type { AclChange } from "./changeSummary.ts";
-import { formatCount } from "./progress.ts";
 import { readAuthSchemes } from "./readServerTree.ts";
 
 const creatorAllEntry: ACL = { perms: Perms.ALL, id: { scheme: "auth", id: "" } };

@@ -22,8 +22,8 @@ import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { getParentPath } from "../../util/znodePaths.ts";
-import { formatCount, setProgress } from "./progress.ts";
-import { createTree } from "./snapshotLoader.ts";
+import { createTree } from "../storedData/snapshotLoader.ts";
+import { formatCount, setProgress } from "../terminal/progress.ts";
 
 /** A hint on authenticating as a user who can read and write all znodes. */
 const superuserHint = "authenticate as a superuser with --auth digest:super:<password>";

@@ -1,7 +1,7 @@
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import type { ACL, Stat } from "../../../protocol/records/client.ts";
-import { decodeUtf8, encodeUtf8 } from "../../core/auth/charsets.ts";
+import { decodeUtf8, encodeUtf8 } from "../../core/auth/utf8AndLatin1.ts";
 import { noNode, type NodeRef } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { readTtlMs, type OwnerKind } from "../../core/tree/znode/ephemeralOwner.ts";

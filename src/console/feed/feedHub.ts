@@ -4,11 +4,10 @@ import type { WebSocket } from "ws";
 import type { AuthId } from "../../core/auth/authId.ts";
 import { clearInterval, clearTimeout, setInterval, setTimeout } from "../../node/realTime.ts";
 import type { AccessGuard } from "../../server/admin/commandAuthorization.ts";
-import { identifyCaller } from "../../server/admin/hostAndOriginChecks.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
-import { isLoopback } from "../../server/config/listenAddress.ts";
-import { formatVersion } from "../../server/runtime/formatVersion.ts";
+import { formatVersion } from "../../server/runtime/productVersion.ts";
 import type { ServerEvent } from "../messages/feed.ts";
+import { isAuthExempt } from "./authentication.ts";
 import { FeedConnection } from "./feedConnection.ts";
 import { getRecorder, type FeedRecorder } from "./feedRecorder.ts";
 import { getServerStatus } from "./serverStatus.ts";
@@ -52,7 +51,7 @@ export class FeedHub {
       timelines: this.#timelines,
       recorder: this.#recorder,
       txnHistory: this.#txnHistory,
-      isAuthExempt: this.#context.unlistedObserver === undefined && this.#isAuthExempt(upgradeRequest),
+      isAuthExempt: isAuthExempt(this.#context, upgradeRequest.request),
       verifyCredentials: (credentials) => this.#verifyCredentials(credentials, upgradeRequest),
       onHandshake: () => {
         this.#startPublishing();
@@ -69,19 +68,6 @@ export class FeedHub {
       this.#connections.delete(connection);
       if (this.#connections.size === 0) this.#stopPublishing();
     });
-  }
-
-  /**
-   * Returns true if authentication can be skipped: the server listens only on loopback addresses, and the
-   * request did not come through a proxy.
-   */
-  #isAuthExempt({ request }: UpgradeRequest): boolean {
-    const { admin, network, auth } = this.#context.config;
-    const hosts = [admin?.address, network.clientAddress, network.secureClientAddress].flatMap(
-      (address) => address ?? [],
-    );
-    const isLoopbackOnly = hosts.every(({ host }) => host !== null && isLoopback(host));
-    return isLoopbackOnly && identifyCaller(request, auth.useXForwardedFor).isLocal;
   }
 
   /** Verifies credentials the same way as for an admin command that requires authentication. */

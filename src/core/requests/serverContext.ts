@@ -1,7 +1,8 @@
 import { QuotaReporter } from "../tree/quota/quotaReporter.ts";
 import { ConnectResponder } from "./clients/connectCodec.ts";
-import { MemoryAdmission, RejectionLog } from "./clients/connectionAndMemoryLimits.ts";
+import { RejectionLog } from "./clients/connectionCountLimits.ts";
 import { ConnectionManager, WatcherCleaner } from "./clients/connectionManager.ts";
+import { MemoryAdmission } from "./clients/memoryAdmission.ts";
 import { ReplySender } from "./clients/replySender.ts";
 import { RequestThrottleQueue } from "./clients/requestThrottleQueue.ts";
 import { SessionLeases } from "./clients/sessionLeases.ts";

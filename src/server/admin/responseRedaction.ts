@@ -1,4 +1,4 @@
-import { hasLineContinuation, parseJavaProperties } from "../config/javaProperties.ts";
+import { hasLineContinuation, parseJavaProperties } from "../config/propertiesFileParser.ts";
 
 /** Placeholder for secrets in responses, as in ZooKeeper's LogRedactor. */
 const redactedPlaceholder = "***";

@@ -5,10 +5,11 @@ import { Notice } from "../../util/zabraError.ts";
 import { findProviderScheme } from "./authConfig.ts";
 import { REDACTED, stripPathPrefix, type ApacheServer } from "./inspectApacheProcess.ts";
 import { getJavaSecurityHint, isSecuritySetting } from "./isSecuritySetting.ts";
+import { decodeJavaLong, parseJavaDouble, parseJavaLong } from "./javaNumberParser.ts";
 import { isServerProperty } from "./jvmOptions.ts";
 import { findSettingSpec, getPropertyName, isNonServerSetting, type SettingSpec } from "./knownSettings.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
-import { decodeJavaLong, parseJavaDouble, parseJavaLong, type SourcedValue } from "./settingsStore.ts";
+import { type SourcedValue } from "./settingsStore.ts";
 
 /** Matches logging and tuning settings, for which a mismatch is only a warning rather than an error. */
 const NONCRITICAL_SETTING_PATTERN =

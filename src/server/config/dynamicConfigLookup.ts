@@ -6,8 +6,8 @@ import { hasSameQuorumAddresses } from "../../core/zab/quorum/quorumServer.ts";
 import { createFileError, readTextFile, trimBlanks } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { parseJavaProperties } from "./javaProperties.ts";
 import { normalizeLines } from "./lenientParser.ts";
+import { parseJavaProperties } from "./propertiesFileParser.ts";
 import { readPropertiesFile } from "./zooCfgReader.ts";
 
 /** Returns the file path for a committed configuration. The name ends with the version in hexadecimal. */

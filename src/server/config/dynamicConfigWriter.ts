@@ -22,8 +22,8 @@ import {
   isConfigInDataDir,
   removeOlderStoredLists,
 } from "./dynamicConfigLookup.ts";
-import { parseJavaProperties } from "./javaProperties.ts";
 import { escapePath, normalizeLines } from "./lenientParser.ts";
+import { parseJavaProperties } from "./propertiesFileParser.ts";
 
 /**
  * Stores a member's dynamic configurations next to its zoo.cfg, as ZooKeeper does

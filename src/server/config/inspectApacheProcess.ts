@@ -4,7 +4,6 @@ import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { parsePositionalArgs } from "./defaultsAndOverrides.ts";
-import { parseJavaProperties, standardJvmProperties } from "./javaProperties.ts";
 import { parseHeapLimit } from "./heapLimit.ts";
 import {
   collectSystemProperties,
@@ -13,6 +12,7 @@ import {
   type JvmOptionSource,
 } from "./jvmOptions.ts";
 import { findSettingSpec, getPropertyName, getSettingSpec } from "./knownSettings.ts";
+import { parseJavaProperties, standardJvmProperties } from "./propertiesFileParser.ts";
 import { ConfigNotices, Settings, type SourcedValue } from "./settingsStore.ts";
 
 const probeTimeoutMs = 20_000;

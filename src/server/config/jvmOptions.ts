@@ -4,15 +4,15 @@ import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
 import { isSecuritySetting } from "./isSecuritySetting.ts";
+import { findSettingSpec, getPropertyName, isNonServerSetting } from "./knownSettings.ts";
+import type { ConfigNotices, SourcedValue } from "./settingsStore.ts";
 import {
   readAssignments,
   restoreOriginalText,
   unevaluatedMarker,
   type Assignment,
   type ParsedScript,
-} from "./javaEnv.ts";
-import { findSettingSpec, getPropertyName, isNonServerSetting } from "./knownSettings.ts";
-import type { ConfigNotices, SourcedValue } from "./settingsStore.ts";
+} from "./shellScriptParser.ts";
 
 /** System properties from `-Dname=value` options, keyed by full name. The last option for a name wins. */
 type SystemProperties = Map<string, SourcedValue>;
@@ -108,7 +108,7 @@ function isMetricsAgent(arg: string): boolean {
  * Returns advice on exporting metrics from Zabra, reusing the port from a jmx_exporter option of the form
  * `=[host:]port:rules.yaml`.
  */
-function getMetricsHint(agentOption: string): string {
+export function getMetricsHint(agentOption: string): string {
   const [, port = "7000"] = /=(?:[^=]*:)?(\d{1,5}):[^:]*$/.exec(agentOption) ?? [];
   return (
     "for Prometheus, set " +
@@ -135,21 +135,6 @@ export function isServerProperty(property: string): boolean {
 /** Returns true if the JVM option sets a memory size. */
 function isMemoryOption(arg: string): boolean {
   return /^-X(m[sxn]|ss|X:(Max|Min|Initial)(RAM|Heap))/.test(arg);
-}
-
-const JMX_VARIABLES = ["JMXPORT", "JMXAUTH", "JMXSSL", "JMXLOG4J", "JMXHOSTNAME", "JMXLOCALONLY"];
-
-/** Warns that the JMX variables of ZooKeeper's start scripts, such as JMXPORT, have no effect in Zabra. */
-export function warnAboutJmxVariables(
-  env: Readonly<Record<string, string | undefined>>,
-  notices: ConfigNotices,
-): void {
-  const presentVariables = JMX_VARIABLES.filter((name) => env[name]);
-  if (presentVariables.length > 0)
-    notices.warn(
-      `${presentVariables.join(", ")}: JMX requires a JVM`,
-      `these variables have no effect; ${getMetricsHint("")}`,
-    );
 }
 
 const ESCAPES: Readonly<Record<string, string | undefined>> = { n: "\n", r: "\r", t: "\t", f: "\f" };

@@ -8,9 +8,9 @@ import {
   type ConfigInput,
   type ExplicitConfig,
 } from "./defaultsAndOverrides.ts";
-import { warnAboutImageVariables } from "./dockerEnvWarnings.ts";
 import { parseHeapLimit } from "./heapLimit.ts";
-import { collectOptionSources, collectSystemProperties, warnAboutJmxVariables } from "./jvmOptions.ts";
+import { warnAboutImageVariables, warnAboutJmxVariables } from "./ignoredEnvVariables.ts";
+import { collectOptionSources, collectSystemProperties } from "./jvmOptions.ts";
 import { resolveAlias } from "./knownSettings.ts";
 import { isLoopback } from "./listenAddress.ts";
 import { checkJaasUsers } from "./saslAndJaasConfig.ts";
@@ -25,13 +25,9 @@ import {
   type ConfigEntry,
   type SourcedValue,
 } from "./settingsStore.ts";
+import { warnAboutImplausibleValues, warnAboutIneffectiveValues } from "./suspiciousValues.ts";
 import { checkUnknownSettings } from "./unrecognizedSettings.ts";
-import {
-  checkSettingSupport,
-  checkUnreadValues,
-  warnAboutImplausibleValues,
-  warnAboutIneffectiveValues,
-} from "./valueChecks.ts";
+import { checkSettingSupport, checkUnreadValues } from "./unsupportedSettings.ts";
 import { explainMissingSetting } from "./zooCfgReader.ts";
 
 /** A validated server configuration. */

@@ -2,7 +2,7 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { LOG_LEVELS, parseLogLevel, type LogLevel } from "../log/levels.ts";
 import { createDateFormatter } from "../log/logbackPattern.ts";
 import type { RotatingFileConfig } from "../log/rotatingFile.ts";
-import { parseJavaProperties } from "./javaProperties.ts";
+import { parseJavaProperties } from "./propertiesFileParser.ts";
 
 /** An element of an XML document. */
 interface XmlElement {

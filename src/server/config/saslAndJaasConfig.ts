@@ -10,9 +10,9 @@ import { getEffectivePasswords } from "../../core/auth/sasl/negotiation.ts";
 import { createFileError, readTextFile } from "../../node/textFile.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { saslUserPrefix, type AuthConfig } from "./authConfig.ts";
-import { standardJvmProperties } from "./javaProperties.ts";
 import { buildKerberosConfig, findKerberosOptions, type KerberosConfig } from "./kerberosConfig.ts";
 import { doubleQuotes } from "./lenientParser.ts";
+import { standardJvmProperties } from "./propertiesFileParser.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
 
 /** SASL settings for client authentication. */

@@ -5,60 +5,16 @@ import { buildAuthConfig, type AuthConfig } from "./authConfig.ts";
 import { buildNetworkConfig, type NetworkConfig } from "./clientPortConfig.ts";
 import type { EnsembleConfig } from "./ensembleConfig.ts";
 import { getSettingSpec } from "./knownSettings.ts";
-import {
-  buildLimitsConfig,
-  buildThrottleConfig,
-  type LimitsConfig,
-  type ThrottleConfig,
-} from "./limitsConfig.ts";
+import { buildLimitsConfig, type LimitsConfig } from "./limitsConfig.ts";
 import { buildLogConfig, type LogConfig } from "./logConfig.ts";
 import { buildMetricsConfig, type MetricsConfig } from "./metricsConfig.ts";
 import { buildSaslConfig, type SaslConfig } from "./saslAndJaasConfig.ts";
 import type { Membership } from "./serverList.ts";
+import { type SessionsConfig, buildSessionsConfig } from "./sessionsConfig.ts";
 import type { Settings } from "./settingsStore.ts";
 import { buildDiskConfig, type DiskConfig } from "./storageConfig.ts";
+import { buildThrottleConfig, type ThrottleConfig } from "./throttleConfig.ts";
 import { buildClientTlsConfig, type ClientTlsConfig } from "./tlsConfig.ts";
-
-/** Tick time and session settings. */
-interface SessionsConfig {
-  readonly tickTimeMs: number;
-  readonly minSessionTimeoutMs: number;
-  readonly maxSessionTimeoutMs: number;
-  readonly localSessionsEnabled: boolean;
-  readonly localSessionsUpgradingEnabled: boolean;
-  readonly closeSessionTxnEnabled: boolean;
-}
-
-function buildSessionsConfig(settings: Settings): SessionsConfig {
-  const tickTimeMs = settings.getInt("tickTime");
-  if (tickTimeMs <= 0) throw settings.createError("tickTime", "must be a positive number of milliseconds");
-  const minSessionTimeoutMs = readSessionTimeout(settings, "minSessionTimeout", 2 * tickTimeMs);
-  const maxSessionTimeoutMs = readSessionTimeout(settings, "maxSessionTimeout", 20 * tickTimeMs);
-  if (minSessionTimeoutMs > maxSessionTimeoutMs) {
-    const name = settings.find("minSessionTimeout") === undefined ? "maxSessionTimeout" : "minSessionTimeout";
-    throw settings.createError(
-      name,
-      `minSessionTimeout (${minSessionTimeoutMs}) must not be greater than maxSessionTimeout ` +
-        `(${maxSessionTimeoutMs})`,
-    );
-  }
-  return {
-    tickTimeMs,
-    minSessionTimeoutMs,
-    maxSessionTimeoutMs,
-    localSessionsEnabled: settings.getBoolean("localSessionsEnabled"),
-    localSessionsUpgradingEnabled: settings.getBoolean("localSessionsUpgradingEnabled"),
-    closeSessionTxnEnabled: settings.getBoolean("closeSessionTxn.enabled"),
-  };
-}
-
-/** Reads a session timeout. Returns `fallback` if the setting is absent or -1. */
-function readSessionTimeout(settings: Settings, name: string, fallback: number): number {
-  const value = settings.getInt(name, -1);
-  if (value !== -1) return value;
-  settings.recordEffective(name, String(fallback));
-  return fallback;
-}
 
 export type { DiskConfig } from "./storageConfig.ts";
 export type { AuthProviderScheme, AuthConfig } from "./authConfig.ts";

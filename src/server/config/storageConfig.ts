@@ -1,5 +1,6 @@
 import { resolveLogDir } from "./dataDirResolution.ts";
-import { formatSuggestion, parseJavaInt, type Settings } from "./settingsStore.ts";
+import { parseJavaInt } from "./javaNumberParser.ts";
+import { formatSuggestion, type Settings } from "./settingsStore.ts";
 
 /** Data directory and persistence settings. */
 export interface DiskConfig {

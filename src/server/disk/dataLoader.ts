@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
 import type { LogMessage } from "../../core/logMessage.ts";
 import { ServerMetrics } from "../../core/metrics/serverMetrics.ts";
-import { TreeLoader } from "../../core/requests/maintenance/treeLoader.ts";
+import { TreeLoader } from "../../core/requests/maintenance/treeAndSessionRecovery.ts";
 import type { SessionTimeouts } from "../../core/requests/sessions/session.ts";
 import { CommittedLog } from "../../core/storage/committedLog.ts";
 import type { ServerStorage } from "../../core/storage/diskStorage.ts";

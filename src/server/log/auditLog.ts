@@ -10,7 +10,7 @@ import {
   type RotatingFileConfig,
   type RotationOptions,
 } from "./rotatingFile.ts";
-import { openWritable } from "./writableFile.ts";
+import { openWritable } from "./writePermissionCheck.ts";
 
 /** Name of ZooKeeper's audit logger, which identifies audit lines in the server log. */
 const auditLoggerName = "audit.Slf4jAuditLogger";

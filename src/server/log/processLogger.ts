@@ -7,7 +7,7 @@ import { apacheLogPattern, createPatternLayout } from "./logbackPattern.ts";
 import { createLog, formatDroppedLinesMessage, type Log } from "./logger.ts";
 import { LogFile, toRotationOptions, type RotatingFileConfig } from "./rotatingFile.ts";
 import { getStdoutPipe, restoreBlockingMode, type LogDestination } from "./stdout.ts";
-import { openWritable } from "./writableFile.ts";
+import { openWritable } from "./writePermissionCheck.ts";
 
 export interface ProcessLogOptions {
   readonly level: LogLevel;

@@ -96,3 +96,17 @@ function isListening(address: string, port: number): Promise<boolean> {
     socket.on("connect", () => finish(socket.localPort !== port));
   });
 }
+
+/**
+ * Rejects with EADDRINUSE if another program listens on an overlapping address, as `listen` does on Linux.
+ * Call this before listening. On macOS, BSD and Windows, a socket can bind 127.0.0.1 while another program
+ * listens on all addresses at the same port, and vice versa. One program then silently receives the other's
+ * connections.
+ *
+ * @param host Null for all addresses of the machine.
+ */
+export async function checkPortOverlap(host: string | null, port: number): Promise<void> {
+  if (process.platform === "linux" || port === 0) return;
+  const { rejectIfListening } = await import("./portInUseProbe.ts");
+  await rejectIfListening(host, port);
+}

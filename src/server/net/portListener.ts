@@ -2,20 +2,7 @@ import type { EventEmitter } from "node:events";
 import { Server, type AddressInfo } from "node:net";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { resolveListenAddresses } from "./addresses.ts";
-
-/**
- * Rejects with EADDRINUSE if another program listens on an overlapping address, as `listen` does on Linux.
- * Call this before listening. On macOS, BSD and Windows, a socket can bind 127.0.0.1 while another program
- * listens on all addresses at the same port, and vice versa. One program then silently receives the other's
- * connections.
- *
- * @param host Null for all addresses of the machine.
- */
-export async function checkPortOverlap(host: string | null, port: number): Promise<void> {
-  if (process.platform === "linux" || port === 0) return;
-  const { rejectIfListening } = await import("./portInUseProbe.ts");
-  await rejectIfListening(host, port);
-}
+import { checkPortOverlap } from "./portInUseProbe.ts";
 
 /** Address and port to listen on. */
 interface ListenOptions {

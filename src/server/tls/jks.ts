@@ -1,12 +1,7 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import { DerError, DerReader } from "./derReader.ts";
 import { encodeBmpString } from "./keyStoreDecryption.ts";
-import {
-  StoreFormatError,
-  StorePasswordError,
-  type StoreContent,
-  type StoredKey,
-} from "./storeTypesAndErrors.ts";
+import { StoreFormatError, StorePasswordError, type StoreContent, type StoredKey } from "./storeContent.ts";
 
 /** The first four bytes of a JKS file. */
 export const JKS_MAGIC = 0xfeedfeed;

@@ -7,12 +7,7 @@ import { JKS_MAGIC, parseJks } from "./jks.ts";
 import { decodePemKey, parsePem } from "./pem.ts";
 import { parsePkcs12 } from "./pkcs12.ts";
 import type { StoreSettings } from "./settings.ts";
-import {
-  StoreFormatError,
-  StorePasswordError,
-  type StoreContent,
-  type StoredKey,
-} from "./storeTypesAndErrors.ts";
+import { StoreFormatError, StorePasswordError, type StoreContent, type StoredKey } from "./storeContent.ts";
 
 type StoreType = "JKS" | "PEM" | "PKCS12";
 

@@ -1,7 +1,7 @@
 import { createPrivateKey } from "node:crypto";
 import { DerReader } from "./derReader.ts";
 import { decryptWithPassword, UnsupportedAlgorithmError } from "./keyStoreDecryption.ts";
-import { StoreFormatError, StorePasswordError } from "./storeTypesAndErrors.ts";
+import { StoreFormatError, StorePasswordError } from "./storeContent.ts";
 
 /**
  * Contents of a PEM file. As in ZooKeeper's PemReader, a block is recognized if its label ends in CERTIFICATE

@@ -6,7 +6,7 @@ import {
   readIterations,
   UnsupportedAlgorithmError,
 } from "./keyStoreDecryption.ts";
-import { StoreFormatError, StorePasswordError, type StoreContent } from "./storeTypesAndErrors.ts";
+import { StoreFormatError, StorePasswordError, type StoreContent } from "./storeContent.ts";
 
 const DATA_OID = "1.2.840.113549.1.7.1";
 const ENCRYPTED_DATA_OID = "1.2.840.113549.1.7.6";

@@ -4,7 +4,7 @@ import { createEmbeddedLog } from "../../server/log/embeddedLogger.ts";
 import type { Log } from "../../server/log/logger.ts";
 import { getSystemErrorCode } from "../../server/net/listenErrors.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import type { FaultControllerPort } from "../faults/controllerPort.ts";
+import type { FaultControllerPort } from "../consoleFaults/controllerPort.ts";
 import { ClockAdvancer, createExpiryTrackingLog, expireSessions } from "./advanceTimeAndExpiry.ts";
 import { ClusterMember, maxServers, type MemberDeps } from "./clusterMember.ts";
 import { ConnectionTracker, type TrackedSession } from "./connectionTracker.ts";

@@ -6,13 +6,13 @@ import {
   type ServerResponse,
 } from "node:http";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
-import { isLoopbackHostHeader, matchesSecret } from "../../server/admin/http/loopbackGuard.ts";
+import { isLoopbackHostHeader, matchesSecret } from "../../server/admin/http/controlPortGuard.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { getHttpStatus, ZabraError } from "../../util/zabraError.ts";
 import { createSharedResourceError } from "../cluster/parseFault.ts";
+import type { TestSpace } from "../spaces.ts";
 import type { FaultSpec, TestOperations } from "../testOperations.ts";
 import type { PartitionOptions, TestServer, TestServerMember } from "../testServer.ts";
-import type { TestSpace } from "../testSpace.ts";
 import type { TreeSpec } from "../znodes/treeFormat.ts";
 
 /** The inputs of a control API request. */

@@ -16,19 +16,19 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { mock } from "node:test";
 import { expect } from "chai";
-import { deleteBackup, deleteHistory } from "../../../src/cli/backup/listAndDelete.ts";
-import { findDeletableBackups, pruneBackups } from "../../../src/cli/backup/retention.ts";
-import { takeBackup } from "../../../src/cli/backup/takeBackup.ts";
-import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
+import { getBackupRecordPath, readRecord } from "../../../src/cli/backup/catalog/backupJson.ts";
 import {
   describeBackup,
   groupHistories,
   listBackups,
   parseBackupTime,
   readCatalog,
-} from "../../../src/cli/transfer/backupCatalog.ts";
-import { getBackupRecordPath, readRecord } from "../../../src/cli/transfer/backupRecord.ts";
-import { loadState, type StateSource } from "../../../src/cli/transfer/loadState.ts";
+} from "../../../src/cli/backup/catalog/catalog.ts";
+import { deleteBackup, deleteHistory } from "../../../src/cli/backup/listAndDelete.ts";
+import { findDeletableBackups, pruneBackups } from "../../../src/cli/backup/retention.ts";
+import { takeBackup } from "../../../src/cli/backup/takeBackup.ts";
+import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
+import { loadState, type StateSource } from "../../../src/cli/transfer/loadSource.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 

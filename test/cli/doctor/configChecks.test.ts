@@ -7,7 +7,7 @@ import { createDefaultConnectionArgs } from "../../../src/cli/connection/options
 import { diagnoseConfig } from "../../../src/cli/doctor/configDiagnosis.ts";
 import { formatBackupCommand } from "../../../src/cli/doctor/dataLocation.ts";
 import { diagnoseServers } from "../../../src/cli/doctor/remoteDiagnosis.ts";
-import { withProgress } from "../../../src/cli/transfer/progress.ts";
+import { withProgress } from "../../../src/cli/terminal/progress.ts";
 import { connect } from "../../../src/client/node/nodeClient.ts";
 import { startServer } from "../../../src/index.ts";
 import { quoteShellArg } from "../../../src/node/shellQuote.ts";

@@ -6,7 +6,7 @@ import { getLocationFromPath } from "../../../src/cli/doctor/dataLocation.ts";
 import { checkOwnership, type PermissionChecker } from "../../../src/cli/doctor/directoryChecks.ts";
 import { checkDiskSpace } from "../../../src/cli/doctor/diskSpaceChecks.ts";
 import { checkClocks, summarizeLogs } from "../../../src/cli/doctor/logAnalysis.ts";
-import { withProgress } from "../../../src/cli/transfer/progress.ts";
+import { withProgress } from "../../../src/cli/terminal/progress.ts";
 import { withGoldenCopy } from "../../harness/goldenDisk.ts";
 import { skipUnless } from "../../harness/platform.ts";
 import { getSingleFinding } from "./testHelpers.ts";

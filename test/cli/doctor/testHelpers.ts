@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { diagnoseData, type DataDiagnosis } from "../../../src/cli/doctor/dataDiagnosis.ts";
 import { getLocationFromPath } from "../../../src/cli/doctor/dataLocation.ts";
 import type { Finding, FindingKind } from "../../../src/cli/doctor/reportFormat.ts";
-import { withProgress } from "../../../src/cli/transfer/progress.ts";
+import { withProgress } from "../../../src/cli/terminal/progress.ts";
 
 /** Runs the `zabra doctor` checks on a data directory. */
 export function diagnoseDataDir(dataDir: string, logDir?: string): Promise<DataDiagnosis> {

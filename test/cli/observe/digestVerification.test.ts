@@ -1,16 +1,11 @@
 import { expect } from "chai";
 import { OpCode } from "../../../protocol/opcodes.ts";
-import {
-  compareVoters,
-  DigestVerifier,
-  fetchDigestHistory,
-  isKnownMisprediction,
-} from "../../../src/cli/observe/digestVerifier.ts";
-import { createTree } from "../../../src/cli/transfer/snapshotLoader.ts";
+import { DigestVerifier, isKnownMisprediction } from "../../../src/cli/observe/digestVerifier.ts";
+import { compareVoters, fetchDigestHistory } from "../../../src/cli/observe/voterDigests.ts";
+import { createTree } from "../../../src/cli/storedData/snapshotLoader.ts";
 import { applyTxn } from "../../../src/core/requests/writes/applyTxn.ts";
 import type { DecodedTxn, TxnOp } from "../../../src/core/requests/writes/txnOp.ts";
-import { DigestRecovery } from "../../../src/core/zab/learner/digestMismatch.ts";
-import { DigestChecker } from "../../../src/core/zab/learner/learner.ts";
+import { DigestChecker, DigestRecovery } from "../../../src/core/zab/learner/digestMismatch.ts";
 import { CoreHarness } from "../../harness/coreHarness.ts";
 import { SeededRandom } from "../../simulation/random.ts";
 

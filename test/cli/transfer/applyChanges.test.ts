@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { reconcile } from "../../../src/cli/transfer/planAndApply.ts";
+import { reconcile } from "../../../src/cli/transfer/applyImportOrRestore.ts";
 import { readServerTree } from "../../../src/cli/transfer/readServerTree.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";

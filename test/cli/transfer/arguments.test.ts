@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { parseRecoveryTarget } from "../../../src/cli/transfer/options.ts";
+import { parseRecoveryTarget } from "../../../src/cli/storedData/pointInTime.ts";
 
 describe("parseRecoveryTarget", () => {
   it("parses ISO 8601 values for --time, defaulting to the local time zone", () => {

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { expect } from "chai";
-import { reconcile } from "../../../src/cli/transfer/planAndApply.ts";
+import { reconcile } from "../../../src/cli/transfer/applyImportOrRestore.ts";
 import { createSubtreeFilter, readServerTree } from "../../../src/cli/transfer/readServerTree.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import type { AclSpec } from "../../../src/client/operationCodec.ts";

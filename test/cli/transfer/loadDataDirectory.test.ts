@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { loadDataDir } from "../../../src/cli/transfer/dataDirLoader.ts";
+import { loadDataDir } from "../../../src/cli/storedData/dataDirLoader.ts";
 import { getGoldenDiskPath } from "../../harness/goldenDisk.ts";
 
 describe("loadDataDir", () => {

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { PointInTimeLocator, type TimeLookupResult } from "../../../src/cli/transfer/pointInTimeSearch.ts";
+import { PointInTimeLocator, type TimeLookupResult } from "../../../src/cli/storedData/pointInTime.ts";
 
 const nowMs = 1_000_000;
 

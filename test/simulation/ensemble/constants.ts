@@ -9,13 +9,13 @@ const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, rea
   "requests/pipeline/proposalAckTracker.ts": { maxCommitBatch: [1, 3] },
   "requests/pipeline/writePipeline.ts": { maxZxidCounter: [400, 2000] },
   "requests/pipeline/sessionCloseLimiter.ts": { maxCloseCost: [1, 10] },
-  "requests/pipeline/readHandler.ts": {
+  "requests/pipeline/expensiveReadLimiter.ts": {
     maxCostPerTick: [64],
     minExpensiveBytes: [8],
-    maxSetWatchesBatch: [1, 2],
   },
+  "requests/pipeline/readHandler.ts": { maxSetWatchesBatch: [1, 2] },
   "requests/clients/clientConnection.ts": { maxHeldRequests: [2], minPendingLimit: [3] },
-  "requests/clients/connectionAndMemoryLimits.ts": {
+  "requests/clients/memoryAdmission.ts": {
     maxSetWatchesBytes: [30],
     maxIdentityLength: [20],
     maxAcceptsPerCheck: [1],

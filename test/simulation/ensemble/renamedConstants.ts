@@ -9,19 +9,18 @@ export const originalConstantKeys: ReadonlyMap<string, string> = new Map(
     "requests/pipeline/proposalAckTracker.ts:maxCommitBatch": "server/pipeline/broadcast.ts:commitsAtOnceMax",
     "requests/pipeline/writePipeline.ts:maxZxidCounter": "server/pipeline/writePath.ts:counterMax",
     "requests/pipeline/sessionCloseLimiter.ts:maxCloseCost": "server/pipeline/sessionEnds.ts:endCostMax",
-    "requests/pipeline/readHandler.ts:maxCostPerTick": "server/pipeline/longReads.ts:costMax",
-    "requests/pipeline/readHandler.ts:minExpensiveBytes": "server/pipeline/longReads.ts:longBytesMin",
+    "requests/pipeline/expensiveReadLimiter.ts:maxCostPerTick": "server/pipeline/longReads.ts:costMax",
+    "requests/pipeline/expensiveReadLimiter.ts:minExpensiveBytes":
+      "server/pipeline/longReads.ts:longBytesMin",
     "requests/pipeline/readHandler.ts:maxSetWatchesBatch": "server/pipeline/longReads.ts:watchesAtOnceMax",
     "requests/clients/clientConnection.ts:maxHeldRequests":
       "server/clients/waitingRequests.ts:heldRequestsMax",
     "requests/clients/clientConnection.ts:minPendingLimit":
       "server/clients/waitingRequests.ts:waitingRequestsMin",
-    "requests/clients/connectionAndMemoryLimits.ts:maxSetWatchesBytes":
+    "requests/clients/memoryAdmission.ts:maxSetWatchesBytes":
       "server/clients/memoryRoom.ts:returningBytesMax",
-    "requests/clients/connectionAndMemoryLimits.ts:maxIdentityLength":
-      "server/clients/memoryRoom.ts:authUnitsMax",
-    "requests/clients/connectionAndMemoryLimits.ts:maxAcceptsPerCheck":
-      "server/clients/memoryRoom.ts:acceptedMax",
+    "requests/clients/memoryAdmission.ts:maxIdentityLength": "server/clients/memoryRoom.ts:authUnitsMax",
+    "requests/clients/memoryAdmission.ts:maxAcceptsPerCheck": "server/clients/memoryRoom.ts:acceptedMax",
     "requests/clients/sessionLeases.ts:maxHeldBytes": "server/clients/sessionLeases.ts:heldBytesMax",
     "requests/clients/connectionManager.ts:maxIdleClosesPerTick":
       "server/clients/connections.ts:closedAtOnceMax",

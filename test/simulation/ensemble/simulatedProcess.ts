@@ -10,9 +10,9 @@ import {
   maxHeldRequests,
   type ClientConnection,
 } from "../../../src/core/requests/clients/clientConnection.ts";
-import type { MemoryState } from "../../../src/core/requests/clients/connectionAndMemoryLimits.ts";
+import type { MemoryState } from "../../../src/core/requests/clients/memoryAdmission.ts";
 import type { Effects } from "../../../src/core/requests/effects.ts";
-import { TreeLoader } from "../../../src/core/requests/maintenance/treeLoader.ts";
+import { TreeLoader } from "../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import type { Role } from "../../../src/core/requests/serverRole.ts";
 import { ZooKeeperServer } from "../../../src/core/requests/zooKeeperServer.ts";
 import { CommittedLog, minCommitLogCount } from "../../../src/core/storage/committedLog.ts";

@@ -56,7 +56,7 @@ export const layerOrder: readonly string[] = [
   "src/console/feed",
   "src/server",
   "src/cli/scaling",
-  "src/testing/faults",
+  "src/testing/consoleFaults",
   "src/cli/arguments",
   "src/cli",
   "src/cli/config",
@@ -75,6 +75,9 @@ export const layerOrder: readonly string[] = [
 
   // Command-line tools.
   "src/cli/connection",
+  "src/cli/terminal",
+  "src/cli/storedData",
+  "src/cli/backup/catalog",
   "src/cli/transfer",
   "src/cli/backup",
   "src/cli/doctor",

@@ -1,9 +1,9 @@
 import { ZabraError } from "../../../util/zabraError.ts";
 import { maxBytesPerCodeUnit, encodeInto, usAscii } from "../../jvm/strings.ts";
 import { aliasScheme, type AuthId } from "../authId.ts";
-import { decodeUtf8, encodeUtf8 } from "../charsets.ts";
 import { toBase64, type HashFunctions } from "../hashFunctions.ts";
 import type { AuthSettings } from "../settings.ts";
+import { decodeUtf8, encodeUtf8 } from "../utf8AndLatin1.ts";
 import { authRejectedResult, type AuthConnection, type AuthProvider, type AuthResult } from "./provider.ts";
 
 /** Maximum size of credentials that are also hashed in legacy charsets. Each charset costs two hashes. */

@@ -1,8 +1,8 @@
 import { ZabraError } from "../../../util/zabraError.ts";
-import { decodeUtf8 } from "../charsets.ts";
 import type { HashFunctions } from "../hashFunctions.ts";
 import { isKerberosName } from "../sasl/kerberosName.ts";
 import type { AuthSettings, RegisteredProvider } from "../settings.ts";
+import { decodeUtf8 } from "../utf8AndLatin1.ts";
 import { DigestProvider } from "./digest.ts";
 import { ipProvider } from "./ip.ts";
 import { authRejectedResult, type AuthConnection, type AuthProvider, type AuthResult } from "./provider.ts";

@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeLatin1, encodeUtf8 } from "../charsets.ts";
 import { toHex, type HashFunctions } from "../hashFunctions.ts";
+import { decodeUtf8, encodeLatin1, encodeUtf8 } from "../utf8AndLatin1.ts";
 
 /**
  * The directives that the server reads from a DIGEST-MD5 response. The JDK looks for `nonce-count`, but

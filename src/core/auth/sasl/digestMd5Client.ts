@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8 } from "../charsets.ts";
 import type { HashFunctions } from "../hashFunctions.ts";
+import { decodeUtf8, encodeUtf8 } from "../utf8AndLatin1.ts";
 import { computeDigestResponse, parseDirectives, type DigestResponseInput } from "./digestMd5.ts";
 
 /** The user to authenticate as and the server to authenticate to. */

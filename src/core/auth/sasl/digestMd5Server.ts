@@ -1,6 +1,6 @@
-import { decodeUtf8, encodeUtf8 } from "../charsets.ts";
 import type { HashFunctions } from "../hashFunctions.ts";
 import { parseJavaInt } from "../providers/ip.ts";
+import { decodeUtf8, encodeUtf8 } from "../utf8AndLatin1.ts";
 import { computeDigestResponse, parseDirectives, type Directives } from "./digestMd5.ts";
 import { getAuthorizedName } from "./kerberosName.ts";
 

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from "../charsets.ts";
+import { decodeUtf8, encodeUtf8 } from "../utf8AndLatin1.ts";
 import type { AuthToLocal } from "./authToLocal.ts";
 import { describeMechanismMismatch, detectMechanism } from "./detectMechanism.ts";
 

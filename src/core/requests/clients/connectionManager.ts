@@ -6,7 +6,8 @@ import { ExpiryQueue } from "../sessions/expiryQueue.ts";
 import type { RequestRecorder } from "../telemetry/requestRecorder.ts";
 import type { WatchTables } from "../watches/watchTablesAndTriggers.ts";
 import { ClientConnection, type ConnectionOrigin } from "./clientConnection.ts";
-import { ConnectionLimits, type MemoryAdmission, type RejectionLog } from "./connectionAndMemoryLimits.ts";
+import { ConnectionLimits, type RejectionLog } from "./connectionCountLimits.ts";
+import { type MemoryAdmission } from "./memoryAdmission.ts";
 
 /**
  * Removes the watches of closed connections, and records metrics for cleanups that span several event-loop

@@ -6,7 +6,7 @@ import type { SnapshotSink } from "../../storage/types.ts";
 import type { Tree } from "../../tree/tree.ts";
 import { canBeSessionId } from "../../tree/znode/ephemeralOwner.ts";
 import type { SessionTimeouts } from "../sessions/session.ts";
-import { TreeLoader } from "./treeLoader.ts";
+import { TreeLoader } from "./treeAndSessionRecovery.ts";
 
 /**
  * The data from a snapshot that an operator is restoring. It is loaded alongside the current state and stored

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from "../../auth/charsets.ts";
+import { decodeUtf8, encodeUtf8 } from "../../auth/utf8AndLatin1.ts";
 
 /** Names of the quota znodes (ZooKeeper's Quotas class). */
 export const quotaRoot = "/zookeeper/quota";

@@ -1,20 +1,12 @@
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { getTxnPaths, type TxnOp } from "../../requests/writes/txnOp.ts";
+import { formatHex } from "../../../../protocol/zxidAndHex.ts";
+import { charsetHint } from "../../jvm/strings.ts";
+import { getTxnPaths, type DecodedTxn, type TxnOp } from "../../requests/writes/txnOp.ts";
+import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { Tree } from "../../tree/tree.ts";
 
-/**
- * Opcodes for which a ZooKeeper leader can precompute a wrong digest. The leader derives the ephemeral owner
- * from the request flags, whereas the tree derives the owner from the opcode.
- */
-export const createOpCodes: ReadonlySet<number> = new Set([
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-]);
-
 /** The result of checking a transaction's digest on a learner. */
-type DigestCheckResult =
+export type DigestCheckResult =
   /** The digest matches, or there is no digest to compare. */
   | "fits"
   /** The mismatch may have carried over from an earlier digest that the leader computed incorrectly. */
@@ -27,6 +19,17 @@ type DigestCheckResult =
   | "possible"
   /** The learner's tree differs from the leader's. */
   | "differs";
+
+/**
+ * Opcodes for which a ZooKeeper leader can precompute a wrong digest. The leader derives the ephemeral owner
+ * from the request flags, whereas the tree derives the owner from the opcode.
+ */
+export const createOpCodes: ReadonlySet<number> = new Set([
+  OpCode.create,
+  OpCode.create2,
+  OpCode.createContainer,
+  OpCode.createTTL,
+]);
 
 /**
  * Decides whether to tolerate a digest mismatch. Used by ensemble members and by `zabra observe`.
@@ -128,5 +131,82 @@ export class DigestRecovery {
       attempts.digestDeltas.push(digestDelta);
     else attempts.ignoreReason = tree.hasNonAsciiPaths() ? "charset" : "unknown";
     return attempts.ignoreReason === null;
+  }
+}
+
+/** Receives the log messages about mismatches. */
+interface MismatchListener {
+  report(level: "info" | "warn" | "error", message: string): void;
+}
+
+/** Maximum number of digest mismatches to log. */
+const maxLoggedMismatches = 10;
+/** How long the leader must have no in-flight transactions before it is assumed to be idle. */
+const leaderIdleThresholdMs = 100;
+
+/** Compares the digests in the leader's transactions with the local tree and reports mismatches. */
+export class DigestChecker {
+  readonly #listener: MismatchListener;
+  readonly #nowMs: () => number;
+  readonly #classifier = new MismatchClassifier();
+  readonly #digestRecovery: DigestRecovery;
+  #inFlightCount = 0;
+  /** Time at which the last in-flight transaction was applied, or Infinity before the first transaction. */
+  #idleSinceMs = Number.POSITIVE_INFINITY;
+
+  constructor(listener: MismatchListener, digestRecovery: DigestRecovery, nowMs: () => number) {
+    this.#digestRecovery = digestRecovery;
+    this.#listener = listener;
+    this.#nowMs = nowMs;
+  }
+
+  /**
+   * Called after the tree is loaded from the leader's snapshot. The next digest mismatch is then blamed on
+   * the leader's digest rather than on the local tree.
+   */
+  markTreeTrusted(): void {
+    this.#classifier.canInheritMismatch = true;
+  }
+
+  onProposed(): void {
+    if (this.#inFlightCount++ === 0 && this.#nowMs() - this.#idleSinceMs >= leaderIdleThresholdMs)
+      this.#classifier.onLeaderIdle();
+  }
+
+  /** Checks the tree after a transaction. Returns false if the tree must be replaced by a snapshot. */
+  check(server: ZooKeeperServer, leader: bigint, { header, op, digest }: DecodedTxn): boolean {
+    const { tree } = server;
+    const { prep, isUnlistedObserver } = server.options;
+    const shouldCompare = digest !== null && prep.digestEnabled && isUnlistedObserver !== true;
+    const isMatch = shouldCompare ? tree.matchesDigest(digest) : null;
+    const result = this.#classifier.classify(isMatch, op);
+    if (--this.#inFlightCount === 0) this.#idleSinceMs = this.#nowMs();
+    if (isMatch === true) this.#digestRecovery.onMatch(tree);
+    if (result === "fits" || digest === null) return true;
+    server.metrics.counters.digestMismatchesCount.add(1);
+    if (this.#digestRecovery.isIgnored(leader, tree)) return true;
+    if (
+      result === "differs" &&
+      !this.#digestRecovery.shouldRetry(leader, tree, tree.computeDigestDelta(digest))
+    ) {
+      this.#listener.report(
+        "warn",
+        `a new snapshot did not resolve the digest mismatch at ${formatHex(header.zxid)}; this server ` +
+          "will keep following, but cannot verify its tree until a digest matches. Check the leader's " +
+          "JVM charset, log and memory, then restart this server",
+      );
+      return true;
+    }
+    this.#logMismatch(server, header.zxid);
+    return result !== "differs";
+  }
+
+  #logMismatch(server: ZooKeeperServer, zxid: bigint): void {
+    if (server.metrics.counters.digestMismatchesCount.value > maxLoggedMismatches) return;
+    this.#listener.report(
+      "error",
+      `tree digest differs from the leader's at ${formatHex(zxid)}, so this server's data may have ` +
+        `diverged from the ensemble; ${charsetHint}`,
+    );
   }
 }

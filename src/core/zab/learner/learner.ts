@@ -5,90 +5,17 @@ import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import { getReadLimitBytes } from "../../../util/byteSizes.ts";
 import type { AuthId } from "../../auth/authId.ts";
-import { charsetHint } from "../../jvm/strings.ts";
 import type { LeaderLink } from "../../requests/serverRole.ts";
-import { readTxn, type DecodedTxn } from "../../requests/writes/txnOp.ts";
+import { readTxn } from "../../requests/writes/txnOp.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { ObserverMaster } from "../observerMaster.ts";
 import { readTxnTime, writePacket, writeRequest } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { LearnerHistory, ProposedTxn, RoleListener } from "../roleInterfaces.ts";
-import { MismatchClassifier, type DigestRecovery } from "./digestMismatch.ts";
+import { DigestChecker } from "./digestMismatch.ts";
 import { LearnerBroadcast, type LearnerBroadcastDeps } from "./learnerBroadcast.ts";
 import { LeaseRenewer } from "./leaseRenewer.ts";
 import { LearnerSync, type LearnerState, type LearnerSyncListener } from "./syncWithLeader.ts";
-
-/** Maximum number of digest mismatches to log. */
-const maxLoggedMismatches = 10;
-/** How long the leader must have no in-flight transactions before it is assumed to be idle. */
-const leaderIdleThresholdMs = 100;
-
-/** Compares the digests in the leader's transactions with the local tree and reports mismatches. */
-export class DigestChecker {
-  readonly #listener: Pick<RoleListener, "report">;
-  readonly #nowMs: () => number;
-  readonly #classifier = new MismatchClassifier();
-  readonly #digestRecovery: DigestRecovery;
-  #inFlightCount = 0;
-  /** Time at which the last in-flight transaction was applied, or Infinity before the first transaction. */
-  #idleSinceMs = Number.POSITIVE_INFINITY;
-
-  constructor(listener: Pick<RoleListener, "report">, digestRecovery: DigestRecovery, nowMs: () => number) {
-    this.#digestRecovery = digestRecovery;
-    this.#listener = listener;
-    this.#nowMs = nowMs;
-  }
-
-  /**
-   * Called after the tree is loaded from the leader's snapshot. The next digest mismatch is then blamed on
-   * the leader's digest rather than on the local tree.
-   */
-  markTreeTrusted(): void {
-    this.#classifier.canInheritMismatch = true;
-  }
-
-  onProposed(): void {
-    if (this.#inFlightCount++ === 0 && this.#nowMs() - this.#idleSinceMs >= leaderIdleThresholdMs)
-      this.#classifier.onLeaderIdle();
-  }
-
-  /** Checks the tree after a transaction. Returns false if the tree must be replaced by a snapshot. */
-  check(server: ZooKeeperServer, leader: bigint, { header, op, digest }: DecodedTxn): boolean {
-    const { tree } = server;
-    const { prep, isUnlistedObserver } = server.options;
-    const shouldCompare = digest !== null && prep.digestEnabled && isUnlistedObserver !== true;
-    const isMatch = shouldCompare ? tree.matchesDigest(digest) : null;
-    const result = this.#classifier.classify(isMatch, op);
-    if (--this.#inFlightCount === 0) this.#idleSinceMs = this.#nowMs();
-    if (isMatch === true) this.#digestRecovery.onMatch(tree);
-    if (result === "fits" || digest === null) return true;
-    server.metrics.counters.digestMismatchesCount.add(1);
-    if (this.#digestRecovery.isIgnored(leader, tree)) return true;
-    if (
-      result === "differs" &&
-      !this.#digestRecovery.shouldRetry(leader, tree, tree.computeDigestDelta(digest))
-    ) {
-      this.#listener.report(
-        "warn",
-        `a new snapshot did not resolve the digest mismatch at ${formatHex(header.zxid)}; this server ` +
-          "will keep following, but cannot verify its tree until a digest matches. Check the leader's " +
-          "JVM charset, log and memory, then restart this server",
-      );
-      return true;
-    }
-    this.#logMismatch(server, header.zxid);
-    return result !== "differs";
-  }
-
-  #logMismatch(server: ZooKeeperServer, zxid: bigint): void {
-    if (server.metrics.counters.digestMismatchesCount.value > maxLoggedMismatches) return;
-    this.#listener.report(
-      "error",
-      `tree digest differs from the leader's at ${formatHex(zxid)}, so this server's data may have ` +
-        `diverged from the ensemble; ${charsetHint}`,
-    );
-  }
-}
 
 /**
  * Detects proposals that are slow to commit. It samples the oldest proposal only on each PING, so it adds no

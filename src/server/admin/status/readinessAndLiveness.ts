@@ -10,7 +10,7 @@ import {
   type LoadProgress,
 } from "../../../core/metrics/healthReasons.ts";
 import { getRoleName } from "../../../core/metrics/serverView.ts";
-import type { MemoryState } from "../../../core/requests/clients/connectionAndMemoryLimits.ts";
+import type { MemoryState } from "../../../core/requests/clients/memoryAdmission.ts";
 import { wallMs } from "../../../node/realTime.ts";
 import type { ServerContext } from "../../runtime/context.ts";
 import type { ServerAddress } from "../../runtime/serverAddress.ts";

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { totalmem } from "node:os";
 import { getHeapStatistics, type HeapInfo } from "node:v8";
-import type { MemoryLevel, MemoryState } from "../../../core/requests/clients/connectionAndMemoryLimits.ts";
+import type { MemoryLevel, MemoryState } from "../../../core/requests/clients/memoryAdmission.ts";
 import { clearTimeout, delay, monotonicMs, setTimeout } from "../../../node/realTime.ts";
 import { runGc } from "../../../node/runtimeInternals.ts";
 import { toMebibytes } from "../../../util/byteSizes.ts";

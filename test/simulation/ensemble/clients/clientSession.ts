@@ -3,7 +3,7 @@ import { Xid } from "../../../../protocol/flags.ts";
 import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { ConnectResponse } from "../../../../protocol/records/client.ts";
-import { encodeUtf8 } from "../../../../src/core/auth/charsets.ts";
+import { encodeUtf8 } from "../../../../src/core/auth/utf8AndLatin1.ts";
 import type { ClientConnection } from "../../../../src/core/requests/clients/clientConnection.ts";
 import { encodeConnectRequest, type Reply, type ServerMessage } from "../../../harness/coreFrames.ts";
 import type { SeededRandom } from "../../random.ts";

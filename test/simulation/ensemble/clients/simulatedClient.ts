@@ -1,7 +1,7 @@
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { CreateMode } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { encodeUtf8 } from "../../../../src/core/auth/charsets.ts";
+import { encodeUtf8 } from "../../../../src/core/auth/utf8AndLatin1.ts";
 import { getLimitsPath, getStatsPath, quotaRoot } from "../../../../src/core/tree/quota/statsTrack.ts";
 import { openAcl } from "../../../harness/coreClient.ts";
 import type { Reply } from "../../../harness/coreFrames.ts";

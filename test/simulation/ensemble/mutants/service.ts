@@ -1,7 +1,7 @@
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { encodeUtf8 } from "../../../../src/core/auth/charsets.ts";
+import { encodeUtf8 } from "../../../../src/core/auth/utf8AndLatin1.ts";
 import type { Role } from "../../../../src/core/requests/serverRole.ts";
 import type { ZooKeeperServer } from "../../../../src/core/requests/zooKeeperServer.ts";
 import { statNodeName } from "../../../../src/core/tree/quota/statsTrack.ts";

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { Stat } from "../../../../protocol/records/client.ts";
-import { createTree } from "../../../../src/cli/transfer/snapshotLoader.ts";
+import { createTree } from "../../../../src/cli/storedData/snapshotLoader.ts";
 import { computeNextSequence } from "../../../../src/client/subtree/znodeSource.ts";
 import { versionRule } from "../../../../src/util/optionValidation.ts";
 

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect } from "chai";
-import { TreeLoader } from "../../../../src/core/requests/maintenance/treeLoader.ts";
+import { TreeLoader } from "../../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import type { SessionTimeouts } from "../../../../src/core/requests/sessions/session.ts";
 import { recover } from "../../../../src/core/storage/startupRecovery.ts";
 import { DataTree } from "../../../../src/core/tree/dataTree.ts";

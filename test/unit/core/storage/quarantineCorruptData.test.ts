@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import type { TreeLoader } from "../../../../src/core/requests/maintenance/treeLoader.ts";
+import type { TreeLoader } from "../../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import { CommittedLog } from "../../../../src/core/storage/committedLog.ts";
 import { DiskStorage } from "../../../../src/core/storage/diskStorage.ts";
 import { writeEpoch } from "../../../../src/core/storage/epochFiles.ts";

@@ -20,7 +20,7 @@ describe("src/core/tree", () => {
       "server/disk/snapshotRestore/restoreSnapshot.ts imports dataTree.ts",
       "server/disk/dataLoader.ts imports dataTree.ts",
       "server/disk/snapshotRestore/service.ts imports dataTree.ts",
-      "cli/transfer/snapshotLoader.ts imports dataTree.ts",
+      "cli/storedData/snapshotLoader.ts imports dataTree.ts",
     ]);
   });
 });

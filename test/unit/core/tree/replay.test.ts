@@ -4,7 +4,7 @@ import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { vector } from "../../../../protocol/jute/schema.ts";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { AclEntry, SnapshotSession } from "../../../../protocol/records/snapshot.ts";
-import { TreeLoader } from "../../../../src/core/requests/maintenance/treeLoader.ts";
+import { TreeLoader } from "../../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import { SnapshotNode } from "../../../../src/core/storage/snapshotFormat.ts";
 import type { SnapshotSource } from "../../../../src/core/storage/types.ts";
 import { DataTree } from "../../../../src/core/tree/dataTree.ts";

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
-import { createTree } from "../../../../src/cli/transfer/snapshotLoader.ts";
-import { TreeLoader } from "../../../../src/core/requests/maintenance/treeLoader.ts";
+import { createTree } from "../../../../src/cli/storedData/snapshotLoader.ts";
+import { TreeLoader } from "../../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import { SnapshotNode } from "../../../../src/core/storage/snapshotFormat.ts";
 import type { Tree } from "../../../../src/core/tree/tree.ts";
 import { openAcl } from "../../../harness/coreClient.ts";

@@ -1,12 +1,12 @@
 import { expect } from "chai";
-import { collectSystemProperties, splitShellArgs } from "../../../../src/server/config/jvmOptions.ts";
 import {
-  ConfigNotices,
   decodeJavaInt,
   parseJavaDouble,
   parseJavaInt,
   parseJavaLong,
-} from "../../../../src/server/config/settingsStore.ts";
+} from "../../../../src/server/config/javaNumberParser.ts";
+import { collectSystemProperties, splitShellArgs } from "../../../../src/server/config/jvmOptions.ts";
+import { ConfigNotices } from "../../../../src/server/config/settingsStore.ts";
 
 describe("Java-compatible number parsing", () => {
   const cases: [string, number | undefined, number | undefined][] = [

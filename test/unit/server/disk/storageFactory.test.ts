@@ -1,6 +1,6 @@
 import { performance } from "node:perf_hooks";
 import { expect } from "chai";
-import { createSlicePacer } from "../../../../src/server/disk/storageFactory.ts";
+import { createSlicePacer } from "../../../../src/server/disk/snapshotPacing.ts";
 
 describe("createSlicePacer", () => {
   it("serializes fewer znodes per slice when serialization is slow", async () => {

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { readClientHello } from "../../../../src/server/tls/clientHello.ts";
+import { selectKeys, type KeySelectionCriteria } from "../../../../src/server/tls/keySelection.ts";
 import { loadKeyStore, type KeyStoreEntry } from "../../../../src/server/tls/keyStore.ts";
-import { selectKeys, type KeySelectionCriteria } from "../../../../src/server/tls/secureContext.ts";
 import { createCertificate, type CertificateSpec } from "../../../harness/certificates.ts";
 
 const createValidity = (from: string, until: string): CertificateSpec => ({

@@ -3,7 +3,7 @@ import { expect } from "chai";
 import fc from "fast-check";
 import { JuteReader } from "../../../../../protocol/jute/reader.ts";
 import { formatHex } from "../../../../../protocol/zxidAndHex.ts";
-import { TreeLoader } from "../../../../../src/core/requests/maintenance/treeLoader.ts";
+import { TreeLoader } from "../../../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import { readTxn } from "../../../../../src/core/requests/writes/txnOp.ts";
 import { DataTree } from "../../../../../src/core/tree/dataTree.ts";
 import {

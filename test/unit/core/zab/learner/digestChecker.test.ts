@@ -1,7 +1,6 @@
 import { expect } from "chai";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
-import { DigestRecovery } from "../../../../../src/core/zab/learner/digestMismatch.ts";
-import { DigestChecker } from "../../../../../src/core/zab/learner/learner.ts";
+import { DigestChecker, DigestRecovery } from "../../../../../src/core/zab/learner/digestMismatch.ts";
 import { openAcl } from "../../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";
 import { computeDigestWithEncoding } from "../../../../harness/treeDump.ts";

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { ObserverMasterList } from "../../../../../src/core/zab/peer/learnerLifecycle.ts";
+import { ObserverMasterList } from "../../../../../src/core/zab/peer/observerMasterSelection.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 
 const createConfig = (sids: readonly number[]): QuorumConfig =>

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { JuteWriter } from "../../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
-import { TreeLoader } from "../../../../../src/core/requests/maintenance/treeLoader.ts";
+import { TreeLoader } from "../../../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import { writeTxnOp } from "../../../../../src/core/requests/writes/txnOp.ts";
 import { CommittedLog } from "../../../../../src/core/storage/committedLog.ts";
 import { DataTree } from "../../../../../src/core/tree/dataTree.ts";

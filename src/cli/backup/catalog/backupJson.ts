@@ -2,13 +2,13 @@ import { createHash, randomUUID } from "node:crypto";
 import { createReadStream, readFileSync } from "node:fs";
 import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
-import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
-import { rename } from "../../server/disk/windowsFileRetry.ts";
-import { isError } from "../../util/errorInspection.ts";
-import { findDataDir } from "./dataDirLoader.ts";
+import { formatHex, parseHex } from "../../../../protocol/zxidAndHex.ts";
+import { parseLogName, parseSnapshotName } from "../../../core/storage/fileNames.ts";
+import { rename } from "../../../server/disk/windowsFileRetry.ts";
+import { isError } from "../../../util/errorInspection.ts";
+import { findDataDir } from "../../storedData/dataDirLoader.ts";
+import { syncFile } from "../../storedData/syncFile.ts";
 import type { Fingerprint, ZnodeSample } from "./historyFingerprint.ts";
-import { syncFile } from "./syncFile.ts";
 
 /**
  * The contents of `backup.json`, which is stored next to a backup's `version-2` directory. No field depends

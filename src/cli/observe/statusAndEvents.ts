@@ -1,14 +1,16 @@
-import {
-  formatFamilyHeader,
-  formatSample,
-  formatSingleSample,
-} from "../../server/admin/prometheus/format.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
-import { formatCount } from "../transfer/progress.ts";
-import type { ZnodeDifference } from "./znodeVerifier.ts";
+import { formatCount } from "../terminal/progress.ts";
+import type { DifferenceDetails } from "./outliers.ts";
 
 /** The observer's verification states. Only `ok` indicates that the trees are equal. */
-const observerStates = ["ok", "unproven", "voters-differ", "disconnected", "waiting", "different"] as const;
+export const observerStates = [
+  "ok",
+  "unproven",
+  "voters-differ",
+  "disconnected",
+  "waiting",
+  "different",
+] as const;
 type ObserverState = (typeof observerStates)[number];
 
 /** The data reported in the observer's status line and metrics. */
@@ -33,90 +35,6 @@ export const disconnectedStatus: VerificationStatus = {
   aclsSkipped: 0,
   outliers: [],
 };
-
-/** Where the observer's tree differs from the ensemble's. A field is missing if it is unknown. */
-export interface DifferenceDetails {
-  readonly path?: string;
-  /** Servers whose tree differs from the observer's. */
-  readonly servers?: readonly number[];
-  /** Servers that disagree with the majority. This may be the observer itself. */
-  readonly outliers?: readonly number[];
-}
-
-/** Returns the servers outside the largest group, or an empty list if there is a tie for the largest. */
-export function findOutliers(groups: readonly (readonly number[])[]): number[] {
-  const [largestGroup, ...smallerGroups] = groups.toSorted((a, b) => b.length - a.length);
-  return smallerGroups.length > 0 && largestGroup.length > smallerGroups[0].length
-    ? smallerGroups.flat()
-    : [];
-}
-
-/**
- * Determines which servers are the outliers for a differing znode. If the voters are tied, those that
- * disagree with the observer are the outliers.
- */
-export function describeDifference(
-  { path, differingIds, agreeingIds }: ZnodeDifference,
-  observerId: number,
-): DifferenceDetails {
-  const isObserverOutlier = agreeingIds.length === 0;
-  if (isObserverOutlier)
-    return { path, servers: differingIds, ...(differingIds.length > 1 ? { outliers: [observerId] } : {}) };
-  return {
-    path,
-    servers: differingIds,
-    outliers: differingIds.length > agreeingIds.length ? agreeingIds : differingIds,
-  };
-}
-
-/** Removes the per-namespace metric samples, whose labels reveal the names of top-level znodes. */
-export function omitZnodeNames(text: string): string {
-  return text.replace(/^\w+_per_namespace\w*\{[^\n]*\n/gm, "");
-}
-
-/** Returns the metrics that only the observer has. */
-export function formatMetrics({
-  state,
-  compared,
-  aclsCompared,
-  aclsSkipped,
-  outliers,
-}: VerificationStatus): string {
-  return [
-    formatSingleSample(
-      "zabra_compared_total",
-      "counter",
-      compared,
-      "Successful comparisons with the ensemble",
-    ),
-    formatSingleSample(
-      "zabra_observer_acls_compared_total",
-      "counter",
-      aclsCompared,
-      "Znodes that matched the ensemble, including their ACLs",
-    ),
-    formatSingleSample(
-      "zabra_observer_acls_skipped_total",
-      "counter",
-      aclsSkipped,
-      "Znodes that the observer could not fully read",
-    ),
-    formatFamilyHeader(
-      "zabra_observer_state",
-      "gauge",
-      "Current state of the observer (1 for the active state, 0 otherwise)",
-    ),
-    ...observerStates.map((candidate) =>
-      formatSample("zabra_observer_state", Number(candidate === state), { state: candidate }),
-    ),
-    formatFamilyHeader(
-      "zabra_observer_outlier",
-      "gauge",
-      "Set to 1 for each voter that disagrees with the majority",
-    ),
-    ...outliers.map((id) => formatSample("zabra_observer_outlier", 1, { server: String(id) })),
-  ].join("");
-}
 
 /**
  * The fields of a status line. `differ` is omitted when the observer cannot confirm that the trees are equal.

@@ -1,6 +1,6 @@
-import type { Environment } from "./jvmOptions.ts";
+import { getMetricsHint, type Environment } from "./jvmOptions.ts";
 import { findSettingSpec, getServerSettingNames } from "./knownSettings.ts";
-import type { Settings } from "./settingsStore.ts";
+import type { ConfigNotices, Settings } from "./settingsStore.ts";
 import { normalizeName } from "./spellingSuggestions.ts";
 
 /** Variable prefix used by the zookeeper, bitnami/zookeeper and confluentinc/cp-zookeeper images. */
@@ -97,4 +97,19 @@ function findMissingLines(settings: Settings, text: string): string | null {
     return [spec.isSecret ? `${key}=…` : line];
   });
   return missingLines.length === 0 ? null : missingLines.join(", ");
+}
+
+const JMX_VARIABLES = ["JMXPORT", "JMXAUTH", "JMXSSL", "JMXLOG4J", "JMXHOSTNAME", "JMXLOCALONLY"];
+
+/** Warns that the JMX variables of ZooKeeper's start scripts, such as JMXPORT, have no effect in Zabra. */
+export function warnAboutJmxVariables(
+  env: Readonly<Record<string, string | undefined>>,
+  notices: ConfigNotices,
+): void {
+  const presentVariables = JMX_VARIABLES.filter((name) => env[name]);
+  if (presentVariables.length > 0)
+    notices.warn(
+      `${presentVariables.join(", ")}: JMX requires a JVM`,
+      `these variables have no effect; ${getMetricsHint("")}`,
+    );
 }

@@ -1,5 +1,7 @@
-import { wallMs } from "../../node/realTime.ts";
-import { quoteShellArg } from "../../node/shellQuote.ts";
+import { wallMs } from "../../../node/realTime.ts";
+import { quoteShellArg } from "../../../node/shellQuote.ts";
+import { hasLogs, type LoadListener } from "../../storedData/dataDirLoader.ts";
+import { findZxidAtTime, formatRecoveryTarget, type RecoveryTarget } from "../../storedData/pointInTime.ts";
 import {
   createFailure,
   describeBackup,
@@ -10,10 +12,7 @@ import {
   readCatalog,
   type BackupEntry,
   type BackupHistory,
-} from "./backupCatalog.ts";
-import { hasLogs, type LoadListener } from "./dataDirLoader.ts";
-import { formatRecoveryTarget, type RecoveryTarget } from "./options.ts";
-import { findZxidAtTime } from "./pointInTimeSearch.ts";
+} from "./catalog.ts";
 
 /** A selected backup and the target up to which its logs are replayed. */
 interface BackupChoice<Backup = BackupEntry> {

@@ -3,7 +3,7 @@ import { JuteReader } from "../../../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import { TxnDigest, txnDigestVersion } from "../../../../../protocol/records/txn.ts";
-import { TreeLoader } from "../../../../../src/core/requests/maintenance/treeLoader.ts";
+import { TreeLoader } from "../../../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import { readTxn } from "../../../../../src/core/requests/writes/txnOp.ts";
 import { SnapshotNode } from "../../../../../src/core/storage/snapshotFormat.ts";
 import { DataTree } from "../../../../../src/core/tree/dataTree.ts";

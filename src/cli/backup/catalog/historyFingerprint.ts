@@ -1,18 +1,18 @@
-import { getCounter } from "../../../protocol/zxidAndHex.ts";
+import { getCounter } from "../../../../protocol/zxidAndHex.ts";
 import {
   builtinPaths,
   isQuotaStatsPath,
   isServerManaged,
   quotaRoot,
-} from "../../client/subtree/systemPaths.ts";
-import { readChildNames } from "../../client/subtree/znodeSource.ts";
-import { readRecordZxid } from "../../core/storage/logGapDetection.ts";
-import { noNode, type NodeRef } from "../../core/tree/nodeRef.ts";
-import type { Tree } from "../../core/tree/tree.ts";
-import { readInt64, StatOffset } from "../../core/tree/znode/statLayout.ts";
-import { getChildPath, getAncestorPaths } from "../../util/znodePaths.ts";
-import { listLogs, scanLog } from "./pointInTimeSearch.ts";
-import { maxRecordBytes, txnTimeOffset, type StoredState } from "./snapshotLoader.ts";
+} from "../../../client/subtree/systemPaths.ts";
+import { readChildNames } from "../../../client/subtree/znodeSource.ts";
+import { readRecordZxid } from "../../../core/storage/logGapDetection.ts";
+import { noNode, type NodeRef } from "../../../core/tree/nodeRef.ts";
+import type { Tree } from "../../../core/tree/tree.ts";
+import { readInt64, StatOffset } from "../../../core/tree/znode/statLayout.ts";
+import { getChildPath, getAncestorPaths } from "../../../util/znodePaths.ts";
+import { listLogs, scanLog } from "../../storedData/pointInTime.ts";
+import { maxRecordBytes, txnTimeOffset, type StoredState } from "../../storedData/snapshotLoader.ts";
 
 /** The stat of one sampled znode. */
 export interface ZnodeSample {

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { readAssignments } from "../../../../src/server/config/javaEnv.ts";
+import { readAssignments } from "../../../../src/server/config/shellScriptParser.ts";
 
 describe("readAssignments", () => {
   function parseVariables(text: string): Record<string, string> {

@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import { TreeLoader } from "../../core/requests/maintenance/treeLoader.ts";
+import { TreeLoader } from "../../core/requests/maintenance/treeAndSessionRecovery.ts";
 import { SnapshotError } from "../../core/storage/errors.ts";
 import type { SnapshotNode } from "../../core/storage/snapshotFormat.ts";
 import { readSnapshotStream, type ChunkSource } from "../../core/storage/snapshotReader.ts";
@@ -9,7 +9,7 @@ import { readInt64, StatOffset } from "../../core/tree/znode/statLayout.ts";
 import { getLegacyCharsets } from "../../node/jvmCharsets.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { formatCount, setProgress } from "./progress.ts";
+import { formatCount, setProgress } from "../terminal/progress.ts";
 
 /** The state of an ensemble at one point in time. */
 export interface StoredState {

@@ -1,4 +1,4 @@
-import { formatHex } from "../../../protocol/zxidAndHex.ts";
+import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
 import { parseLogName } from "../../core/storage/fileNames.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { readRecordZxid } from "../../core/storage/logGapDetection.ts";
@@ -6,8 +6,56 @@ import { readLog, type LogScan } from "../../core/storage/logReader.ts";
 import { readInt64 } from "../../core/tree/znode/statLayout.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
-import { setProgress } from "./progress.ts";
+import { ZabraError } from "../../util/zabraError.ts";
+import { setProgress } from "../terminal/progress.ts";
 import { maxRecordBytes, txnTimeOffset } from "./snapshotLoader.ts";
+
+/** The point in an ensemble's history to recover to, inclusive. */
+export type RecoveryTarget = { readonly zxid: bigint } | { readonly timeMs: number };
+
+const timePattern = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/;
+
+/**
+ * Parses the --zxid and --time options. Returns undefined if neither is given. Throws a `ZabraError` if they
+ * are invalid.
+ */
+export function parseRecoveryTarget(
+  zxid: string | undefined,
+  time: string | undefined,
+): RecoveryTarget | undefined {
+  if (zxid !== undefined && time !== undefined)
+    throw new ZabraError("--zxid and --time are mutually exclusive", "specify only one of them");
+  if (zxid !== undefined) {
+    const value = /^0x[0-9a-f]{1,16}$/i.test(zxid) ? parseHex(zxid.toLowerCase()) : null;
+    if (value === null || value < 0n)
+      throw new ZabraError(`--zxid ${zxid} is not a valid zxid`, "use a value such as 0x100000a3f");
+    return { zxid: value };
+  }
+  if (time === undefined) return undefined;
+  // Validate the format first, because `Date.parse` accepts almost any text. Append a time to a bare date,
+  // which would otherwise be parsed as UTC.
+  const timeMs = timePattern.test(time) ? Date.parse(time.length === 10 ? `${time}T00:00` : time) : NaN;
+  if (Number.isNaN(timeMs))
+    throw new ZabraError(
+      `--time ${time} is not a valid time`,
+      "use the format 2030-05-01T14:30:00, with a trailing Z for UTC",
+    );
+  return { timeMs };
+}
+
+export function formatRecoveryTarget(target: RecoveryTarget): string {
+  return "zxid" in target ? formatHex(target.zxid) : new Date(target.timeMs).toISOString();
+}
+
+/** Formats a timestamp in local time, with its UTC offset. */
+export function formatLocalTime(timeMs: number): string {
+  const offsetMinutes = -new Date(timeMs).getTimezoneOffset();
+  const localDate = new Date(timeMs + offsetMinutes * 60_000);
+  if (Number.isNaN(localDate.getTime())) return `time ${timeMs}`;
+  const padTwoDigits = (value: number): string => String(Math.trunc(value)).padStart(2, "0");
+  const utcOffset = `${offsetMinutes < 0 ? "-" : "+"}${padTwoDigits(Math.abs(offsetMinutes) / 60)}:${padTwoDigits(Math.abs(offsetMinutes) % 60)}`;
+  return `${localDate.toISOString().slice(0, 19).replace("T", " ")} ${utcOffset}`;
+}
 
 /** Lists the logs in a directory, oldest first, with the zxid from each file name. */
 export async function listLogs(dir: string): Promise<{ name: string; path: string; zxid: bigint }[]> {

@@ -2,11 +2,14 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { formatHex } from "../../../protocol/zxidAndHex.ts";
-import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
-import { quoteShellArg } from "../../node/shellQuote.ts";
-import { getErrorMessage } from "../../util/errorInspection.ts";
-import { ZabraError } from "../../util/zabraError.ts";
+import { formatHex } from "../../../../protocol/zxidAndHex.ts";
+import type { StorageDirs } from "../../../core/storage/findDataFiles.ts";
+import { quoteShellArg } from "../../../node/shellQuote.ts";
+import { getErrorMessage } from "../../../util/errorInspection.ts";
+import { ZabraError } from "../../../util/zabraError.ts";
+import { findDataDir, loadDataDir } from "../../storedData/dataDirLoader.ts";
+import type { StoredState } from "../../storedData/snapshotLoader.ts";
+import { formatCount, setProgress } from "../../terminal/progress.ts";
 import {
   getTotalFileSize,
   hashFiles,
@@ -14,11 +17,8 @@ import {
   matchesChecksum,
   readRecord,
   type BackupRecord,
-} from "./backupRecord.ts";
-import { findDataDir, loadDataDir } from "./dataDirLoader.ts";
+} from "./backupJson.ts";
 import { computeFingerprint, findLineageEvidence, isEmptyTree } from "./historyFingerprint.ts";
-import { formatCount, setProgress } from "./progress.ts";
-import type { StoredState } from "./snapshotLoader.ts";
 
 /**
  * Returns an error message if `state`, loaded from all of a backup's files, ends before the recorded zxid.

@@ -10,17 +10,16 @@ import { quoteShellArg } from "../../node/shellQuote.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import { hasMissingFiles, matchesChecksum, readRecord } from "../backup/catalog/backupJson.ts";
+import { checkCompleteness, findBackupDirs, parseBackupTime } from "../backup/catalog/catalog.ts";
+import { chooseBackup } from "../backup/catalog/chooseBackup.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
-import { checkCompleteness, findBackupDirs, parseBackupTime } from "./backupCatalog.ts";
-import { hasMissingFiles, matchesChecksum, readRecord } from "./backupRecord.ts";
-import { chooseBackup } from "./chooseBackup.ts";
-import { findDataDir, hasLogs, loadDataDir, type LoadListener } from "./dataDirLoader.ts";
-import { isAdminUrl, requestSnapshot } from "./downloadSnapshot.ts";
-import { findObserverDirectory } from "./observerStaleness.ts";
-import { formatRecoveryTarget, type RecoveryTarget } from "./options.ts";
-import { findZxidAtTime } from "./pointInTimeSearch.ts";
-import { setProgress } from "./progress.ts";
-import { loadSnapshot, type StoredState } from "./snapshotLoader.ts";
+import { findDataDir, hasLogs, loadDataDir, type LoadListener } from "../storedData/dataDirLoader.ts";
+import { isAdminUrl, requestSnapshot } from "../storedData/downloadSnapshot.ts";
+import { findObserverDirectory } from "../storedData/observerStaleness.ts";
+import { findZxidAtTime, formatRecoveryTarget, type RecoveryTarget } from "../storedData/pointInTime.ts";
+import { loadSnapshot, type StoredState } from "../storedData/snapshotLoader.ts";
+import { setProgress } from "../terminal/progress.ts";
 
 /** Specifies where to load a `StoredState` from, and up to which point in time. */
 export interface StateSource {

@@ -11,9 +11,8 @@ import { createFileError } from "../../node/textFile.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { formatRecoveryTarget, type RecoveryTarget } from "./options.ts";
-import { findZxidAtTime } from "./pointInTimeSearch.ts";
-import { formatCount, setProgress } from "./progress.ts";
+import { formatCount, setProgress } from "../terminal/progress.ts";
+import { findZxidAtTime, formatRecoveryTarget, type RecoveryTarget } from "./pointInTime.ts";
 import { maxRecordBytes, StateLoader, type StoredState } from "./snapshotLoader.ts";
 
 const noop = async (): Promise<void> => undefined;

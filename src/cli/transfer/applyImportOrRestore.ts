@@ -18,10 +18,10 @@ import type { Tree } from "../../core/tree/tree.ts";
 import { ExitCode } from "../../node/exitCodes.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import { promptForConfirmation } from "../terminal/confirmationPrompt.ts";
+import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { ChangeSummary, ConfirmedChanges, type AclChange } from "./changeSummary.ts";
-import { promptForConfirmation } from "./confirmationPrompt.ts";
 import { formatRestrictedAclWarning, planInterimAcls } from "./interimAcls.ts";
-import { formatCount, setProgress, withProgress } from "./progress.ts";
 import { createRequestSender, explainServerError, isSuperUser } from "./readServerTree.ts";
 
 /** Maximum number of transactions in flight. The server executes them in order. */

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import fc from "fast-check";
-import { parseJavaProperties } from "../../../../src/server/config/javaProperties.ts";
+import { parseJavaProperties } from "../../../../src/server/config/propertiesFileParser.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 
 function parseEntries(text: string): [string, string, number][] {

@@ -1,0 +1,42 @@
+import type { Settings } from "./settingsStore.ts";
+
+/** Tick time and session settings. */
+export interface SessionsConfig {
+  readonly tickTimeMs: number;
+  readonly minSessionTimeoutMs: number;
+  readonly maxSessionTimeoutMs: number;
+  readonly localSessionsEnabled: boolean;
+  readonly localSessionsUpgradingEnabled: boolean;
+  readonly closeSessionTxnEnabled: boolean;
+}
+
+export function buildSessionsConfig(settings: Settings): SessionsConfig {
+  const tickTimeMs = settings.getInt("tickTime");
+  if (tickTimeMs <= 0) throw settings.createError("tickTime", "must be a positive number of milliseconds");
+  const minSessionTimeoutMs = readSessionTimeout(settings, "minSessionTimeout", 2 * tickTimeMs);
+  const maxSessionTimeoutMs = readSessionTimeout(settings, "maxSessionTimeout", 20 * tickTimeMs);
+  if (minSessionTimeoutMs > maxSessionTimeoutMs) {
+    const name = settings.find("minSessionTimeout") === undefined ? "maxSessionTimeout" : "minSessionTimeout";
+    throw settings.createError(
+      name,
+      `minSessionTimeout (${minSessionTimeoutMs}) must not be greater than maxSessionTimeout ` +
+        `(${maxSessionTimeoutMs})`,
+    );
+  }
+  return {
+    tickTimeMs,
+    minSessionTimeoutMs,
+    maxSessionTimeoutMs,
+    localSessionsEnabled: settings.getBoolean("localSessionsEnabled"),
+    localSessionsUpgradingEnabled: settings.getBoolean("localSessionsUpgradingEnabled"),
+    closeSessionTxnEnabled: settings.getBoolean("closeSessionTxn.enabled"),
+  };
+}
+
+/** Reads a session timeout. Returns `fallback` if the setting is absent or -1. */
+function readSessionTimeout(settings: Settings, name: string, fallback: number): number {
+  const value = settings.getInt(name, -1);
+  if (value !== -1) return value;
+  settings.recordEffective(name, String(fallback));
+  return fallback;
+}
