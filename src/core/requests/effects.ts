@@ -9,8 +9,8 @@ import type { ClientConnection } from "./clients/clientConnection.ts";
  */
 export interface Effects {
   /**
-   * Writes `connection.out` before the current event-loop iteration ends. Called when the buffer becomes
-   * nonempty.
+   * Queues `connection.out` for writing. Called when the buffer becomes nonempty. Under load, the write can
+   * happen several event-loop iterations later.
    */
   flush(connection: ClientConnection): void;
   /**

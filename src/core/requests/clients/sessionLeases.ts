@@ -126,12 +126,15 @@ export class SessionLeases {
     return canFlush;
   }
 
-  /** Returns whether the connection's session needs a lease, and that lease is too old to send output. */
+  /**
+   * Returns whether the lease is too old to send the connection's queued output. This includes a session
+   * whose ephemeral znodes were deleted after the output was queued, because its client has not learned that.
+   */
   isStale(connection: ClientConnection): boolean {
     const { session } = connection;
-    return (
-      session !== null && this.#needsLease(connection, session) && !this.#isLeaseFresh(connection, session)
-    );
+    if (session === null) return false;
+    const mayHoldLock = session.mayHoldLock && connection.phase === "open";
+    return (mayHoldLock || this.#needsLease(connection, session)) && !this.#isLeaseFresh(connection, session);
   }
 
   /** Starts a renewal. Returns the sessions whose latest touches the caller must report to the leader. */

@@ -114,6 +114,18 @@ describe("session lease handling on a learner", () => {
       expect(connection.out.length > 0).to.equal(isSent);
     });
 
+  it("discards queued output when it learns after a pause that the session has expired", () => {
+    const { harness, client } = setUpLearner();
+    const { connection } = client;
+    connection.out.writeInt(0);
+    harness.server.replies.scheduleFlush(connection);
+    harness.clock.monotonicMs += 2 * timeoutMs;
+    const op: TxnOp = { type: OpCode.closeSession, record: { paths2Delete: ["/lock"] } };
+    const header = { clientId: client.sessionId, cxid: 0, zxid: 3n, time: 5n, type: op.type };
+    harness.server.learnerWrites?.onCommit({ header, op, digest: null });
+    expect([connection.phase, connection.out.length]).to.deep.equal(["closed", 0]);
+  });
+
   it("holds watch events if the leader is reachable but the lease is not renewed", () => {
     const { harness, renewer, client, commit } = setUpLearner();
     tryRead(client, true);
