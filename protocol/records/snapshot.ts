@@ -11,8 +11,9 @@ import { ACL } from "./client.ts";
  */
 
 /**
- * Snapshot part 1, and also the header of every transaction log. `dbid` is 0 in logs and -1 in snapshots, and
- * is never checked.
+ * Snapshot part 1, and also the header of every transaction log. ZooKeeper writes a `dbid` of 0 in logs and
+ * -1 in snapshots, and never checks it. In a log that starts an epoch, Zabra stores the previous zxid in this
+ * field to detect missing transactions.
  */
 export const FileHeader = record("FileHeader", { magic: int, version: int, dbid: long });
 export type FileHeader = Infer<typeof FileHeader>;

@@ -14,7 +14,7 @@ import { assertDescribed, formatCodeList, scanSource } from "./sourceScan.ts";
 const mntrFile = "src/core/metrics/mntr.ts";
 const exporterFile = "src/server/admin/prometheus/exporter.ts";
 const processFile = "src/server/admin/prometheus/processMetrics.ts";
-const observerFile = "src/cli/observe/statusAndEvents.ts";
+const observerFile = "src/cli/observe/metrics.ts";
 
 const typeByKind = { counter: "counter", summary: "summary", percentiles: "percentile summary" } as const;
 
