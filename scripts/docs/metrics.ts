@@ -14,7 +14,8 @@ import { assertDescribed, formatCodeList, scanSource } from "./sourceScan.ts";
 const mntrFile = "src/core/metrics/mntr.ts";
 const exporterFile = "src/server/admin/prometheus/exporter.ts";
 const processFile = "src/server/admin/prometheus/processMetrics.ts";
-const observerFile = "src/cli/observe/metrics.ts";
+const observerMetricsFile = "src/cli/observe/metrics.ts";
+const observerStatusFile = "src/cli/observe/statusAndEvents.ts";
 
 const typeByKind = { counter: "counter", summary: "summary", percentiles: "percentile summary" } as const;
 
@@ -35,7 +36,7 @@ function collectTypes(metrics: ServerMetrics): Map<string, string> {
   // mntr-only.
   for (const name of scanSource(mntrFile, /\bwriteString\("(\w+)"/g)) types.set(`zk_${name}`, "text");
   if (types.delete("observer_master_id")) types.set("zk_observer_master_id", "gauge");
-  for (const file of [exporterFile, processFile, observerFile])
+  for (const file of [exporterFile, processFile, observerMetricsFile])
     for (const name of scanSource(file, /"((?:zabra|jvm|process)_\w+)"/g))
       types.set(name, name.endsWith("_total") ? "counter" : "gauge");
   addAll(scanSource(exporterFile, /\bformatHistogram\(\s*"(\w+)"/g), "histogram");
@@ -46,10 +47,10 @@ function collectTypes(metrics: ServerMetrics): Map<string, string> {
 function formatObserverEvents(): string {
   assertDescribed(
     "observer events",
-    scanSource(observerFile, /\bevent: "([\w-]+)"/g),
+    scanSource(observerStatusFile, /\bevent: "([\w-]+)"/g),
     Object.keys(observerEvents),
   );
-  const [stateList] = scanSource(observerFile, /const observerStates = \[([^\]]+)\]/g);
+  const [stateList] = scanSource(observerStatusFile, /const observerStates = \[([^\]]+)\]/g);
   const states = Array.from(stateList.matchAll(/"([\w-]+)"/g), ([, state]) => state);
   const eventRows = Object.entries(observerEvents).map(([name, cells]) => [`\`${name}\``, ...cells]);
   return `## Observer events

@@ -18,6 +18,7 @@ const filesWithComputedNames = [
   "src/cli/config/applyLogback.ts",
   "src/cli/config/loadCommandConfig.ts",
   "src/cli/connection/credentialsAndTls.ts",
+  "src/server/config/ignoredEnvVariables.ts",
   "src/server/config/jvmOptions.ts",
   "src/server/config/lenientParser.ts",
   "src/server/config/saslAndJaasConfig.ts",
