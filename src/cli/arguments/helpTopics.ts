@@ -187,7 +187,8 @@ export const commandTopics: Readonly<
       "Each backup is written to a new subdirectory, and its path is printed. If a backup fails, its " +
         "partial files are removed.",
       "The command does not use the client port. The TLS options, --auth and --auth-file apply to the " +
-        "AdminServer; --server, --timeout, --read-only and the Kerberos options have no effect.",
+        "AdminServer; --server, --timeout, --read-only and the Kerberos options have no effect and " +
+        "cause a warning.",
       "Backups are grouped by ensemble history. A new history begins when an ensemble loses its data " +
         "or is rolled back, or when clients delete every persistent znode. --keep and --keep-days only " +
         "delete backups in the current history, and --delete-history never deletes the history that " +
@@ -256,8 +257,7 @@ export const commandTopics: Readonly<
       "Without --port, the command queries the client port instead if the AdminServer is disabled or has " +
         "no fixed port. The port is not fixed if admin.serverPort is 0, or if it is not set and the " +
         "console is enabled, as it is by default without a zoo.cfg. The client port does not show whether " +
-        "writes would succeed. In that case, --live has no effect, so a server without a leader fails the " +
-        "check, and --host requires --port.",
+        "writes would succeed. In that case, --host requires --port.",
     ],
     examples: [
       ["Check whether the server is ready", "zabra healthcheck zoo.cfg"],

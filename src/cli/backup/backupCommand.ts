@@ -7,7 +7,7 @@ import { quoteShellArg } from "../../node/shellQuote.ts";
 import { formatMegabytes } from "../../util/byteSizes.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import type { ArgumentsOf } from "../arguments/commandTable.ts";
+import type { ArgumentsOf, ConnectionOptionSpecs } from "../arguments/commandTable.ts";
 import { toConnectionArgs } from "../connection/options.ts";
 import { isAdminUrl } from "../storedData/downloadSnapshot.ts";
 import {
@@ -21,6 +21,17 @@ import { detectClockError, groupHistories, parseBackupTime } from "./catalog/cat
 import { deleteBackup, deleteHistory, formatDeleteCommand, printBackups } from "./listAndDelete.ts";
 import { pruneBackups, type RetentionPolicy } from "./retention.ts";
 import { takeBackup, type BackupOptions, type BackupResult } from "./takeBackup.ts";
+
+/** Connection options that the command accepts for compatibility, but that apply only to the client port. */
+const clientPortOptions: ReadonlySet<string> = new Set<keyof ConnectionOptionSpecs>([
+  "server",
+  "timeout",
+  "readOnly",
+  "kerberos",
+  "principal",
+  "keytab",
+  "serverPrincipal",
+]);
 
 /** Implements `zabra backup`. Resolves with the exit code. */
 export async function runBackup({ values, positionals, tokens }: ArgumentsOf<"backup">): Promise<ExitCode> {
@@ -42,6 +53,12 @@ export async function runBackup({ values, positionals, tokens }: ArgumentsOf<"ba
     if (list) await printBackups(backupsDir);
     return ExitCode.EXECUTION_FINISHED;
   }
+  for (const { key, name } of tokens)
+    if (clientPortOptions.has(key))
+      printMessage(
+        `zabra backup: ${name} has no effect, because a backup does not use the client port; the source ` +
+          `is ${source} (--from)`,
+      );
   const retention = { count: values.keep, days: values.keepDays };
   const hasRetention = retention.count !== undefined || retention.days !== undefined;
   const task = {

@@ -12,6 +12,7 @@ import { delay, monotonicMs, wallMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { rename } from "../../server/disk/windowsFileRetry.ts";
 import { formatMegabytes } from "../../util/byteSizes.ts";
+import { isError } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { findDataDir, hasLogs, loadDataDir } from "../storedData/dataDirLoader.ts";
@@ -88,14 +89,25 @@ export async function takeBackup(
   try {
     return await writeBackup(options, signal, onWarning);
   } catch (error) {
-    if (!hasErrorCode(error, "ENOSPC") && !hasErrorCode(error, "EDQUOT")) throw error;
-    const { backupsDir } = options;
-    throw new ZabraError(
-      `not enough space for the backup in ${backupsDir}; free up space on the volume${await formatDeletionHint(backupsDir)}`,
-      "",
-      { code: "FAILED", cause: error },
-    );
+    throw await describeBackupError(error, options);
   }
+}
+
+/** Adds the affected directories to a file system error, and a fix if the volume is full. */
+async function describeBackupError(error: unknown, { backupsDir, source }: BackupOptions): Promise<unknown> {
+  const createError = (reason: string): ZabraError =>
+    new ZabraError(reason, "", { code: "FAILED", cause: error });
+  if (hasErrorCode(error, "ENOSPC") || hasErrorCode(error, "EDQUOT"))
+    return createError(
+      `not enough space for the backup in ${backupsDir}; free up space on the volume${await formatDeletionHint(backupsDir)}`,
+    );
+  // Node's errors include no path if the system call used a file descriptor.
+  if (!isError(error) || !("syscall" in error) || "path" in error) return error;
+  return createError(
+    error.syscall === "read"
+      ? `cannot read a file while backing up ${source} to ${backupsDir}: ${error.message}`
+      : `cannot write the backup in ${backupsDir}: ${error.message}`,
+  );
 }
 
 async function writeBackup(

@@ -80,7 +80,7 @@ async function probeServer(command: HealthcheckCommand, config: ServerConfig): P
       `--host ${command.host} requires --port <n>, because the configuration does not specify the ` +
         "AdminServer port",
     );
-  if (admin === null) return probeClientPort(config);
+  if (admin === null) return probeClientPort(config, command.live);
   const endpoint = command.live ? "livez" : "readyz";
   const url = `${admin.tls === null ? "http" : "https"}://${formatListenAddress(admin)}/${endpoint}`;
   try {
@@ -89,7 +89,7 @@ async function probeServer(command: HealthcheckCommand, config: ServerConfig): P
   } catch (error) {
     // The AdminServer may have rejected the client certificate, which is the server's own certificate, so
     // fall back to the client port.
-    if (isClientCertRequired(admin) && command.port === null) return probeClientPort(config);
+    if (isClientCertRequired(admin) && command.port === null) return probeClientPort(config, command.live);
     return { isHealthy: false, message: `no response from ${url}: ${describeProbeError(error)}` };
   }
 }
@@ -255,9 +255,9 @@ function formatAdminHint(admin: ServerConfig["admin"]): string {
 /**
  * Queries the client port with the `srvr` four-letter command, which is always allowed. This check is weaker
  * than /readyz: the response includes the server's role, but not its identity or whether a quorum is
- * reachable.
+ * reachable. For a liveness check, a server without a leader passes too.
  */
-async function probeClientPort(config: ServerConfig): Promise<HealthResult> {
+async function probeClientPort(config: ServerConfig, isLivenessCheck: boolean): Promise<HealthResult> {
   const { admin } = config;
   const address = getClientAddress(config);
   if (address === null || address.port === 0)
@@ -280,7 +280,12 @@ async function probeClientPort(config: ServerConfig): Promise<HealthResult> {
     return { isHealthy: false, message: `no response from ${hostPort}: ${describeProbeError(error)}` };
   }
   const mode = /^Mode: (.*)$/m.exec(response)?.[1];
-  if (mode === undefined || mode === "read-only" || /^READ-ONLY/m.test(response))
+  const isReadOnly = mode === "read-only" || /^READ-ONLY/m.test(response);
+  if (isLivenessCheck && mode === undefined && response.includes("not currently serving"))
+    return { isHealthy: true, message: `${hostPort} is live, but not serving requests` };
+  if (isLivenessCheck && isReadOnly)
+    return { isHealthy: true, message: `${hostPort} is live, but read-only` };
+  if (mode === undefined || isReadOnly)
     return {
       isHealthy: false,
       message: `${hostPort} is not accepting writes: ${response.trim().split("\n", 2).join("; ")}`,

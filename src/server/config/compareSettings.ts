@@ -81,6 +81,8 @@ function compareSetting(name: string, apache: ApacheServer, zabra: LoadedConfig)
     ({ byName, properties }) =>
       byName.get(name) ?? (spec.kind === "cfg" ? undefined : properties.get(property)),
   );
+  // A plug-in is reported by checkPlugin. Advice to configure it for Zabra too would contradict that report.
+  if (apacheSetting !== undefined && isPlugin(property, apacheSetting.value)) return null;
   // Use Zabra's effective value, because a few of its defaults differ from ZooKeeper's.
   const effectiveValue = zabraSetting?.value ?? zabra.config.source.effective.get(name)?.value;
   const isSame =
@@ -166,12 +168,17 @@ function checkUnsupportedProperty(
   return new Notice(isImportant ? "error" : "warn", reason, removalHint);
 }
 
-/** Reports a Java plugin class that Zabra does not implement, even if both servers are configured with it. */
-function checkPlugin(property: string, { value, origin }: SourcedValue): Notice | null {
-  const isPlugin = property.startsWith("zookeeper.authProvider.")
+/** Returns whether a property names a Java class that Zabra does not implement. */
+function isPlugin(property: string, value: string): boolean {
+  if (value === "") return false;
+  return property.startsWith("zookeeper.authProvider.")
     ? findProviderScheme(value) === undefined
     : BUILT_IN_CLASSES.get(property)?.test(value) === false;
-  if (!isPlugin || value === "") return null;
+}
+
+/** Reports a plug-in, even if both servers are configured with it. */
+function checkPlugin(property: string, { value, origin }: SourcedValue): Notice | null {
+  if (!isPlugin(property, value)) return null;
   return new Notice(
     "error",
     `Apache ZooKeeper runs with the plug-in ${value} (${origin}), which Zabra cannot load`,

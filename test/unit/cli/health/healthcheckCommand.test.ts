@@ -1,6 +1,6 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer, type RequestListener, type Server } from "node:http";
-import type { AddressInfo } from "node:net";
+import { createServer as createTcpServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { PassThrough } from "node:stream";
 import { expect } from "chai";
@@ -198,6 +198,23 @@ describe("zabra healthcheck", () => {
       await server.stop();
     }
   });
+
+  for (const [subject, response, expectedCode] of [
+    ["a server without a leader", "This ZooKeeper instance is not currently serving requests\n", 0],
+    ["a read-only server", "READ-ONLY mode; serving only read-only clients\nMode: read-only\n", 0],
+    ["another program", "HTTP/1.1 400 Bad Request\r\n", 1],
+  ] as const)
+    it(`exits with code ${expectedCode} for --live if the client port belongs to ${subject}`, async () => {
+      const server = createTcpServer((socket) => socket.once("data", () => socket.end(response)));
+      await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+      try {
+        const lines = ["admin.enableServer=false", `clientPort=${(server.address() as AddressInfo).port}`];
+        const [[liveCode], [readyCode]] = [await runCheck(lines, true), await runCheck(lines)];
+        expect([liveCode, readyCode]).to.deep.equal([expectedCode, 1]);
+      } finally {
+        server.close();
+      }
+    });
 
   it("falls back to the client port if the AdminServer is disabled", async () => {
     const server = await startServer();

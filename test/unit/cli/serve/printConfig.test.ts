@@ -190,6 +190,13 @@ describe("--check-config --compare", function () {
       expect(await compare(await startFakeJvm([]))).to.match(expected);
     });
 
+  for (const name of ["authProvider.1", "serverCnxnFactory", "watchManagerName"])
+    it(`does not advise configuring Zabra with the plug-in in ${name}`, async () => {
+      const report = await compare(await startFakeJvm([`-Dzookeeper.${name}=com.example.Plugin`]));
+      expect(report.split("\n")).to.have.length(1);
+      expect(report).to.match(/^error: .* Zabra cannot load/);
+    });
+
   it("compares the system properties that the JAAS file references", async () => {
     const jaasConfig =
       'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_a="${pw}"; };';

@@ -1,0 +1,47 @@
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { connect } from "../../../src/client/node/nodeClient.ts";
+import { startServer } from "../../../src/index.ts";
+import { skipUnless } from "../../harness/platform.ts";
+import { zabraArgs } from "../../harness/zabraCommand.ts";
+import { runCli } from "../cliProcess.ts";
+
+describe("zabra backup messages", function () {
+  this.timeout(20_000);
+  let tempDir = "";
+  let dataDir = "";
+  let backupsDir = "";
+
+  beforeEach(async () => {
+    tempDir = mkdtempSync(join(tmpdir(), "zabra-backup-messages-"));
+    dataDir = join(tempDir, "data");
+    backupsDir = join(tempDir, "backups");
+    const server = await startServer({ dataDir });
+    const zk = await connect(server.connectString);
+    await zk.create("/large", "x".repeat(900_000));
+    await zk.close();
+    await server.stop();
+  });
+  afterEach(() => rmSync(tempDir, { recursive: true, force: true }));
+
+  it("warns that --server does not select the source", async () => {
+    const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir, "--server", "zk1:2181");
+    expect(code).to.equal(0);
+    expect(stderr).to.include("--server has no effect").and.include(`the source is ${dataDir}`);
+  });
+
+  it("names the destination if a write fails", function () {
+    skipUnless(this, "posix");
+    // With --gzip, the snapshots stay below the file size limit, so the copy of the log exceeds it.
+    const command = [process.execPath, ...zabraArgs, "backup", backupsDir, "--from", dataDir, "--gzip"];
+    const { status, stderr } = spawnSync("/bin/sh", ["-c", 'ulimit -f 512; exec "$@"', "sh", ...command], {
+      encoding: "utf8",
+    });
+    expect(status).to.equal(1);
+    expect(stderr).to.include(`cannot write the backup in ${backupsDir}: EFBIG`);
+    expect(readdirSync(backupsDir)).to.deep.equal([]);
+  });
+});
