@@ -9,7 +9,7 @@ import { getHosts } from "../core/zab/quorum/quorumConfig.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../node/realTime.ts";
 import { getErrorMessage } from "../util/errorInspection.ts";
 import type { AdminContext } from "./admin/http/context.ts";
-import type { HealthSources } from "./admin/status/readinessAndLiveness.ts";
+import type { HealthSources } from "./admin/status/healthResponseFormat.ts";
 import { loadClientKerberosOptions } from "./config/saslAndJaasConfig.ts";
 import type { EnsembleConfig, ServerConfig } from "./config/serverConfig.ts";
 import { buildAuthOptions, buildCoreOptions } from "./coreOptions.ts";
@@ -529,7 +529,7 @@ export class Server {
 /** Starts a server from a loaded configuration. Rejects with an Error that may have an `exitCode`. */
 export async function runServer(config: ServerConfig, deps: ServerDeps): Promise<Server> {
   const diskBackend =
-    deps.testHooks?.disk ?? (config.disk.memoryOnly ? null : await import("./disk/diskBackend.ts"));
+    deps.testHooks?.disk ?? (config.disk.memoryOnly ? null : await import("./disk/createStorage.ts"));
   const server = new Server(config, diskBackend, deps);
   await server.start();
   return server;

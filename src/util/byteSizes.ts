@@ -1,4 +1,6 @@
-const minReadLimitBytes = 64 * 1024 * 1024;
+export const bytesPerMebibyte = 1024 * 1024;
+
+const minReadLimitBytes = 64 * bytesPerMebibyte;
 
 /**
  * Returns the maximum size, in bytes, of a buffer read from disk or from a leader. This can exceed
@@ -16,5 +18,5 @@ export function formatMegabytes(sizeBytes: number): string {
 
 /** Rounds a size to whole mebibytes, the unit of the JVM's memory options. */
 export function toMebibytes(sizeBytes: number): number {
-  return Math.round(sizeBytes / 1024 / 1024);
+  return Math.round(sizeBytes / bytesPerMebibyte);
 }

@@ -19,7 +19,7 @@ const filesWithComputedNames = [
   "src/cli/config/loadCommandConfig.ts",
   "src/cli/connection/credentialsAndTls.ts",
   "src/server/config/ignoredEnvVariables.ts",
-  "src/server/config/jvmOptions.ts",
+  "src/server/config/envFilesAndVariables.ts",
   "src/server/config/lenientParser.ts",
   "src/server/config/saslAndJaasConfig.ts",
   "src/server/config/startScriptChecks.ts",

@@ -10,8 +10,8 @@ import { formatConfig } from "../../src/cli/serve/printConfigCommand.ts";
 import { QuorumConfig } from "../../src/core/zab/quorum/quorumConfig.ts";
 import { loadConfig } from "../../src/server/config/loadConfig.ts";
 import { isPeerAuthRequired } from "../../src/server/config/quorumSecurityConfig.ts";
+import { getDefaultTlsSettings } from "../../src/server/config/tlsConfig.ts";
 import { buildProtocolOptions } from "../../src/server/tls/protocolsAndCiphers.ts";
-import { getDefaultTlsSettings } from "../../src/server/tls/settings.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const serverLines = [1, 2, 3].map((sid) => `server.${sid}=127.0.0.1:${2887 + sid}:${3887 + sid}`);

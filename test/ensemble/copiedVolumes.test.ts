@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { diagnoseConfig } from "../../src/cli/doctor/configDiagnosis.ts";
 import { prepareVolumes } from "../../src/cli/scaling/copiedVolumes.ts";
 import { QuorumConfig } from "../../src/core/zab/quorum/quorumConfig.ts";
-import { DynamicConfigFiles } from "../../src/server/config/dynamicConfigWriter.ts";
+import { DynamicConfigFiles } from "../../src/server/config/dynamicConfigFile.ts";
 import { loadConfig } from "../../src/server/config/loadConfig.ts";
 import type { ServerConfig } from "../../src/server/config/serverConfig.ts";
 import { runServer } from "../../src/server/server.ts";

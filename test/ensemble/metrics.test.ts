@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { formatMetrics } from "../../src/cli/observe/metrics.ts";
 import { disconnectedStatus } from "../../src/cli/observe/statusAndEvents.ts";
-import { healthCodes } from "../../src/core/metrics/healthReasons.ts";
+import { healthCodes } from "../../src/core/metrics/healthChecks.ts";
 import { createCertificate } from "../harness/certificates.ts";
 import { alwaysZeroMetrics, jvmOnlyMetrics, recordedMetrics } from "../harness/metricNames.ts";
 import { parsePrometheus, type MetricFamily } from "../harness/prometheusText.ts";

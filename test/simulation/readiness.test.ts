@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { getHealthReasons } from "../../src/core/metrics/healthReasons.ts";
+import { getHealthReasons } from "../../src/core/metrics/healthChecks.ts";
 import { IdleEnsemble, tickTimeMs } from "./ensemble/idleEnsemble.ts";
 import type { SimulatedProcess } from "./ensemble/simulatedProcess.ts";
 

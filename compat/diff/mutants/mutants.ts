@@ -43,7 +43,7 @@ export const mutants: readonly Mutant[] = [
     description: "child watches on the parent fire on create but not on delete",
     patches: [
       {
-        file: "src/core/requests/watches/watchTablesAndTriggers.ts",
+        file: "src/core/requests/watches/watchManager.ts",
         find: `    this.#trigger(this.#tables.child, path, triggerId, EventType.NodeDeleted, acl);
     this.#triggerParent(path, parentAcl);
 `,
@@ -156,7 +156,7 @@ export const mutants: readonly Mutant[] = [
     description: "setWatches registers a watch on a deleted znode instead of sending NodeDeleted",
     patches: [
       {
-        file: "src/core/requests/watches/restoreWatches.ts",
+        file: "src/core/requests/pipeline/watchRequests.ts",
         find: "  if (changeZxid === null) deps.sendEvent(EventType.NodeDeleted, path);\n",
         replace: "  if (changeZxid === null) table.add(path, watcher, WatcherMode.STANDARD);\n",
       },

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { readTextFile } from "../../node/textFile.ts";
-import type { Environment } from "../../server/config/jvmOptions.ts";
+import type { Environment } from "../../server/config/envFilesAndVariables.ts";
 import type { LoadedConfig } from "../../server/config/loadConfig.ts";
 import {
   parseLogbackConfig,

@@ -1,10 +1,6 @@
 import type { ConfigInput } from "../../server/config/defaultsAndOverrides.ts";
-import {
-  getSharedVariables,
-  isServerProperty,
-  splitShellArgs,
-  type Environment,
-} from "../../server/config/jvmOptions.ts";
+import { getSharedVariables, type Environment } from "../../server/config/envFilesAndVariables.ts";
+import { isServerProperty, splitShellArgs } from "../../server/config/jvmOptions.ts";
 import { loadConfig, type LoadedConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";

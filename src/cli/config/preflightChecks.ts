@@ -5,7 +5,7 @@ import {
   getClientClaims,
   getElectionClaims,
   getMetricsClaims,
-} from "../../server/config/portClaims.ts";
+} from "../../server/config/configuredPorts.ts";
 import { loadClientKerberosOptions } from "../../server/config/saslAndJaasConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { buildAuthOptions } from "../../server/coreOptions.ts";

@@ -7,7 +7,7 @@ import { createFileError, readTextFile } from "../../node/textFile.ts";
 import { splitShellArgs } from "../../server/config/jvmOptions.ts";
 import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
 import { loadKeyStore, loadTrustStore } from "../../server/tls/keyStore.ts";
-import type { StoreSettings } from "../../server/tls/settings.ts";
+import type { StoreSettings } from "../../server/tls/settingTypes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionArgs } from "./options.ts";
 

@@ -1,5 +1,5 @@
 import { quoteShellArg } from "../../node/shellQuote.ts";
-import type { Environment } from "../../server/config/jvmOptions.ts";
+import type { Environment } from "../../server/config/envFilesAndVariables.ts";
 import { findCurrentPod, type PodCommands } from "../scaling/kubernetes/kubectlCommands.ts";
 import { adaptWarningToPod } from "../scaling/kubernetes/podStartupHints.ts";
 import type { DataLocation } from "./dataLocation.ts";

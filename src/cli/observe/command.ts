@@ -18,6 +18,7 @@ import { withProgress } from "../terminal/progress.ts";
 import { createStopSignal } from "../transfer/options.ts";
 import { AccessPolicy } from "./accessControl.ts";
 import { ObserverDataDir } from "./dataDirectory.ts";
+import { getDefaultAdminUrls } from "./digestVerifier.ts";
 import { createFailure, discoverEnsemble } from "./discoverEnsemble.ts";
 import { Watchdog, runWatchdog } from "./hangWatchdog.ts";
 import { waitForInitialSync } from "./initialSync.ts";
@@ -37,7 +38,6 @@ import {
   formatReportLine,
   type ReportLine,
 } from "./statusAndEvents.ts";
-import { getDefaultAdminUrls } from "./voterDigests.ts";
 
 const tickIntervalMs = 100;
 const reportIntervalMs = 5000;

@@ -14,7 +14,7 @@ import { noNode } from "../../core/tree/nodeRef.ts";
 import { readInt64, statBytes, StatOffset } from "../../core/tree/znode/statLayout.ts";
 import type { PeerData } from "../../core/zab/peer/peerData.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
-import { replaceFile } from "../../server/config/dynamicConfigWriter.ts";
+import { replaceFile } from "../../server/config/dynamicConfigFile.ts";
 import { findDirectoryOwner, formatOwner } from "../../server/disk/directoryLock.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { getBackupRecordPath } from "../backup/catalog/backupJson.ts";

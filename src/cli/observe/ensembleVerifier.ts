@@ -13,11 +13,10 @@ import type { ProposedTxn } from "../../core/zab/roleInterfaces.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import type { ObserverServer } from "../../server/peers/unlistedObserver.ts";
 import { maxRecordBytes } from "../storedData/snapshotLoader.ts";
-import { DigestVerifier, isKnownMisprediction } from "./digestVerifier.ts";
+import { compareVoters, DigestVerifier, fetchDigestHistory, isKnownMisprediction } from "./digestVerifier.ts";
 import { isOlderVersion, type DiscoveredEnsemble } from "./discoverEnsemble.ts";
 import { describeDifference, findOutliers, type DifferenceDetails } from "./outliers.ts";
 import { type ReportLine, type VerificationStatus } from "./statusAndEvents.ts";
-import { compareVoters, fetchDigestHistory } from "./voterDigests.ts";
 import { ZnodeVerifier, type ZnodeDifference } from "./znodeVerifier.ts";
 
 /**

@@ -2,8 +2,11 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { delay, monotonicMs } from "../../node/realTime.ts";
-import { findStoredMemberList } from "../../server/config/dynamicConfigLookup.ts";
-import { backUpConfig, DynamicConfigFiles } from "../../server/config/dynamicConfigWriter.ts";
+import {
+  backUpConfig,
+  DynamicConfigFiles,
+  findStoredMemberList,
+} from "../../server/config/dynamicConfigFile.ts";
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import type { DiskConfig } from "../../server/config/storageConfig.ts";
 import type { Log } from "../../server/log/logger.ts";

@@ -7,12 +7,13 @@ import {
   type QuorumServer,
 } from "../../core/zab/quorum/quorumServer.ts";
 import {
+  DynamicConfigFiles,
   findStoredMemberList,
   getDynamicFilePath,
   readOptionalFile,
-} from "../../server/config/dynamicConfigLookup.ts";
-import { DynamicConfigFiles, replaceFile } from "../../server/config/dynamicConfigWriter.ts";
-import type { Environment } from "../../server/config/jvmOptions.ts";
+  replaceFile,
+} from "../../server/config/dynamicConfigFile.ts";
+import type { Environment } from "../../server/config/envFilesAndVariables.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import type { Log } from "../../server/log/logger.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";

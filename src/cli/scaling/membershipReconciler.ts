@@ -2,7 +2,7 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import { ReconfigRequest } from "../../../protocol/records/client.ts";
 import { notificationVersion, PeerState } from "../../../protocol/records/election.ts";
 import { getCounter } from "../../../protocol/zxidAndHex.ts";
-import { maxUnresponsiveTicks } from "../../core/metrics/healthReasons.ts";
+import { maxUnresponsiveTicks } from "../../core/metrics/healthChecks.ts";
 import type { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
 import { getHosts, type QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { delay, monotonicMs } from "../../node/realTime.ts";

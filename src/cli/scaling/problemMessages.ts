@@ -1,4 +1,4 @@
-import type { LookingConnectivity } from "../../core/metrics/healthReasons.ts";
+import type { LookingConnectivity } from "../../core/metrics/healthChecks.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { ZabraError } from "../../util/zabraError.ts";
 import { errorToProblem, formatServerIds, getSidsUpTo, type ScalingProblem } from "./problemReporter.ts";

@@ -1,5 +1,5 @@
 import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
-import type { Environment } from "../../server/config/jvmOptions.ts";
+import type { Environment } from "../../server/config/envFilesAndVariables.ts";
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { StatefulSet } from "./kubernetes/statefulSet.ts";

@@ -20,7 +20,7 @@ import { withProgress } from "../terminal/progress.ts";
 import { writeChanges } from "../transfer/applyImportOrRestore.ts";
 import { ChangeSummary } from "../transfer/changeSummary.ts";
 import { readCopySource } from "../transfer/readServerTree.ts";
-import { quoteArgument, type ShellCommand } from "./commandRunner.ts";
+import { quoteArgument, type ShellCommand } from "./commandParser.ts";
 import { CliError } from "./errors.ts";
 import type { ShellOutput } from "./output.ts";
 import type { RawClient } from "./rawClient.ts";

@@ -1,14 +1,14 @@
 import { ConnectionLossError, ZooKeeperError } from "../../client/errors.ts";
 import { toError } from "../../util/errorInspection.ts";
 import { NoServerError } from "../connection/openConnection.ts";
-import { parseInt32, runCommand, type ShellCommand } from "./commandRunner.ts";
+import { sessionCommands } from "./authAndAddWatchCommands.ts";
+import { parseInt32, runCommand, type ShellCommand } from "./commandParser.ts";
 import { copyMoveCommands } from "./copyMoveCommands.ts";
 import { CliError, toCliError, UncaughtError } from "./errors.ts";
 import { CommandExit, type ShellOutput } from "./output.ts";
 import { quotaCommands } from "./quotaCommands.ts";
 import { configCommands } from "./reconfigCommands.ts";
 import type { ShellSession } from "./session.ts";
-import { sessionCommands } from "./sessionAndWatchCommands.ts";
 import { searchCommands } from "./treeFindGrepDiffCommands.ts";
 import { interactiveCommands } from "./watchAndEditCommands.ts";
 import { aclCommands, znodeCommands } from "./znodeAndAclCommands.ts";

@@ -10,7 +10,7 @@ import {
   quotaRoot,
   StatsTrack,
 } from "../../core/tree/quota/statsTrack.ts";
-import { parseInt32, parseInt64, type ShellCommand } from "./commandRunner.ts";
+import { parseInt32, parseInt64, type ShellCommand } from "./commandParser.ts";
 import { CliError, UncaughtError } from "./errors.ts";
 import type { ShellOutput } from "./output.ts";
 import type { RawClient } from "./rawClient.ts";

@@ -5,7 +5,7 @@ import { sortInPropertiesOrder } from "../../core/jvm/propertiesOrder.ts";
 import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { configPath } from "../../util/znodePaths.ts";
-import { createUsageError, parseInt64, type ParsedShellArgs, type ShellCommand } from "./commandRunner.ts";
+import { createUsageError, parseInt64, type ParsedShellArgs, type ShellCommand } from "./commandParser.ts";
 import { CliError } from "./errors.ts";
 import { formatStat } from "./znodeAndAclCommands.ts";
 

@@ -4,7 +4,7 @@ import { walkDescendants } from "../../client/subtree/traversal.ts";
 import { isSameData } from "../../client/subtree/znodeSource.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { getChildPath } from "../../util/znodePaths.ts";
-import type { CommandContext, ShellCommand } from "./commandRunner.ts";
+import type { CommandContext, ShellCommand } from "./commandParser.ts";
 import { CliError } from "./errors.ts";
 import { CommandExit } from "./output.ts";
 import type { RawClient } from "./rawClient.ts";

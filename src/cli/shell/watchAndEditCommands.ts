@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { BadVersionError } from "../../client/errors.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
-import type { ShellCommand } from "./commandRunner.ts";
+import type { ShellCommand } from "./commandParser.ts";
 import { CliError } from "./errors.ts";
 import { describeEvent } from "./session.ts";
 

@@ -7,7 +7,7 @@ import { loadInOrder } from "../../client/subtree/concurrency.ts";
 import { walkDescendants } from "../../client/subtree/traversal.ts";
 import { formatPerms, parsePermLetter } from "../../core/auth/aclFormat.ts";
 import { getChildPath } from "../../util/znodePaths.ts";
-import { parseInt32, parseInt64, type ParsedShellArgs, type ShellCommand } from "./commandRunner.ts";
+import { parseInt32, parseInt64, type ParsedShellArgs, type ShellCommand } from "./commandParser.ts";
 import { CliError, formatKeeperException, UncaughtError } from "./errors.ts";
 import type { ShellOutput } from "./output.ts";
 import type { RawClient } from "./rawClient.ts";

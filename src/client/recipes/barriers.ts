@@ -7,7 +7,7 @@ import { requestRules, type RequestOptions } from "../requestOptionRules.ts";
 import type { ZooKeeper } from "../zooKeeper.ts";
 import { waitForDeletion, watchUntil } from "./changeWatcher.ts";
 import { holdClaim, type HeldLock } from "./lockLossAndRelease.ts";
-import { NamedNode } from "./lockNodes.ts";
+import { NamedNode } from "./locksAndSemaphore.ts";
 import { checkRecipeArgs, positiveIntegerRule, recipeAclRule, type AclOptions } from "./options.ts";
 import {
   createMarker,

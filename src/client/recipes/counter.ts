@@ -3,7 +3,7 @@ import { BadVersionError, NoNodeError } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
 import { requestRules, type RequestOptions } from "../requestOptionRules.ts";
 import type { ZooKeeper } from "../zooKeeper.ts";
-import { SequentialNode } from "./lockNodes.ts";
+import { SequentialNode } from "./locksAndSemaphore.ts";
 import { checkRecipeArgs, recipeAclRule, type AclOptions } from "./options.ts";
 import { ensureParent, retryThrottled } from "./retry.ts";
 import { runSerially } from "./runSerially.ts";

@@ -7,7 +7,7 @@ import { ignoreError } from "../ignoreError.ts";
 import type { RequestOptions } from "../requestOptionRules.ts";
 import { getSession, type ZooKeeper } from "../zooKeeper.ts";
 import { AbortableGenerator } from "./abortableGenerator.ts";
-import { sortLockNodes } from "./lockNodes.ts";
+import { sortLockNodes } from "./locksAndSemaphore.ts";
 import { listChildren, RetryingWatch, withRetries } from "./retry.ts";
 
 /** The result of reading a znode. */

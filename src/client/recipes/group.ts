@@ -4,8 +4,7 @@ import { toServerPath } from "../chroot.ts";
 import type { ZooKeeper } from "../zooKeeper.ts";
 import { watchUntil } from "./changeWatcher.ts";
 import { holdClaim, type HeldLock } from "./lockLossAndRelease.ts";
-import { NamedNode } from "./lockNodes.ts";
-import type { LockOptions } from "./locksAndSemaphore.ts";
+import { NamedNode, type LockOptions } from "./locksAndSemaphore.ts";
 import { checkRecipeArgs, recipeAclRule } from "./options.ts";
 import { createMarker } from "./retry.ts";
 

@@ -9,7 +9,7 @@ import { getSession, type ZooKeeper } from "../zooKeeper.ts";
 import { trackAcquisition } from "./acquisitionTracker.ts";
 import { watchUntil } from "./changeWatcher.ts";
 import { holdClaim, LockLostError, type HeldLock } from "./lockLossAndRelease.ts";
-import { NamedNode, SequentialNode } from "./lockNodes.ts";
+import { NamedNode, SequentialNode } from "./locksAndSemaphore.ts";
 import { checkRecipeArgs, recipeAclRule, type AclOptions } from "./options.ts";
 import { decodeItem, encodeItem } from "./queueItemCodec.ts";
 import { ensureParent, listChildren, retryIdempotent, withRetries } from "./retry.ts";

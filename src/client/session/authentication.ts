@@ -1,7 +1,7 @@
 import { Xid } from "../../../protocol/flags.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { toHex } from "../../core/auth/hashFunctions.ts";
-import { DigestMd5Client } from "../../core/auth/sasl/digestMd5Client.ts";
+import { DigestMd5Client } from "../../core/auth/sasl/digestMd5.ts";
 import {
   anyRule,
   checkOptions,

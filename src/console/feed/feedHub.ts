@@ -4,10 +4,11 @@ import type { WebSocket } from "ws";
 import type { AuthId } from "../../core/auth/authId.ts";
 import { clearInterval, clearTimeout, setInterval, setTimeout } from "../../node/realTime.ts";
 import type { AccessGuard } from "../../server/admin/commandAuthorization.ts";
+import { identifyCaller } from "../../server/admin/hostAndOriginChecks.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
+import { isLoopback } from "../../server/config/listenAddress.ts";
 import { formatVersion } from "../../server/runtime/productVersion.ts";
 import type { ServerEvent } from "../messages/feed.ts";
-import { isAuthExempt } from "./authentication.ts";
 import { FeedConnection } from "./feedConnection.ts";
 import { getRecorder, type FeedRecorder } from "./feedRecorder.ts";
 import { getServerStatus } from "./serverStatus.ts";
@@ -135,4 +136,18 @@ export interface UpgradeRequest {
   readonly head: Buffer;
   /** Identities from the client certificate. */
   readonly identities: readonly AuthId[];
+}
+
+/**
+ * Returns true if a console may skip authentication: the server listens only on loopback addresses, and the
+ * request did not come through a proxy. The console of `zabra observe` always requires authentication.
+ */
+export function isAuthExempt({ config, unlistedObserver }: AdminContext, request: IncomingMessage): boolean {
+  if (unlistedObserver !== undefined) return false;
+  const { admin, network, auth } = config;
+  const hosts = [admin?.address, network.clientAddress, network.secureClientAddress].flatMap(
+    (address) => address ?? [],
+  );
+  const isLoopbackOnly = hosts.every(({ host }) => host !== null && isLoopback(host));
+  return isLoopbackOnly && identifyCaller(request, auth.useXForwardedFor).isLocal;
 }

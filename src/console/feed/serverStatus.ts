@@ -1,11 +1,11 @@
 import { PeerState } from "../../../protocol/records/election.ts";
 import { formatHex, getEpoch } from "../../../protocol/zxidAndHex.ts";
-import { isReady, maxUnresponsiveTicks } from "../../core/metrics/healthReasons.ts";
+import { isReady, maxUnresponsiveTicks } from "../../core/metrics/healthChecks.ts";
 import type { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
-import { getReadiness } from "../../server/admin/status/readinessAndLiveness.ts";
+import { getReadiness } from "../../server/admin/status/healthResponseFormat.ts";
 import { isWildcardHost } from "../../server/config/listenAddress.ts";
 import type { ElectionStatus, MemberRole, MemberStatus, ServerEvent } from "../messages/feed.ts";
 

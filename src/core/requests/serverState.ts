@@ -17,7 +17,7 @@ import {
 } from "./sessions/sessionTracker.ts";
 import { ServerHooks } from "./telemetry/hooks.ts";
 import { LargeRequestLimiter, OutstandingRequests } from "./throttle/outstandingAndLargeRequests.ts";
-import { WatchTables } from "./watches/watchTablesAndTriggers.ts";
+import { WatchTables } from "./watches/watchManager.ts";
 
 /** The recovered state that a new server starts from. */
 export interface RecoveredState {

@@ -26,7 +26,7 @@ import {
   getLiveness,
   getReadiness,
   type HealthResponse,
-} from "./status/readinessAndLiveness.ts";
+} from "./status/healthResponseFormat.ts";
 
 const dataCommandMessages = {
   sent: "a client has taken all data by a snapshot",

@@ -1,15 +1,15 @@
 import { resolve } from "node:path";
 import { findCharset, isApproximatedCharset } from "../../node/jvmCharsets.ts";
-import { toMebibytes } from "../../util/byteSizes.ts";
+import { bytesPerMebibyte, toMebibytes } from "../../util/byteSizes.ts";
 import { Notice } from "../../util/zabraError.ts";
 import { findProviderScheme } from "./authConfig.ts";
 import { REDACTED, stripPathPrefix, type ApacheServer } from "./inspectApacheProcess.ts";
-import { getJavaSecurityHint, isSecuritySetting } from "./isSecuritySetting.ts";
 import { decodeJavaLong, parseJavaDouble, parseJavaLong } from "./javaNumberParser.ts";
 import { isServerProperty } from "./jvmOptions.ts";
 import { findSettingSpec, getPropertyName, isNonServerSetting, type SettingSpec } from "./knownSettings.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
 import { type SourcedValue } from "./settingsStore.ts";
+import { getJavaSecurityHint, isSecuritySetting } from "./unrecognizedSettings.ts";
 
 /** Matches logging and tuning settings, for which a mismatch is only a warning rather than an error. */
 const NONCRITICAL_SETTING_PATTERN =
@@ -28,9 +28,8 @@ const BUILT_IN_CLASSES: ReadonlyMap<string, RegExp> = new Map([
   ["zookeeper.serverCnxnFactory", /^(org\.apache\.zookeeper\.server\.)?(NIO|Netty)ServerCnxnFactory$/],
   ["zookeeper.watchManagerName", /^(org\.apache\.zookeeper\.server\.watch\.)?WatchManager(Optimized)?$/],
 ]);
-const bytesPerMegabyte = 1024 * 1024;
 /** The default heap size in ZooKeeper's zkEnv.sh. */
-const defaultHeapBytes = 1000 * bytesPerMegabyte;
+const defaultHeapBytes = 1000 * bytesPerMebibyte;
 
 /** Result of comparing the settings of ZooKeeper and Zabra. */
 export interface SettingsComparison {

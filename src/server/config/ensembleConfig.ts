@@ -11,7 +11,7 @@ import {
   getStoredBasePath,
   parseFileVersion,
   readOptionalFile,
-} from "./dynamicConfigLookup.ts";
+} from "./dynamicConfigFile.ts";
 import { isLoopback } from "./listenAddress.ts";
 import {
   buildQuorumSaslConfig,

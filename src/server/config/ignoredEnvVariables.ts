@@ -1,4 +1,5 @@
-import { getMetricsHint, type Environment } from "./jvmOptions.ts";
+import { type Environment } from "./envFilesAndVariables.ts";
+import { getMetricsHint } from "./jvmOptions.ts";
 import { findSettingSpec, getServerSettingNames } from "./knownSettings.ts";
 import type { ConfigNotices, Settings } from "./settingsStore.ts";
 import { normalizeName } from "./spellingSuggestions.ts";

@@ -4,7 +4,6 @@ import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { parsePositionalArgs } from "./defaultsAndOverrides.ts";
-import { parseHeapLimit } from "./heapLimit.ts";
 import {
   collectSystemProperties,
   expandArgumentFiles,
@@ -14,6 +13,7 @@ import {
 import { findSettingSpec, getPropertyName, getSettingSpec } from "./knownSettings.ts";
 import { parseJavaProperties, standardJvmProperties } from "./propertiesFileParser.ts";
 import { ConfigNotices, Settings, type SourcedValue } from "./settingsStore.ts";
+import { parseHeapLimit } from "./xmxOption.ts";
 
 const probeTimeoutMs = 20_000;
 

@@ -8,9 +8,9 @@ import {
   type ConfigInput,
   type ExplicitConfig,
 } from "./defaultsAndOverrides.ts";
-import { parseHeapLimit } from "./heapLimit.ts";
+import { collectOptionSources } from "./envFilesAndVariables.ts";
 import { warnAboutImageVariables, warnAboutJmxVariables } from "./ignoredEnvVariables.ts";
-import { collectOptionSources, collectSystemProperties } from "./jvmOptions.ts";
+import { collectSystemProperties } from "./jvmOptions.ts";
 import { resolveAlias } from "./knownSettings.ts";
 import { isLoopback } from "./listenAddress.ts";
 import { checkJaasUsers } from "./saslAndJaasConfig.ts";
@@ -28,6 +28,7 @@ import {
 import { warnAboutImplausibleValues, warnAboutIneffectiveValues } from "./suspiciousValues.ts";
 import { checkUnknownSettings } from "./unrecognizedSettings.ts";
 import { checkSettingSupport, checkUnreadValues } from "./unsupportedSettings.ts";
+import { parseHeapLimit } from "./xmxOption.ts";
 import { explainMissingSetting } from "./zooCfgReader.ts";
 
 /** A validated server configuration. */

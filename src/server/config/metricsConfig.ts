@@ -1,8 +1,8 @@
-import { getDefaultTlsSettings, type TlsSettings } from "../tls/settings.ts";
+import { type TlsSettings } from "../tls/settingTypes.ts";
 import { readHostNames, type AdminTlsConfig } from "./adminConfig.ts";
 import { toListenHost, type ListenAddress } from "./listenAddress.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
-import { readStoreSettings } from "./tlsConfig.ts";
+import { getDefaultTlsSettings, readStoreSettings } from "./tlsConfig.ts";
 
 /** PrometheusMetricsProvider settings. */
 export interface MetricsConfig {

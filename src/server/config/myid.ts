@@ -2,7 +2,7 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import { decodeText, trimBlanks } from "../../node/textFile.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { readOptionalFile } from "./dynamicConfigLookup.ts";
+import { readOptionalFile } from "./dynamicConfigFile.ts";
 import type { Settings } from "./settingsStore.ts";
 
 const myidErrorDetails = { code: "MEMBERS" } as const;

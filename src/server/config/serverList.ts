@@ -9,7 +9,7 @@ import {
   haveCommonAddress,
   parseFileVersion,
   type StoredMemberList,
-} from "./dynamicConfigLookup.ts";
+} from "./dynamicConfigFile.ts";
 import { buildEnsembleConfig, type EnsembleConfig } from "./ensembleConfig.ts";
 import { toListenHost, type ListenAddress } from "./listenAddress.ts";
 import { readMyid } from "./myid.ts";

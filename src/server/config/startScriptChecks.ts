@@ -2,10 +2,11 @@ import { readFileSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
-import { isSecuritySetting } from "./isSecuritySetting.ts";
-import { isServerProperty, type Environment } from "./jvmOptions.ts";
+import { type Environment } from "./envFilesAndVariables.ts";
+import { isServerProperty } from "./jvmOptions.ts";
 import { findSettingSpec } from "./knownSettings.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
+import { isSecuritySetting } from "./unrecognizedSettings.ts";
 
 /** Matches script lines that cannot pass options to the server: comments, help text and client options. */
 const IRRELEVANT_LINE = /^(#|echo\b|(export\s+)?(CLIENT_JVMFLAGS|ZOO_DATADIR_AUTOCREATE)=)/;

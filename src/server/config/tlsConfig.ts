@@ -1,9 +1,4 @@
-import {
-  getDefaultTlsSettings,
-  type StoreSettings,
-  type TlsPrefix,
-  type TlsSettings,
-} from "../tls/settings.ts";
+import type { StoreSettings, TlsPrefix, TlsSettings } from "../tls/settingTypes.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
 
 /** TLS settings for client connections. */
@@ -91,4 +86,22 @@ export function readStoreSettings(settings: Settings, name: string): StoreSettin
   const passwordPath = settings.getNonEmptyString(`${name}.passwordPath`);
   const type = settings.getNonEmptyString(`${name}.type`);
   return location === undefined ? undefined : { location, password, passwordPath, type };
+}
+
+/**
+ * Returns ZooKeeper's defaults for a prefix. Client host names are verified only on connections between
+ * peers.
+ */
+export function getDefaultTlsSettings(prefix: TlsPrefix): TlsSettings {
+  const isQuorum = prefix === "ssl.quorum.";
+  return {
+    prefix,
+    hostnameVerification: true,
+    clientHostnameVerification: isQuorum,
+    allowReverseDnsLookup: isQuorum,
+    crl: false,
+    ocsp: false,
+    fipsMode: true,
+    handshakeDetectionTimeoutMs: 5000,
+  };
 }

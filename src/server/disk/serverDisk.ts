@@ -15,13 +15,13 @@ import type { FlushScheduler } from "../runtime/flushScheduler.ts";
 import type { Lifecycle } from "../runtime/lifecycle.ts";
 import type { ServerClock } from "../runtime/time/clock.ts";
 import type { Autopurge } from "./autopurge.ts";
+import type { LockHandle } from "./createStorage.ts";
 import type { LoadedData } from "./dataLoader.ts";
-import type { LockHandle } from "./diskBackend.ts";
 import type { OpenLogs } from "./fsyncTiming.ts";
 import { SnapshotScheduler, type SnapshotSchedulerDeps } from "./snapshotScheduler.ts";
 
 /** The modules that a server needs to persist its data to disk. */
-export type DiskBackend = typeof import("./diskBackend.ts");
+export type DiskBackend = typeof import("./createStorage.ts");
 
 /**
  * The storage of a running server. Notifies `ZooKeeperServer` or `QuorumPeer` of completed log syncs, takes

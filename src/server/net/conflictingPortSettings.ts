@@ -1,6 +1,6 @@
 import { hasHostOverlap } from "../../core/zab/quorum/quorumServer.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
-import { getPortClaims, type PortClaim } from "../config/portClaims.ts";
+import { getPortClaims, type PortClaim } from "../config/configuredPorts.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
 import { resolveListenAddresses } from "./addresses.ts";
 

@@ -13,7 +13,7 @@ import { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { ServerAddress } from "../../core/zab/quorum/quorumServer.ts";
 import { monotonicMs, setImmediate } from "../../node/realTime.ts";
-import { DynamicConfigFiles } from "../config/dynamicConfigWriter.ts";
+import { DynamicConfigFiles } from "../config/dynamicConfigFile.ts";
 import type { RestoreResult } from "../disk/snapshotRestore/types.ts";
 import { createElectionListenError } from "../net/listenErrors.ts";
 import { ElectionConnections, type ElectionConnectionsListener } from "./electionConnections.ts";

@@ -9,8 +9,8 @@ import {
 } from "../../core/storage/repairPolicy.ts";
 import { maxLearnerQueueBytes } from "../../core/zab/leader/learnerHandler.ts";
 import { PeerData } from "../../core/zab/peer/peerData.ts";
-import { backUpConfig } from "../config/dynamicConfigWriter.ts";
-import { getElectionClaims } from "../config/portClaims.ts";
+import { getElectionClaims } from "../config/configuredPorts.ts";
+import { backUpConfig } from "../config/dynamicConfigFile.ts";
 import type { EnsembleConfig } from "../config/serverConfig.ts";
 import type { LoadedData } from "../disk/dataLoader.ts";
 import type { ServerContext } from "../runtime/context.ts";

@@ -8,8 +8,7 @@ import {
   QuorumAuthStatus,
 } from "../../../protocol/records/quorum.ts";
 import { describeMechanismMismatch, detectMechanism } from "../../core/auth/sasl/detectMechanism.ts";
-import { DigestMd5Client } from "../../core/auth/sasl/digestMd5Client.ts";
-import { DigestMd5Server } from "../../core/auth/sasl/digestMd5Server.ts";
+import { DigestMd5Client, DigestMd5Server } from "../../core/auth/sasl/digestMd5.ts";
 import { nodeHashFunctions } from "../../node/hashFunctions.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { HandshakeListener } from "./unidentifiedConnections.ts";

@@ -2,7 +2,7 @@ import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { findStoredMemberList, haveCommonAddress } from "../config/dynamicConfigLookup.ts";
+import { findStoredMemberList, haveCommonAddress } from "../config/dynamicConfigFile.ts";
 import type { EnsembleConfig } from "../config/serverConfig.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { LifecycleState } from "../../core/metrics/healthReasons.ts";
+import type { LifecycleState } from "../../core/metrics/healthChecks.ts";
 import { ExitCode } from "../../node/exitCodes.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import type { Log } from "../log/logger.ts";

@@ -22,7 +22,7 @@ import {
 } from "./peerVerification.ts";
 import { RevocationChecker, type RevocationOptions } from "./revocation/checker.ts";
 import { SecureContextCache } from "./secureContext.ts";
-import type { TlsSettings } from "./settings.ts";
+import type { TlsSettings } from "./settingTypes.ts";
 import type { ClientAuth, TlsLog, TlsServerOptions } from "./types.ts";
 
 /** Callbacks for the result of peeking at a connection's first bytes. Exactly one of them is called, once. */

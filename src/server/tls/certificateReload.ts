@@ -6,7 +6,7 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ExpiryMonitor } from "./certificateExpiry.ts";
 import type { ReadFile } from "./keyStore.ts";
 import { buildSecureContextOptions } from "./secureContext.ts";
-import { selectStores, type RoleStores, type TlsRole, type TlsSettings } from "./settings.ts";
+import { selectStores, type RoleStores, type TlsRole, type TlsSettings } from "./settingTypes.ts";
 import type { TlsLog, TlsServerOptions } from "./types.ts";
 
 export interface CertReloadOptions {

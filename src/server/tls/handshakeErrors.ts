@@ -1,4 +1,4 @@
-import type { TlsPrefix } from "./settings.ts";
+import type { TlsPrefix } from "./settingTypes.ts";
 
 /** Describes both ends of a connection, for use in error messages. */
 export interface ConnectionInfo {

@@ -17,7 +17,7 @@ import {
   type ValidityPeriod,
 } from "./keyStrengthAndUsage.ts";
 import { buildProtocolOptions, DEFAULT_CIPHERSUITES, toOpensslSuites } from "./protocolsAndCiphers.ts";
-import { selectStores, type TlsRole, type TlsSettings } from "./settings.ts";
+import { selectStores, type TlsRole, type TlsSettings } from "./settingTypes.ts";
 import type { ClientAuth, TlsServerOptions } from "./types.ts";
 
 /** TLS session ID context for each port. It prevents a session ticket from being used on a different port. */

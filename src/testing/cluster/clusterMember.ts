@@ -297,7 +297,7 @@ export class ClusterMember {
     if (options.log === undefined) emitProcessWarnings(notices);
     else for (const { level, text } of notices) log[level](text);
     this.#clock = new MemberClock();
-    const durableDisk = await import("../../server/disk/diskBackend.ts");
+    const durableDisk = await import("../../server/disk/createStorage.ts");
     this.#maxFrameBytes = config.limits.juteMaxBufferBytes;
     const server = await withUnrefPorts(() =>
       runServer(config, { log, testHooks: this.#createTestHooks(durableDisk) }),

@@ -6,7 +6,7 @@ import { parseLogName } from "../../core/storage/fileNames.ts";
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import { setTimeout } from "../../node/realTime.ts";
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
-import * as durable from "../../server/disk/diskBackend.ts";
+import * as durable from "../../server/disk/createStorage.ts";
 import { createBlockingFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import type { PeerTransport } from "../../server/peers/transport.ts";
 import { createTransport } from "../../server/peers/transportFactory.ts";

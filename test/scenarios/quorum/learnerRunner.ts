@@ -1,7 +1,7 @@
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { AckEpoch, PacketType, packetTypeName, type QuorumPacket } from "../../../protocol/records/quorum.ts";
 import { getCounter, getEpoch, makeZxid } from "../../../protocol/zxidAndHex.ts";
-import { LearnerBroadcast } from "../../../src/core/zab/learner/learnerBroadcast.ts";
+import { LearnerBroadcast } from "../../../src/core/zab/learner/learner.ts";
 import { LearnerSync } from "../../../src/core/zab/learner/syncWithLeader.ts";
 import { LogProgress } from "../../../src/core/zab/peer/peerTxnHistory.ts";
 import type { ProposedTxn } from "../../../src/core/zab/roleInterfaces.ts";

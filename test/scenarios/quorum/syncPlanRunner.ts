@@ -1,6 +1,6 @@
 import { getCounter, getEpoch } from "../../../protocol/zxidAndHex.ts";
 import { CommittedLog } from "../../../src/core/storage/committedLog.ts";
-import { planSync } from "../../../src/core/zab/leader/syncPlan.ts";
+import { planSync } from "../../../src/core/zab/leader/learnerSyncer.ts";
 import { formatZxid, parseZxid } from "./learnerRunner.ts";
 
 /**

@@ -6,8 +6,7 @@ import type { SettingSampler } from "./settingSampler.ts";
  */
 const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>> = {
   "requests/zooKeeperServer.ts": { maxExpirationsPerTick: [1] },
-  "requests/pipeline/proposalAckTracker.ts": { maxCommitBatch: [1, 3] },
-  "requests/pipeline/writePipeline.ts": { maxZxidCounter: [400, 2000] },
+  "requests/pipeline/writePipeline.ts": { maxCommitBatch: [1, 3], maxZxidCounter: [400, 2000] },
   "requests/pipeline/sessionCloseLimiter.ts": { maxCloseCost: [1, 10] },
   "requests/pipeline/expensiveReadLimiter.ts": {
     maxCostPerTick: [64],
@@ -24,8 +23,8 @@ const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, rea
   "requests/clients/connectionManager.ts": { maxIdleClosesPerTick: [1] },
   "requests/maintenance/containerCleaner.ts": { maxScansPerTick: [2], maxRemovalsPerTick: [1] },
   "requests/throttle/outstandingAndLargeRequests.ts": { maxPerConnection: [2] },
-  "requests/writes/pendingNode.ts": { minBuckets: [2] },
-  "requests/watches/watchTablesAndTriggers.ts": { maxRemovalBatch: [1] },
+  "requests/writes/outstandingChanges.ts": { minBuckets: [2] },
+  "requests/watches/watchManager.ts": { maxRemovalBatch: [1] },
   "storage/committedLog.ts": { minCommitLogCount: [1, 8] },
   "storage/logWriter.ts": {
     maxBlockTransactions: [1, 3],
@@ -48,8 +47,7 @@ const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, rea
   "zab/learner/learner.ts": { maxDialAttempts: [2] },
   "zab/learner/syncWithLeader.ts": { maxQueuedBytes: [512] },
   "zab/observerMaster.ts": { maxPendingRevalidations: [1], minPruneThreshold: [1] },
-  "zab/leader/learnerSyncer.ts": { diffChunkBytes: [200] },
-  "zab/leader/syncPlan.ts": { historyBudgetBytes: [2000] },
+  "zab/leader/learnerSyncer.ts": { diffChunkBytes: [200], historyBudgetBytes: [2000] },
   "zab/peer/readOnlyMode.ts": { minGracePeriodMs: [100] },
   "zab/peer/learnerLifecycle.ts": { failuresBeforeBackoff: [1] },
 };

@@ -6,7 +6,7 @@
 export const originalConstantKeys: ReadonlyMap<string, string> = new Map(
   Object.entries({
     "requests/zooKeeperServer.ts:maxExpirationsPerTick": "server/zooKeeperServer.ts:expiriesPerTickMax",
-    "requests/pipeline/proposalAckTracker.ts:maxCommitBatch": "server/pipeline/broadcast.ts:commitsAtOnceMax",
+    "requests/pipeline/writePipeline.ts:maxCommitBatch": "server/pipeline/broadcast.ts:commitsAtOnceMax",
     "requests/pipeline/writePipeline.ts:maxZxidCounter": "server/pipeline/writePath.ts:counterMax",
     "requests/pipeline/sessionCloseLimiter.ts:maxCloseCost": "server/pipeline/sessionEnds.ts:endCostMax",
     "requests/pipeline/expensiveReadLimiter.ts:maxCostPerTick": "server/pipeline/longReads.ts:costMax",
@@ -30,8 +30,8 @@ export const originalConstantKeys: ReadonlyMap<string, string> = new Map(
       "server/upkeep/containerCleaner.ts:removedPerTick",
     "requests/throttle/outstandingAndLargeRequests.ts:maxPerConnection":
       "throttle/outstandingRequests.ts:ofOneConnectionMax",
-    "requests/writes/pendingNode.ts:minBuckets": "writes/pendingNodeTable.ts:bucketsMin",
-    "requests/watches/watchTablesAndTriggers.ts:maxRemovalBatch": "watches/watchTables.ts:removedAtOnceMax",
+    "requests/writes/outstandingChanges.ts:minBuckets": "writes/pendingNodeTable.ts:bucketsMin",
+    "requests/watches/watchManager.ts:maxRemovalBatch": "watches/watchTables.ts:removedAtOnceMax",
     "storage/committedLog.ts:minCommitLogCount": "storage/committedLog.ts:commitLogCountMin",
     "storage/logWriter.ts:maxBlockTransactions": "storage/logWriter.ts:blockTransactionsMax",
     "storage/logWriter.ts:minEarlyFlushTransactions": "storage/logWriter.ts:dueTransactionsMin",
@@ -50,7 +50,7 @@ export const originalConstantKeys: ReadonlyMap<string, string> = new Map(
     "zab/observerMaster.ts:maxPendingRevalidations": "zab/observers/observerMaster.ts:revalidationsMax",
     "zab/observerMaster.ts:minPruneThreshold": "zab/observers/sessionPlaces.ts:keptMin",
     "zab/leader/learnerSyncer.ts:diffChunkBytes": "zab/sync/diffPieces.ts:diffPieceBytes",
-    "zab/leader/syncPlan.ts:historyBudgetBytes": "zab/sync/syncPlan.ts:historiesBytesMax",
+    "zab/leader/learnerSyncer.ts:historyBudgetBytes": "zab/sync/syncPlan.ts:historiesBytesMax",
     "zab/peer/readOnlyMode.ts:minGracePeriodMs": "peer/readOnly.ts:graceMsMin",
     "zab/peer/learnerLifecycle.ts:failuresBeforeBackoff": "peer/masterFinder.ts:vainCallsMax",
   }),

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { quoteShellArg } from "../../../node/shellQuote.ts";
-import type { Environment } from "../../../server/config/jvmOptions.ts";
+import type { Environment } from "../../../server/config/envFilesAndVariables.ts";
 import type { OperatorInstructions } from "../replicasFile.ts";
 
 /** Where Kubernetes mounts a pod's token, its namespace, and the CA of the API server. */

@@ -1,4 +1,4 @@
-import type { Environment } from "../../../server/config/jvmOptions.ts";
+import type { Environment } from "../../../server/config/envFilesAndVariables.ts";
 import { ZabraError, type ZabraErrorCode } from "../../../util/zabraError.ts";
 import { findCurrentPod } from "./kubectlCommands.ts";
 

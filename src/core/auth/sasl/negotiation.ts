@@ -2,7 +2,7 @@ import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import type { AuthId } from "../authId.ts";
 import type { HashFunctions } from "../hashFunctions.ts";
 import { describeMechanismMismatch, detectMechanism } from "./detectMechanism.ts";
-import { DigestMd5Server, maxResponseBytes } from "./digestMd5Server.ts";
+import { DigestMd5Server, maxResponseBytes } from "./digestMd5.ts";
 import type { GssAction, GssapiServer } from "./gssapi.ts";
 
 /** Settings for SASL exchanges with clients. */

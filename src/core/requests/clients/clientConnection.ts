@@ -2,7 +2,7 @@ import type { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { Fifo } from "../../../util/fifo.ts";
 import { mergeAuthIds, type AuthId } from "../../auth/authId.ts";
-import type { DigestMd5Server } from "../../auth/sasl/digestMd5Server.ts";
+import type { DigestMd5Server } from "../../auth/sasl/digestMd5.ts";
 import type { GssapiServer } from "../../auth/sasl/gssapi.ts";
 import { ConnectionStats } from "../../metrics/serverStats.ts";
 import { notQueued, type Expirable } from "../sessions/expiryQueue.ts";

@@ -4,7 +4,7 @@ import type { ServerMetrics } from "../../metrics/serverMetrics.ts";
 import type { ServerState } from "../serverState.ts";
 import { ExpiryQueue } from "../sessions/expiryQueue.ts";
 import type { RequestRecorder } from "../telemetry/requestRecorder.ts";
-import type { WatchTables } from "../watches/watchTablesAndTriggers.ts";
+import type { WatchTables } from "../watches/watchManager.ts";
 import { ClientConnection, type ConnectionOrigin } from "./clientConnection.ts";
 import { ConnectionLimits, type RejectionLog } from "./connectionCountLimits.ts";
 import { type MemoryAdmission } from "./memoryAdmission.ts";

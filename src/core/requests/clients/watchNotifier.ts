@@ -7,8 +7,7 @@ import type { ServerStats } from "../../metrics/serverStats.ts";
 import type { TreeListener } from "../../tree/nodeRef.ts";
 import type { ServerHooks } from "../telemetry/hooks.ts";
 import { NamespaceCounter } from "../telemetry/writeMetrics.ts";
-import type { WatchListener } from "../watches/watchManager.ts";
-import { WatchTriggers, type WatchTables } from "../watches/watchTablesAndTriggers.ts";
+import { WatchTriggers, type WatchListener, type WatchTables } from "../watches/watchManager.ts";
 import type { ClientConnection } from "./clientConnection.ts";
 import { frameLengthBytes, type ReplySender } from "./replySender.ts";
 

@@ -6,7 +6,7 @@ import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import { charsetHint } from "../../jvm/strings.ts";
 import type { LogMessage } from "../../logMessage.ts";
-import type { LoadProgress } from "../../metrics/healthReasons.ts";
+import type { LoadProgress } from "../../metrics/healthChecks.ts";
 import { SnapshotError } from "../../storage/errors.ts";
 import type { SnapshotNode } from "../../storage/snapshotFormat.ts";
 import type { SnapshotSink, TxnSink } from "../../storage/types.ts";

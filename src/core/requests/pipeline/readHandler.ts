@@ -15,14 +15,17 @@ import { HeldRequest, type ClientConnection } from "../clients/clientConnection.
 import { beginReply, endReply, endReplyWithError } from "../clients/replySender.ts";
 import type { ServerContext } from "../serverContext.ts";
 import { NamespaceCounter } from "../telemetry/writeMetrics.ts";
-import type { SetWatchesIterator } from "../watches/restoreWatches.ts";
-import { WatcherMode, type WatchManager } from "../watches/watchManager.ts";
-import type { WatchTables } from "../watches/watchTablesAndTriggers.ts";
+import { WatcherMode, type WatchManager, type WatchTables } from "../watches/watchManager.ts";
 import { writeMultiHeader } from "../writes/applyTxn.ts";
 import { isReadOp, readMultiOps } from "../writes/prepareMulti.ts";
 import { ExpensiveReadLimiter } from "./expensiveReadLimiter.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
-import { handleWatchRequest, peekSetWatches, WatchRestorer } from "./watchRequests.ts";
+import {
+  handleWatchRequest,
+  peekSetWatches,
+  WatchRestorer,
+  type SetWatchesIterator,
+} from "./watchRequests.ts";
 
 /** Maximum number of paths processed per setWatches request in one event-loop iteration. */
 const maxSetWatchesBatch = 2000;

@@ -12,7 +12,7 @@ import { assert } from "../../../util/assert.ts";
 import { buildSequentialPath, isValidPath } from "../../../util/znodePaths.ts";
 import { containerOwner, encodeTtlOwner, maxTtlMs } from "../../tree/znode/ephemeralOwner.ts";
 import { StatOffset, writeNewStat } from "../../tree/znode/statLayout.ts";
-import type { PendingNode } from "./pendingNode.ts";
+import type { PendingNode } from "./outstandingChanges.ts";
 import type { PrepContext, PrepResult, Submission } from "./prepContext.ts";
 import type { PreparedOp } from "./txnOp.ts";
 

@@ -6,11 +6,12 @@ import {
 } from "../../../../protocol/records/quorum.ts";
 import { getCounter, makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
-import { maxUnresponsiveTicks, type LeaderConnectivity } from "../../metrics/healthReasons.ts";
+import { maxUnresponsiveTicks, type LeaderConnectivity } from "../../metrics/healthChecks.ts";
 import type { BufferStats } from "../../metrics/serverStats.ts";
 import type { LeaderGauges } from "../../metrics/serverView.ts";
 import type { BroadcastListener } from "../../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
+import { LeaseGranter } from "../leasePackets.ts";
 import type { LeaderHistory, ProposedTxn, RoleListener } from "../roleInterfaces.ts";
 import { EpochAgreement, type EpochAgreementDeps } from "./epochAgreement.ts";
 import { LearnerRequestHandler } from "./forwardedRequests.ts";
@@ -22,7 +23,6 @@ import {
 } from "./learnerConnections.ts";
 import type { LearnerHandler, LearnerPhase } from "./learnerHandler.ts";
 import { LearnerSyncer, type SyncSource } from "./learnerSyncer.ts";
-import { LeaseGranter } from "./leaseGranter.ts";
 import { QuorumPinger, type QuorumPingDeps } from "./quorumPings.ts";
 import { ReconfigCoordinator, type LeaderConfigs } from "./reconfigCoordinator.ts";
 

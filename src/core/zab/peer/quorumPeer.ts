@@ -2,7 +2,7 @@ import { PeerState, type Notification } from "../../../../protocol/records/elect
 import type { QuorumPacket } from "../../../../protocol/records/quorum.ts";
 import { assert } from "../../../util/assert.ts";
 import type { Clock } from "../../clock.ts";
-import type { Connectivity } from "../../metrics/healthReasons.ts";
+import type { Connectivity } from "../../metrics/healthChecks.ts";
 import type { RestoredState } from "../../requests/maintenance/loadRestoredState.ts";
 import type { LeaderRole, LearnerRole } from "../../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";

@@ -6,7 +6,7 @@ import type { ClientListener } from "../../net/clientListener.ts";
 import type { ElectionHistory } from "../../peers/electionHistory.ts";
 import type { UnlistedObserver } from "../../peers/unlistedObserver.ts";
 import type { ServerContext } from "../../runtime/context.ts";
-import type { HealthSources } from "../status/readinessAndLiveness.ts";
+import type { HealthSources } from "../status/healthResponseFormat.ts";
 
 /** The parts of the server that HTTP route handlers can access. */
 export interface AdminContext extends ServerContext {

@@ -1,11 +1,11 @@
-import { canAcceptWrites, certificateAudiences, healthCodes } from "../../../core/metrics/healthReasons.ts";
+import { canAcceptWrites, certificateAudiences, healthCodes } from "../../../core/metrics/healthChecks.ts";
 import type { LatencyHistogram } from "../../../core/metrics/latencyHistogram.ts";
 import { dumpGauges } from "../../../core/metrics/mntr.ts";
 import type { AnyMetric, ServerMetrics, SingleMetric } from "../../../core/metrics/serverMetrics.ts";
 import type { ServerView } from "../../../core/metrics/serverView.ts";
 import { clearInterval, setInterval } from "../../../node/realTime.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
-import { getMetricsClaims } from "../../config/portClaims.ts";
+import { getMetricsClaims } from "../../config/configuredPorts.ts";
 import type { MetricsPortConfig } from "../../config/serverConfig.ts";
 import { sendChunks } from "../../net/chunkedResponse.ts";
 import { createListenError } from "../../net/listenErrors.ts";
@@ -18,7 +18,7 @@ import {
   getReadiness,
   type CertificateExpiries,
   type HealthResponse,
-} from "../status/readinessAndLiveness.ts";
+} from "../status/healthResponseFormat.ts";
 import { AdminTls } from "../tls.ts";
 import {
   expositionContentType,

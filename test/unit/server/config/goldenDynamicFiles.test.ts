@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { expect } from "chai";
 import { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";
-import { backUpConfig, DynamicConfigFiles } from "../../../../src/server/config/dynamicConfigWriter.ts";
+import { backUpConfig, DynamicConfigFiles } from "../../../../src/server/config/dynamicConfigFile.ts";
 import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
 import type { EnsembleConfig } from "../../../../src/server/config/serverConfig.ts";
 import { createLog } from "../../../../src/server/log/logger.ts";

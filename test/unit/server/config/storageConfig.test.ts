@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { expect } from "chai";
-import { DynamicConfigFiles } from "../../../../src/server/config/dynamicConfigWriter.ts";
+import { DynamicConfigFiles } from "../../../../src/server/config/dynamicConfigFile.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import { createLog } from "../../../../src/server/log/logger.ts";
 import { skipUnless } from "../../../harness/platform.ts";

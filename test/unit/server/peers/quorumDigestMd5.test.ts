@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { expect } from "chai";
 import { quorumAuthMagic, QuorumAuthPacket, QuorumAuthStatus } from "../../../../protocol/records/quorum.ts";
-import { DigestMd5Client } from "../../../../src/core/auth/sasl/digestMd5Client.ts";
+import { DigestMd5Client } from "../../../../src/core/auth/sasl/digestMd5.ts";
 import { nodeHashFunctions } from "../../../../src/node/hashFunctions.ts";
 import { QuorumSasl, type QuorumSaslOptions } from "../../../../src/server/peers/quorumDigestMd5.ts";
 

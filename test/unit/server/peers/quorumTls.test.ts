@@ -6,10 +6,11 @@ import { join } from "node:path";
 import { connect as connectTls, TLSSocket } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
 import { setMemberRegistry } from "../../../../src/server/peers/hostResolver.ts";
 import { QuorumTls } from "../../../../src/server/peers/quorumTls.ts";
 import { PeerTransport } from "../../../../src/server/peers/transport.ts";
-import { getDefaultTlsSettings, type TlsSettings } from "../../../../src/server/tls/settings.ts";
+import { type TlsSettings } from "../../../../src/server/tls/settingTypes.ts";
 import { createCertificate } from "../../../harness/certificates.ts";
 import { stubDnsLookup } from "../../../harness/dnsStub.ts";
 

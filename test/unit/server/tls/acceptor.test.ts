@@ -4,13 +4,14 @@ import { connect as connectPlain, createServer, type AddressInfo, type Server, t
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
 import {
   TlsAcceptor,
   type AcceptedSocket,
   type TlsAcceptorOptions,
 } from "../../../../src/server/tls/acceptor.ts";
 import { buildSecureContextOptions } from "../../../../src/server/tls/secureContext.ts";
-import { getDefaultTlsSettings, type TlsSettings } from "../../../../src/server/tls/settings.ts";
+import { type TlsSettings } from "../../../../src/server/tls/settingTypes.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 
 const fixturesDir = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));

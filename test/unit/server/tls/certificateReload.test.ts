@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
 import { CertReloader, type CertReloadOptions } from "../../../../src/server/tls/certificateReload.ts";
-import { getDefaultTlsSettings } from "../../../../src/server/tls/settings.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 
 const fixturesDir = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));

@@ -2,9 +2,10 @@ import { once } from "node:events";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { connect, type ConnectionOptions, type TLSSocket } from "node:tls";
 import { expect } from "chai";
+import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
 import { TlsAcceptor } from "../../../../src/server/tls/acceptor.ts";
 import { buildSecureContextOptions } from "../../../../src/server/tls/secureContext.ts";
-import { getDefaultTlsSettings, type TlsSettings } from "../../../../src/server/tls/settings.ts";
+import { type TlsSettings } from "../../../../src/server/tls/settingTypes.ts";
 import type { TlsServerOptions } from "../../../../src/server/tls/types.ts";
 import { createCertificate, type TestCertificate } from "../../../harness/certificates.ts";
 

@@ -2,9 +2,9 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { connect, createServer, type SecureVersion, type Server } from "node:tls";
 import { expect } from "chai";
+import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
 import { toOpensslSuites } from "../../../../src/server/tls/protocolsAndCiphers.ts";
 import { applyKeys, buildSecureContextOptions } from "../../../../src/server/tls/secureContext.ts";
-import { getDefaultTlsSettings } from "../../../../src/server/tls/settings.ts";
 import { createCertificate } from "../../../harness/certificates.ts";
 
 const gcmSuites = [

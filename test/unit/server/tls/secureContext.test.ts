@@ -2,17 +2,14 @@ import { readFileSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
 import {
   buildProtocolOptions,
   DEFAULT_CIPHERSUITES,
   toOpensslSuites,
 } from "../../../../src/server/tls/protocolsAndCiphers.ts";
 import { buildSecureContextOptions } from "../../../../src/server/tls/secureContext.ts";
-import {
-  getDefaultTlsSettings,
-  type TlsPrefix,
-  type TlsSettings,
-} from "../../../../src/server/tls/settings.ts";
+import { type TlsPrefix, type TlsSettings } from "../../../../src/server/tls/settingTypes.ts";
 import type { TlsServerOptions } from "../../../../src/server/tls/types.ts";
 import { createCertificate, type TestCertificate } from "../../../harness/certificates.ts";
 

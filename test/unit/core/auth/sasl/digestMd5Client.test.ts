@@ -3,8 +3,7 @@ import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { QuorumAuthPacket } from "../../../../../protocol/records/quorum.ts";
 import type { HashFunctions } from "../../../../../src/core/auth/hashFunctions.ts";
-import { DigestMd5Client } from "../../../../../src/core/auth/sasl/digestMd5Client.ts";
-import { DigestMd5Server } from "../../../../../src/core/auth/sasl/digestMd5Server.ts";
+import { DigestMd5Client, DigestMd5Server } from "../../../../../src/core/auth/sasl/digestMd5.ts";
 
 const hashFunctions: HashFunctions = {
   digest: (algorithm, bytes) => createHash(algorithm.toLowerCase()).update(bytes).digest(),

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { AuthEnforcement } from "../../../../../src/core/auth/accessControl.ts";
 import type { AuthId } from "../../../../../src/core/auth/authId.ts";
-import type { DigestMd5Server } from "../../../../../src/core/auth/sasl/digestMd5Server.ts";
+import type { DigestMd5Server } from "../../../../../src/core/auth/sasl/digestMd5.ts";
 import { SaslNegotiation, type SaslDecision } from "../../../../../src/core/auth/sasl/negotiation.ts";
 import { defaultAuthSettings } from "../../../../../src/core/auth/settings.ts";
 import { readGoldenText } from "../../../../harness/golden.ts";

@@ -1,6 +1,5 @@
 import { expect } from "chai";
-import { computeDigestResponse } from "../../../../../src/core/auth/sasl/digestMd5.ts";
-import type { DigestMd5Server } from "../../../../../src/core/auth/sasl/digestMd5Server.ts";
+import { computeDigestResponse, type DigestMd5Server } from "../../../../../src/core/auth/sasl/digestMd5.ts";
 import {
   getEffectivePasswords,
   SaslNegotiation,

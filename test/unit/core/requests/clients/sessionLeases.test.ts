@@ -5,8 +5,7 @@ import { PacketType, TouchTable, type Touch } from "../../../../../protocol/reco
 import type { TxnOp } from "../../../../../src/core/requests/writes/txnOp.ts";
 import { LearnerConnections } from "../../../../../src/core/zab/leader/learnerConnections.ts";
 import { LearnerHandler } from "../../../../../src/core/zab/leader/learnerHandler.ts";
-import { LeaseGranter } from "../../../../../src/core/zab/leader/leaseGranter.ts";
-import { LeaseRenewer } from "../../../../../src/core/zab/learner/leaseRenewer.ts";
+import { LeaseGranter, LeaseRenewer } from "../../../../../src/core/zab/leasePackets.ts";
 import { openAcl, type CoreClient } from "../../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";
 import { createLeaderRole } from "../../../../harness/leaderRole.ts";

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import {
   ProposalAckTracker,
   maxCommitBatch,
-} from "../../../../../src/core/requests/pipeline/proposalAckTracker.ts";
+} from "../../../../../src/core/requests/pipeline/writePipeline.ts";
 import { MajorityQuorum } from "../../../../../src/core/zab/quorum/quorumVerifiers.ts";
 
 function createTracker(voterSids: bigint[]): {

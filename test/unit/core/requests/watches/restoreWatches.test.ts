@@ -4,9 +4,8 @@ import {
   advanceSetWatches,
   restoreWatches,
   type SetWatchesLists,
-} from "../../../../../src/core/requests/watches/restoreWatches.ts";
-import { WatcherMode } from "../../../../../src/core/requests/watches/watchManager.ts";
-import { WatchTables } from "../../../../../src/core/requests/watches/watchTablesAndTriggers.ts";
+} from "../../../../../src/core/requests/pipeline/watchRequests.ts";
+import { WatcherMode, WatchTables } from "../../../../../src/core/requests/watches/watchManager.ts";
 import { FakeWatcher } from "./fakeWatcher.ts";
 
 const { STANDARD, PERSISTENT, PERSISTENT_RECURSIVE } = WatcherMode;

@@ -1,12 +1,13 @@
 import { expect } from "chai";
 import { ErrorCode } from "../../../../../protocol/errorCodes.ts";
 import { AddWatchMode, WatcherType } from "../../../../../protocol/flags.ts";
-import { WatcherMode, type WatchPath } from "../../../../../src/core/requests/watches/watchManager.ts";
 import {
   maxRemovalBatch,
+  WatcherMode,
   WatchTables,
   WatchTriggers,
-} from "../../../../../src/core/requests/watches/watchTablesAndTriggers.ts";
+  type WatchPath,
+} from "../../../../../src/core/requests/watches/watchManager.ts";
 import { FakeWatcher, RecordingWatchListener } from "./fakeWatcher.ts";
 
 const { CHILDREN, DATA, ANY, PERSISTENT, PERSISTENT_RECURSIVE } = WatcherType;

@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { AddWatchMode } from "../../../../../protocol/flags.ts";
-import { WatcherMode } from "../../../../../src/core/requests/watches/watchManager.ts";
 import {
+  WatcherMode,
   WatchTables,
   WatchTriggers,
-} from "../../../../../src/core/requests/watches/watchTablesAndTriggers.ts";
+} from "../../../../../src/core/requests/watches/watchManager.ts";
 import { FakeWatcher, RecordingWatchListener } from "./fakeWatcher.ts";
 
 const { STANDARD } = WatcherMode;

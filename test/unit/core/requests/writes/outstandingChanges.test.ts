@@ -2,9 +2,9 @@ import { expect } from "chai";
 import { JavaHashSet } from "../../../../../src/core/jvm/hashSet.ts";
 import {
   PendingEphemerals,
+  PendingNode,
   splitSessionId,
 } from "../../../../../src/core/requests/writes/outstandingChanges.ts";
-import { PendingNode } from "../../../../../src/core/requests/writes/pendingNode.ts";
 import { noNode } from "../../../../../src/core/tree/nodeRef.ts";
 import { StatBlock, StatOffset } from "../../../../../src/core/tree/znode/statLayout.ts";
 

@@ -18,7 +18,7 @@ import { readTxn } from "../../../../../src/core/requests/writes/txnOp.ts";
 import { estimateTxnBytes } from "../../../../../src/core/storage/catchUpReader.ts";
 import { CommittedLog } from "../../../../../src/core/storage/committedLog.ts";
 import type { LearnerHandler } from "../../../../../src/core/zab/leader/learnerHandler.ts";
-import { historyBudgetBytes } from "../../../../../src/core/zab/leader/syncPlan.ts";
+import { historyBudgetBytes } from "../../../../../src/core/zab/leader/learnerSyncer.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 import { openAcl } from "../../../../harness/coreClient.ts";
 import {

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { CommittedLog, type CommittedProposal } from "../../../../../src/core/storage/committedLog.ts";
-import { planSync, type SyncPlanInput } from "../../../../../src/core/zab/leader/syncPlan.ts";
+import { planSync, type SyncPlanInput } from "../../../../../src/core/zab/leader/learnerSyncer.ts";
 
 const emptyData = new Uint8Array(0);
 

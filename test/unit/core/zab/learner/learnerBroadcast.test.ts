@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { ActivateInfo, InformAndActivate, PacketType } from "../../../../../protocol/records/quorum.ts";
-import { LearnerBroadcast } from "../../../../../src/core/zab/learner/learnerBroadcast.ts";
+import { LearnerBroadcast } from "../../../../../src/core/zab/learner/learner.ts";
 import { encodeReconfigTxn } from "./reconfigTxn.ts";
 
 class TestLearner {

@@ -3,7 +3,7 @@ import { expect } from "chai";
 import type { ServerView } from "../../../../../src/core/metrics/serverView.ts";
 import { scrape } from "../../../../../src/server/admin/prometheus/exporter.ts";
 import { GcMonitor } from "../../../../../src/server/admin/prometheus/processMetrics.ts";
-import type { HealthResponse } from "../../../../../src/server/admin/status/readinessAndLiveness.ts";
+import type { HealthResponse } from "../../../../../src/server/admin/status/healthResponseFormat.ts";
 import { createFakeLeaderView, createFakeServerView } from "../../../../harness/fakeServerView.ts";
 import { jvmOnlyMetrics, recordedMetrics } from "../../../../harness/metricNames.ts";
 import { getSampleValue, parsePrometheus, type MetricFamily } from "../../../../harness/prometheusText.ts";

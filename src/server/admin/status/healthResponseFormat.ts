@@ -8,7 +8,7 @@ import {
   type HealthInputs,
   type HealthReason,
   type LoadProgress,
-} from "../../../core/metrics/healthReasons.ts";
+} from "../../../core/metrics/healthChecks.ts";
 import { getRoleName } from "../../../core/metrics/serverView.ts";
 import type { MemoryState } from "../../../core/requests/clients/memoryAdmission.ts";
 import { wallMs } from "../../../node/realTime.ts";

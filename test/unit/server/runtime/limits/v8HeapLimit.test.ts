@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { deriveOldGenerationMb } from "../../../../../src/server/runtime/limits/memoryMonitor.ts";
+import { deriveOldGenerationMb } from "../../../../../src/server/runtime/limits/v8HeapLimit.ts";
 
 describe("deriveOldGenerationMb", () => {
   // The heapMb values are the heap limits reported by Node 20.20, 24.24 and 26.15.

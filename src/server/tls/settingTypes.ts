@@ -72,21 +72,3 @@ export function selectStores(settings: TlsSettings, role: TlsRole): RoleStores {
     trustStoreName: serverTrustStore ? "server.trustStore" : "trustStore",
   };
 }
-
-/**
- * Returns ZooKeeper's defaults for a prefix. Client host names are verified only on connections between
- * peers.
- */
-export function getDefaultTlsSettings(prefix: TlsPrefix): TlsSettings {
-  const isQuorum = prefix === "ssl.quorum.";
-  return {
-    prefix,
-    hostnameVerification: true,
-    clientHostnameVerification: isQuorum,
-    allowReverseDnsLookup: isQuorum,
-    crl: false,
-    ocsp: false,
-    fipsMode: true,
-    handshakeDetectionTimeoutMs: 5000,
-  };
-}

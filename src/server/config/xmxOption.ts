@@ -1,21 +1,20 @@
-import { toMebibytes } from "../../util/byteSizes.ts";
+import { bytesPerMebibyte, toMebibytes } from "../../util/byteSizes.ts";
 import { getTotalMemoryBytes, type MemoryLimit } from "../runtime/limits/memoryMonitor.ts";
 import type { JvmOptionSource } from "./jvmOptions.ts";
 import type { ConfigNotices } from "./settingsStore.ts";
 
-const bytesPerMegabyte = 1024 * 1024;
 /**
  * Minimum memory limit. With a lower limit, an idle server would already use much of its budget and reject
  * all requests.
  */
-const minMemoryLimitBytes = 64 * bytesPerMegabyte;
+const minMemoryLimitBytes = 64 * bytesPerMebibyte;
 
 const BYTES_BY_UNIT: Readonly<Record<string, number>> = {
   "": 1,
   k: 1024,
-  m: bytesPerMegabyte,
-  g: 1024 * bytesPerMegabyte,
-  t: 1024 * 1024 * bytesPerMegabyte,
+  m: bytesPerMebibyte,
+  g: 1024 * bytesPerMebibyte,
+  t: 1024 * 1024 * bytesPerMebibyte,
 };
 
 /**

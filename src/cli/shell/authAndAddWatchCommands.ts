@@ -1,7 +1,7 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { NoWatcherError, ZooKeeperError } from "../../client/errors.ts";
 import { FULL_VERSION } from "../../core/metrics/apacheVersion.ts";
-import { createUsageError, type ShellCommand } from "./commandRunner.ts";
+import { createUsageError, type ShellCommand } from "./commandParser.ts";
 import { CliError, formatKeeperException, UncaughtError } from "./errors.ts";
 import { getPathError } from "./rawClient.ts";
 import type { WatchKind } from "./session.ts";

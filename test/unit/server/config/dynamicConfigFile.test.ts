@@ -13,12 +13,12 @@ import { tmpdir } from "node:os";
 import { expect } from "chai";
 import { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";
 import type { WriteFunction } from "../../../../src/node/durableWrites.ts";
-import { parseFileVersion } from "../../../../src/server/config/dynamicConfigLookup.ts";
 import {
   backUpConfig,
   DynamicConfigFiles,
+  parseFileVersion,
   replaceFile,
-} from "../../../../src/server/config/dynamicConfigWriter.ts";
+} from "../../../../src/server/config/dynamicConfigFile.ts";
 import { escapePath } from "../../../../src/server/config/lenientParser.ts";
 import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
 import { createLog, type Log } from "../../../../src/server/log/logger.ts";

@@ -8,7 +8,7 @@ import {
   type Connectivity,
   type HealthCode,
   type HealthInputs,
-} from "../../../../src/core/metrics/healthReasons.ts";
+} from "../../../../src/core/metrics/healthChecks.ts";
 
 const tickTimeMs = 2000;
 
