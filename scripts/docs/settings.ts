@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ConfigInput } from "../../src/server/config/defaultsAndOverrides.ts";
+import { loadConfig } from "../../src/server/config/loadConfig.ts";
+import type { ServerConfig } from "../../src/server/config/serverConfig.ts";
 import {
   APACHE_SPECS,
   DOCUMENTED_ALIASES,
@@ -11,9 +13,7 @@ import {
   isZabraSetting,
   type SettingSpec,
   type ValueKind,
-} from "../../src/server/config/knownSettings.ts";
-import { loadConfig } from "../../src/server/config/loadConfig.ts";
-import type { ServerConfig } from "../../src/server/config/serverConfig.ts";
+} from "../../src/server/config/settingsTable.ts";
 import { DEFAULT_CIPHERSUITES } from "../../src/server/tls/protocolsAndCiphers.ts";
 import { formatNotice, formatTable, type GeneratedPages } from "./markdown.ts";
 import {
@@ -102,7 +102,7 @@ function formatDefault({ name, defaultText }: SettingSpec, defaults: SettingValu
     return name.endsWith("Store.type") ? "from the file extension" : "none";
   }
   throw new Error(
-    `the default of ${name} is "${defaultText}" in knownSettings.ts and "${loaded}" when loaded; update ` +
+    `the default of ${name} is "${defaultText}" in settingsTable.ts and "${loaded}" when loaded; update ` +
       "describedDefaults in settingDescriptions.ts, or SAMPLE_CONFIGS in settings.ts",
   );
 }
@@ -243,7 +243,7 @@ function checkCoverage(
   );
   if (missingNames.length > 0 || extraNames.length > 0)
     throw new Error(
-      `${listName} in settingDescriptions.ts does not match knownSettings.ts: ` +
+      `${listName} in settingDescriptions.ts does not match settingsTable.ts: ` +
         `add [${missingNames.join(", ")}], remove [${extraNames.join(", ")}]`,
     );
 }
@@ -288,7 +288,7 @@ export function generateSettingsReference(): GeneratedPages {
     `- [${title}](#${title.toLowerCase().replace(".", "").replaceAll(" ", "-")})`;
 
   const blocks = [
-    formatNotice("src/server/config/knownSettings.ts and scripts/docs/settingDescriptions.ts"),
+    formatNotice("src/server/config/settingsTable.ts and scripts/docs/settingDescriptions.ts"),
     "# Settings",
     `This page lists every server setting. See [Configuration](../configuration.md) for the file syntax, precedence and JVM
 options.`,

@@ -1,5 +1,5 @@
 import { checkOptions, describeValue, type OptionRule, type OptionRules } from "../util/optionValidation.ts";
-import { findSettingSpec } from "./config/knownSettings.ts";
+import { findSettingSpec } from "./config/settingsTable.ts";
 
 /**
  * Returns a rule that accepts an integer from `min` to `max`, given as a number or a numeric string (for

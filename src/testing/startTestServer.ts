@@ -20,7 +20,7 @@ import {
   type OptionRules,
 } from "../util/optionValidation.ts";
 import { ZabraError } from "../util/zabraError.ts";
-import { maxServers } from "./cluster/clusterMember.ts";
+import { maxServers } from "./cluster/memberConfig.ts";
 import { startCluster, type TestCluster } from "./cluster/testCluster.ts";
 import type { ClusterOptions, FaultHit, SessionId, SessionInfo } from "./cluster/types.ts";
 import { withUnrefPorts } from "./cluster/unrefPorts.ts";

@@ -37,7 +37,7 @@ describe("a production server", () => {
       "src/server/server.ts",
       "src/cli/serve/command.ts",
     );
-    expect(reachableFiles).to.include("src/server/config/knownSettings.ts");
+    expect(reachableFiles).to.include("src/server/config/settingsTable.ts");
     expect(reachableFiles).to.include("src/server/admin/commandAndHealthRoutes.ts");
     expect(reachableFiles.filter((file) => file.startsWith("src/testing/"))).to.deep.equal([]);
     const indexSource = readFileSync(join(repoRoot, allowedImport.from), "utf8").replace(

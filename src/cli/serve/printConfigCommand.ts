@@ -1,5 +1,5 @@
-import { getSettingSpec } from "../../server/config/knownSettings.ts";
 import type { LoadedConfig } from "../../server/config/loadConfig.ts";
+import { getSettingSpec } from "../../server/config/settingsTable.ts";
 import type { Notice } from "../../util/zabraError.ts";
 
 /**

@@ -3,8 +3,8 @@ import type { ClientConnection } from "../../core/requests/clients/clientConnect
 import { WatcherMode } from "../../core/requests/watches/watchManager.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { redactValue } from "../../server/admin/responseRedaction.ts";
-import { findSettingSpec } from "../../server/config/knownSettings.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
+import { findSettingSpec } from "../../server/config/settingsTable.ts";
 import type {
   ConfigurationResponse,
   ConsoleMessage,

@@ -1,7 +1,8 @@
 import { QuotaReporter } from "../tree/quota/quotaReporter.ts";
 import { ConnectResponder } from "./clients/connectCodec.ts";
 import { RejectionLog } from "./clients/connectionCountLimits.ts";
-import { ConnectionManager, WatcherCleaner } from "./clients/connectionManager.ts";
+import { ConnectionManager } from "./clients/connectionManager.ts";
+import { WatcherCleaner } from "./clients/deadWatcherCleaner.ts";
 import { MemoryAdmission } from "./clients/memoryAdmission.ts";
 import { ReplySender } from "./clients/replySender.ts";
 import { RequestThrottleQueue } from "./clients/requestThrottleQueue.ts";

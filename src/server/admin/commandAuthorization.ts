@@ -2,8 +2,6 @@ import type { IncomingMessage } from "node:http";
 import type { AuthId } from "../../core/auth/authId.ts";
 import {
   authenticateRequest,
-  AuthFailureLog,
-  AuthThrottle,
   parseCredentials,
   type Credentials,
   type Principal,
@@ -17,6 +15,7 @@ import {
   tooManyFailuresRejection,
   type Command,
 } from "./commands/common.ts";
+import { AuthFailureLog, AuthThrottle } from "./failedAuthThrottleAndLog.ts";
 import {
   identifyCaller,
   isCrossSiteRequest,

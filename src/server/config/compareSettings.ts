@@ -6,9 +6,9 @@ import { findProviderScheme } from "./authConfig.ts";
 import { REDACTED, stripPathPrefix, type ApacheServer } from "./inspectApacheProcess.ts";
 import { decodeJavaLong, parseJavaDouble, parseJavaLong } from "./javaNumberParser.ts";
 import { isServerProperty } from "./jvmOptions.ts";
-import { findSettingSpec, getPropertyName, isNonServerSetting, type SettingSpec } from "./knownSettings.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
 import { type SourcedValue } from "./settingsStore.ts";
+import { findSettingSpec, getPropertyName, isNonServerSetting, type SettingSpec } from "./settingsTable.ts";
 import { getJavaSecurityHint, isSecuritySetting } from "./unrecognizedSettings.ts";
 
 /** Matches logging and tuning settings, for which a mismatch is only a warning rather than an error. */

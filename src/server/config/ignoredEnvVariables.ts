@@ -1,7 +1,7 @@
 import { type Environment } from "./envFilesAndVariables.ts";
 import { getMetricsHint } from "./jvmOptions.ts";
-import { findSettingSpec, getServerSettingNames } from "./knownSettings.ts";
 import type { ConfigNotices, Settings } from "./settingsStore.ts";
+import { findSettingSpec, getServerSettingNames } from "./settingsTable.ts";
 import { normalizeName } from "./spellingSuggestions.ts";
 
 /** Variable prefix used by the zookeeper, bitnami/zookeeper and confluentinc/cp-zookeeper images. */

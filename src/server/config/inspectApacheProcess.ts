@@ -10,9 +10,9 @@ import {
   parseArgumentFile,
   type JvmOptionSource,
 } from "./jvmOptions.ts";
-import { findSettingSpec, getPropertyName, getSettingSpec } from "./knownSettings.ts";
 import { parseJavaProperties, standardJvmProperties } from "./propertiesFileParser.ts";
 import { ConfigNotices, Settings, type SourcedValue } from "./settingsStore.ts";
+import { findSettingSpec, getPropertyName, getSettingSpec } from "./settingsTable.ts";
 import { parseHeapLimit } from "./xmxOption.ts";
 
 const probeTimeoutMs = 20_000;

@@ -1,5 +1,5 @@
-import { findSettingSpec, getPropertyName, isNonServerSetting } from "./knownSettings.ts";
 import type { ConfigNotices, SourcedValue } from "./settingsStore.ts";
+import { findSettingSpec, getPropertyName, isNonServerSetting } from "./settingsTable.ts";
 import { isSecuritySetting } from "./unrecognizedSettings.ts";
 
 /** System properties from `-Dname=value` options, keyed by full name. The last option for a name wins. */

@@ -4,13 +4,13 @@ import { sep } from "node:path";
 import { getCurrentUser, getHomeDirectory } from "../../node/currentUser.ts";
 import { blankCharClass, trimBlanks } from "../../node/textFile.ts";
 import type { MessageParts } from "../../util/zabraError.ts";
-import { findSettingSpec, resolveAlias, type SettingSpec } from "./knownSettings.ts";
 import {
   hasLineContinuation,
   standardJvmProperties,
   unescape,
   type PropertyEntry,
 } from "./propertiesFileParser.ts";
+import { findSettingSpec, resolveAlias, type SettingSpec } from "./settingsTable.ts";
 
 /**
  * Characters that a backslash can escape, as in a shell. A backslash before a letter or digit is a path

@@ -11,7 +11,6 @@ import {
 import { collectOptionSources } from "./envFilesAndVariables.ts";
 import { warnAboutImageVariables, warnAboutJmxVariables } from "./ignoredEnvVariables.ts";
 import { collectSystemProperties } from "./jvmOptions.ts";
-import { resolveAlias } from "./knownSettings.ts";
 import { isLoopback } from "./listenAddress.ts";
 import { checkJaasUsers } from "./saslAndJaasConfig.ts";
 import { buildServerConfig, type MemoryLimit, type ServerConfig } from "./serverConfig.ts";
@@ -25,9 +24,10 @@ import {
   type ConfigEntry,
   type SourcedValue,
 } from "./settingsStore.ts";
+import { resolveAlias } from "./settingsTable.ts";
+import { checkSettingSupport, checkUnreadValues } from "./settingValidation.ts";
 import { warnAboutImplausibleValues, warnAboutIneffectiveValues } from "./suspiciousValues.ts";
 import { checkUnknownSettings } from "./unrecognizedSettings.ts";
-import { checkSettingSupport, checkUnreadValues } from "./unsupportedSettings.ts";
 import { parseHeapLimit } from "./xmxOption.ts";
 import { explainMissingSetting } from "./zooCfgReader.ts";
 

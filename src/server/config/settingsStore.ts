@@ -6,6 +6,7 @@ import {
   decodeJavaLong,
   parseJavaDouble,
 } from "./javaNumberParser.ts";
+import type { Environment } from "./lenientParser.ts";
 import {
   DOCUMENTED_ALIASES,
   findSettingSpec,
@@ -14,8 +15,7 @@ import {
   isZabraSetting,
   type SettingSpec,
   type ValueKind,
-} from "./knownSettings.ts";
-import type { Environment } from "./lenientParser.ts";
+} from "./settingsTable.ts";
 
 /** Collects the notices from one configuration load, deduplicated by text. */
 export class ConfigNotices {

@@ -1,4 +1,4 @@
-import { getServerSettingNames } from "./knownSettings.ts";
+import { getServerSettingNames } from "./settingsTable.ts";
 
 /** Maximum name length for suggestions. Longer names cannot resemble any setting and are slow to compare. */
 const maxNameLength = 200;

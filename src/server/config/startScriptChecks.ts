@@ -4,8 +4,8 @@ import { getErrorCode } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { type Environment } from "./envFilesAndVariables.ts";
 import { isServerProperty } from "./jvmOptions.ts";
-import { findSettingSpec } from "./knownSettings.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
+import { findSettingSpec } from "./settingsTable.ts";
 import { isSecuritySetting } from "./unrecognizedSettings.ts";
 
 /** Matches script lines that cannot pass options to the server: comments, help text and client options. */

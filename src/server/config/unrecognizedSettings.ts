@@ -1,9 +1,9 @@
 import { dirname, join } from "node:path";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
-import { findSettingSpec, getPropertyName, getSettingSpec, isNonServerSetting } from "./knownSettings.ts";
 import { isUsedByJaas } from "./saslAndJaasConfig.ts";
 import type { Settings, SourcedValue } from "./settingsStore.ts";
+import { findSettingSpec, getPropertyName, getSettingSpec, isNonServerSetting } from "./settingsTable.ts";
 import { findMisspelledSetting, findSimilarName, splitIntoWords } from "./spellingSuggestions.ts";
 
 /** Terms that mark a setting as security-related wherever they occur in its name. */

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { readTextFile, trimBlanks } from "../../node/textFile.ts";
 import { ZabraError, type MessageParts } from "../../util/zabraError.ts";
-import { findSettingSpec, resolveAlias, type SettingSpec } from "./knownSettings.ts";
 import { normalizeLines, normalizeValue, type Environment, type NormalizedValue } from "./lenientParser.ts";
 import { parseJavaProperties, type PropertyEntry } from "./propertiesFileParser.ts";
 import type { ConfigEntry, Settings } from "./settingsStore.ts";
+import { findSettingSpec, resolveAlias, type SettingSpec } from "./settingsTable.ts";
 import { findSimilarName } from "./spellingSuggestions.ts";
 
 /**

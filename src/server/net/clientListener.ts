@@ -22,9 +22,10 @@ import type { Lifecycle } from "../runtime/lifecycle.ts";
 import { formatServerAddress, type ServerAddress } from "../runtime/serverAddress.ts";
 import type { ServerClock } from "../runtime/time/clock.ts";
 import type { ClientPortReconfig } from "./clientPortReconfig.ts";
-import { ClientPorts, type ClientPortKind, type EarlyClientDeps } from "./clientPorts.ts";
+import { ClientPorts, type ClientPortKind } from "./clientPorts.ts";
 import { ClientScheduler, FlushQueue } from "./clientScheduler.ts";
 import { ClientSocket, type AcceptedClient, type ClientSocketDeps } from "./clientSocket.ts";
+import { type EarlyClientDeps } from "./notServingConnections.ts";
 
 /**
  * Connects client sockets to one `ZooKeeperServer` instance. Passes frames directly to `core`, and answers

@@ -2,97 +2,23 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { isWildcardHost } from "../../server/config/listenAddress.ts";
-import { loadConfig } from "../../server/config/loadConfig.ts";
-import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import type { DiskBackend } from "../../server/disk/serverDisk.ts";
 import { emitProcessWarnings } from "../../server/log/embeddedLogger.ts";
 import type { Log } from "../../server/log/logger.ts";
 import type { AcceptedClient } from "../../server/net/clientSocket.ts";
 import { runServer, type Server } from "../../server/server.ts";
 import type { ServerInternals, TestHooks } from "../../server/testHooks.ts";
-import { Notice, ZabraError } from "../../util/zabraError.ts";
+import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionTracker } from "./connectionTracker.ts";
 import { FaultProxy } from "./faultProxy.ts";
 import type { ClusterSpace } from "./faultRegistry.ts";
+import { createMemberConfig } from "./memberConfig.ts";
 import type { MemberNetwork, PartitionMode } from "./memberNetwork.ts";
 import { MemoryDisk, type DiskFaults } from "./memoryDiskAndFaults.ts";
 import { createSocketPair } from "./memorySocket.ts";
 import type { ClusterOptions } from "./types.ts";
 import { withUnrefPorts } from "./unrefPorts.ts";
 import { MemberClock, type SessionClock } from "./virtualClocks.ts";
-
-/** Maximum number of servers in a test cluster. ZooKeeper is rarely run with more voters. */
-export const maxServers = 9;
-
-/**
- * Ports for connections between members. They exist only in the in-memory network: see `memberNetwork.ts`.
- */
-const peerPorts = { quorum: 1, election: 2 };
-
-/**
- * Default settings for a short-lived test server. Any session timeout of 100 ms or more is granted, TTL
- * znodes are enabled, and a failed member is detected within one or two seconds.
- */
-const defaultSettings: Readonly<Record<string, string | number | boolean>> = {
-  tickTime: 100,
-  initLimit: 100,
-  syncLimit: 20,
-  minSessionTimeout: 100,
-  maxSessionTimeout: 2 ** 31 - 1,
-  extendedTypesEnabled: true,
-  preAllocSize: 64,
-};
-
-/** Settings that the test server manages itself. Each is paired with the hint shown to a user who sets it. */
-const reservedSettings: readonly (readonly [RegExp, string])[] = [
-  [/^(?:server|group|weight)\./, "use the servers option to set the ensemble size"],
-  [/^clientPort$/, "use the port option instead"],
-  [/^clientPortAddress$/, "use the host option instead"],
-  [/^data(?:Log)?Dir$/, "remove the setting, because a test server stores its data in memory"],
-];
-
-/** Returns the configuration of server `id`, given the client ports of all servers. */
-export function createMemberConfig(
-  options: ClusterOptions,
-  id: number,
-  ports: readonly number[],
-): { readonly config: ServerConfig; readonly notices: readonly Notice[] } {
-  const { config: userSettings = {}, host } = options;
-  rejectReservedSettings(userSettings);
-  const consoleSettings = options.console === true ? { "zabra.console": true, "admin.serverPort": 0 } : {};
-  const settings: Record<string, string | number | boolean> = {
-    ...defaultSettings,
-    ...consoleSettings,
-    ...userSettings,
-  };
-  if (ports.length > 1)
-    for (const [index, port] of ports.entries())
-      settings[`server.${index + 1}`] =
-        `127.77.0.${index + 1}:${peerPorts.quorum}:${peerPorts.election};${addIpv6Brackets(host ?? "localhost")}:${port}`;
-  const { config, notices } = loadConfig({
-    keys: Object.fromEntries(Object.entries(settings).map(([key, value]) => [key, String(value)])),
-    overrides: { port: String(ports[id - 1]), host, memory: true },
-    memberId: BigInt(id),
-  });
-  const dataDir = `/server-${id}`;
-  return {
-    config: { ...config, disk: { ...config.disk, memoryOnly: false, dataDir, dataLogDir: dataDir } },
-    // Keep only the notices about the user's settings. The rest concern settings that the test server chose.
-    notices: notices.filter(({ text }) => Object.keys(userSettings).some((key) => text.includes(key))),
-  };
-}
-
-function addIpv6Brackets(host: string): string {
-  return host.includes(":") && !host.startsWith("[") ? `[${host}]` : host;
-}
-
-/** Rejects settings that would conflict with the options or point to directories on disk. */
-function rejectReservedSettings(userSettings: Readonly<Record<string, unknown>>): void {
-  for (const key of Object.keys(userSettings)) {
-    const hint = reservedSettings.find(([pattern]) => pattern.test(key))?.[1];
-    if (hint !== undefined) throw new ZabraError(`${key} is not allowed in the config option`, hint);
-  }
-}
 
 /** State shared by all members of a test cluster. */
 export interface MemberDeps {

@@ -21,7 +21,7 @@ const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, rea
   },
   "requests/clients/sessionLeases.ts": { maxHeldBytes: [100] },
   "requests/clients/connectionManager.ts": { maxIdleClosesPerTick: [1] },
-  "requests/maintenance/containerCleaner.ts": { maxScansPerTick: [2], maxRemovalsPerTick: [1] },
+  "requests/maintenance/containerAndTtlCleaner.ts": { maxScansPerTick: [2], maxRemovalsPerTick: [1] },
   "requests/throttle/outstandingAndLargeRequests.ts": { maxPerConnection: [2] },
   "requests/writes/outstandingChanges.ts": { minBuckets: [2] },
   "requests/watches/watchManager.ts": { maxRemovalBatch: [1] },

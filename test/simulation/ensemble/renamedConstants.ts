@@ -24,9 +24,9 @@ export const originalConstantKeys: ReadonlyMap<string, string> = new Map(
     "requests/clients/sessionLeases.ts:maxHeldBytes": "server/clients/sessionLeases.ts:heldBytesMax",
     "requests/clients/connectionManager.ts:maxIdleClosesPerTick":
       "server/clients/connections.ts:closedAtOnceMax",
-    "requests/maintenance/containerCleaner.ts:maxScansPerTick":
+    "requests/maintenance/containerAndTtlCleaner.ts:maxScansPerTick":
       "server/upkeep/containerCleaner.ts:lookedAtPerTick",
-    "requests/maintenance/containerCleaner.ts:maxRemovalsPerTick":
+    "requests/maintenance/containerAndTtlCleaner.ts:maxRemovalsPerTick":
       "server/upkeep/containerCleaner.ts:removedPerTick",
     "requests/throttle/outstandingAndLargeRequests.ts:maxPerConnection":
       "throttle/outstandingRequests.ts:ofOneConnectionMax",

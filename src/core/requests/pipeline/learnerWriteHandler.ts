@@ -7,11 +7,11 @@ import type { ServerContext } from "../serverContext.ts";
 import type { LeaderLink } from "../serverRole.ts";
 import type { DecodedTxn } from "../writes/txnOp.ts";
 import type { Committer } from "./committer.ts";
-import type { SyncTracker } from "./linearizableReads.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
 import { Proposal } from "./proposal.ts";
 import type { ReadHandler } from "./readHandler.ts";
 import type { WriteHandler } from "./readOnlyWriteHandler.ts";
+import type { SyncTracker } from "./syncAndLinearizableReads.ts";
 
 const counterBits = 23;
 const counterMask = (1 << counterBits) - 1;

@@ -12,10 +12,10 @@ import type { ServerContext } from "../serverContext.ts";
 import type { ServerState } from "../serverState.ts";
 import { peekRequestPaths } from "../telemetry/requestPaths.ts";
 import { AuthHandler } from "./authHandler.ts";
-import type { LinearizableReads } from "./linearizableReads.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
 import type { ReadHandler } from "./readHandler.ts";
 import type { WriteHandler } from "./readOnlyWriteHandler.ts";
+import type { LinearizableReads } from "./syncAndLinearizableReads.ts";
 
 const requestKinds = new OpCodeTable<RequestKind>(({ kind }) => kind, "unknown");
 

@@ -2,8 +2,8 @@ import { Fifo } from "../../../util/fifo.ts";
 import type { ServerContext } from "../serverContext.ts";
 import type { LeaderLink, ReadBarrier } from "../serverRole.ts";
 import type { ServerState } from "../serverState.ts";
-import type { SyncTracker } from "./linearizableReads.ts";
 import type { Proposal } from "./proposal.ts";
+import type { SyncTracker } from "./syncAndLinearizableReads.ts";
 
 /** Default for `ServerOptions.maxEndedSessions`. */
 const maxEndedSessions = 100_000;

@@ -10,6 +10,7 @@ import {
   toCandidate,
 } from "./deferredCandidacy.ts";
 import { EmptyVoterGuard } from "./emptyVoterGuard.ts";
+import { canJoinLeader } from "./joinEstablishedLeader.ts";
 import {
   defaultElectionOptions,
   getVoters,
@@ -20,7 +21,7 @@ import {
   type ReceivedNotification,
 } from "./types.ts";
 import { noVote, type Candidate, type Vote } from "./voteComparison.ts";
-import { canJoinLeader, VoteTracker } from "./voteTracker.ts";
+import { VoteTracker } from "./voteTracker.ts";
 
 /**
  * Buffers the votes that LOOKING voters send before this server has started its own election. This is common,

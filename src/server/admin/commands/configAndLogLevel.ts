@@ -1,7 +1,7 @@
 import { arch, endianness, EOL } from "node:os";
 import { delimiter, sep } from "node:path";
-import { findSettingSpec, getPropertyName } from "../../config/knownSettings.ts";
 import type { ServerConfig } from "../../config/serverConfig.ts";
+import { findSettingSpec, getPropertyName } from "../../config/settingsTable.ts";
 import { LOG_LEVELS, parseLogLevel, type LogLevel } from "../../log/levels.ts";
 import type { Log } from "../../log/logger.ts";
 import { listEnvironment } from "../fourLetter/environment.ts";

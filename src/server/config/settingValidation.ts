@@ -1,4 +1,3 @@
-import { findSettingSpec, type SettingSpec } from "./knownSettings.ts";
 import {
   checkValueFormat,
   describeSetting,
@@ -6,6 +5,7 @@ import {
   type Settings,
   type SourcedValue,
 } from "./settingsStore.ts";
+import { findSettingSpec, type SettingSpec } from "./settingsTable.ts";
 
 /** An explicitly configured setting and its source. */
 interface ExplicitSetting {

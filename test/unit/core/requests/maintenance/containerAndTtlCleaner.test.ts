@@ -4,7 +4,7 @@ import { OpCode } from "../../../../../protocol/opcodes.ts";
 import {
   ContainerCleaner,
   maxScansPerTick,
-} from "../../../../../src/core/requests/maintenance/containerCleaner.ts";
+} from "../../../../../src/core/requests/maintenance/containerAndTtlCleaner.ts";
 import { DataTree } from "../../../../../src/core/tree/dataTree.ts";
 import { containerOwner, encodeTtlOwner } from "../../../../../src/core/tree/znode/ephemeralOwner.ts";
 import { openAcl, type CoreClient } from "../../../../harness/coreClient.ts";

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect } from "chai";
+import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
 import {
   APACHE_SPECS,
   DOCUMENTED_ALIASES,
@@ -7,8 +8,7 @@ import {
   getPropertyName,
   getSettingSpec,
   isNonServerSetting,
-} from "../../../../src/server/config/knownSettings.ts";
-import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
+} from "../../../../src/server/config/settingsTable.ts";
 
 const goldenRows = readFileSync(new URL("../../../golden/keys.tsv", import.meta.url), "utf8")
   .trimEnd()
