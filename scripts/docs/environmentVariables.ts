@@ -246,7 +246,7 @@ export const variableGroups: readonly VariableGroup[] = [
         "ZABRA_ADOPT_VOLUMES",
         "`false`",
         "If `true`, volumes that were copied from another deployment form an ensemble of their own. " +
-          "Otherwise, a server does not start on such volumes.",
+          "Otherwise, a server does not start on such volumes. Applies only with `ZABRA_MEMBER_ADDRESS`.",
       ],
       [
         "KUBERNETES_SERVICE_HOST KUBERNETES_SERVICE_PORT",

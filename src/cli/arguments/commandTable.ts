@@ -285,9 +285,7 @@ export const commands = {
         "the configuration that the server was started with (default: that of a server without a zoo.cfg)",
     },
     options: {
-      live: createFlagOption(
-        "check liveness only: succeed if the AdminServer responds, even without a leader",
-      ),
+      live: createFlagOption("check liveness only: succeed if the server responds, even without a leader"),
       host: withDefaultText(
         createStringOption("<address>", "address of the AdminServer"),
         "admin.serverAddress, or 127.0.0.1",

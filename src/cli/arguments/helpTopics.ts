@@ -256,8 +256,8 @@ export const commandTopics: Readonly<
         "as not ready, although /readyz returns 200.",
       "Without --port, the command queries the client port instead if the AdminServer is disabled or has " +
         "no fixed port. The port is not fixed if admin.serverPort is 0, or if it is not set and the " +
-        "console is enabled, as it is by default without a zoo.cfg. The client port does not show whether " +
-        "writes would succeed. In that case, --host requires --port.",
+        "console is enabled, as it is by default without a zoo.cfg. In these cases, --host requires " +
+        "--port. The client port does not show whether writes would succeed.",
     ],
     examples: [
       ["Check whether the server is ready", "zabra healthcheck zoo.cfg"],

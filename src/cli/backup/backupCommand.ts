@@ -9,7 +9,7 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf, ConnectionOptionSpecs } from "../arguments/commandTable.ts";
 import { toConnectionArgs } from "../connection/options.ts";
-import { isAdminUrl } from "../storedData/downloadSnapshot.ts";
+import { isAdminUrl, redactSource } from "../storedData/downloadSnapshot.ts";
 import {
   findObserverDirectory,
   findStaleReason,
@@ -57,7 +57,7 @@ export async function runBackup({ values, positionals, tokens }: ArgumentsOf<"ba
     if (clientPortOptions.has(key))
       printMessage(
         `zabra backup: ${name} has no effect, because a backup does not use the client port; the source ` +
-          `is ${source} (--from)`,
+          `is ${redactSource(source)} (--from)`,
       );
   const retention = { count: values.keep, days: values.keepDays };
   const hasRetention = retention.count !== undefined || retention.days !== undefined;

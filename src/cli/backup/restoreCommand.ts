@@ -7,6 +7,7 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { openConnection } from "../connection/openConnection.ts";
 import { toConnectionArgs } from "../connection/options.ts";
+import { redactSource } from "../storedData/downloadSnapshot.ts";
 import { formatLocalTime, parseRecoveryTarget } from "../storedData/pointInTime.ts";
 import { formatCount, withProgress } from "../terminal/progress.ts";
 import { reconcile } from "../transfer/applyImportOrRestore.ts";
@@ -37,11 +38,11 @@ export async function runRestore({ values, positionals, tokens }: ArgumentsOf<"r
   // With --yes, the user cannot react to a warning before the data is overwritten, so treat a suspect source
   // as an error.
   const onSuspect = yes && !force ? rejectSource : undefined;
-  const state = await withProgress(`reading ${location}`, () =>
+  const state = await withProgress(`reading ${redactSource(location)}`, () =>
     loadState({ location, logs, until: target, connectionArgs }, onSuspect),
   );
   const { tree, zxid, lastChangeMs } = state;
-  const sourceLabel = `${location} at ${formatHex(zxid)}`;
+  const sourceLabel = `${redactSource(location)} at ${formatHex(zxid)}`;
   if (!createZnodeSource(tree).isPersistent(path))
     throw new ZabraError(
       `${sourceLabel} has no ${tree.find(path) === noNode ? "" : "persistent "}znode ${path}`,

@@ -16,7 +16,12 @@ import { isError } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { findDataDir, hasLogs, loadDataDir } from "../storedData/dataDirLoader.ts";
-import { isAdminUrl, requestSnapshot, type AdminSnapshot } from "../storedData/downloadSnapshot.ts";
+import {
+  isAdminUrl,
+  redactSource,
+  requestSnapshot,
+  type AdminSnapshot,
+} from "../storedData/downloadSnapshot.ts";
 import { findObserverDirectory } from "../storedData/observerStaleness.ts";
 import type { StoredState } from "../storedData/snapshotLoader.ts";
 import { syncFile } from "../storedData/syncFile.ts";
@@ -105,7 +110,7 @@ async function describeBackupError(error: unknown, { backupsDir, source }: Backu
   if (!isError(error) || !("syscall" in error) || "path" in error) return error;
   return createError(
     error.syscall === "read"
-      ? `cannot read a file while backing up ${source} to ${backupsDir}: ${error.message}`
+      ? `cannot read a file while backing up ${redactSource(source)} to ${backupsDir}: ${error.message}`
       : `cannot write the backup in ${backupsDir}: ${error.message}`,
   );
 }
@@ -241,7 +246,7 @@ async function captureFromAdminServer(
 ): Promise<CapturedState> {
   const deadlineMs = monotonicMs() + snapshotRetryTimeoutMs;
   for (let attempt = 1; ; attempt++) {
-    setProgress(`waiting for ${source} to write a snapshot`);
+    setProgress(`waiting for ${redactSource(source)} to write a snapshot`);
     const snapshot = await requestSnapshot(source, connectionArgs, signal);
     const partialPath = join(dataDir, "part");
     const compression = await saveSnapshot(snapshot, partialPath, gzip, signal);

@@ -9,7 +9,7 @@ import type { AuthSettings } from "../../core/auth/settings.ts";
 import { nodeHashFunctions } from "../../node/hashFunctions.ts";
 import { isLoopback } from "../../server/config/listenAddress.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
-import type { ObserveOptions } from "./options.ts";
+import type { ObserveOptions } from "./validateOptions.ts";
 
 /** How a server responds to an anonymous plaintext client on this host. */
 type ProbeResult = "open" | "root-hidden" | "rejected" | "unreachable";

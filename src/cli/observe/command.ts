@@ -31,13 +31,13 @@ import {
   readConfigEntries,
   type ObserverConfig,
 } from "./observerConfig.ts";
-import { parseObserveOptions, type ObserveOptions } from "./options.ts";
 import {
   disconnectedStatus,
   formatDifferenceDetails,
   formatReportLine,
   type ReportLine,
 } from "./statusAndEvents.ts";
+import { parseObserveOptions, type ObserveOptions } from "./validateOptions.ts";
 
 const tickIntervalMs = 100;
 const reportIntervalMs = 5000;

@@ -19,10 +19,10 @@ import { createFailure, queryMembers, type DiscoveredEnsemble } from "./discover
 import { EnsembleVerifier } from "./ensembleVerifier.ts";
 import type { MemberList } from "./memberList.ts";
 import { formatMetrics, omitZnodeNames } from "./metrics.ts";
-import type { ObserveOptions } from "./options.ts";
 import { type DifferenceDetails } from "./outliers.ts";
 import { RateLimitedLeaderLink } from "./rateLimitedLeaderLink.ts";
 import { disconnectedStatus, type ReportLine, type VerificationStatus } from "./statusAndEvents.ts";
+import type { ObserveOptions } from "./validateOptions.ts";
 import { copyZnode } from "./znodeVerifier.ts";
 
 /** The reason why the observer stops. */

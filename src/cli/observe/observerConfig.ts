@@ -14,7 +14,7 @@ import { tryListen } from "../ensembleCommand.ts";
 import type { AccessPolicy } from "./accessControl.ts";
 import { createFailure } from "./discoverEnsemble.ts";
 import type { MemberList } from "./memberList.ts";
-import type { ObserveOptions } from "./options.ts";
+import type { ObserveOptions } from "./validateOptions.ts";
 
 export interface ObserverConfig {
   readonly config: ServerConfig;

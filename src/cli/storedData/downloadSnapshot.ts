@@ -26,7 +26,7 @@ const maxRequestAttempts = 4;
 
 /** A snapshot being streamed from an AdminServer. */
 export interface AdminSnapshot {
-  /** The address of the server that responded. */
+  /** The address of the server that responded, without credentials. */
   readonly address: string;
   /**
    * The zxid to use in the snapshot's file name. A snapshot from Apache ZooKeeper may also include later
@@ -42,6 +42,11 @@ export interface AdminSnapshot {
 /** Returns whether a source is an AdminServer URL or a comma-separated list of them. */
 export function isAdminUrl(source: string): boolean {
   return /^https?:\/\//.test(source);
+}
+
+/** Removes the user names and passwords from the URLs in a source, so that it can be printed. */
+export function redactSource(source: string): string {
+  return isAdminUrl(source) ? source.replace(/(https?:\/\/)[^/]*@/g, "$1") : source;
 }
 
 /**
@@ -75,7 +80,7 @@ export async function requestSnapshot(
       return await requestSnapshotFrom(address.trim().replace(/(?<!\/)\/+$/, ""), options);
     } catch (error) {
       signal?.throwIfAborted();
-      failures.push(`${address} ${getErrorMessage(error)}`);
+      failures.push(`${redactSource(address.trim())} ${getErrorMessage(error)}`);
     }
   throw new ZabraError(failures.join("; "), "", { code: "FAILED" });
 }
@@ -111,7 +116,8 @@ async function requestSnapshotFrom(
     throw new Error("did not return a snapshot; expected the AdminServer of ZooKeeper 3.9 or Zabra");
   }
   const totalBytes = Number(headers["content-length"] ?? headers["snapshot_size"] ?? 0);
-  return { address, zxid, totalBytes, chunks: readBody(response, address) };
+  const redactedAddress = redactSource(address);
+  return { address: redactedAddress, zxid, totalBytes, chunks: readBody(response, redactedAddress) };
 }
 
 function httpGet(address: string, options: RequestOptions): Promise<IncomingMessage> {

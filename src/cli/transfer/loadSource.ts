@@ -15,7 +15,7 @@ import { checkCompleteness, findBackupDirs, parseBackupTime } from "../backup/ca
 import { chooseBackup } from "../backup/catalog/chooseBackup.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { findDataDir, hasLogs, loadDataDir, type LoadListener } from "../storedData/dataDirLoader.ts";
-import { isAdminUrl, requestSnapshot } from "../storedData/downloadSnapshot.ts";
+import { isAdminUrl, redactSource, requestSnapshot } from "../storedData/downloadSnapshot.ts";
 import { findObserverDirectory } from "../storedData/observerStaleness.ts";
 import { findZxidAtTime, formatRecoveryTarget, type RecoveryTarget } from "../storedData/pointInTime.ts";
 import { loadSnapshot, type StoredState } from "../storedData/snapshotLoader.ts";
@@ -45,7 +45,7 @@ export function loadState(source: StateSource, onSuspect = printWarning): Promis
 function checkDigest(location: string, state: StoredState, reportProblem: typeof printWarning): StoredState {
   if (!state.isExact)
     reportProblem(
-      `${location} does not match its digest: the data is corrupt, or it is a fuzzy snapshot that ` +
+      `${redactSource(location)} does not match its digest: the data is corrupt, or it is a fuzzy snapshot that ` +
         `contains only some of the concurrent writes; ${charsetHint}`,
     );
   return state;
@@ -60,7 +60,7 @@ async function loadFromSource(source: StateSource, listener: LoadListener): Prom
   if (isAdminUrl(location)) {
     rejectRecoveryTarget(location, target);
     rejectLogsOption(location, logs);
-    setProgress(`waiting for ${location} to write a snapshot`);
+    setProgress(`waiting for ${redactSource(location)} to write a snapshot`);
     const { address, chunks, totalBytes } = await requestSnapshot(location, connectionArgs);
     const iterator = chunks[Symbol.asyncIterator]();
     const readChunk = async (): Promise<Uint8Array | null> => (await iterator.next()).value ?? null;
@@ -95,7 +95,7 @@ async function loadFromSource(source: StateSource, listener: LoadListener): Prom
 export function rejectLogsOption(location: string, logs: string | undefined): void {
   if (logs === undefined) return;
   throw new ZabraError(
-    `${location} is a single snapshot, so --logs ${logs} has no effect; omit --logs, or specify a dataDir`,
+    `${redactSource(location)} is a single snapshot, so --logs ${logs} has no effect; omit --logs, or specify a dataDir`,
   );
 }
 
@@ -110,7 +110,7 @@ function createReadError(location: string, error: unknown): ZabraError {
 function rejectRecoveryTarget(location: string, target: RecoveryTarget | undefined): void {
   if (target === undefined) return;
   throw new ZabraError(
-    `${location} is a single snapshot, so it cannot provide the state at ${formatRecoveryTarget(target)}`,
+    `${redactSource(location)} is a single snapshot, so it cannot provide the state at ${formatRecoveryTarget(target)}`,
     "specify a directory that contains transaction logs",
   );
 }

@@ -1,16 +1,20 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
-import { createFileError, decodeText, readTextFile, trimBlanks } from "../../node/textFile.ts";
+import { createFileError, decodeText, trimBlanks } from "../../node/textFile.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { parseJks } from "./jks.ts";
 import { decodePemKey, parsePem } from "./pem.ts";
 import { parsePkcs12 } from "./pkcs12.ts";
 import type { StoreSettings } from "./settingTypes.ts";
-import { StoreFormatError, StorePasswordError, type StoreContent, type StoredKey } from "./storeContent.ts";
+import {
+  StoreFormatError,
+  StorePasswordError,
+  type ReadFile,
+  type StoreContent,
+  type StoredKey,
+} from "./storeContent.ts";
+import { readPassword, getPasswordHint, openWithTrimmedFallback } from "./storePassword.ts";
 import { getConfiguredStoreType, resolveStoreType } from "./storeTypeDetection.ts";
-
-/** Reads an entire file. This is `readFileSync` from `node:fs`, or a stub in tests. */
-export type ReadFile = (path: string) => Uint8Array;
 
 /** A private key with its certificate. */
 export interface KeyStoreEntry {
@@ -170,23 +174,6 @@ export function loadTrustStore(settings: StoreSettings, readFile: ReadFile, sett
   );
 }
 
-/**
- * Returns the password of a store. Strips the trailing newline from a password file. Throws {@link
- * ZabraError}.
- */
-export function readPassword(settings: StoreSettings, readFile: ReadFile, settingName: string): string {
-  const { passwordPath, password } = settings;
-  if (passwordPath === undefined || passwordPath === "") return password ?? "";
-  try {
-    return readTextFile(passwordPath, readFile).replace(/\n$/, "");
-  } catch (error) {
-    throw new ZabraError(`${settingName}.passwordPath=${passwordPath} ${getErrorMessage(error)}`, "", {
-      code: "ERR_TLS_FILE",
-      cause: error,
-    });
-  }
-}
-
 function loadStore(
   settings: StoreSettings,
   readFile: ReadFile,
@@ -225,30 +212,6 @@ function loadStore(
       });
     }
     throw error;
-  }
-}
-
-function getPasswordHint({ passwordPath }: StoreSettings, password: string, settingName: string): string {
-  if (password !== "") return `check ${settingName}.password or ${settingName}.passwordPath`;
-  return passwordPath === undefined || passwordPath === ""
-    ? `set ${settingName}.password or ${settingName}.passwordPath`
-    : `${settingName}.passwordPath=${passwordPath} is empty; write the password to that file`;
-}
-
-/**
- * Opens a store with the exact password, then retries with surrounding whitespace trimmed. Editors and shells
- * often add whitespace, but it may also be part of the password.
- */
-function openWithTrimmedFallback<T>(
-  open: (password: string) => T,
-  password: string,
-  trimmedPassword: string,
-): T {
-  try {
-    return open(password);
-  } catch (error) {
-    if (!(error instanceof StorePasswordError) || trimmedPassword === password) throw error;
-    return open(trimmedPassword);
   }
 }
 

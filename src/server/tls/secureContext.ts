@@ -6,7 +6,7 @@ import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { getExpiryWarnings } from "./certificateExpiry.ts";
 import type { ClientHello } from "./clientHello.ts";
 import { selectKeys } from "./keySelection.ts";
-import { loadKeyStore, loadTrustStore, type KeyStoreEntry, type ReadFile } from "./keyStore.ts";
+import { loadKeyStore, loadTrustStore, type KeyStoreEntry } from "./keyStore.ts";
 import {
   filterUsableKeys,
   getChainValidityPeriod,
@@ -18,6 +18,7 @@ import {
 } from "./keyStrengthAndUsage.ts";
 import { buildProtocolOptions, DEFAULT_CIPHERSUITES, toOpensslSuites } from "./protocolsAndCiphers.ts";
 import { selectStores, type TlsRole, type TlsSettings } from "./settingTypes.ts";
+import { type ReadFile } from "./storeContent.ts";
 import type { ClientAuth, TlsServerOptions } from "./types.ts";
 
 /** TLS session ID context for each port. It prevents a session ticket from being used on a different port. */

@@ -1,5 +1,8 @@
 import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -31,6 +34,21 @@ describe("zabra backup messages", function () {
     const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir, "--server", "zk1:2181");
     expect(code).to.equal(0);
     expect(stderr).to.include("--server has no effect").and.include(`the source is ${dataDir}`);
+  });
+
+  it("does not print the password in an AdminServer URL", async () => {
+    await using server = createServer((_request, response) => response.writeHead(401).end());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const urls = `http://bob:hunter2@${address},http://eve:hunter2@${address}`;
+    for (const args of [
+      ["backup", backupsDir, "--from", urls, "--server", address],
+      ["export", urls],
+      ["restore", urls, "--logs", dataDir],
+    ])
+      expect((await runCli(...args)).stderr)
+        .to.include(`http://${address}`)
+        .and.not.include("hunter2");
   });
 
   it("names the destination if a write fails", function () {

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { commands } from "../../../src/cli/arguments/commandTable.ts";
 import { parseArguments } from "../../../src/cli/arguments/parser.ts";
 import { chooseObserverId, MemberList, rewriteLocalAddresses } from "../../../src/cli/observe/memberList.ts";
-import { parseObserveOptions } from "../../../src/cli/observe/options.ts";
+import { parseObserveOptions } from "../../../src/cli/observe/validateOptions.ts";
 import { QuorumConfig } from "../../../src/core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../../src/core/zab/quorum/quorumServer.ts";
 

@@ -6,7 +6,7 @@ import type { ServerMetrics } from "../../metrics/serverMetrics.ts";
 import type { ServerStats } from "../../metrics/serverStats.ts";
 import type { TreeListener } from "../../tree/nodeRef.ts";
 import type { ServerHooks } from "../telemetry/hooks.ts";
-import { NamespaceCounter } from "../telemetry/writeMetrics.ts";
+import { NamespaceCounter } from "../telemetry/namespaceMetrics.ts";
 import { WatchTriggers, type WatchListener, type WatchTables } from "../watches/watchManager.ts";
 import type { ClientConnection } from "./clientConnection.ts";
 import { frameLengthBytes, type ReplySender } from "./replySender.ts";

@@ -14,7 +14,7 @@ import type { Tree } from "../../tree/tree.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply, endReplyWithError } from "../clients/replySender.ts";
 import type { ServerContext } from "../serverContext.ts";
-import { NamespaceCounter } from "../telemetry/writeMetrics.ts";
+import { NamespaceCounter } from "../telemetry/namespaceMetrics.ts";
 import { WatcherMode, type WatchManager, type WatchTables } from "../watches/watchManager.ts";
 import { writeMultiHeader } from "../writes/applyTxn.ts";
 import { isReadOp, readMultiOps } from "../writes/prepareMulti.ts";

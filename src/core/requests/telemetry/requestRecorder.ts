@@ -18,9 +18,10 @@ import type { Proposal } from "../pipeline/proposal.ts";
 import type { Role } from "../serverRole.ts";
 import type { ServerState } from "../serverState.ts";
 import type { OutstandingChanges } from "../writes/outstandingChanges.ts";
+import { AckLatencySampler } from "./ackLatency.ts";
 import { createAuditTrail, type AuditTrail } from "./auditTrail.ts";
+import { CommitMetrics, LogMetrics } from "./logAndCommitMetrics.ts";
 import { SlowRequestLog } from "./slowRequestLog.ts";
-import { AckLatencySampler, CommitMetrics, LogMetrics } from "./writeMetrics.ts";
 
 /**
  * Observes each stage of a request and reports it to the metrics, the audit log, the slow request log and the

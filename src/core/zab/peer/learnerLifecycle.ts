@@ -5,7 +5,7 @@ import { isMoreRecent, type StateSummary } from "../leader/epochAgreement.ts";
 import { Learner, type LearnerMaster } from "../learner/learner.ts";
 import { ObserverMaster } from "../observerMaster.ts";
 import type { RoleListener } from "../roleInterfaces.ts";
-import type { ConfigConflictDetector } from "./configActivationAndConflicts.ts";
+import type { ConfigConflictDetector } from "./configMismatchWarnings.ts";
 import type { ConfigStore } from "./configStore.ts";
 import { ObserverMasterList, ObserverMasterRole } from "./observerMasterSelection.ts";
 import type { PeerOptions } from "./options.ts";

@@ -2,7 +2,6 @@ import { PeerState, type Notification } from "../../../../protocol/records/elect
 import { assert } from "../../../util/assert.ts";
 import { ZabraError } from "../../../util/zabraError.ts";
 import type { Clock } from "../../clock.ts";
-import type { ServerMetrics } from "../../metrics/serverMetrics.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import { repairCooldownMs } from "../../storage/repairPolicy.ts";
 import { FastLeaderElection } from "../election/fastLeaderElection.ts";
@@ -10,62 +9,13 @@ import type { ElectionListener, ElectionState } from "../election/types.ts";
 import type { Vote } from "../election/voteComparison.ts";
 import { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { ConfigStore } from "./configStore.ts";
+import { ElectionMetrics } from "./electionMetrics.ts";
 import type { LearnerManager } from "./learnerLifecycle.ts";
 import type { PeerOptions } from "./options.ts";
 import type { PeerData } from "./peerData.ts";
 import type { PeerIo } from "./peerIo.ts";
 import type { PeerHistory } from "./peerTxnHistory.ts";
 import { ReadOnlyService, type CommitTracker } from "./readOnlyMode.ts";
-
-/**
- * Measures election time and unavailable time (ZooKeeper's QuorumPeer.run and setZabState). A member is
- * unavailable from startup, or from when it stops leading, following or observing, until it serves clients
- * again.
- */
-export class ElectionMetrics {
-  /** Duration of the last election in which this server voted. */
-  lastElectionMs = 0;
-  readonly #metrics: ServerMetrics | undefined;
-  readonly #clock: Clock;
-  #unavailableSinceMs: number;
-  #electionStartMs = 0;
-
-  /** @param metrics If absent, no metrics are recorded. */
-  constructor(metrics: ServerMetrics | undefined, clock: Clock) {
-    this.#metrics = metrics;
-    this.#clock = clock;
-    this.#unavailableSinceMs = clock.monotonicMs;
-  }
-
-  onElectionStart(): void {
-    this.#electionStartMs = this.#clock.monotonicMs;
-    this.#metrics?.counters.lookingCount.add(1);
-  }
-
-  /**
-   * Records the end of an election. As in ZooKeeper, observers record no election time because they do not
-   * vote.
-   */
-  onElectionEnd(state: PeerState): void {
-    if (state === PeerState.OBSERVING) return;
-    this.lastElectionMs = this.#clock.monotonicMs - this.#electionStartMs;
-    this.#metrics?.summaries.electionTime.add(this.lastElectionMs);
-  }
-
-  onServing(isLeader: boolean): void {
-    const unavailableMs = this.#clock.monotonicMs - this.#unavailableSinceMs;
-    this.#metrics?.summaries.unavailableTime.add(unavailableMs);
-    if (isLeader) this.#metrics?.summaries.leaderUnavailableTime.add(unavailableMs);
-  }
-
-  /**
-   * Called when this server stops leading, following or observing. Starts a new period of unavailability if
-   * the server was serving clients. Otherwise, the current period continues.
-   */
-  onRoleEnd(hasServed: boolean): void {
-    if (hasServed) this.#unavailableSinceMs = this.#clock.monotonicMs;
-  }
-}
 
 /**
  * Parses the configurations carried by election notifications. Caches the last result because most

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { AvgMinMaxCounter, MetricSet } from "../../../../../src/core/metrics/metricTypes.ts";
-import { NamespaceCounter } from "../../../../../src/core/requests/telemetry/writeMetrics.ts";
+import { NamespaceCounter } from "../../../../../src/core/requests/telemetry/namespaceMetrics.ts";
 
 describe("NamespaceCounter", () => {
   it("counts each path under its own namespace, regardless of order", () => {

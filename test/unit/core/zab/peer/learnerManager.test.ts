@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { PacketType } from "../../../../../protocol/records/quorum.ts";
 import { makeZxid } from "../../../../../protocol/zxidAndHex.ts";
 import type { Vote } from "../../../../../src/core/zab/election/voteComparison.ts";
-import type { ConfigConflictDetector } from "../../../../../src/core/zab/peer/configActivationAndConflicts.ts";
+import type { ConfigConflictDetector } from "../../../../../src/core/zab/peer/configMismatchWarnings.ts";
 import {
   LearnerManager,
   type LearnerManagerDeps,

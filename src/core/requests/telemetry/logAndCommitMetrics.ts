@@ -1,7 +1,5 @@
 import { Fifo } from "../../../util/fifo.ts";
-import { getTopNamespace } from "../../../util/znodePaths.ts";
 import type { Clock } from "../../clock.ts";
-import type { AvgMinMaxCounter, MetricSet } from "../../metrics/metricTypes.ts";
 import type { PipelineCounts, ServerMetrics } from "../../metrics/serverMetrics.ts";
 import type { PendingRequestCounter } from "../clients/clientConnection.ts";
 
@@ -121,61 +119,6 @@ export class LogMetrics {
   }
 }
 
-/** Maximum number of sampled proposals tracked at a time. */
-const maxAckSamples = 100;
-
-interface AckSample {
-  readonly zxid: bigint;
-  readonly proposedMs: number;
-  readonly ackedBy: Set<bigint>;
-}
-
-/**
- * Measures how long each server takes to acknowledge a proposal, sampling every nth zxid
- * (`zookeeper.leader.ackLoggingFrequency`; Leader.processAck). ACKs that arrive after the commit are ignored.
- */
-export class AckLatencySampler {
-  readonly #metrics: ServerMetrics;
-  readonly #clock: Clock;
-  /** The sampling interval in zxids. 0 disables sampling. */
-  readonly #sampleInterval: number;
-  readonly #samples = new Fifo<AckSample>();
-  /** Number of proposals until the next sample. */
-  #proposalsUntilNextSample: number;
-
-  /** @param lastZxid The zxid before the first proposal. */
-  constructor(metrics: ServerMetrics, clock: Clock, sampleInterval: number, lastZxid: bigint) {
-    this.#metrics = metrics;
-    this.#clock = clock;
-    this.#sampleInterval = Math.max(0, sampleInterval);
-    this.#proposalsUntilNextSample =
-      sampleInterval > 0 ? sampleInterval - Number(lastZxid % BigInt(sampleInterval)) : Infinity;
-  }
-
-  recordProposal(zxid: bigint): void {
-    if (--this.#proposalsUntilNextSample > 0) return;
-    this.#proposalsUntilNextSample = this.#sampleInterval;
-    if (this.#samples.length < maxAckSamples)
-      this.#samples.push({ zxid, proposedMs: this.#clock.monotonicMs, ackedBy: new Set() });
-  }
-
-  /** Records that server `sid` has all transactions up to `zxid` on disk. */
-  recordAck(sid: bigint, zxid: bigint): void {
-    if (this.#samples.length === 0) return;
-    for (const { zxid: sampleZxid, proposedMs, ackedBy } of this.#samples) {
-      if (sampleZxid > zxid) return;
-      const latencyMs = this.#clock.monotonicMs - proposedMs;
-      if (!ackedBy.has(sid)) this.#metrics.sets.ackLatency.add(String(sid), latencyMs);
-      ackedBy.add(sid);
-    }
-  }
-
-  recordCommit(zxid: bigint): void {
-    const oldestSample = this.#samples.first();
-    if (oldestSample !== null && oldestSample.zxid <= zxid) this.#samples.shift();
-  }
-}
-
 /**
  * Commit metrics for an ensemble member (CommitProcessor). In ZooKeeper, requests wait for earlier writes in
  * the commit processor's queue. In Zabra, they wait in their connection's queue. Commits applied at the same
@@ -265,46 +208,5 @@ export class CommitMetrics {
     this.#metrics.counters.requestCommitQueued.add(localCommits + remoteCommits);
     this.#metrics.summaries.readCommitProcIssued.addMany(1, readCount);
     this.#counts.reads = readCount;
-  }
-}
-
-/** Number of entries in the recent-path cache, and maximum length of a cached path. */
-const pathCacheSize = 256;
-const maxCachedPathLength = 128;
-
-/**
- * Records read or write sizes per namespace (top-level znode). Caches the counters for recently seen paths.
- * On a cache miss, first tries the previous path's namespace, which usually matches.
- */
-export class NamespaceCounter {
-  readonly #metricSet: MetricSet<AvgMinMaxCounter>;
-  readonly #cachedPaths: string[] = Array.from({ length: pathCacheSize }, () => "");
-  readonly #cachedCounters: (AvgMinMaxCounter | null)[] = Array.from({ length: pathCacheSize }, () => null);
-  #lastPrefix = "/";
-  #lastCounter: AvgMinMaxCounter | null = null;
-
-  constructor(metricSet: MetricSet<AvgMinMaxCounter>) {
-    this.#metricSet = metricSet;
-  }
-
-  add(path: string, bytes: number): void {
-    const { length } = path;
-    if (length < 2) return;
-    if (length > maxCachedPathLength) return this.#findCounter(path)?.add(bytes);
-    const index =
-      (path.charCodeAt(length - 1) + path.charCodeAt(length - 2) * 10 + length) & (pathCacheSize - 1);
-    if (this.#cachedPaths[index] !== path) {
-      this.#cachedPaths[index] = path;
-      this.#cachedCounters[index] = this.#findCounter(path);
-    }
-    this.#cachedCounters[index]?.add(bytes);
-  }
-
-  #findCounter(path: string): AvgMinMaxCounter | null {
-    if (this.#lastCounter !== null && path.startsWith(this.#lastPrefix)) return this.#lastCounter;
-    const namespace = getTopNamespace(path);
-    if (namespace === null) return null;
-    this.#lastPrefix = `/${namespace}/`;
-    return (this.#lastCounter = this.#metricSet.getOrCreate(namespace));
   }
 }
