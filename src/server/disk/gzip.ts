@@ -22,7 +22,15 @@ class GzipStreamAdapter implements Deflater, Inflater {
     // would not copy.
     const copy = new Uint8Array(bytes);
     this.#pushedBytes += copy.length;
-    await new Promise<void>((resolve) => this.#stream.write(copy, () => resolve()));
+    await new Promise<void>((resolve) => {
+      // zlib never calls the write callback if the input is corrupt.
+      const onSettled = (): void => {
+        this.#stream.off("error", onSettled);
+        resolve();
+      };
+      this.#stream.on("error", onSettled);
+      this.#stream.write(copy, onSettled);
+    });
     return this.#takeOutput();
   }
 
