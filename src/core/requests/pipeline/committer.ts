@@ -51,6 +51,7 @@ export class Committer {
       multiResults = this.#multiResults;
       multiResults.clear();
     }
+    if (op.type === OpCode.closeSession) this.#closeIfLeaseIsStale(proposal);
     applyTxn(this.#server.tree, proposal, op, multiResults);
     this.#server.lastProcessedZxid = zxid;
     recorder.recordApply(proposal);
@@ -64,6 +65,19 @@ export class Committer {
     if (op.type === OpCode.closeSession) this.#sessionValidator?.onSessionClosed(proposal.clientId);
     this.#sessionValidator?.advance();
     if (proposal.closeCost > 0) this.#closeLimiter.release(proposal.closeCost);
+  }
+
+  /**
+   * Closes the connection of an ending session early if it has output that its lease does not cover.
+   * Otherwise, a watch event for one of the session's ephemeral znodes would release that output, because a
+   * session without ephemeral znodes needs no lease.
+   */
+  #closeIfLeaseIsStale(proposal: Proposal): void {
+    const { sessions, leases, connections } = this.#server;
+    const connection = sessions.get(proposal.clientId)?.connection ?? null;
+    if (connection === null || connection === proposal.connection) return;
+    if (connection.isOutputHeld || (connection.flushing && leases.isStale(connection)))
+      connections.close(connection, "session closed");
   }
 
   /**

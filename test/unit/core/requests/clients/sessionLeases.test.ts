@@ -134,6 +134,16 @@ describe("session lease handling on a learner", () => {
     expect(client.takeReceived()).to.deep.equal([]);
   });
 
+  it("discards held replies of an expired session that watches its own ephemeral znode", () => {
+    const { harness, client, commit } = setUpLearner();
+    client.send(OpCode.exists, { path: "/lock", watch: true });
+    expect(client.takeReceived()).to.not.deep.equal([]);
+    harness.advance(3000);
+    expect(tryRead(client)).to.equal(false);
+    commit(client.sessionId, { type: OpCode.closeSession, record: { paths2Delete: ["/lock"] } });
+    expect([client.closeReason, client.takeReceived()]).to.deep.equal(["session closed", []]);
+  });
+
   it("discards held replies if the session is closed", () => {
     const { harness, client, commit } = setUpLearner();
     harness.advance(3000);
