@@ -138,7 +138,8 @@ const selectionOptions = {
     createStringOption(
       "<time>",
       "use the state at this local time, such as 2030-05-01T14:30:00 (append Z for UTC); " +
-        "the transaction logs must cover it",
+        "a time before the transaction logs is an error, and a time after the data selects the latest " +
+        "state with a warning",
     ),
     "the latest state",
   ),

@@ -354,6 +354,11 @@ export const commandTopics: Readonly<
   },
   purge: {
     group: "maintain",
+    notes: [
+      "The command first reads the newest snapshot in full. If that snapshot is corrupt, it does not count " +
+        "toward -n, and the command tries the next older snapshot. If no snapshot can be loaded, nothing is " +
+        "deleted.",
+    ],
     examples: [["Keep the three newest snapshots and their logs", "zabra purge zabra-data -n 3"]],
     exitCodes: {
       0: "success, even if there was nothing to delete",

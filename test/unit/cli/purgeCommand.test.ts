@@ -1,9 +1,18 @@
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
 import { expect } from "chai";
 import { runPurge } from "../../../src/cli/purgeCommand.ts";
 
@@ -43,6 +52,35 @@ describe("zabra purge", () => {
     );
     expect(readdirSync(logDir).toSorted()).to.deep.equal([11, 21, 31].map((zxid) => `log.${zxid}`));
   });
+
+  for (const format of ["uncompressed", "gzip"]) {
+    /** Writes three snapshots that have an intact header and seal, but one corrupt byte in the middle. */
+    const writeCorruptSnapshots = (): string => {
+      const snapshotDir = join(dir, "data", "version-2");
+      mkdirSync(snapshotDir, { recursive: true });
+      const intactBytes = readFileSync(snapshotPath);
+      const bytes = format === "gzip" ? gzipSync(intactBytes) : intactBytes;
+      bytes[bytes.length >> 1] ^= 1;
+      for (const zxid of [20, 30, 40])
+        writeFileSync(join(snapshotDir, `snapshot.${zxid}${format === "gzip" ? ".gz" : ""}`), bytes);
+      return snapshotDir;
+    };
+
+    it(`retains the last usable snapshot if the newer ${format} snapshots are corrupt`, async () => {
+      const snapshotDir = writeCorruptSnapshots();
+      copyFileSync(snapshotPath, join(snapshotDir, "snapshot.10"));
+      expect(await purge(join(dir, "data"))).to.include({ code: 0, stdout: "" });
+      expect(readdirSync(snapshotDir)).to.include("snapshot.10");
+    });
+
+    it(`deletes nothing if all ${format} snapshots are corrupt`, async () => {
+      const snapshotDir = writeCorruptSnapshots();
+      for (const zxid of [1, 11]) writeFileSync(join(snapshotDir, `log.${zxid}`), "");
+      const { code, stderr } = await purge(join(dir, "data"));
+      expect([code, readdirSync(snapshotDir).length]).to.deep.equal([1, 5]);
+      expect(stderr).to.include("no snapshot").and.include("zabra doctor");
+    });
+  }
 
   it("rejects a directory that does not exist or contains no server data", async () => {
     mkdirSync(join(dir, "data", "version-2"), { recursive: true });
