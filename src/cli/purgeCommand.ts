@@ -40,9 +40,10 @@ export async function runPurge(
     const snapshots = await listSnapshots(dirs.snapshots);
     const usableZxid = await findNewestUsableZxid(snapshots);
     if (usableZxid === null && snapshots.length > 0) {
+      const logsOption = dataLogDir === dataDir ? "" : ` --logs ${quoteShellArg(dataLogDir)}`;
       stderr.write(
-        `zabra: no snapshot in ${dirs.snapshots} can be loaded, so nothing was deleted; run zabra doctor ` +
-          `${quoteShellArg(dataDir)}\n`,
+        `zabra: no snapshot in ${dirs.snapshots} is intact, so nothing was deleted; run zabra doctor ` +
+          `${quoteShellArg(dataDir)}${logsOption}\n`,
       );
       return ExitCode.UNEXPECTED_ERROR;
     }

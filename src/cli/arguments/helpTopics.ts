@@ -355,9 +355,9 @@ export const commandTopics: Readonly<
   purge: {
     group: "maintain",
     notes: [
-      "The command first reads the newest snapshot in full. If that snapshot is corrupt, it does not count " +
-        "toward -n, and the command tries the next older snapshot. If no snapshot can be loaded, nothing is " +
-        "deleted.",
+      "The command verifies the format and checksums of the newest snapshot, and then of older snapshots " +
+        "until one passes. Those that fail do not count toward -n. If none passes, nothing is deleted. The " +
+        "remaining snapshots are not read in full, so a corrupt older snapshot can count toward -n.",
     ],
     examples: [["Keep the three newest snapshots and their logs", "zabra purge zabra-data -n 3"]],
     exitCodes: {

@@ -78,7 +78,9 @@ describe("zabra purge", () => {
       for (const zxid of [1, 11]) writeFileSync(join(snapshotDir, `log.${zxid}`), "");
       const { code, stderr } = await purge(join(dir, "data"));
       expect([code, readdirSync(snapshotDir).length]).to.deep.equal([1, 5]);
-      expect(stderr).to.include("no snapshot").and.include("zabra doctor");
+      expect(stderr).to.include("no snapshot").and.include("zabra doctor").and.not.include("--logs");
+      mkdirSync(join(dir, "log", "version-2"), { recursive: true });
+      expect((await purge(join(dir, "log"))).stderr).to.match(/zabra doctor .*data'? --logs .*log'?\n/);
     });
   }
 
