@@ -1,7 +1,6 @@
 import { EventEmitter, once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { connect, type Socket } from "node:net";
-import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { HttpConnection, HttpPort } from "../../../../../src/server/admin/http/httpServer.ts";
 import { HttpRouter, sendText, type HttpHandler } from "../../../../../src/server/admin/http/router.ts";
@@ -12,8 +11,6 @@ import { createRecordingLogger } from "../../../../harness/recordingLogger.ts";
 /** The port's connection limit, and the number of extra connections reserved for health checks. */
 const maxConnections = 250;
 const reservedConnections = 20;
-/** A request with complete headers but only the first byte of its body. */
-const partialRequest = "POST /restore HTTP/1.1\r\nHost: test\r\nContent-Length: 1000\r\n\r\n{";
 
 describe("HttpPort", () => {
   const log = createRecordingLogger([]);
@@ -51,15 +48,22 @@ describe("HttpPort", () => {
   }
 
   it("serves health checks while incomplete requests occupy all regular connections", async () => {
+    // Enough data to keep each connection above the minimum throughput for longer than the test can take.
+    // Otherwise, on a slow machine, the port would evict the oldest connections and admit the last request.
+    const partialBody = Buffer.alloc(200_000);
     const events = new EventEmitter();
-    const handleRestore: HttpHandler = async ({ request }) => {
-      events.emit("one");
-      await text(request).catch(() => undefined);
+    const handleRestore: HttpHandler = ({ request }) => {
+      let receivedBytes = 0;
+      request.on("data", (chunk: Buffer) => {
+        receivedBytes += chunk.length;
+        if (receivedBytes === partialBody.length) events.emit("one");
+      });
     };
     const portNumber = await openPort(createRouter({ "/restore": handleRestore, "/dump": () => undefined }));
     for (let i = 0; i < maxConnections; i++) {
       const readPromise = once(events, "one");
-      await openSocket(portNumber, partialRequest);
+      const head = `POST /restore HTTP/1.1\r\nHost: test\r\nContent-Length: ${2 * partialBody.length}\r\n\r\n`;
+      (await openSocket(portNumber, head)).write(partialBody);
       await readPromise;
     }
     for (let i = 0; i < 3; i++)
