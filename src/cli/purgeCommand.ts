@@ -90,9 +90,11 @@ async function findNewestUsableZxid(snapshots: readonly SnapshotPath[]): Promise
   for (const { path, zxid } of snapshots)
     try {
       const file = await nodeFileSystem.open(path, "r");
-      await readSnapshot(file, maxRecordBytes, discardingSink, createGzipInflater).finally(() =>
-        file.close(),
-      );
+      try {
+        await readSnapshot(file, maxRecordBytes, discardingSink, createGzipInflater);
+      } finally {
+        await file.close();
+      }
       return zxid;
     } catch (error) {
       // A concurrent purge may have deleted the file.
