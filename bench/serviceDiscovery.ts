@@ -15,6 +15,15 @@ const setupConcurrency = 50;
 /** How long the watchers have to list the last new instances. */
 const settleTimeoutMs = 30_000;
 
+/**
+ * Spreads the instances over several loopback source addresses. Linux tries the 14,116 even ephemeral ports
+ * first. Once they are in use for one source address, every `connect` scans them all, which blocks the
+ * generator for milliseconds. Other systems may have only 127.0.0.1.
+ */
+function withSourceAddress(server: Address, slot: number): Address {
+  return process.platform === "linux" ? { ...server, localAddress: `127.0.0.${2 + (slot % 16)}` } : server;
+}
+
 /** A session that lists a service's members whenever its child watch fires. */
 class Watcher {
   readonly client: LoadClient;
@@ -115,7 +124,7 @@ class ServiceDiscovery {
   }
 
   async #startInstance(slot: number, name: string): Promise<void> {
-    const client = await LoadClient.open(this.#server);
+    const client = await LoadClient.open(withSourceAddress(this.#server, slot));
     const path = `${this.#getServicePath(slot)}/${name}`;
     await client.request(buildCreateRequest(path, znodeData, CreateMode.EPHEMERAL));
     const unlisted = this.#unlisted[slot];

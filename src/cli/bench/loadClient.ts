@@ -44,6 +44,8 @@ export class LatencyHistogram {
 export interface Address {
   readonly host: string;
   readonly port: number;
+  /** The source address of an unencrypted connection. By default, the operating system chooses it. */
+  readonly localAddress?: string;
   /** Options for Node's `tls.connect`. If omitted, the connection is unencrypted. */
   readonly tls?: ConnectionOptions;
 }
@@ -120,9 +122,10 @@ export class LoadClient {
    * Connects and opens a session. Rejects if the connection is refused or closes before the session is
    * established.
    */
-  static async open({ host, port, tls }: Address): Promise<LoadClient> {
+  static async open({ host, port, localAddress, tls }: Address): Promise<LoadClient> {
     const connectTls = tls === undefined ? null : (await import("node:tls")).connect;
-    const socket = connectTls === null ? connect(port, host) : connectTls({ ...tls, host, port });
+    const socket =
+      connectTls === null ? connect({ host, port, localAddress }) : connectTls({ ...tls, host, port });
     const connectTimer = setTimeout(
       () => socket.destroy(new Error(`session not established within ${connectTimeoutMs / 1000} s`)),
       connectTimeoutMs,
