@@ -368,6 +368,7 @@ export class ClientListener implements Effects {
       return;
     }
     this.#sockets.add(new ClientSocket(socket, connection, service, secure));
+    this.#dirtyConnections.onConnectionAccepted();
   }
 
   /**

@@ -18,6 +18,11 @@ const maxBusyBatchSize = 256;
  * as many. Throughput is the same for 32 and 128, but smaller batches let new connections in sooner.
  */
 const flushBatchSize = 64;
+/**
+ * Maximum number of replies to active clients in the first batch after a connection was accepted. More
+ * connections may be waiting, and each needs its own event-loop iteration.
+ */
+const flushBatchSizeAfterAccept = 16;
 /** A client served within this time counts as active, rather than as part of a thundering herd. */
 const activeWindowMs = 1000;
 
@@ -104,6 +109,12 @@ export class FlushQueue<T extends object> {
   readonly #activeReplies = new Fifo<T>();
   readonly #idleReplies = new Fifo<T>();
   readonly #notifications = new Fifo<T>();
+  #activeBatchSize = flushBatchSize;
+
+  /** Shortens the next batch, so that the event loop accepts the next connection sooner. */
+  onConnectionAccepted(): void {
+    this.#activeBatchSize = flushBatchSizeAfterAccept;
+  }
 
   push(item: T, kind: OutputKind): void {
     if (kind === "activeReply") this.#activeReplies.push(item);
@@ -113,7 +124,8 @@ export class FlushQueue<T extends object> {
 
   /** Calls `write` for the oldest items of each kind. Returns whether any items remain. */
   flushBatch(write: (item: T) => void): boolean {
-    writeBatch(this.#activeReplies, flushBatchSize, write);
+    writeBatch(this.#activeReplies, this.#activeBatchSize, write);
+    this.#activeBatchSize = flushBatchSize;
     writeBatch(this.#idleReplies, busyBatchRatio * flushBatchSize, write);
     writeBatch(this.#notifications, busyBatchRatio * flushBatchSize, write);
     return this.#activeReplies.length + this.#idleReplies.length + this.#notifications.length > 0;
