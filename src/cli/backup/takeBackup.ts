@@ -15,7 +15,7 @@ import { formatMegabytes } from "../../util/byteSizes.ts";
 import { isError } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
-import { findDataDir, hasLogs, loadDataDir } from "../storedData/dataDirLoader.ts";
+import { findDataDir, hasLogs, loadDataDir, strictListener } from "../storedData/dataDirLoader.ts";
 import {
   isAdminUrl,
   redactSource,
@@ -139,7 +139,7 @@ async function writeBackup(
     await mkdir(dataDir);
     const { state, completeZxid } = isAdminUrl(options.source)
       ? await captureFromAdminServer(options, dataDir, signal)
-      : await captureFromDataDir(options, dataDir, signal);
+      : await captureFromDataDir(options, dataDir, signal, onWarning);
     signal.throwIfAborted();
     const sequenceNumber = 1 + ((await listBackups(backupsDir)).at(0)?.number ?? 0);
     const shouldRejectStale = options.hasRetention === true && !isAdminUrl(source);
@@ -209,6 +209,7 @@ async function captureFromDataDir(
   { source, logs, gzip }: BackupOptions,
   dataDir: string,
   signal: AbortSignal,
+  onWarning: (message: string) => void,
 ): Promise<CapturedState> {
   const resolveDataDir = async (path: string): Promise<string> => {
     const dir = await findDataDir(path);
@@ -235,7 +236,17 @@ async function captureFromDataDir(
       signal,
     },
   );
-  const state = await loadDataDir({ snapshots: dataDir, logs: dataDir }, undefined);
+  const state = await loadDataDir({ snapshots: dataDir, logs: dataDir }, undefined, {
+    ...strictListener,
+    onWarning(_message, details) {
+      // The message names the temporary copy, which the user cannot inspect.
+      if (details?.code === "DAMAGED_SNAPSHOT")
+        onWarning(
+          `a snapshot in ${snapshotDir} is corrupt or still being written, so the backup needs an older ` +
+            "snapshot and the transaction logs; if this warning recurs, run zabra doctor on the server",
+        );
+    },
+  });
   return { state, completeZxid: state.zxid };
 }
 

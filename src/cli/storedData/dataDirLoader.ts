@@ -54,7 +54,7 @@ export function createReadOnlyFileSystem(isVisible: (entry: DirectoryEntry) => b
 
 export interface LoadListener {
   /** Reports a problem that does not affect the result. */
-  onWarning(message: string): void;
+  onWarning(message: string, details?: StartupWarning): void;
   /**
    * Reports that the loaded state may be incomplete or not the intended one. The message includes a suggested
    * fix.
@@ -63,7 +63,7 @@ export interface LoadListener {
 }
 
 /** A listener for noninteractive callers: `onSuspect()` throws, and warnings are ignored. */
-const strictListener: LoadListener = {
+export const strictListener: LoadListener = {
   onWarning: () => undefined,
   onSuspect(message) {
     throw new ZabraError(message, "", { code: "FAILED" });
@@ -159,7 +159,7 @@ async function loadUpToZxid(
   const recoveryListener = {
     warn(message: string, details?: StartupWarning) {
       if (details?.code === "MISSING_DATA") listener.onSuspect(message);
-      else listener.onWarning(message);
+      else listener.onWarning(message, details);
     },
     onProgress(message: string, snapshotName = currentSnapshotName) {
       currentSnapshotName = snapshotName;

@@ -187,6 +187,18 @@ describe("the backup and restore tooling", function () {
     expect(stderr).to.include("is corrupt at offset");
   });
 
+  it("warns if the server's newest snapshot is corrupt, and still backs up all writes", async () => {
+    await zk.create("/app", "value");
+    const snapshotDir = join(tempDir, "data", "version-2");
+    const snapshot = readFileSync(join(snapshotDir, "snapshot.0"));
+    snapshot[snapshot.length >> 1] ^= 0xff;
+    writeFileSync(join(snapshotDir, "snapshot.1"), snapshot);
+    const { code, stderr } = await runCli("backup", backupsDir, "--from", join(tempDir, "data"));
+    expect(code, stderr).to.equal(0);
+    expect(stderr).to.include(`a snapshot in ${snapshotDir} is corrupt`);
+    expect((await runCli("export", backupsDir)).stdout).to.include('"/app"');
+  });
+
   it("prunes a future-dated backup before backups that were taken after it", async () => {
     await zk.create("/app", "old");
     const backUp = (...args: string[]) =>
