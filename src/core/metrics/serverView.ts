@@ -22,9 +22,10 @@ const roleNameByState: Readonly<Record<PeerState, RoleName>> = {
   [PeerState.OBSERVING]: "observer",
 };
 
-export function getRoleName({ core, peer }: RoleSource): RoleName {
+/** Returns the current role. An ensemble member has no peer until it has loaded its data. */
+export function getRoleName({ core, peer }: RoleSource, isEnsembleMember: boolean): RoleName {
   if (core?.role.kind === "readOnly") return "read-only";
-  return peer === null ? "standalone" : roleNameByState[peer.state];
+  return isEnsembleMember ? roleNameByState[peer?.state ?? PeerState.LOOKING] : "standalone";
 }
 
 /** The mode of a server that is serving requests (ServerStats.Provider.getState). */

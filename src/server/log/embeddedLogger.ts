@@ -44,7 +44,7 @@ type LogMethodName = "trace" | "debug" | "info" | "warn" | "error" | "fatal";
  */
 export function createServerLog(log: Log, sid: bigint | null, roleSource: RoleSource): Log {
   const getIdentity = (): ServerIdentity =>
-    sid === null ? { role: "standalone" } : { sid: String(sid), role: getRoleName(roleSource) };
+    sid === null ? { role: "standalone" } : { sid: String(sid), role: getRoleName(roleSource, true) };
   const identitySource = identityByLog.get(log);
   if (identitySource !== undefined) identitySource.getIdentity = getIdentity;
   if (identitySource !== undefined || sid === null) return log;

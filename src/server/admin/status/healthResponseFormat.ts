@@ -115,7 +115,7 @@ function getIdentity({ context, clients }: HealthSources): HealthIdentity {
     serverId: Number(context.config.ensemble?.sid ?? 0n),
     clientPort: port,
     secureClientPort: securePort,
-    role: getRoleName(context.stateMachines),
+    role: getRoleName(context.stateMachines, context.config.ensemble !== null),
   };
 }
 

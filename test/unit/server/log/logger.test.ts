@@ -86,6 +86,12 @@ describe("createServerLog", () => {
     expect(JSON.parse(lines[2])).to.include({ role: "leader" });
   });
 
+  it("reports a member that is still loading its data as looking", () => {
+    const { log, lines } = createCapturingLog(false);
+    createServerLog(log, 3n, { core: null, peer: null }).info("loading");
+    expect(JSON.parse(lines[0])).to.include({ sid: "3", role: "looking" });
+  });
+
   it("adds the server ID and role when using a custom logger", () => {
     const calls: unknown[][] = [];
     const recordCall = (...args: unknown[]): void => void calls.push(args);
