@@ -29,6 +29,9 @@ describe("the CLI process", () => {
   });
 
   it("flushes stderr before exiting even if the parent process is slow to read it", async () => {
+    // Fill tsx's cache first. On a cache miss, tsx spawns esbuild, which inherits stderr and makes it
+    // blocking. The shell could then never reach its last line while stderr is paused.
+    await runCli("shell", "-server", server.connectString);
     const child = spawnCli("shell", "-server", server.connectString);
     const closePromise = once(child, "close");
     child.stderr.pause();
