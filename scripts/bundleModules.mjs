@@ -42,7 +42,7 @@ const lazyModules = new Set([
  * Entry module of the persistence code. It gets a separate chunk so that test servers can load it without
  * loading the rest of the lazily loaded code.
  */
-const diskModule = join(root, "src/server/disk/createStorage.ts");
+const diskModule = join(root, "src/server/disk/diskBackend.ts");
 
 const inputOptions = {
   // Make module paths in the bundles' comments relative, so that they do not reveal the build directory.

@@ -9,7 +9,7 @@ export const canWriteCodeCache = programChecksum(Buffer.alloc(0)) !== null;
 /** Writes a script's code cache. `source` is the script's raw bytes. */
 export function writeCodeCache(script, source, cachePath) {
   // V8 rejects a code cache that was created with different flags than at startup, so reset the flag that the
-  // running server changes (see youngGeneration.ts).
+  // running server changes (see gcTuning.ts).
   setGcFlag("semi-space-growth-factor", 2);
   const checksum = Buffer.alloc(4);
   checksum.writeUInt32BE(programChecksum(source));

@@ -1,6 +1,6 @@
 import { parseCommand, type Command } from "./cli/parseCommand.ts";
 import { setServerProcessTitle } from "./cli/serve/processTitle.ts";
-import { runAndExit, shutdownFlushTimeoutMs, stopSignals } from "./cli/shutdownSignals.ts";
+import { runAndExit, shutdownFlushTimeoutMs, stopSignals } from "./cli/signals.ts";
 
 /**
  * Entry point of the `zabra` command. Each subcommand imports its modules lazily, which speeds up startup
@@ -67,8 +67,7 @@ async function runServe(command: Extract<Command, { kind: "serve" }>): Promise<n
   const { checkConfig, printConfig } = command.options;
   if (checkConfig !== true && printConfig !== true) setServerProcessTitle();
   const { serve } = await import("./cli/serve/command.ts");
-  if (process.env["ZABRA_MEMBER_ADDRESS"])
-    return serve(command, () => import("./cli/scaling/scaledServer.ts"));
+  if (process.env["ZABRA_MEMBER_ADDRESS"]) return serve(command, () => import("./cli/scaling/startup.ts"));
   // Only a process forked by `zabra ensemble` has both this variable and an IPC channel.
   if (process.env["ZABRA_STAGE"] && process.send !== undefined)
     return serve(command, () => import("./testing/consoleFaults/memberServer.ts"));

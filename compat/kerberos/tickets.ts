@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import type { GssResult, GssStep } from "../../src/core/auth/sasl/gssapi.ts";
 import { GssAuthenticator } from "../../src/node/gss/authenticator.ts";
-import { buildKerberosEnv } from "../../src/server/kerberos/environment.ts";
+import { buildKerberosEnv } from "../../src/server/kerberos/krb5ConfAndReplayCache.ts";
 import { sleep } from "../ensemble/members.ts";
 import { realmName, type Realm } from "./realm.ts";
 

@@ -2,12 +2,13 @@ import { readdirSync } from "node:fs";
 import { staticFileNames } from "../../src/console/feed/staticFiles.ts";
 import { probeCommands } from "../../src/console/messages/probe.ts";
 import type { Command } from "../../src/server/admin/commands/common.ts";
-import { configurationCommands, logCommands } from "../../src/server/admin/commands/configAndLogLevel.ts";
+import { configurationCommands } from "../../src/server/admin/commands/configuration.ts";
 import {
   clientCommands,
   shedConnectionsCommand,
 } from "../../src/server/admin/commands/connectionsAndWatches.ts";
 import { ensembleCommands } from "../../src/server/admin/commands/ensemble.ts";
+import { logCommands } from "../../src/server/admin/commands/logging.ts";
 import { restoreCommand, snapshotCommands } from "../../src/server/admin/commands/snapshotAndRestore.ts";
 import { statisticsCommands } from "../../src/server/admin/commands/statistics.ts";
 import { FOUR_LETTER_COMMANDS } from "../../src/server/admin/fourLetter/namesAndWhitelist.ts";
@@ -55,7 +56,7 @@ function assertComplete(): void {
   assertDescribed("AdminServer commands", definedNames, [...new Set(commands.map(({ names }) => names[0]))]);
 
   const routePattern = /\.add(?:Route|HealthCheck)\((?:[\w"]+, )?"(\/[^"]*)"/g;
-  const healthPaths = scanSource(`${adminDir}/commandAndHealthRoutes.ts`, routePattern);
+  const healthPaths = scanSource(`${adminDir}/healthRoutes.ts`, routePattern);
   assertDescribed("health routes", healthPaths, Object.keys(healthRoutes));
   const metricsPaths = scanSource(`${adminDir}/prometheus/exporter.ts`, routePattern);
   assertDescribed("metrics routes", metricsPaths, Object.keys(metricsRoutes));

@@ -15,7 +15,7 @@ const mntrFile = "src/core/metrics/mntr.ts";
 const exporterFile = "src/server/admin/prometheus/exporter.ts";
 const processFile = "src/server/admin/prometheus/processMetrics.ts";
 const observerMetricsFile = "src/cli/observe/metrics.ts";
-const observerStatusFile = "src/cli/observe/statusAndEvents.ts";
+const observerStatusFile = "src/cli/observe/outputFormat.ts";
 
 const typeByKind = { counter: "counter", summary: "summary", percentiles: "percentile summary" } as const;
 

@@ -18,7 +18,7 @@ const unexportedTypes = [
   { page: "client", file: "src/client/operationCodec.ts", names: ["CreateParams"] },
   { page: "client", file: "src/client/recipes/keepSession.ts", names: ["Task", "SessionFactory"] },
   { page: "testing", file: "src/testing/cluster/types.ts", names: ["ActiveFault", "ConnectionEvent"] },
-  { page: "testing", file: "src/testing/timeline.ts", names: ["TreeChange", "EvictionMarker"] },
+  { page: "testing", file: "src/testing/events.ts", names: ["TreeChange", "EvictionMarker"] },
   { page: "testing", file: "src/testing/control/remoteServer.ts", names: ["MemberInfo"] },
   { page: "protocol", file: "protocol/jute/reader.ts", names: ["BufferCopier"] },
   { page: "protocol", file: "protocol/jute/strings.ts", names: ["NodeBytes"] },

@@ -10,7 +10,7 @@ import {
 } from "../testing/consoleFaults/controllerPort.ts";
 import { DevFaultController, type ControlledTestServer } from "../testing/consoleFaults/devController.ts";
 import { getErrorMessage } from "../util/errorInspection.ts";
-import { stopSignals } from "./shutdownSignals.ts";
+import { stopSignals } from "./signals.ts";
 
 /** Options for `zabra dev`. Numeric values are already validated. */
 export interface DevOptions {

@@ -4,11 +4,11 @@ import { createServer } from "node:net";
 import { join, resolve } from "node:path";
 import { ExitCode } from "../node/exitCodes.ts";
 import { clearTimeout, delay, setTimeout } from "../node/realTime.ts";
-import { escapePath } from "../server/config/lenientParser.ts";
-import { checkPortOverlap } from "../server/net/portInUseProbe.ts";
+import { escapePath } from "../server/config/zooCfgParser.ts";
+import { checkPortOverlap } from "../server/net/portListener.ts";
 import { openFaultControllerPort } from "../testing/consoleFaults/controllerPort.ts";
 import { EnsembleFaultController, type MemberSpec } from "../testing/consoleFaults/ensembleController.ts";
-import { handleHangup, stopSignals } from "./shutdownSignals.ts";
+import { handleHangup, stopSignals } from "./signals.ts";
 
 export interface EnsembleOptions {
   readonly size: number;

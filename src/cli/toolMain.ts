@@ -1,5 +1,5 @@
 import { runTool } from "./runTool.ts";
-import { runAndExit } from "./shutdownSignals.ts";
+import { runAndExit } from "./signals.ts";
 import { parseToolInvocation } from "./toolNames.ts";
 
 /*

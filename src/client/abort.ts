@@ -34,3 +34,13 @@ function addSharedListener(signal: AbortSignal): SharedListener {
   signal.addEventListener("abort", notify);
   return listener;
 }
+
+/** Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. */
+export async function withAbort<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  signal?.throwIfAborted();
+  let removeAbortListener = (): void => {};
+  const abortPromise = new Promise<never>(
+    (_, reject) => (removeAbortListener = onAbort(signal, () => reject(signal?.reason))),
+  );
+  return Promise.race([promise, abortPromise]).finally(removeAbortListener);
+}

@@ -3,8 +3,8 @@ export type { AclEntry, AclSpec } from "./operationCodec.ts";
 export type { SessionEnd, SessionState } from "./session/clientSession.ts";
 export type { CreateModeName, Data } from "./operationCodec.ts";
 export type { FollowOptions, ZnodeData } from "./recipes/follow.ts";
-export type { HeldLock } from "./recipes/lockLossAndRelease.ts";
-export type { LockOptions } from "./recipes/locksAndSemaphore.ts";
+export type { HeldLock } from "./recipes/locks.ts";
+export type { LockOptions } from "./recipes/locks.ts";
 export type { EnsembleConfig, ReconfigureOptions } from "./ensembleConfig.ts";
 export type { MultiOp, MultiResult } from "./operationCodec.ts";
 export type { ReadOp, ReadResult } from "./operationCodec.ts";
@@ -17,7 +17,7 @@ export type {
   RequestOptions,
   VersionOptions,
   WatchOptions,
-} from "./requestOptionRules.ts";
+} from "./zooKeeper.ts";
 export type { ZooKeeper } from "./zooKeeper.ts";
 export {
   ApiError,

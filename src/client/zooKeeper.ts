@@ -1,6 +1,14 @@
 import { OpCode } from "../../protocol/opcodes.ts";
 import type { Stat } from "../../protocol/records/client.ts";
-import { checkOptions, describeValue } from "../util/optionValidation.ts";
+import {
+  aclVersionRule,
+  booleanRule,
+  checkOptions,
+  describeValue,
+  signalRule,
+  versionRule,
+  type OptionRules,
+} from "../util/optionValidation.ts";
 import { onAbort } from "./abort.ts";
 import { toClientPath, toServerPath } from "./chroot.ts";
 import { deleteTree } from "./deleteTree.ts";
@@ -14,6 +22,7 @@ import {
 import { BadArgumentsError, NodeExistsError, NoNodeError, ZooKeeperError } from "./errors.ts";
 import { ignoreError } from "./ignoreError.ts";
 import {
+  createParamRules,
   decodeAcl,
   decodeMultiResults,
   decodeReadResults,
@@ -26,31 +35,84 @@ import {
   toSortedNames,
   type AclEntry,
   type AclSpec,
+  type CreateParams,
   type Data,
   type MultiOp,
   type MultiResult,
   type ReadOp,
   type ReadResult,
 } from "./operationCodec.ts";
-import {
-  aclVersionRules,
-  createRules,
-  deleteRules,
-  requestRules,
-  versionRules,
-  watchRules,
-  type ClientSessionInfo,
-  type CreateOptions,
-  type DeleteOptions,
-  type RequestOptions,
-  type VersionOptions,
-  type WatchOptions,
-} from "./requestOptionRules.ts";
 import { checkAuthOptions, type AuthOptions } from "./session/authentication.ts";
 import type { ClientSession, SessionEnd, SessionState } from "./session/clientSession.ts";
 import type { ReplyBody, RequestBody, RequestType } from "./session/pendingRequest.ts";
 import { addStateListener, type SessionEvent } from "./session/stateEvents.ts";
 import type { Watch, WatchManager } from "./session/watchManager.ts";
+
+/** Options common to all requests. */
+export interface RequestOptions {
+  /**
+   * Aborts the request, which then rejects with the signal's reason. A write that was already sent may still
+   * be applied.
+   */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Options for a conditional write. */
+export interface VersionOptions extends RequestOptions {
+  /**
+   * Expected version of the znode. The write fails with a `BadVersionError` on a mismatch. By default, any
+   * version matches.
+   */
+  readonly version?: number;
+}
+
+/** Options for `zk.create`. */
+export interface CreateOptions extends CreateParams, RequestOptions {
+  /**
+   * Creates any missing parents, using the same ACL as the znode. If that ACL is `read`, the parents get
+   * `open` instead.
+   */
+  readonly parents?: boolean;
+}
+
+/** Options for `zk.delete`. */
+export interface DeleteOptions extends VersionOptions {
+  /** Deletes all descendants first, one by one. */
+  readonly recursive?: boolean;
+}
+
+/** Options for `zk.watch`. */
+export interface WatchOptions {
+  /** Also watches all descendants of the znode. */
+  readonly recursive?: boolean;
+}
+
+/** Validation rules for the options, used by `checkOptions`. */
+export const requestRules: OptionRules<RequestOptions> = { signal: signalRule };
+export const versionRules: OptionRules<VersionOptions> = { version: versionRule, signal: signalRule };
+export const aclVersionRules: OptionRules<VersionOptions> = { version: aclVersionRule, signal: signalRule };
+export const createRules: OptionRules<CreateOptions> = {
+  ...createParamRules,
+  parents: booleanRule,
+  signal: signalRule,
+};
+export const deleteRules: OptionRules<DeleteOptions> = {
+  version: versionRule,
+  recursive: booleanRule,
+  signal: signalRule,
+};
+export const watchRules: OptionRules<WatchOptions> = { recursive: booleanRule };
+
+/** The client's view of a session. */
+export interface ClientSessionInfo {
+  /** The session ID, as it appears in `stat.ephemeralOwner`. */
+  readonly id: bigint;
+  /** The session password. Anyone who has both the password and the ID can take over the session. */
+  readonly password: Uint8Array;
+  readonly state: SessionState;
+  /** The negotiated session timeout. */
+  readonly timeoutMs: number;
+}
 
 /** `Error.captureStackTrace`, which is only available in V8. */
 const captureStackTrace: ((error: Error) => void) | undefined = Reflect.get(Error, "captureStackTrace");

@@ -1,9 +1,10 @@
 import { randomBytes } from "node:crypto";
-import { AccessControl, AuthEnforcement } from "../core/auth/accessControl.ts";
+import { AccessControl } from "../core/auth/accessControl.ts";
+import { AuthEnforcement } from "../core/auth/authEnforcement.ts";
 import { SaslNegotiation, type SaslOptions } from "../core/auth/sasl/negotiation.ts";
 import { defaultAuthSettings, type AuthSettings, type RegisteredProvider } from "../core/auth/settings.ts";
+import { computeOutstandingLimitShare } from "../core/requests/limits/outstandingAndLargeRequests.ts";
 import type { ServerOptions } from "../core/requests/serverOptions.ts";
-import { computeOutstandingLimitShare } from "../core/requests/throttle/outstandingAndLargeRequests.ts";
 import { nodeHashFunctions } from "../node/hashFunctions.ts";
 import { findCharset, getLegacyCharsets } from "../node/jvmCharsets.ts";
 import { loadSaslPasswords } from "./config/saslAndJaasConfig.ts";

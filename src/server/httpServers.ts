@@ -1,9 +1,10 @@
-import { getRecorder } from "../console/feed/feedRecorder.ts";
+import { getRecorder } from "../console/feed/historyRecorder.ts";
 import { addConsoleRoutes } from "../console/feed/staticFiles.ts";
 import { UpgradeGuard } from "../console/feed/webSocketOriginGuard.ts";
 import { getErrorCode, getErrorMessage } from "../util/errorInspection.ts";
-import { addCommandRoutes, addHealthRoutes } from "./admin/commandAndHealthRoutes.ts";
-import { AccessGuard } from "./admin/commandAuthorization.ts";
+import { AccessGuard } from "./admin/auth.ts";
+import { addCommandRoutes } from "./admin/commandRoutes.ts";
+import { addHealthRoutes } from "./admin/healthRoutes.ts";
 import { createHostCheck } from "./admin/hostAndOriginChecks.ts";
 import type { AdminContext } from "./admin/http/context.ts";
 import { HttpPort } from "./admin/http/httpServer.ts";

@@ -8,15 +8,12 @@ import type { QuorumPeer } from "../core/zab/peer/quorumPeer.ts";
 import { getHosts } from "../core/zab/quorum/quorumConfig.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../node/realTime.ts";
 import { getErrorMessage } from "../util/errorInspection.ts";
-import type { AdminContext } from "./admin/http/context.ts";
-import type { HealthSources } from "./admin/status/healthResponseFormat.ts";
+import type { AdminContext, HealthSources } from "./admin/http/context.ts";
 import { loadClientKerberosOptions } from "./config/saslAndJaasConfig.ts";
 import type { EnsembleConfig, ServerConfig } from "./config/serverConfig.ts";
 import { buildAuthOptions, buildCoreOptions } from "./coreOptions.ts";
-import { createTree, loadData, type LoadedData } from "./disk/dataLoader.ts";
-import { ServerDisk, type DiskBackend } from "./disk/serverDisk.ts";
-import type { SnapshotRestoreService } from "./disk/snapshotRestore/service.ts";
-import type { SnapshotRestoreApi } from "./disk/snapshotRestore/types.ts";
+import { createTree, loadData, ServerDisk, type DiskBackend, type LoadedData } from "./disk/serverDisk.ts";
+import type { SnapshotRestoreApi, SnapshotRestoreService } from "./disk/snapshotAndRestore.ts";
 import type { HttpServers } from "./httpServers.ts";
 import type { KerberosAuthenticator } from "./kerberos/authenticator.ts";
 import type { ServerAuditLog } from "./log/auditLog.ts";
@@ -264,7 +261,7 @@ export class Server {
 
   /** Loads the code for snapshot and restore on first use, because few servers need it. */
   #loadSnapshotRestoreService(): Promise<SnapshotRestoreService> {
-    return (this.#liveDataService ??= import("./disk/snapshotRestore/service.ts").then(
+    return (this.#liveDataService ??= import("./disk/snapshotAndRestore.ts").then(
       ({ SnapshotRestoreService }) =>
         new SnapshotRestoreService({
           context: this.#context,
@@ -368,7 +365,7 @@ export class Server {
   async #openTransport(ensemble: EnsembleConfig): Promise<PeerTransport> {
     const injectedTransport = this.#testHooks?.transport ?? null;
     if (injectedTransport !== null) return injectedTransport;
-    const { createTransport } = await import("./peers/transportFactory.ts");
+    const { createTransport } = await import("./peers/transport.ts");
     const getKnownHosts = (): string[] => getHosts(this.#stateMachines.peer?.config ?? ensemble.config);
     return createTransport(ensemble, this.#log, getKnownHosts, this.#config.disk);
   }
@@ -420,7 +417,7 @@ export class Server {
   ): Promise<EnsembleMember> {
     const transport = this.#transport;
     if (transport === null) throw new Error("an ensemble member requires a peer transport");
-    const { createMember } = await import("./peers/memberFactory.ts");
+    const { createMember } = await import("./peers/ensembleMember.ts");
     const { storage, fileSystem } = this.#disk;
     // Capture only the metrics, so that the loaded tree can be garbage collected if it is replaced.
     const { metrics } = loadedData;
@@ -529,7 +526,7 @@ export class Server {
 /** Starts a server from a loaded configuration. Rejects with an Error that may have an `exitCode`. */
 export async function runServer(config: ServerConfig, deps: ServerDeps): Promise<Server> {
   const diskBackend =
-    deps.testHooks?.disk ?? (config.disk.memoryOnly ? null : await import("./disk/createStorage.ts"));
+    deps.testHooks?.disk ?? (config.disk.memoryOnly ? null : await import("./disk/diskBackend.ts"));
   const server = new Server(config, diskBackend, deps);
   await server.start();
   return server;

@@ -7,15 +7,13 @@ import { getErrorMessage } from "../util/errorInspection.ts";
 import { ZabraError } from "../util/zabraError.ts";
 import { withClientPath } from "./cluster/chroot.ts";
 import type { ClusterMember } from "./cluster/clusterMember.ts";
-import type { ClusterSpace, FaultRegistry } from "./cluster/faultRegistry.ts";
-import { createSharedResourceError } from "./cluster/parseFault.ts";
+import { createSharedResourceError, type ClusterSpace, type FaultRegistry } from "./cluster/faults.ts";
 import type { TestCluster } from "./cluster/testCluster.ts";
 import type { ConnectionEvent } from "./cluster/types.ts";
+import { Timeline, type TreeChange } from "./events.ts";
 import { TestOperations, type TestContext } from "./testOperations.ts";
-import { Timeline, type TreeChange } from "./timeline.ts";
-import { TreeCounters } from "./znodes/rollback.ts";
 import type { SuperuserClient } from "./znodes/superuserClient.ts";
-import { TestTree } from "./znodes/testTree.ts";
+import { TestTree, TreeCounters } from "./znodes/testTree.ts";
 
 /** @internal The dependencies of a `TestSpace`. */
 export interface SpaceDeps {

@@ -9,7 +9,7 @@ import {
   portRule,
   settingsRule,
   validateStartOptions,
-} from "../server/startOptions.ts";
+} from "../server/startServer.ts";
 import { getErrorMessage } from "../util/errorInspection.ts";
 import { isLoopbackHost } from "../util/loopback.ts";
 import {
@@ -25,10 +25,10 @@ import { startCluster, type TestCluster } from "./cluster/testCluster.ts";
 import type { ClusterOptions, FaultHit, SessionId, SessionInfo } from "./cluster/types.ts";
 import { withUnrefPorts } from "./cluster/unrefPorts.ts";
 import type { RemoteFault, RemoteServer, RemoteSpace } from "./control/remoteServer.ts";
+import type { TestEvent } from "./events.ts";
 import type { TestSpace } from "./spaces.ts";
 import type { FaultSpec, TestFault } from "./testOperations.ts";
 import { TestServer, type PartitionOptions, type TestServerMember } from "./testServer.ts";
-import type { TestEvent } from "./timeline.ts";
 import type { TreeEntry, TreeSpec } from "./znodes/treeFormat.ts";
 
 /** Options for `startTestServer`. */

@@ -1,10 +1,10 @@
 import { ZabraError } from "../util/zabraError.ts";
 import { toClientPath } from "./cluster/chroot.ts";
-import type { ClusterSpace, FaultRegistry } from "./cluster/faultRegistry.ts";
-import { formatValue } from "./cluster/parseFault.ts";
+import type { ClusterSpace, FaultRegistry } from "./cluster/faults.ts";
+import { formatValue } from "./cluster/formatValue.ts";
 import type { TestCluster } from "./cluster/testCluster.ts";
 import type { ActiveFault, FaultHit, SessionId, SessionInfo } from "./cluster/types.ts";
-import type { TestEvent, Timeline } from "./timeline.ts";
+import type { TestEvent, Timeline } from "./events.ts";
 import type { TestTree } from "./znodes/testTree.ts";
 import type { TreeEntry, TreeSpec } from "./znodes/treeFormat.ts";
 

@@ -4,12 +4,11 @@ import type { ClusterMember } from "./cluster/clusterMember.ts";
 import type { PartitionMode } from "./cluster/memberNetwork.ts";
 import type { TestCluster } from "./cluster/testCluster.ts";
 import type { FaultControllerPort } from "./consoleFaults/controllerPort.ts";
+import { Timeline } from "./events.ts";
 import type { SpaceRegistry, SpaceRegistryDeps, TestSpace } from "./spaces.ts";
 import { TestOperations } from "./testOperations.ts";
-import { Timeline } from "./timeline.ts";
-import { TreeCounters } from "./znodes/rollback.ts";
 import { SuperuserClient } from "./znodes/superuserClient.ts";
-import { TestTree } from "./znodes/testTree.ts";
+import { TestTree, TreeCounters } from "./znodes/testTree.ts";
 
 /** Options for partitioning servers from each other. */
 export interface PartitionOptions {

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { ConnectResponse, ReplyHeader, Xid } from "../../protocol/index.ts";
 import type { ClientPlatform, LinkListener } from "../../src/client/platform.ts";
-import { LivenessTracker } from "../../src/client/session/clientSession.ts";
+import { LivenessTracker } from "../../src/client/session/livenessTracker.ts";
 import { ServerConnection } from "../../src/client/session/serverConnection.ts";
 import { nodeHashFunctions } from "../../src/node/hashFunctions.ts";
 

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { ServerList } from "../../src/client/session/serverSelection.ts";
+import { ServerList } from "../../src/client/session/clientSession.ts";
 
 describe("ServerList", () => {
   const servers = ["a", "b", "c"].map((host) => ({ host, port: 1 }));

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import type { ClientPlatform } from "../../src/client/platform.ts";
-import { LivenessTracker } from "../../src/client/session/clientSession.ts";
+import { LivenessTracker } from "../../src/client/session/livenessTracker.ts";
 
 describe("LivenessTracker", () => {
   let nowMs: number;

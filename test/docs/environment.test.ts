@@ -15,12 +15,11 @@ const variableName = /\b_?[A-Z][A-Z0-9_]+\b/g;
  * `findProgramVariables` recognizes, or the user chooses them, as with `${NAME}` in zoo.cfg.
  */
 const filesWithComputedNames = [
-  "src/cli/config/applyLogback.ts",
+  "src/cli/config/logbackXml.ts",
   "src/cli/config/loadCommandConfig.ts",
-  "src/cli/connection/credentialsAndTls.ts",
-  "src/server/config/ignoredEnvVariables.ts",
-  "src/server/config/envFilesAndVariables.ts",
-  "src/server/config/lenientParser.ts",
+  "src/cli/connection/options.ts",
+  "src/server/config/jvmOptionsAndEnv.ts",
+  "src/server/config/zooCfgParser.ts",
   "src/server/config/saslAndJaasConfig.ts",
   "src/server/config/startScriptChecks.ts",
 ];

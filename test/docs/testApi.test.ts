@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
-import { opNames } from "../../src/testing/cluster/parseFault.ts";
+import { opNames } from "../../src/testing/cluster/faults.ts";
 import { startTestServer, testServerAt, type TestServer } from "../../src/testing/startTestServer.ts";
 
 const readText = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } fr
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
-import { diagnoseConfig } from "../../src/cli/doctor/configDiagnosis.ts";
+import { diagnoseConfig } from "../../src/cli/doctor/configChecks.ts";
 import { prepareVolumes } from "../../src/cli/scaling/copiedVolumes.ts";
 import { QuorumConfig } from "../../src/core/zab/quorum/quorumConfig.ts";
 import { DynamicConfigFiles } from "../../src/server/config/dynamicConfigFile.ts";

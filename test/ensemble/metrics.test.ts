@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { formatMetrics } from "../../src/cli/observe/metrics.ts";
-import { disconnectedStatus } from "../../src/cli/observe/statusAndEvents.ts";
+import { disconnectedStatus } from "../../src/cli/observe/outputFormat.ts";
 import { healthCodes } from "../../src/core/metrics/healthChecks.ts";
 import { createCertificate } from "../harness/certificates.ts";
 import { alwaysZeroMetrics, jvmOnlyMetrics, recordedMetrics } from "../harness/metricNames.ts";

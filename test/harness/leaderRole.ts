@@ -1,6 +1,5 @@
 import type { LeaderRole } from "../../src/core/requests/serverRole.ts";
-import { QuorumConfig } from "../../src/core/zab/quorum/quorumConfig.ts";
-import { MajorityQuorum } from "../../src/core/zab/quorum/quorumVerifiers.ts";
+import { MajorityQuorum, QuorumConfig } from "../../src/core/zab/quorum/quorumConfig.ts";
 
 /** Returns a `LeaderRole` for an ensemble in which the leader is the only voter. */
 export function createLeaderRole(epochZxid = 1n << 32n): LeaderRole {

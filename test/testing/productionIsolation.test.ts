@@ -38,7 +38,7 @@ describe("a production server", () => {
       "src/cli/serve/command.ts",
     );
     expect(reachableFiles).to.include("src/server/config/settingsTable.ts");
-    expect(reachableFiles).to.include("src/server/admin/commandAndHealthRoutes.ts");
+    expect(reachableFiles).to.include("src/server/admin/commandRoutes.ts");
     expect(reachableFiles.filter((file) => file.startsWith("src/testing/"))).to.deep.equal([]);
     const indexSource = readFileSync(join(repoRoot, allowedImport.from), "utf8").replace(
       /^(?:im|ex)port type [^;]*;/gm,

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { Timeline } from "../../src/testing/timeline.ts";
+import { Timeline } from "../../src/testing/events.ts";
 
 describe("Timeline", () => {
   const timeline = new Timeline();

@@ -4,9 +4,8 @@ import { connect, queue } from "../../src/client/node/nodeClient.ts";
 import { noNode } from "../../src/core/tree/nodeRef.ts";
 import { startCluster } from "../../src/testing/cluster/testCluster.ts";
 import { startTestServer, type TestServer, type TreeSpec } from "../../src/testing/startTestServer.ts";
-import { TreeCounters } from "../../src/testing/znodes/rollback.ts";
 import { SuperuserClient } from "../../src/testing/znodes/superuserClient.ts";
-import { TestTree } from "../../src/testing/znodes/testTree.ts";
+import { TestTree, TreeCounters } from "../../src/testing/znodes/testTree.ts";
 import { connectClient, decodeLong, type NodeClient } from "../client/nodeClient.ts";
 import { scaleDown } from "../harness/sampling.ts";
 

@@ -17,9 +17,15 @@ import {
 } from "../storedData/observerStaleness.ts";
 import { formatCount, withProgress } from "../terminal/progress.ts";
 import { createStopSignal } from "../transfer/options.ts";
-import { detectClockError, groupHistories, parseBackupTime } from "./catalog/catalog.ts";
-import { deleteBackup, deleteHistory, formatDeleteCommand, printBackups } from "./listAndDelete.ts";
-import { pruneBackups, type RetentionPolicy } from "./retention.ts";
+import { groupHistories } from "./catalog/histories.ts";
+import { detectClockError, parseBackupTime, printBackups } from "./catalog/listBackups.ts";
+import {
+  deleteBackup,
+  deleteHistory,
+  formatDeleteCommand,
+  pruneBackups,
+  type RetentionPolicy,
+} from "./retentionAndDeletion.ts";
 import { takeBackup, type BackupOptions, type BackupResult } from "./takeBackup.ts";
 
 /** Connection options that the command accepts for compatibility, but that apply only to the client port. */

@@ -11,7 +11,7 @@ import { redactSource } from "../storedData/downloadSnapshot.ts";
 import { formatLocalTime, parseRecoveryTarget } from "../storedData/pointInTime.ts";
 import { formatCount, withProgress } from "../terminal/progress.ts";
 import { reconcile } from "../transfer/applyImportOrRestore.ts";
-import { loadState } from "../transfer/loadSource.ts";
+import { loadState } from "../transfer/exportOrRestoreSource.ts";
 import {
   createStopSignal,
   parsePathOption,
@@ -19,7 +19,7 @@ import {
   rejectChroot,
 } from "../transfer/options.ts";
 import { createSubtreeFilter, readServerTree } from "../transfer/readServerTree.ts";
-import { isEmptyTree } from "./catalog/historyFingerprint.ts";
+import { isEmptyTree } from "./catalog/histories.ts";
 
 function rejectSource(reason: string): never {
   throw new ZabraError(reason, "Nothing was restored; use --force to restore anyway", { code: "FAILED" });

@@ -1,18 +1,28 @@
-import { createWriteStream, existsSync } from "node:fs";
-import { chmod, mkdir, rm, stat } from "node:fs/promises";
+import { closeSync, constants, createReadStream, createWriteStream, existsSync, openSync } from "node:fs";
+import { chmod, copyFile, mkdir, mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
+import { hostname } from "node:os";
 import { basename, join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import { formatSnapshotName } from "../../core/storage/fileNames.ts";
+import {
+  directoryIdFileName,
+  expectedDirectoryIdFileName,
+  formatSnapshotName,
+  parseSnapshotName,
+} from "../../core/storage/fileNames.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
+import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
+import { classifyTailStrictly } from "../../core/storage/logReader.ts";
 import { detectCompression } from "../../core/storage/snapshotFormat.ts";
 import { fsyncDirectory } from "../../node/durableWrites.ts";
 import { delay, monotonicMs, wallMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
-import { rename } from "../../server/disk/windowsFileRetry.ts";
+import { lockDescriptor, openWithLock } from "../../server/disk/directoryLock.ts";
+import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
+import { rename } from "../../server/disk/platformFileOps.ts";
 import { formatMegabytes } from "../../util/byteSizes.ts";
-import { isError } from "../../util/errorInspection.ts";
+import { getErrorMessage, isError } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { findDataDir, hasLogs, loadDataDir, strictListener } from "../storedData/dataDirLoader.ts";
@@ -23,22 +33,15 @@ import {
   type AdminSnapshot,
 } from "../storedData/downloadSnapshot.ts";
 import { findObserverDirectory } from "../storedData/observerStaleness.ts";
-import type { StoredState } from "../storedData/snapshotLoader.ts";
+import { listLogs, scanLog } from "../storedData/pointInTime.ts";
+import { maxRecordBytes, type StoredState } from "../storedData/snapshotLoader.ts";
 import { syncFile } from "../storedData/syncFile.ts";
 import { setProgress } from "../terminal/progress.ts";
-import { loadSnapshotFile, rejectLogsOption } from "../transfer/loadSource.ts";
+import { loadSnapshotFile, rejectLogsOption } from "../transfer/exportOrRestoreSource.ts";
 import { writeRecord, type BackupRecord } from "./catalog/backupJson.ts";
-import {
-  createRecord,
-  formatBackupName,
-  listBackups,
-  readCatalog,
-  type BackupCatalog,
-} from "./catalog/catalog.ts";
-import { copyDataDir } from "./copyDataDir.ts";
-import { formatDeleteCommand } from "./listAndDelete.ts";
-import { completePendingDeletions, findDeletableBackups } from "./retention.ts";
-import { createStagingDir, lockBackupsDir, removeAbandonedStagingDirs } from "./stagingAndLocking.ts";
+import { createRecord } from "./catalog/histories.ts";
+import { formatBackupName, listBackups, readCatalog, type BackupCatalog } from "./catalog/listBackups.ts";
+import { completePendingDeletions, formatDeletionHint } from "./retentionAndDeletion.ts";
 
 export interface BackupOptions {
   /** The parent directory, which gets one subdirectory per backup. */
@@ -158,15 +161,6 @@ async function writeBackup(
     unlock?.();
     stagingDir.release();
   }
-}
-
-/** Returns a hint that names a backup that is safe to delete, or "" if there is none. */
-async function formatDeletionHint(backupsDir: string): Promise<string> {
-  const { backups } = await readCatalog(await listBackups(backupsDir).catch(() => []));
-  const deletableBackup = (await findDeletableBackups(backups)).at(0);
-  return deletableBackup === undefined
-    ? ""
-    : `, or delete an old backup: ${formatDeleteCommand(backupsDir, deletableBackup.dir)}`;
 }
 
 /**
@@ -300,4 +294,227 @@ async function saveSnapshot(
     : pipeline(input, output, { signal }));
   await syncFile(path);
   return shouldCompress ? "gz" : compression;
+}
+
+const stagingPrefix = ".unfinished-";
+/**
+ * A staging directory that has not been modified for this long is considered abandoned. This is the fallback
+ * for file systems without working locks.
+ */
+const abandonedDirTimeoutMs = 24 * 60 * 60_000;
+
+/** The temporary directory of a backup, before it is renamed into place. */
+interface StagingDir {
+  readonly path: string;
+  /** Releases the lock that prevents other backups from deleting the directory. */
+  release(): void;
+}
+
+/**
+ * Creates and locks the temporary directory for a new backup. The name has a random suffix, because processes
+ * in different containers often have the same PID.
+ */
+export async function createStagingDir(backupsDir: string): Promise<StagingDir> {
+  for (;;) {
+    const path = await mkdtemp(join(backupsDir, `${stagingPrefix}${hostname()}-${process.pid}-`));
+    const lock = await tryLockDir(path);
+    const release = (): void => {
+      if (typeof lock === "number") closeSync(lock);
+    };
+    // Retry if a concurrent backup run locked or deleted the directory before this process could lock it.
+    if (lock !== "taken" && existsSync(path)) return { path, release };
+    release();
+    await rm(path, { recursive: true, force: true });
+  }
+}
+
+/** Maximum time to wait for the lock, so that a hung backup cannot block other backups indefinitely. */
+const lockTimeoutMs = 60_000;
+
+/**
+ * Locks `backupsDir`, waiting for other backup runs to finish, because backups taken concurrently cannot be
+ * compared with each other. Resolves with a function that releases the lock.
+ */
+export async function lockBackupsDir(backupsDir: string, signal: AbortSignal): Promise<() => void> {
+  const deadlineMs = monotonicMs() + lockTimeoutMs;
+  let lock = await tryLockDir(backupsDir);
+  while (lock === "taken" && monotonicMs() < deadlineMs) {
+    await delay(100, undefined, { signal });
+    lock = await tryLockDir(backupsDir);
+  }
+  return () => {
+    if (typeof lock === "number") closeSync(lock);
+  };
+}
+
+/**
+ * Tries to lock a directory. Resolves with a descriptor that holds the lock until it is closed or the process
+ * exits, "taken" if the lock is already held, or null if locking is unsupported.
+ */
+async function tryLockDir(path: string): Promise<number | "taken" | null> {
+  if (process.platform === "win32") return null;
+  if (process.platform === "darwin") return openWithLock(path);
+  const fd = openSync(path, "r");
+  const isLocked = await lockDescriptor(fd).catch(() => null);
+  if (isLocked === true) return fd;
+  closeSync(fd);
+  return isLocked === null ? null : "taken";
+}
+
+/**
+ * Deletes the staging directories left behind by killed backup processes on any machine or container. Never
+ * deletes a backup that is in progress. Resolves with a warning for each directory that could not be deleted.
+ */
+export async function removeAbandonedStagingDirs(backupsDir: string, activeDir: string): Promise<string[]> {
+  const warnings: string[] = [];
+  // Take the current time from the volume, whose clock may differ from this machine's.
+  const { mtimeMs: nowMs } = await stat(activeDir);
+  for (const name of await readdir(backupsDir)) {
+    const path = join(backupsDir, name);
+    if (!name.startsWith(stagingPrefix) || path === activeDir) continue;
+    try {
+      const lock = await tryLockDir(path);
+      try {
+        if (
+          lock !== "taken" &&
+          (isOwnerDead(name, lock !== null) || nowMs - (await getLatestMtimeMs(path)) > abandonedDirTimeoutMs)
+        )
+          await rm(path, { recursive: true, force: true });
+      } finally {
+        if (typeof lock === "number") closeSync(lock);
+      }
+    } catch (error) {
+      if (!hasErrorCode(error, "ENOENT"))
+        warnings.push(
+          `cannot remove ${path}, which was left behind by an interrupted backup: ${getErrorMessage(error)}`,
+        );
+    }
+  }
+  return warnings;
+}
+
+/**
+ * Whether the process that created a staging directory ran on this host and has exited. If the creator had
+ * the same PID as this process, it may be in another container with the same host name. The result is then
+ * `isUnlocked`, which is true if no process holds the directory's lock.
+ */
+function isOwnerDead(name: string, isUnlocked: boolean): boolean {
+  const hostPrefix = `${stagingPrefix}${hostname()}-`;
+  const pid = name.startsWith(hostPrefix) ? /^\d+/.exec(name.slice(hostPrefix.length))?.[0] : undefined;
+  if (pid === undefined) return false;
+  return Number(pid) === process.pid ? isUnlocked : !isProcessRunning(Number(pid));
+}
+
+function isProcessRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return hasErrorCode(error, "EPERM");
+  }
+}
+
+/** Returns the latest modification time of a directory or anything in it. */
+async function getLatestMtimeMs(dir: string): Promise<number> {
+  const names = await readdir(dir, { recursive: true });
+  const mtimes = await Promise.all(["", ...names].map(async (name) => (await stat(join(dir, name))).mtimeMs));
+  return Math.max(...mtimes);
+}
+
+/** Maximum number of copy attempts. A running server may purge its oldest files during the copy. */
+const maxCopyAttempts = 3;
+
+interface CopyOptions {
+  /** Whether to gzip uncompressed snapshots. */
+  readonly gzip: boolean;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Copies a server's snapshots and transaction logs into one directory. The server may be running: anything
+ * that it writes during the copy is excluded, so the copy represents a single point in time. Rejects with a
+ * `ZabraError` if a log is corrupt.
+ */
+export async function copyDataDir(dirs: StorageDirs, targetDir: string, options: CopyOptions): Promise<void> {
+  await checkLogDirectory(dirs);
+  for (let attempt = 1; ; attempt++)
+    try {
+      return await copyDataFiles(dirs, targetDir, options);
+    } catch (error) {
+      if (!hasErrorCode(error, "ENOENT") || attempt === maxCopyAttempts) throw error;
+    }
+}
+
+/**
+ * Rejects if the log directory's ID differs from the ID recorded next to the snapshots. See `LogDirectory`.
+ */
+async function checkLogDirectory({ snapshots, logs }: StorageDirs): Promise<void> {
+  const readId = (path: string): Promise<string | null> =>
+    readFile(path, "utf8").catch((error: unknown) => {
+      if (hasErrorCode(error, "ENOENT")) return null;
+      throw error;
+    });
+  const expectedId = await readId(join(snapshots, expectedDirectoryIdFileName));
+  if (expectedId === null || expectedId === (await readId(join(logs, directoryIdFileName)))) return;
+  throw new ZabraError(
+    `log directory ${logs} does not match the snapshots in ${snapshots}, so the backup could be ` +
+      "missing writes",
+    "mount the member's dataLogDir volume and specify that directory, or back up another member",
+    { code: "FAILED" },
+  );
+}
+
+async function copyDataFiles(dirs: StorageDirs, targetDir: string, options: CopyOptions): Promise<void> {
+  const { gzip, signal } = options;
+  // List the snapshots and logs before copying, so that the copied logs contain everything that the snapshots
+  // need.
+  const snapshots = ((await nodeFileSystem.list(dirs.snapshots)) ?? []).filter(
+    ({ name }) => (parseSnapshotName(name)?.zxid ?? -1n) >= 0n,
+  );
+  const logs = await listLogs(dirs.logs);
+  for (const { name } of snapshots) {
+    signal.throwIfAborted();
+    setProgress(`copying ${name}`);
+    const sourcePath = join(dirs.snapshots, name);
+    const shouldCompress = gzip && /^snapshot\.[\da-f]+$/.test(name);
+    const targetPath = join(targetDir, shouldCompress ? `${name}.gz` : name);
+    if (shouldCompress)
+      await pipeline(createReadStream(sourcePath), createGzip(), createWriteStream(targetPath), { signal });
+    else {
+      await copyFile(sourcePath, targetPath, constants.COPYFILE_FICLONE);
+      // Reset the permissions, which `copyFile` copies from the server's file.
+      await chmod(targetPath, 0o666 & ~process.umask());
+    }
+    await syncFile(targetPath);
+  }
+  for (const { name, path } of logs) {
+    signal.throwIfAborted();
+    setProgress(`copying ${name}`);
+    await copyLog(path, join(targetDir, name));
+  }
+}
+
+/** Copies a log up to its last complete transaction, omitting any record that the server is still writing. */
+async function copyLog(sourcePath: string, targetPath: string): Promise<void> {
+  const endOffset = await findValidEndOffset(sourcePath);
+  if (endOffset === 0) return;
+  await pipeline(createReadStream(sourcePath, { end: endOffset - 1 }), createWriteStream(targetPath));
+  await syncFile(targetPath);
+}
+
+/** Returns the end offset of the last complete transaction in a log, or 0 if there is none. */
+async function findValidEndOffset(path: string): Promise<number> {
+  for (let previousOffset = -1; ;) {
+    const scan = await scanLog(path, maxRecordBytes, () => undefined);
+    if (classifyTailStrictly(scan.end, scan.tail) !== "damaged") return scan.validEndOffset;
+    // A record that the server is still writing can look corrupt, so fail only if two scans stop at the same
+    // offset.
+    if (scan.validEndOffset === previousOffset)
+      throw new ZabraError(
+        `${path} is corrupt at offset ${scan.validEndOffset}; inspect the file with zabra txnlog, and ` +
+          "back up another member",
+        "",
+        { code: "FAILED" },
+      );
+    previousOffset = scan.validEndOffset;
+  }
 }

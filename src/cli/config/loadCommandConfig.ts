@@ -1,11 +1,15 @@
 import type { ConfigInput } from "../../server/config/defaultsAndOverrides.ts";
-import { getSharedVariables, type Environment } from "../../server/config/envFilesAndVariables.ts";
-import { isServerProperty, splitShellArgs } from "../../server/config/jvmOptions.ts";
+import {
+  getSharedVariables,
+  isServerProperty,
+  splitShellArgs,
+  type Environment,
+} from "../../server/config/jvmOptionsAndEnv.ts";
 import { loadConfig, type LoadedConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import type { Command } from "../parseCommand.ts";
-import { applyLogback, isUsedByLogback } from "./applyLogback.ts";
+import { applyLogback, isUsedByLogback } from "./logbackXml.ts";
 
 type ServeCommand = Extract<Command, { kind: "serve" }> & Pick<ConfigInput, "isReadOnly">;
 

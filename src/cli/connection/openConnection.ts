@@ -3,8 +3,13 @@ import { connect, type ConnectOptions } from "../../client/node/nodeClient.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { isError } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { readClientCredentials, readClientProperties, readClientTls } from "./credentialsAndTls.ts";
-import type { ConnectionArgs } from "./options.ts";
+import {
+  defaultConnectString,
+  readClientCredentials,
+  readClientProperties,
+  readClientTls,
+  type ConnectionArgs,
+} from "./options.ts";
 
 /** Thrown when no server accepts the session. */
 export class NoServerError extends ConnectionLossError {
@@ -65,9 +70,6 @@ export function explainConnectionError(error: unknown, isTls: boolean): unknown 
     );
   return new NoServerError(message, reasons);
 }
-
-/** The default connect string. The Helm chart sets ZABRA_CONNECT_STRING in TLS-only pods. */
-export const defaultConnectString = process.env["ZABRA_CONNECT_STRING"] || "localhost:2181";
 
 /**
  * Builds the client options, reading the files that `connectionArgs` refers to. Throws a `ZabraError` if a

@@ -1,6 +1,19 @@
+import { readFileSync } from "node:fs";
+import type { TlsOptions } from "../../client/node/tls.ts";
 import type { KerberosOptions } from "../../client/platform.ts";
+import type { AuthOptions } from "../../client/session/authentication.ts";
+import { parseJaas, parseKrb5Options, type JaasEntry } from "../../core/auth/sasl/jaasParser.ts";
+import { createFileError, readTextFile } from "../../node/textFile.ts";
+import { splitShellArgs } from "../../server/config/jvmOptionsAndEnv.ts";
+import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
+import { loadKeyStore, loadTrustStore } from "../../server/tls/keyStore.ts";
+import type { StoreSettings } from "../../server/tls/settings.ts";
+import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionOptionSpecs } from "../arguments/commandTable.ts";
 import type { OptionToken } from "../arguments/parser.ts";
+
+/** The default connect string. The Helm chart sets ZABRA_CONNECT_STRING in TLS-only pods. */
+export const defaultConnectString = process.env["ZABRA_CONNECT_STRING"] || "localhost:2181";
 
 /** Connection options as given on the command line. No files have been read or validated yet. */
 export interface ConnectionArgs {
@@ -68,4 +81,213 @@ export function toConnectionArgs(tokens: readonly OptionToken[], timeoutMs?: num
   const args = createDefaultConnectionArgs(timeoutMs);
   for (const { key, text } of tokens) optionSetters[key]?.(args, text);
   return args;
+}
+
+/** Client properties by full name, such as `zookeeper.ssl.keyStore.location`. */
+type ClientProperties = ReadonlyMap<string, string>;
+
+/** Environment variables whose -D arguments zkCli.sh passes to its JVM. Later variables take precedence. */
+const jvmFlagEnvVars = ["CLIENT_JVMFLAGS", "JVMFLAGS"];
+
+/**
+ * Collects the properties that zkCli would use, in increasing order of precedence: JVM flags, command-line
+ * arguments, and the `-client-configuration` file (`ZKConfig`). Throws a `ZabraError` if that file cannot be
+ * read.
+ */
+export function readClientProperties(
+  { properties, configFile }: Pick<ConnectionArgs, "properties" | "configFile">,
+  environment: Readonly<Record<string, string | undefined>> = process.env,
+): ClientProperties {
+  const mergedProperties = new Map<string, string>();
+  for (const variableName of jvmFlagEnvVars)
+    for (const arg of splitShellArgs(environment[variableName] ?? "")) {
+      const match = /^-D([^=]+)(?:=([\s\S]*))?$/.exec(arg);
+      if (match !== null) mergedProperties.set(match[1], match[2] ?? "");
+    }
+  for (const [name, value] of properties) mergedProperties.set(name, value);
+  if (configFile !== undefined)
+    for (const [name, value] of readPropertiesFile(configFile)) mergedProperties.set(name, value);
+  return mergedProperties;
+}
+
+function readPropertiesFile(file: string): [string, string][] {
+  try {
+    return parseJavaProperties(readTextFile(file)).map(({ key, value }) => [key, value.trim()]);
+  } catch (error) {
+    if (!(error instanceof ZabraError)) throw error;
+    const location = error.line === undefined ? " " : `, line ${error.line}: `;
+    throw error.withPrefix(`client configuration file ${file}${location}`);
+  }
+}
+
+/** Whether a value is `true` (case-insensitive), like Java's Boolean.parseBoolean. */
+export function isTrue(value: string | undefined): boolean {
+  return value?.toLowerCase() === "true";
+}
+
+/**
+ * Returns the TLS options, or undefined for a plaintext connection. PEM files on the command line take
+ * precedence over stores that are configured through properties. Throws a `ZabraError` if a file or store is
+ * unusable.
+ */
+export function readClientTls(
+  properties: ClientProperties,
+  { ca, cert, key }: ConnectionArgs["pem"],
+): TlsOptions | undefined {
+  const hasPem = ca !== undefined || cert !== undefined || key !== undefined;
+  if (!hasPem && !isTrue(properties.get("zookeeper.client.secure"))) return undefined;
+  if ((cert === undefined) !== (key === undefined))
+    throw new ZabraError("--cert and --key must be used together");
+  const hostnameVerification = properties.get("zookeeper.ssl.hostnameVerification");
+  return {
+    ...loadTrustedCas(properties, ca),
+    ...(cert === undefined || key === undefined
+      ? loadClientKeyPair(properties)
+      : { cert: readPem("--cert", cert), key: readPem("--key", key) }),
+    ...(hostnameVerification !== undefined && !isTrue(hostnameVerification) ? { anyName: true } : {}),
+  };
+}
+
+function loadTrustedCas(properties: ClientProperties, ca: string | undefined): { ca?: string | string[] } {
+  if (ca !== undefined) return { ca: readPem("--ca", ca) };
+  const name = "zookeeper.ssl.trustStore";
+  const store = getStoreSettings(properties, name);
+  return store === undefined ? {} : { ca: loadTrustStore(store, readFileSync, name) };
+}
+
+function loadClientKeyPair(properties: ClientProperties): { cert?: string; key?: string } {
+  const clientKeyStoreName = "zookeeper.ssl.client.keyStore";
+  const name =
+    getStoreSettings(properties, clientKeyStoreName) === undefined
+      ? "zookeeper.ssl.keyStore"
+      : clientKeyStoreName;
+  const store = getStoreSettings(properties, name);
+  if (store === undefined) return {};
+  const [{ cert, key }] = loadKeyStore(store, readFileSync, name);
+  return { cert, key };
+}
+
+function getStoreSettings(properties: ClientProperties, name: string): StoreSettings | undefined {
+  const location = properties.get(`${name}.location`);
+  if (location === undefined || location === "") return undefined;
+  return {
+    location,
+    password: properties.get(`${name}.password`),
+    passwordPath: properties.get(`${name}.passwordPath`),
+    type: properties.get(`${name}.type`),
+  };
+}
+
+function readPem(option: string, file: string): string {
+  try {
+    return readFileSync(file, "latin1");
+  } catch (error) {
+    throw createFileError(`cannot read ${option} ${file}`, error);
+  }
+}
+
+const jaasConfigProperty = "java.security.auth.login.config";
+
+/**
+ * Collects the client's credentials from the command line, the credentials file, and the JAAS file that zkCli
+ * would read. Throws a `ZabraError` if any credentials are unusable.
+ */
+export function readClientCredentials(
+  properties: ClientProperties,
+  { credentials, authFile, kerberos, serverPrincipal }: ConnectionArgs,
+): AuthOptions {
+  const lines = authFile === undefined ? [] : readTextFileWithLabel("credentials file", authFile).split("\n");
+  const entries = [...credentials, ...lines.filter((line) => line !== "" && !line.startsWith("#"))];
+  const auth = entries.map((entry) => {
+    const colonIndex = entry.indexOf(":");
+    // Do not include the value in the error, because it may contain a password.
+    if (colonIndex < 1)
+      throw new ZabraError("credentials are missing a scheme", "use the format digest:bob:secret");
+    return { scheme: entry.slice(0, colonIndex), auth: entry.slice(colonIndex + 1) };
+  });
+  const sasl = kerberos === undefined ? readJaasCredentials(properties) : { kerberos };
+  if (sasl.kerberos === undefined && serverPrincipal !== undefined)
+    throw new ZabraError("--server-principal requires Kerberos authentication", "add --kerberos");
+  if (sasl.kerberos === undefined) return { auth, ...sasl };
+  // The Kerberos library reads the krb5.conf path only from the KRB5_CONFIG environment variable.
+  const krb5Config = properties.get("java.security.krb5.conf");
+  if (krb5Config !== undefined) process.env["KRB5_CONFIG"] = krb5Config;
+  return { auth, kerberos: { ...sasl.kerberos, ...resolveServerPrincipal(properties, serverPrincipal) } };
+}
+
+/**
+ * Reads the SASL or Kerberos credentials from the JAAS file. As in ZooKeeper, SASL is not used if the file
+ * has no section for the client.
+ */
+function readJaasCredentials(
+  properties: ClientProperties,
+): Pick<AuthOptions, "sasl"> & { kerberos?: KerberosOptions } {
+  const file = properties.get(jaasConfigProperty)?.replace(/^=/, "") ?? "";
+  if (file === "" || properties.get("zookeeper.sasl.client")?.toLowerCase() === "false") return {};
+  const sectionName = properties.get("zookeeper.sasl.clientconfig") ?? "Client";
+  const [entry] = readJaasSection(file, sectionName, properties);
+  if (entry === undefined) return {};
+  const location = `${file}, line ${entry.line}: ${sectionName}`;
+  if (entry.kind === "kerberos") return { kerberos: toKerberosOptions(entry, location) };
+  const username = entry.options.get("username");
+  const password = entry.options.get("password");
+  if (username === undefined || password === undefined)
+    throw new ZabraError(`${location} requires username="…" and password="…"`);
+  return { sasl: { username, password } };
+}
+
+function toKerberosOptions(entry: JaasEntry, location: string): KerberosOptions {
+  const isEnabled = (name: string): boolean => entry.options.get(name)?.toLowerCase() === "true";
+  if (!isEnabled("useKeyTab") && !isEnabled("useTicketCache"))
+    throw new ZabraError(
+      `${location}: no source of Kerberos credentials is configured`,
+      'add useTicketCache=true, or useKeyTab=true and keyTab="<path>"',
+    );
+  const loginConfig = parseKrb5Options(entry);
+  if (!("principal" in loginConfig)) throw new ZabraError(...loginConfig).withPrefix(`${location}: `);
+  const { principal, useKeyTab, keyTab, ticketCache } = loginConfig;
+  const { KRB5_KTNAME: systemKeyTab = "/etc/krb5.keytab" } = process.env;
+  return {
+    ...(principal === null ? {} : { principal }),
+    ...(useKeyTab ? { keyTab: keyTab ?? systemKeyTab } : ticketCache === null ? {} : { ticketCache }),
+  };
+}
+
+/**
+ * Returns the server principal, derived from the same properties as in ZooKeeper's `SaslServerPrincipal` and
+ * `SecurityUtils`.
+ */
+function resolveServerPrincipal(
+  properties: ClientProperties,
+  explicitPrincipal: string | undefined,
+): KerberosOptions {
+  const service = properties.get("zookeeper.sasl.client.username");
+  const realm = properties.get("zookeeper.server.realm");
+  const isCanonicalizationDisabled =
+    properties.get("zookeeper.sasl.client.canonicalize.hostname")?.toLowerCase() === "false";
+  const configuredPrincipal = explicitPrincipal ?? properties.get("zookeeper.server.principal");
+  if (configuredPrincipal === undefined && realm === undefined && !isCanonicalizationDisabled)
+    return service === undefined ? {} : { service };
+  const name = configuredPrincipal ?? `${service ?? "zookeeper"}/_HOST`;
+  return { serverPrincipal: name.includes("@") || realm === undefined ? name : `${name}@${realm}` };
+}
+
+function readJaasSection(
+  file: string,
+  sectionName: string,
+  properties: ClientProperties,
+): readonly (JaasEntry | undefined)[] {
+  return (
+    parseJaas(readTextFileWithLabel(jaasConfigProperty, file), file, properties).sections.get(sectionName) ??
+    []
+  );
+}
+
+function readTextFileWithLabel(label: string, file: string): string {
+  try {
+    return readTextFile(file);
+  } catch (error) {
+    if (error instanceof ZabraError) throw error.withPrefix(`${label}: ${file} `);
+    throw error;
+  }
 }

@@ -2,7 +2,7 @@ import { ExitCode } from "../../node/exitCodes.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
-import { stopSignals } from "../shutdownSignals.ts";
+import { stopSignals } from "../signals.ts";
 import { EnsembleTarget } from "./ensembleTarget.ts";
 import { GatewayServer } from "./gatewayServer.ts";
 import { parseConsoleOptions } from "./options.ts";

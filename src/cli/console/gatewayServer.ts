@@ -10,9 +10,9 @@ import {
   isLoopbackHostHeader,
   matchesSecret,
   rejectWebSocket,
-} from "../../server/admin/http/controlPortGuard.ts";
+} from "../../server/admin/http/requestChecks.ts";
 import { sendText } from "../../server/admin/http/router.ts";
-import { checkPortOverlap } from "../../server/net/portInUseProbe.ts";
+import { checkPortOverlap } from "../../server/net/portListener.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { getHttpStatus, ZabraError } from "../../util/zabraError.ts";
 import type { EnsembleTarget } from "./ensembleTarget.ts";

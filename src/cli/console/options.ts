@@ -1,8 +1,7 @@
 import { ZabraError } from "../../util/zabraError.ts";
 import { commands, type ArgumentsOf } from "../arguments/commandTable.ts";
 import type { OptionToken } from "../arguments/parser.ts";
-import { defaultConnectString } from "../connection/openConnection.ts";
-import { toConnectionArgs, type ConnectionArgs } from "../connection/options.ts";
+import { defaultConnectString, toConnectionArgs, type ConnectionArgs } from "../connection/options.ts";
 
 export interface ConsoleOptions {
   /** Port to listen on, or 0 for any free port. */

@@ -8,7 +8,7 @@ import { isUsableFor } from "../../server/tls/keyStrengthAndUsage.ts";
 import { isValidForHost, reverseDnsLookup, verifyPeerHostName } from "../../server/tls/peerVerification.ts";
 import { RevocationChecker } from "../../server/tls/revocation/checker.ts";
 import { buildSecureContextOptions } from "../../server/tls/secureContext.ts";
-import type { TlsRole, TlsSettings } from "../../server/tls/settingTypes.ts";
+import type { TlsRole, TlsSettings } from "../../server/tls/settings.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import type { Finding } from "./reportFormat.ts";
 

@@ -5,11 +5,11 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { toConnectionArgs, type ConnectionArgs } from "../connection/options.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { diagnoseConfig } from "./configDiagnosis.ts";
-import { diagnoseData } from "./dataDiagnosis.ts";
+import { diagnoseConfig } from "./configChecks.ts";
+import { diagnoseData } from "./dataChecks.ts";
 import { getLocationFromPath } from "./dataLocation.ts";
 import { adaptFindingsToPod } from "./podHints.ts";
-import { diagnoseServers } from "./remoteDiagnosis.ts";
+import { diagnoseServers } from "./remoteServerChecks.ts";
 import { runRepair, type LocatedDiagnosis } from "./repairCommand.ts";
 import { formatDiagnosis, formatDiagnosisJson, needsAction, type Diagnosis } from "./reportFormat.ts";
 

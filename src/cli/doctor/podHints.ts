@@ -1,7 +1,6 @@
 import { quoteShellArg } from "../../node/shellQuote.ts";
-import type { Environment } from "../../server/config/envFilesAndVariables.ts";
-import { findCurrentPod, type PodCommands } from "../scaling/kubernetes/kubectlCommands.ts";
-import { adaptWarningToPod } from "../scaling/kubernetes/podStartupHints.ts";
+import type { Environment } from "../../server/config/jvmOptionsAndEnv.ts";
+import { adaptWarningToPod, findCurrentPod, type PodCommands } from "../scaling/kubernetes/kubectlHints.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";
 

@@ -8,7 +8,7 @@ import { formatQuarantineDirName } from "../../core/storage/quarantineCorruptDat
 import { fsyncDirectory } from "../../node/durableWrites.ts";
 import { DirectoryLock } from "../../server/disk/directoryLock.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
-import { rename } from "../../server/disk/windowsFileRetry.ts";
+import { rename } from "../../server/disk/platformFileOps.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { syncFile } from "../storedData/syncFile.ts";

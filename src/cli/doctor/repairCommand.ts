@@ -1,6 +1,6 @@
 import { wallMs } from "../../node/realTime.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { findCurrentPod } from "../scaling/kubernetes/kubectlCommands.ts";
+import { findCurrentPod } from "../scaling/kubernetes/kubectlHints.ts";
 import { promptForConfirmation } from "../terminal/confirmationPrompt.ts";
 import { createStopSignal } from "../transfer/options.ts";
 import type { DataLocation } from "./dataLocation.ts";

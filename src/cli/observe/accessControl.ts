@@ -1,15 +1,19 @@
+import { randomBytes } from "node:crypto";
+import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import { NoAuthError, SessionClosedRequireAuthError } from "../../client/errors.ts";
 import { connect, type ConnectOptions } from "../../client/node/nodeClient.ts";
 import type { AclEntry } from "../../client/operationCodec.ts";
-import { AccessControl, AuthEnforcement } from "../../core/auth/accessControl.ts";
+import { AccessControl } from "../../core/auth/accessControl.ts";
+import { AuthEnforcement } from "../../core/auth/authEnforcement.ts";
 import type { AuthId } from "../../core/auth/authId.ts";
 import type { AuthSettings } from "../../core/auth/settings.ts";
 import { nodeHashFunctions } from "../../node/hashFunctions.ts";
 import { isLoopback } from "../../server/config/listenAddress.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
-import type { ObserveOptions } from "./validateOptions.ts";
+import { createFailure } from "./discoverEnsemble.ts";
+import type { ObserveOptions } from "./options.ts";
 
 /** How a server responds to an anonymous plaintext client on this host. */
 type ProbeResult = "open" | "root-hidden" | "rejected" | "unreachable";
@@ -201,4 +205,22 @@ export class ObserverAuthEnforcer extends AuthEnforcement {
     if (opcode === OpCode.auth || opcode === OpCode.sasl || isSuperUser(ids)) return false;
     return !this.#accessControl.isAdmitted(ids) || super.shouldReject(opcode, ids);
   }
+}
+
+/**
+ * Four-letter commands are unauthenticated, so allow only those that reveal neither paths nor session IDs.
+ */
+export const publicFourLetterCommands = "srvr,ruok,isro";
+
+/** Returns the superDigest for the credentials in a file, which is created if it is missing. */
+export function loadOrCreateSuperDigest(file: string, algorithm: string): string {
+  if (!existsSync(file)) writeFileSync(file, `super:${randomBytes(18).toString("hex")}\n`, { mode: 0o600 });
+  chmodSync(file, 0o600);
+  const credentials = readFileSync(file, "utf8").trim();
+  if (!/^[^:\s]+:\S+$/.test(credentials))
+    throw createFailure(
+      `${file} does not contain credentials in the format name:password`,
+      "delete the file to generate a new password",
+    );
+  return `${credentials.split(":")[0]}:${Buffer.from(nodeHashFunctions.digest(algorithm, Buffer.from(credentials))).toString("base64")}`;
 }

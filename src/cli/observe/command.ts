@@ -12,32 +12,27 @@ import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
-import { handleHangup } from "../shutdownSignals.ts";
+import { handleHangup } from "../signals.ts";
 import { heartbeatIntervalMs } from "../storedData/observerStaleness.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { createStopSignal } from "../transfer/options.ts";
 import { AccessPolicy } from "./accessControl.ts";
+import { getDefaultAdminUrls } from "./compareVoters.ts";
 import { ObserverDataDir } from "./dataDirectory.ts";
-import { getDefaultAdminUrls } from "./digestVerifier.ts";
-import { createFailure, discoverEnsemble } from "./discoverEnsemble.ts";
+import { createFailure, discoverEnsemble, MemberList } from "./discoverEnsemble.ts";
 import { Watchdog, runWatchdog } from "./hangWatchdog.ts";
-import { waitForInitialSync } from "./initialSync.ts";
-import { MemberList } from "./memberList.ts";
-import { checkMemory } from "./memoryCheck.ts";
+import { waitForInitialSync } from "./joinDiagnostics.ts";
+import { ObserverLog } from "./logFile.ts";
 import { getElectionAddresses, Observer, type ObserverDeps, type StopReason } from "./observer.ts";
-import {
-  buildObserverConfig,
-  ObserverLog,
-  readConfigEntries,
-  type ObserverConfig,
-} from "./observerConfig.ts";
+import { buildObserverConfig, readConfigEntries, type ObserverConfig } from "./observerConfig.ts";
+import { parseObserveOptions, type ObserveOptions } from "./options.ts";
 import {
   disconnectedStatus,
   formatDifferenceDetails,
   formatReportLine,
   type ReportLine,
-} from "./statusAndEvents.ts";
-import { parseObserveOptions, type ObserveOptions } from "./validateOptions.ts";
+} from "./outputFormat.ts";
+import { checkMemory } from "./snapshotLimitsAndSpooling.ts";
 
 const tickIntervalMs = 100;
 const reportIntervalMs = 5000;

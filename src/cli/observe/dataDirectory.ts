@@ -19,8 +19,8 @@ import { findDirectoryOwner, formatOwner } from "../../server/disk/directoryLock
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { getBackupRecordPath } from "../backup/catalog/backupJson.ts";
 import { heartbeatFileName, observerStateFileName, readMyid } from "../storedData/observerStaleness.ts";
+import type { DifferenceDetails } from "./compareVoters.ts";
 import { createFailure, type DiscoveredEnsemble } from "./discoverEnsemble.ts";
-import type { DifferenceDetails } from "./outliers.ts";
 
 /** The state that observe.json persists across restarts. Zxids and digests are formatted as `0x…`. */
 export interface PersistedState {

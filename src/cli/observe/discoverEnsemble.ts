@@ -6,13 +6,14 @@ import { createTlsSettings } from "../../client/node/tls.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
+import { isLoopback, isWildcardHost } from "../../server/config/listenAddress.ts";
 import { describeConnectError } from "../../server/net/addresses.ts";
 import type { DialTarget } from "../../server/peers/transport.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorCode, getErrorMessage, toError } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
-import { rewriteLocalAddresses } from "./memberList.ts";
+import { chooseObserverId } from "./observerId.ts";
 
 /** A running ensemble, as discovered through its client ports. */
 export interface DiscoveredEnsemble {
@@ -250,4 +251,90 @@ async function runFourLetterCommand(
 
 function formatAddress({ host, port }: DialTarget): string {
   return formatHostPort(host, port);
+}
+
+/**
+ * Returns whether a host is a wildcard or loopback address, which is only meaningful on the machine that uses
+ * it.
+ */
+function isLocalAddress(host: string): boolean {
+  return isWildcardHost(host) || isLoopback(host);
+}
+
+/**
+ * Replaces a member's wildcard and loopback addresses with `host`, the host of the server that reported the
+ * member, so that the member is reachable from this machine.
+ */
+export function rewriteLocalAddresses(server: QuorumServer, host: string): QuorumServer {
+  const addresses = server.addresses.map((address) => {
+    const shouldRewrite = isWildcardHost(address.host) || (isLoopback(address.host) && !isLoopback(host));
+    return shouldRewrite ? { ...address, host } : address;
+  });
+  return { ...server, addresses };
+}
+
+/** The observer's view of the membership: the ensemble's members plus an entry for the observer itself. */
+export class MemberList {
+  readonly sid: bigint;
+  /** Members specified by the user. Their addresses take precedence over those that the ensemble reports. */
+  readonly #specifiedMembers: readonly QuorumServer[];
+  #config: QuorumConfig;
+
+  /** Throws a `ZabraError` if `id` is already used by a member or is lower than a voter's ID. */
+  constructor(
+    members: readonly QuorumServer[],
+    specifiedMembers: readonly QuorumServer[],
+    id: bigint | null = null,
+  ) {
+    const sid = id ?? chooseObserverId(members);
+    const conflictingMember = members.find(
+      (member) => member.sid === sid || (member.isParticipant && member.sid > sid),
+    );
+    if (conflictingMember !== undefined)
+      throw new ZabraError(
+        `--id ${sid} must be higher than the ID of member ${conflictingMember.sid}`,
+        `use --id ${chooseObserverId(members)}`,
+      );
+    this.sid = sid;
+    this.#specifiedMembers = specifiedMembers;
+    this.#config = new QuorumConfig([...members, this.#selfEntry], 0n);
+  }
+
+  /**
+   * The observer's configuration. Its version is always 0, so that no voter adopts it as a newer
+   * configuration.
+   */
+  get config(): QuorumConfig {
+    return this.#config;
+  }
+
+  get voters(): readonly QuorumServer[] {
+    return [...this.#config.servers.values()].filter(({ isParticipant }) => isParticipant);
+  }
+
+  /** The observer's own entry. The two required ports are placeholders that are never bound or dialed. */
+  get #selfEntry(): QuorumServer {
+    const addresses = [{ host: "127.0.0.1", quorumPort: 1, electionPort: 2 }];
+    return { sid: this.sid, addresses, isParticipant: false, clientAddress: null };
+  }
+
+  /**
+   * Adopts a configuration received from the ensemble.
+   *
+   * @param host The host that sent the configuration, or null if unknown.
+   */
+  update({ servers, hierarchy }: QuorumConfig, host: string | null): QuorumConfig {
+    const members = [...servers.values()]
+      .filter(({ sid }) => sid !== this.sid)
+      .map((server) => {
+        const specifiedMember = this.#specifiedMembers.find(({ sid }) => sid === server.sid);
+        if (specifiedMember !== undefined) return { ...server, addresses: specifiedMember.addresses };
+        if (!server.addresses.some((address) => isLocalAddress(address.host))) return server;
+        const knownHost = this.#config.servers.get(server.sid)?.addresses[0].host ?? host;
+        return knownHost === null ? server : rewriteLocalAddresses(server, knownHost);
+      });
+    const config = new QuorumConfig([...members, this.#selfEntry], 0n, hierarchy);
+    if (config.fileText !== this.#config.fileText) this.#config = config;
+    return this.#config;
+  }
 }

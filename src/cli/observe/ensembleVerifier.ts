@@ -13,11 +13,17 @@ import type { ProposedTxn } from "../../core/zab/roleInterfaces.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import type { ObserverServer } from "../../server/peers/unlistedObserver.ts";
 import { maxRecordBytes } from "../storedData/snapshotLoader.ts";
-import { compareVoters, DigestVerifier, fetchDigestHistory, isKnownMisprediction } from "./digestVerifier.ts";
+import {
+  compareVoters,
+  describeDifference,
+  fetchDigestHistory,
+  findOutliers,
+  type DifferenceDetails,
+} from "./compareVoters.ts";
+import { ZnodeVerifier, type ZnodeDifference } from "./compareZnodes.ts";
+import { DigestVerifier, isKnownMisprediction } from "./digestVerifier.ts";
 import { isOlderVersion, type DiscoveredEnsemble } from "./discoverEnsemble.ts";
-import { describeDifference, findOutliers, type DifferenceDetails } from "./outliers.ts";
-import { type ReportLine, type VerificationStatus } from "./statusAndEvents.ts";
-import { ZnodeVerifier, type ZnodeDifference } from "./znodeVerifier.ts";
+import type { ReportLine, VerificationStatus } from "./outputFormat.ts";
 
 /**
  * Number of consecutive transactions without a digest after which the leader is assumed not to send digests.

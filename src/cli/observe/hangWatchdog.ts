@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { writeSync } from "node:fs";
 import { clearInterval, setInterval } from "../../node/realTime.ts";
 import { getRelaunchArgs } from "../ensembleCommand.ts";
-import { stopSignals } from "../shutdownSignals.ts";
+import { stopSignals } from "../signals.ts";
 
 /** The argument after `observe` that starts the watchdog process. */
 const watchdogFlag = "--watch-parent";

@@ -3,7 +3,7 @@ import {
   formatSample,
   formatSingleSample,
 } from "../../server/admin/prometheus/format.ts";
-import { observerStates, type VerificationStatus } from "./statusAndEvents.ts";
+import { observerStates, type VerificationStatus } from "./outputFormat.ts";
 
 /** Removes the per-namespace metric samples, whose labels reveal the names of top-level znodes. */
 export function omitZnodeNames(text: string): string {

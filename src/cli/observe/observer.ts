@@ -14,16 +14,15 @@ import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { assert } from "../../util/assert.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { ObserverAccessControl, ObserverAuthEnforcer, type AccessPolicy } from "./accessControl.ts";
+import type { DifferenceDetails } from "./compareVoters.ts";
+import { copyZnode } from "./compareZnodes.ts";
 import type { ObserverDataDir } from "./dataDirectory.ts";
-import { createFailure, queryMembers, type DiscoveredEnsemble } from "./discoverEnsemble.ts";
+import { createFailure, queryMembers, type DiscoveredEnsemble, type MemberList } from "./discoverEnsemble.ts";
 import { EnsembleVerifier } from "./ensembleVerifier.ts";
-import type { MemberList } from "./memberList.ts";
 import { formatMetrics, omitZnodeNames } from "./metrics.ts";
-import { type DifferenceDetails } from "./outliers.ts";
-import { RateLimitedLeaderLink } from "./rateLimitedLeaderLink.ts";
-import { disconnectedStatus, type ReportLine, type VerificationStatus } from "./statusAndEvents.ts";
-import type { ObserveOptions } from "./validateOptions.ts";
-import { copyZnode } from "./znodeVerifier.ts";
+import type { ObserveOptions } from "./options.ts";
+import { disconnectedStatus, type ReportLine, type VerificationStatus } from "./outputFormat.ts";
+import { RateLimitedLeaderLink } from "./snapshotLimitsAndSpooling.ts";
 
 /** The reason why the observer stops. */
 export type StopReason =

@@ -1,20 +1,14 @@
-import { randomBytes } from "node:crypto";
-import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { nodeHashFunctions } from "../../node/hashFunctions.ts";
 import { isLoopback } from "../../server/config/listenAddress.ts";
 import { loadConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import type { ConfigEntry } from "../../server/config/settingsStore.ts";
-import { readPropertiesFile } from "../../server/config/zooCfgReader.ts";
-import { createLog, type Log } from "../../server/log/logger.ts";
-import { LogFile } from "../../server/log/rotatingFile.ts";
+import { readPropertiesFile } from "../../server/config/zooCfgParser.ts";
 import { Notice } from "../../util/zabraError.ts";
 import { tryListen } from "../ensembleCommand.ts";
-import type { AccessPolicy } from "./accessControl.ts";
-import { createFailure } from "./discoverEnsemble.ts";
-import type { MemberList } from "./memberList.ts";
-import type { ObserveOptions } from "./validateOptions.ts";
+import { loadOrCreateSuperDigest, publicFourLetterCommands, type AccessPolicy } from "./accessControl.ts";
+import { createFailure, type MemberList } from "./discoverEnsemble.ts";
+import type { ObserveOptions } from "./options.ts";
 
 export interface ObserverConfig {
   readonly config: ServerConfig;
@@ -29,11 +23,6 @@ export interface ObserverConfig {
  */
 const reservedKeyPattern =
   /^(data(Log)?Dir|(secureC|c)lientPort|server[.\d]|group|weight|dynamicConfigFile|peerType|oraclePath|reconfigEnabled|standaloneEnabled|localSessions|readonlymode|digest\.enabled|metricsProvider\.|log\.|audit\.|admin\.(server|enableServer)|zabra\.console)/;
-
-/**
- * Four-letter commands are unauthenticated, so allow only those that reveal neither paths nor session IDs.
- */
-const publicFourLetterCommands = "srvr,ruok,isro";
 const maxPortAttempts = 100;
 
 /** Reads the settings from the `--config` file. Throws a `ZabraError` on failure. */
@@ -152,60 +141,5 @@ async function choosePort(
       );
     if (requestedPort !== null || port >= firstPort + maxPortAttempts)
       throw createFailure(`port ${firstPort} is already in use`, `specify a free port with ${optionName}`);
-  }
-}
-
-/** Returns the superDigest for the credentials in a file, which is created if it is missing. */
-function loadOrCreateSuperDigest(file: string, algorithm: string): string {
-  if (!existsSync(file)) writeFileSync(file, `super:${randomBytes(18).toString("hex")}\n`, { mode: 0o600 });
-  chmodSync(file, 0o600);
-  const credentials = readFileSync(file, "utf8").trim();
-  if (!/^[^:\s]+:\S+$/.test(credentials))
-    throw createFailure(
-      `${file} does not contain credentials in the format name:password`,
-      "delete the file to generate a new password",
-    );
-  return `${credentials.split(":")[0]}:${Buffer.from(nodeHashFunctions.digest(algorithm, Buffer.from(credentials))).toString("base64")}`;
-}
-
-const maxLogFileBytes = 10 * 1024 * 1024;
-
-/**
- * The observer's server log. It is written to a file, because stdout is reserved for the verification report.
- */
-export class ObserverLog {
-  readonly log: Log;
-  /** The last warning or error; empty if there was none. */
-  lastWarning = "";
-  /** The last message about a failed or lost election connection, by server ID. */
-  readonly connectionErrors = new Map<bigint, string>();
-  /** The reason why the server stopped unexpectedly. */
-  fatalMessage = "the server stopped unexpectedly";
-  readonly #file: LogFile;
-
-  constructor(path: string) {
-    const file = new LogFile(path, {
-      name: path,
-      onError: () => undefined,
-      maxFileBytes: maxLogFileBytes,
-      maxRotatedFiles: 2,
-    });
-    const write = (line: string): void => {
-      file.write(line);
-      const { level, msg } = JSON.parse(line) as { readonly level: string; readonly msg: string };
-      const match =
-        /^(?:cannot (?:reach|authenticate to) server (\d+)|(?:election connection to )?server (\d+) is gone)/.exec(
-          msg,
-        );
-      if (match !== null) this.connectionErrors.set(BigInt(match[1] ?? match[2]), msg);
-      if (level === "fatal") this.fatalMessage = msg;
-      else if (level !== "info") this.lastWarning = msg;
-    };
-    this.log = createLog({ level: "info", terminal: false, destination: { write } });
-    this.#file = file;
-  }
-
-  close(): Promise<void> {
-    return this.#file.close();
   }
 }

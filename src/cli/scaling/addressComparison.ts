@@ -1,5 +1,7 @@
 import { readFileSync } from "node:fs";
+import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
+import type { ScalingSettings } from "./settings.ts";
 
 /*
  * Decides whether two `server.N` lines name the same server. DNS is not consulted: it may be down, and a
@@ -59,4 +61,17 @@ function normalizeHost(host: string): string {
     .toLowerCase()
     .replace(/\.$/, "")
     .replace(/^localhost$/, "127.0.0.1");
+}
+
+/**
+ * Returns the members that run in this deployment's containers. Any other members were added manually and are
+ * never removed automatically.
+ */
+export function getManagedMembers(
+  { servers }: QuorumConfig,
+  getServer: ScalingSettings["getServer"],
+): bigint[] {
+  return [...servers.values()]
+    .filter((server) => server.sid > 0n && hasSameAddresses(server, getServer(server.sid)))
+    .map(({ sid }) => sid);
 }

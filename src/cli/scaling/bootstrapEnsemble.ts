@@ -10,7 +10,7 @@ import {
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import type { DiskConfig } from "../../server/config/storageConfig.ts";
 import type { Log } from "../../server/log/logger.ts";
-import { createTransport } from "../../server/peers/transportFactory.ts";
+import { createTransport } from "../../server/peers/transport.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { queryPeers, type PeerStatus } from "./peerQuery.ts";
 import {

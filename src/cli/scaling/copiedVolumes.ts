@@ -13,13 +13,13 @@ import {
   readOptionalFile,
   replaceFile,
 } from "../../server/config/dynamicConfigFile.ts";
-import type { Environment } from "../../server/config/envFilesAndVariables.ts";
+import type { Environment } from "../../server/config/jvmOptionsAndEnv.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import type { Log } from "../../server/log/logger.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { getNamespaceDomain, hasSameAddresses } from "./addressComparison.ts";
-import { PodCommands } from "./kubernetes/kubectlCommands.ts";
+import { PodCommands } from "./kubernetes/kubectlHints.ts";
 import { readScalingSettings, type ScalingSettings } from "./settings.ts";
 
 /*

@@ -1,8 +1,8 @@
 import type { LookingConnectivity } from "../../core/metrics/healthChecks.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { ZabraError } from "../../util/zabraError.ts";
+import { getManagedMembers } from "./addressComparison.ts";
 import { errorToProblem, formatServerIds, getSidsUpTo, type ScalingProblem } from "./problemReporter.ts";
-import { getManagedMembers } from "./reconfigPlanner.ts";
 import type { ScalingSettings } from "./settings.ts";
 
 /** The ensemble state as seen by any server, whether or not it is the leader. */

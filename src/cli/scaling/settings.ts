@@ -1,8 +1,8 @@
 import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
-import type { Environment } from "../../server/config/envFilesAndVariables.ts";
+import type { Environment } from "../../server/config/jvmOptionsAndEnv.ts";
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { StatefulSet } from "./kubernetes/statefulSet.ts";
+import { StatefulSet } from "./kubernetes/apiClient.ts";
 import { ReplicasFile, type SizeSource } from "./replicasFile.ts";
 
 /** Settings that map the desired ensemble size to a member list. */

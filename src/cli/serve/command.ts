@@ -1,49 +1,22 @@
 import { existsSync, statSync } from "node:fs";
 import { ExitCode, getExitCode } from "../../node/exitCodes.ts";
-import { setGcFlag } from "../../node/runtimeInternals.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { checkWriteAccess } from "../../server/config/dataDirChecks.ts";
 import type { LoadedConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { checkDataDirPersistence } from "../../server/disk/persistentVolumeCheck.ts";
-import { parseLogLevel, type LogLevel } from "../../server/log/levels.ts";
-import { parseLogFormat, type LogFormat } from "../../server/log/lineFormat.ts";
-import type { Log } from "../../server/log/logger.ts";
 import type { ProcessLogOptions } from "../../server/log/processLogger.ts";
 import { checkWritable } from "../../server/log/writePermissionCheck.ts";
 import type { ServerDeps } from "../../server/server.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
+import { resolveLogFormat, resolveLogLevel } from "../config/logLevelAndFormat.ts";
 import type { Command } from "../parseCommand.ts";
-import { installShutdownHandlers, type RunningServer } from "../shutdownSignals.ts";
+import { installShutdownHandlers, type RunningServer } from "../signals.ts";
+import { deferIncrementalMarking, keepYoungGenerationSmall } from "./gcTuning.ts";
+import { notifySystemd } from "./systemdNotify.ts";
 import { logProcessErrors } from "./uncaughtErrors.ts";
-import { keepYoungGenerationSmall } from "./youngGeneration.ts";
-
-/**
- * Notifies systemd that the server is ready if the unit has Type=notify. Node cannot write to systemd's
- * notification socket, so this runs `systemd-notify`. Resolves when that process exits.
- */
-export async function notifySystemd(log: Log, env: NodeJS.ProcessEnv = process.env): Promise<void> {
-  if (!env["NOTIFY_SOCKET"]) return;
-  const { spawn } = await import("node:child_process");
-  const onFailure = (reason: string): void =>
-    log.warn(
-      `cannot notify systemd that the server is ready (${reason}); set Type=exec in the unit file, or ` +
-        "install systemd-notify",
-    );
-  await new Promise<void>((resolve) => {
-    const child = spawn("systemd-notify", ["--ready"], { env, stdio: "ignore" });
-    child.on("error", (error) => {
-      onFailure(getErrorMessage(error));
-      resolve();
-    });
-    child.on("exit", (code) => {
-      if (code !== 0) onFailure(`exit code ${code}`);
-      resolve();
-    });
-  });
-}
 
 type ServeCommand = Extract<Command, { kind: "serve" }>;
 
@@ -128,7 +101,7 @@ export async function serve(
 async function getStartupHint(error: unknown, defaultHint: string): Promise<string> {
   if (!process.env["ZABRA_STATEFULSET"]) return defaultHint;
   return (
-    (await import("../scaling/kubernetes/podStartupHints.ts")).getPodStartupHint(error, process.env) ??
+    (await import("../scaling/kubernetes/kubectlHints.ts")).getPodStartupHint(error, process.env) ??
     defaultHint
   );
 }
@@ -143,46 +116,6 @@ async function printPreflightResults({ config, notices }: LoadedConfig): Promise
   process.stdout.write(formatNotices(await runPreflightChecks(config)));
 }
 
-/**
- * Returns the log level from the command-line option, the zookeeper.log.level property or LOG_LEVEL, in that
- * order of precedence. Defaults to the level in logback.xml if its log file is used, and to info otherwise.
- * An invalid level aborts startup.
- */
-function resolveLogLevel(optionValue: string | undefined, { config, properties }: LoadedConfig): LogLevel {
-  const levelSources: readonly (readonly [string, string | undefined])[] = [
-    ["--log-level", optionValue],
-    ["zookeeper.log.level", properties.get("zookeeper.log.level")?.value],
-    ["LOG_LEVEL", process.env["LOG_LEVEL"]],
-  ];
-  for (const [sourceName, text] of levelSources) {
-    if (text === undefined || text === "") continue;
-    const level = parseLogLevel(text);
-    if (level !== undefined) return level;
-    throw new ZabraError(
-      `${sourceName}: invalid log level ${text}`,
-      "use trace, debug, info, warn, error, fatal or silent",
-    );
-  }
-  return config.log.level ?? "info";
-}
-
-/**
- * Returns the log format from the command-line option, the log.format setting or ZABRA_LOG_FORMAT, in that
- * order of precedence. Returns null for the default format.
- */
-function resolveLogFormat(optionValue: string | undefined, { config }: LoadedConfig): LogFormat | null {
-  for (const [sourceName, text] of [
-    ["--log-format", optionValue],
-    ["ZABRA_LOG_FORMAT", config.log.format === null ? process.env["ZABRA_LOG_FORMAT"] : undefined],
-  ] as const) {
-    if (text === undefined || text === "") continue;
-    const format = parseLogFormat(text);
-    if (format !== undefined) return format;
-    throw new ZabraError(`${sourceName}: invalid log format ${text}`, "use json, text or apache");
-  }
-  return config.log.format;
-}
-
 async function runUntilClosed(
   command: ServeCommand,
   loadedConfig: LoadedConfig,
@@ -195,7 +128,7 @@ async function runUntilClosed(
     loadServer(),
   ]);
   const podHints = process.env["ZABRA_STATEFULSET"]
-    ? await import("../scaling/kubernetes/podStartupHints.ts")
+    ? await import("../scaling/kubernetes/kubectlHints.ts")
     : null;
   const { log, onStarted } = createProcessLog(logOptions);
   const removeErrorHandlers = logProcessErrors(log);
@@ -234,17 +167,6 @@ async function runUntilClosed(
     shutdownHandlers.dispose();
     removeErrorHandlers();
   }
-}
-
-/**
- * Makes V8 run full-heap marking less often. By default, marking starts as soon as new objects could fill the
- * remaining heap, which happens six times per second with a small heap and clients writing 1 KB znodes. That
- * work is wasted, because young-generation collections free the memory anyway. With these flags, marking
- * starts at 90% usage. They are set after startup because the code cache is valid only for the initial flags.
- */
-function deferIncrementalMarking(): void {
-  setGcFlag("incremental-marking-soft-trigger", 90);
-  setGcFlag("incremental-marking-hard-trigger", 99);
 }
 
 /**

@@ -249,3 +249,18 @@ export function quoteArgument(arg: string): string {
   if (/^[\w@%+=:,./-]+$/.test(arg)) return arg;
   return arg.includes("'") ? `"${arg}"` : `'${arg}'`;
 }
+
+/**
+ * Splits a line into arguments as `ZooKeeperMain` does: quotes preserve whitespace, and there are no escape
+ * sequences.
+ */
+export function splitLine(line: string): string[] {
+  const whitespaceClass = "[ \\t\\n\\v\\f\\r]";
+  const tokenPattern = new RegExp(
+    `${whitespaceClass}*([^"'][^ \\t\\n\\v\\f\\r]*|"[^"]*"|'[^']*')${whitespaceClass}*`,
+    "g",
+  );
+  return Array.from(line.matchAll(tokenPattern), ([, token]) =>
+    /^(["']).*\1$/s.test(token) && token.length > 1 ? token.slice(1, -1) : token,
+  );
+}

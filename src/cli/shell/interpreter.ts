@@ -1,17 +1,14 @@
 import { ConnectionLossError, ZooKeeperError } from "../../client/errors.ts";
 import { toError } from "../../util/errorInspection.ts";
 import { NoServerError } from "../connection/openConnection.ts";
-import { sessionCommands } from "./authAndAddWatchCommands.ts";
-import { parseInt32, runCommand, type ShellCommand } from "./commandParser.ts";
-import { copyMoveCommands } from "./copyMoveCommands.ts";
+import { copyMoveCommands, interactiveCommands, searchCommands } from "./additionalCommands.ts";
+import { parseInt32, runCommand, splitLine, type ShellCommand } from "./commandParser.ts";
 import { CliError, toCliError, UncaughtError } from "./errors.ts";
 import { CommandExit, type ShellOutput } from "./output.ts";
 import { quotaCommands } from "./quotaCommands.ts";
 import { configCommands } from "./reconfigCommands.ts";
 import type { ShellSession } from "./session.ts";
-import { searchCommands } from "./treeFindGrepDiffCommands.ts";
-import { interactiveCommands } from "./watchAndEditCommands.ts";
-import { aclCommands, znodeCommands } from "./znodeAndAclCommands.ts";
+import { aclCommands, sessionCommands, znodeCommands } from "./zkCliCommands.ts";
 
 /** The zkCli 3.9 commands that need a session, keyed by name. */
 export const zkCliCommands: ReadonlyMap<string, ShellCommand> = new Map(
@@ -235,19 +232,4 @@ async function raceWithAbort(promise: Promise<void>, signal: AbortSignal): Promi
   } finally {
     signal.removeEventListener("abort", onAbort);
   }
-}
-
-/**
- * Splits a line into arguments as `ZooKeeperMain` does: quotes preserve whitespace, and there are no escape
- * sequences.
- */
-export function splitLine(line: string): string[] {
-  const whitespaceClass = "[ \\t\\n\\v\\f\\r]";
-  const tokenPattern = new RegExp(
-    `${whitespaceClass}*([^"'][^ \\t\\n\\v\\f\\r]*|"[^"]*"|'[^']*')${whitespaceClass}*`,
-    "g",
-  );
-  return Array.from(line.matchAll(tokenPattern), ([, token]) =>
-    /^(["']).*\1$/s.test(token) && token.length > 1 ? token.slice(1, -1) : token,
-  );
 }

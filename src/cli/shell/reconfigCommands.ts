@@ -7,7 +7,7 @@ import { getErrorCode } from "../../util/errorInspection.ts";
 import { configPath } from "../../util/znodePaths.ts";
 import { createUsageError, parseInt64, type ParsedShellArgs, type ShellCommand } from "./commandParser.ts";
 import { CliError } from "./errors.ts";
-import { formatStat } from "./znodeAndAclCommands.ts";
+import { formatStat } from "./zkCliCommands.ts";
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 

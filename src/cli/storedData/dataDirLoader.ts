@@ -4,15 +4,23 @@ import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import type { DirectoryEntry, FileHandle, FileSystem } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
-import { readRecordZxid } from "../../core/storage/logGapDetection.ts";
 import { recover } from "../../core/storage/startupRecovery.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { formatCount, setProgress } from "../terminal/progress.ts";
-import { findZxidAtTime, formatRecoveryTarget, type RecoveryTarget } from "./pointInTime.ts";
+import { setProgress } from "../terminal/progress.ts";
+import {
+  checkTargetIsCovered,
+  formatRecoveryTarget,
+  PointInTimeLoader,
+  resolveZxidAtTime,
+  SnapshotTooNewError,
+  TargetReachedError,
+  type LoadListener,
+  type RecoveryTarget,
+} from "./pointInTime.ts";
 import { maxRecordBytes, StateLoader, type StoredState } from "./snapshotLoader.ts";
 
 const noop = async (): Promise<void> => undefined;
@@ -52,16 +60,6 @@ export function createReadOnlyFileSystem(isVisible: (entry: DirectoryEntry) => b
   };
 }
 
-export interface LoadListener {
-  /** Reports a problem that does not affect the result. */
-  onWarning(message: string, details?: StartupWarning): void;
-  /**
-   * Reports that the loaded state may be incomplete or not the intended one. The message includes a suggested
-   * fix.
-   */
-  onSuspect(message: string): void;
-}
-
 /** A listener for noninteractive callers: `onSuspect()` throws, and warnings are ignored. */
 export const strictListener: LoadListener = {
   onWarning: () => undefined,
@@ -86,12 +84,6 @@ export async function findDataDir(path: string): Promise<string | null> {
   if (names.includes("version-2")) return join(path, "version-2");
   return names.some((name) => parseSnapshotName(name) !== null || parseLogName(name) !== null) ? path : null;
 }
-
-/** Thrown to stop the replay at the target point in time. */
-class TargetReachedError extends Error {}
-
-/** Thrown if the loaded snapshot contains transactions after the target. */
-class SnapshotTooNewError extends Error {}
 
 /**
  * Loads the state from a server's directories as startup would, optionally up to a point in time, without
@@ -187,55 +179,4 @@ function createNoDataError({ snapshots, logs }: StorageDirs, target: RecoveryTar
       ? "no snapshots or transaction logs"
       : `no data that covers ${formatRecoveryTarget(target)}`;
   return new ZabraError(`found ${missingDataDescription} in ${location}`, "", { code: "FAILED" });
-}
-
-/**
- * Applies transactions up to the target zxid, and throws `TargetReachedError` at the first transaction after
- * it.
- */
-class PointInTimeLoader extends StateLoader {
-  readonly #targetZxid: bigint;
-
-  constructor(targetZxid: bigint) {
-    super();
-    this.#targetZxid = targetZxid;
-  }
-
-  override applyTxn(bytes: Uint8Array, start: number, end: number): void {
-    if (readRecordZxid(bytes, start, end) > this.#targetZxid) throw new TargetReachedError();
-    super.applyTxn(bytes, start, end);
-    if (this.txnCount % 1000 === 0) setProgress(`replayed ${formatCount(this.txnCount)} transactions`);
-  }
-}
-
-/** Returns the last zxid at the given time. */
-async function resolveZxidAtTime(dirs: StorageDirs, timeMs: number, listener: LoadListener): Promise<bigint> {
-  const { zxid, earliestMs, ambiguityWarning } = await findZxidAtTime(dirs, timeMs);
-  if (ambiguityWarning !== null) listener.onSuspect(ambiguityWarning);
-  if (zxid !== null) return zxid;
-  const coverageDescription =
-    earliestMs === Infinity
-      ? "has no transaction logs"
-      : `has no data before ${new Date(earliestMs).toISOString()}`;
-  throw new ZabraError(
-    `${dirs.logs} ${coverageDescription}, so the state at ${new Date(timeMs).toISOString()} is not available`,
-    "choose an older backup or a later time",
-    { code: "FAILED" },
-  );
-}
-
-/** Rejects a point in time that precedes the oldest snapshot. */
-async function checkTargetIsCovered(dirs: StorageDirs, target: RecoveryTarget, zxid: bigint): Promise<void> {
-  const entries = (await nodeFileSystem.list(dirs.snapshots)) ?? [];
-  const zxids = entries
-    .flatMap(({ name }) => parseSnapshotName(name)?.zxid ?? [])
-    .filter((candidate) => candidate >= 0n);
-  if (zxids.length === 0 || zxids.some((candidate) => candidate <= zxid)) return;
-  const oldestZxid = zxids.reduce((a, b) => (a < b ? a : b));
-  throw new ZabraError(
-    `${dirs.snapshots} has no data before ${formatHex(oldestZxid)}, so the state at ${formatRecoveryTarget(target)} ` +
-      "is not available",
-    "choose an older backup or a later point in time",
-    { code: "FAILED" },
-  );
 }

@@ -1,14 +1,15 @@
 import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
-import { parseLogName } from "../../core/storage/fileNames.ts";
+import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
-import { readRecordZxid } from "../../core/storage/logGapDetection.ts";
+import { readRecordZxid } from "../../core/storage/logGapsAndDuplicates.ts";
 import { readLog, type LogScan } from "../../core/storage/logReader.ts";
+import type { StartupWarning } from "../../core/storage/types.ts";
 import { readInt64 } from "../../core/tree/znode/statLayout.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { setProgress } from "../terminal/progress.ts";
-import { maxRecordBytes, txnTimeOffset } from "./snapshotLoader.ts";
+import { formatCount, setProgress } from "../terminal/progress.ts";
+import { maxRecordBytes, StateLoader, txnTimeOffset } from "./snapshotLoader.ts";
 
 /** The point in an ensemble's history to recover to, inclusive. */
 export type RecoveryTarget = { readonly zxid: bigint } | { readonly timeMs: number };
@@ -167,4 +168,79 @@ export class PointInTimeLocator {
           "instead";
     return { zxid, hasLaterTxn: this.#hasLaterTxn, earliestMs: this.#earliestMs, ambiguityWarning };
   }
+}
+
+export interface LoadListener {
+  /** Reports a problem that does not affect the result. */
+  onWarning(message: string, details?: StartupWarning): void;
+  /**
+   * Reports that the loaded state may be incomplete or not the intended one. The message includes a suggested
+   * fix.
+   */
+  onSuspect(message: string): void;
+}
+
+/** Thrown to stop the replay at the target point in time. */
+export class TargetReachedError extends Error {}
+
+/** Thrown if the loaded snapshot contains transactions after the target. */
+export class SnapshotTooNewError extends Error {}
+
+/**
+ * Applies transactions up to the target zxid, and throws `TargetReachedError` at the first transaction after
+ * it.
+ */
+export class PointInTimeLoader extends StateLoader {
+  readonly #targetZxid: bigint;
+
+  constructor(targetZxid: bigint) {
+    super();
+    this.#targetZxid = targetZxid;
+  }
+
+  override applyTxn(bytes: Uint8Array, start: number, end: number): void {
+    if (readRecordZxid(bytes, start, end) > this.#targetZxid) throw new TargetReachedError();
+    super.applyTxn(bytes, start, end);
+    if (this.txnCount % 1000 === 0) setProgress(`replayed ${formatCount(this.txnCount)} transactions`);
+  }
+}
+
+/** Returns the last zxid at the given time. */
+export async function resolveZxidAtTime(
+  dirs: StorageDirs,
+  timeMs: number,
+  listener: LoadListener,
+): Promise<bigint> {
+  const { zxid, earliestMs, ambiguityWarning } = await findZxidAtTime(dirs, timeMs);
+  if (ambiguityWarning !== null) listener.onSuspect(ambiguityWarning);
+  if (zxid !== null) return zxid;
+  const coverageDescription =
+    earliestMs === Infinity
+      ? "has no transaction logs"
+      : `has no data before ${new Date(earliestMs).toISOString()}`;
+  throw new ZabraError(
+    `${dirs.logs} ${coverageDescription}, so the state at ${new Date(timeMs).toISOString()} is not available`,
+    "choose an older backup or a later time",
+    { code: "FAILED" },
+  );
+}
+
+/** Rejects a point in time that precedes the oldest snapshot. */
+export async function checkTargetIsCovered(
+  dirs: StorageDirs,
+  target: RecoveryTarget,
+  zxid: bigint,
+): Promise<void> {
+  const entries = (await nodeFileSystem.list(dirs.snapshots)) ?? [];
+  const zxids = entries
+    .flatMap(({ name }) => parseSnapshotName(name)?.zxid ?? [])
+    .filter((candidate) => candidate >= 0n);
+  if (zxids.length === 0 || zxids.some((candidate) => candidate <= zxid)) return;
+  const oldestZxid = zxids.reduce((a, b) => (a < b ? a : b));
+  throw new ZabraError(
+    `${dirs.snapshots} has no data before ${formatHex(oldestZxid)}, so the state at ${formatRecoveryTarget(target)} ` +
+      "is not available",
+    "choose an older backup or a later point in time",
+    { code: "FAILED" },
+  );
 }

@@ -3,8 +3,7 @@ import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import type { DesiredState } from "../../client/subtree/diff.ts";
-import { InvalidLineError } from "../../client/subtree/exportLineFormat.ts";
-import { ImportTreeBuilder, type ZnodeStore } from "../../client/subtree/importExport.ts";
+import { ImportTreeBuilder, InvalidLineError, type ZnodeStore } from "../../client/subtree/importExport.ts";
 import { readChildNames, type Znode } from "../../client/subtree/znodeSource.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
@@ -20,7 +19,7 @@ import { toConnectionArgs } from "../connection/options.ts";
 import { createTree } from "../storedData/snapshotLoader.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { reconcile } from "./applyImportOrRestore.ts";
-import { nodeCodec } from "./exportLineCodec.ts";
+import { nodeCodec } from "./byteCodec.ts";
 import { createStopSignal, parseMaxSequenceSkips, rejectChroot } from "./options.ts";
 import { readServerTree } from "./readServerTree.ts";
 

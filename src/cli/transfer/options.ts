@@ -3,7 +3,7 @@ import { quoteShellArg } from "../../node/shellQuote.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { isValidPath } from "../../util/znodePaths.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
-import { stopSignals } from "../shutdownSignals.ts";
+import { stopSignals } from "../signals.ts";
 
 /** Rejects a chroot in the connect string, because these commands use the server's absolute paths. */
 export function rejectChroot({ server = "" }: ConnectionArgs, hint?: string): void {

@@ -15,7 +15,7 @@ export const nodePlatform: Omit<ClientPlatform, "open"> = {
   digests: nodeHashFunctions,
   resolveSrv: async (name, timeoutMs) => (await import("./resolveSrv.ts")).resolveSrv(name, timeoutMs),
   kerberosLogin: async (options, exchange) =>
-    (await import("./gssapi.ts")).authenticateGssapi(options, exchange),
+    (await import("./kerberos.ts")).authenticateGssapi(options, exchange),
 };
 
 /** Wraps a duplex stream in a `Link`. `mapError` converts a stream error into the close reason. */

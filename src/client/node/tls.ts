@@ -4,8 +4,9 @@ import {
   type SecureContext,
 } from "node:tls";
 import { withClientSecurityLevel } from "../../node/tlsSecurityLevel.ts";
-import { toError } from "../../util/errorInspection.ts";
+import { getErrorCode, inferErrorCode, toError } from "../../util/errorInspection.ts";
 import { booleanRule, checkOptions, type OptionRule, type OptionRules } from "../../util/optionValidation.ts";
+import { PermanentConnectionError } from "../session/serverConnection.ts";
 
 /** PEM-encoded certificates or keys: the contents of one or more files, as strings or bytes. */
 type Pem = string | Uint8Array | (string | Uint8Array)[];
@@ -68,4 +69,15 @@ export function createTlsSettings(tls: TlsOptions): TlsSettings {
   } catch (error) {
     throw new TypeError(`invalid tls option: ${toError(error).message}`, { cause: error });
   }
+}
+
+/** Returns a descriptive error if `error` indicates a TLS client connecting to a plaintext port. */
+export function detectPlaintextPort(error: Error): Error | undefined {
+  const code = inferErrorCode(error) || getErrorCode(error);
+  if (code === "ERR_SSL_WRONG_VERSION_NUMBER" || code === "ERR_SSL_PACKET_LENGTH_TOO_LONG")
+    return new PermanentConnectionError("the server does not speak TLS on this port");
+  // An ECONNRESET without `syscall` comes from Node itself and means that the TLS handshake did not complete.
+  if (code === "ECONNRESET" && !("syscall" in error))
+    return new Error("the server closed the connection during the TLS handshake (possibly a plaintext port)");
+  return undefined;
 }

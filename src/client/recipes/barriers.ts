@@ -3,22 +3,13 @@ import { getChildPath, getParentPath } from "../../util/znodePaths.ts";
 import { NodeExistsError, NoNodeError } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
 import type { MultiOp } from "../operationCodec.ts";
-import { requestRules, type RequestOptions } from "../requestOptionRules.ts";
-import type { ZooKeeper } from "../zooKeeper.ts";
+import { requestRules, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
 import { waitForDeletion, watchUntil } from "./changeWatcher.ts";
-import { holdClaim, type HeldLock } from "./lockLossAndRelease.ts";
-import { NamedNode } from "./locksAndSemaphore.ts";
+import { holdClaim, NamedNode, type HeldLock } from "./locks.ts";
 import { checkRecipeArgs, positiveIntegerRule, recipeAclRule, type AclOptions } from "./options.ts";
-import {
-  createMarker,
-  deleteIfExists,
-  ensureParent,
-  listChildren,
-  Retrier,
-  retryThrottled,
-  withRetries,
-} from "./retry.ts";
+import { Retrier, retryThrottled, withRetries } from "./retry.ts";
 import { writeOnce } from "./writeOnce.ts";
+import { createMarker, deleteIfExists, ensureParent, listChildren } from "./znodeHelpers.ts";
 
 /** A znode that blocks waiting clients for as long as it exists. Pending calls reject if the session ends. */
 export interface Barrier {

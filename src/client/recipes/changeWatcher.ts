@@ -1,7 +1,9 @@
 import { onAbort } from "../abort.ts";
-import type { Watch } from "../session/watchManager.ts";
-import type { ZooKeeper } from "../zooKeeper.ts";
-import { RetryingWatch, withRetries } from "./retry.ts";
+import { ThrottledOpError } from "../errors.ts";
+import type { Watch, WatchEvent, WatchReader } from "../session/watchManager.ts";
+import type { WatchOptions, ZooKeeper } from "../zooKeeper.ts";
+import { sendUntracked, trackAcquisition } from "./leakTracker.ts";
+import { Retrier, withRetries } from "./retry.ts";
 
 /** Maximum number of buffered changed paths. On overflow, `next` reports that changes were missed. */
 const maxBufferedPaths = 100_000;
@@ -89,4 +91,61 @@ export async function waitForDeletion(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   await watchUntil(zk, [path], signal, async () => (await withRetries(zk).exists(path, { signal })) === null);
+}
+
+/**
+ * Adds a watch that emits `missed` after every reconnect, because servers restored from a backup can have
+ * different data at the same zxid that the client last saw.
+ */
+export function addRecipeWatch(zk: ZooKeeper, path: string, options?: WatchOptions): WatchReader {
+  const reader = sendUntracked(zk, () => zk.watch(path, options)) as WatchReader;
+  reader.shouldReportGap = true;
+  return reader;
+}
+
+/**
+ * A watch that is re-registered if the server throttles addWatch. The consumer then receives a `missed`
+ * event.
+ */
+export class RetryingWatch implements Watch {
+  readonly #path: string;
+  readonly #addWatch: () => Watch;
+  readonly #retrier: Retrier;
+  readonly #abortController = new AbortController();
+  readonly #untrack: () => void;
+  #watch: Watch;
+
+  constructor(zk: ZooKeeper, path: string, options?: WatchOptions) {
+    this.#path = path;
+    this.#addWatch = () => addRecipeWatch(zk, path, options);
+    this.#retrier = new Retrier(zk);
+    this.#watch = this.#addWatch();
+    this.#untrack = trackAcquisition(zk);
+  }
+
+  async next(): Promise<IteratorResult<WatchEvent, undefined>> {
+    try {
+      return await this.#watch.next();
+    } catch (error) {
+      if (!(error instanceof ThrottledOpError)) throw error;
+      await this.#retrier.wait(error, this.#abortController.signal);
+    }
+    if (this.#abortController.signal.aborted) return { value: undefined, done: true };
+    this.#watch = this.#addWatch();
+    return { value: { type: "missed", path: this.#path, zxid: -1n }, done: false };
+  }
+
+  return(): Promise<IteratorResult<WatchEvent, undefined>> {
+    this.#abortController.abort();
+    this.#untrack();
+    return this.#watch.return();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
 }

@@ -1,13 +1,13 @@
 import { checkOptions, describeValue } from "../../util/optionValidation.ts";
 import { BadVersionError, NoNodeError } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
-import { requestRules, type RequestOptions } from "../requestOptionRules.ts";
-import type { ZooKeeper } from "../zooKeeper.ts";
-import { SequentialNode } from "./locksAndSemaphore.ts";
+import { requestRules, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
+import { SequentialNode } from "./locks.ts";
 import { checkRecipeArgs, recipeAclRule, type AclOptions } from "./options.ts";
-import { ensureParent, retryThrottled } from "./retry.ts";
+import { retryThrottled } from "./retry.ts";
 import { runSerially } from "./runSerially.ts";
 import { writeOnce } from "./writeOnce.ts";
+import { ensureParent } from "./znodeHelpers.ts";
 
 /**
  * A 64-bit integer shared between sessions, initially 0. Each update is applied exactly once, even if

@@ -1,14 +1,12 @@
 import type { Stat } from "../../../protocol/records/client.ts";
 import { checkOptions, signalRule, type OptionRules } from "../../util/optionValidation.ts";
-import { getChildPath } from "../../util/znodePaths.ts";
 import { onAbort } from "../abort.ts";
 import { NoNodeError } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
-import type { RequestOptions } from "../requestOptionRules.ts";
-import { getSession, type ZooKeeper } from "../zooKeeper.ts";
+import { getSession, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
 import { AbortableGenerator } from "./abortableGenerator.ts";
-import { sortLockNodes } from "./locksAndSemaphore.ts";
-import { listChildren, RetryingWatch, withRetries } from "./retry.ts";
+import { RetryingWatch } from "./changeWatcher.ts";
+import { withRetries } from "./retry.ts";
 
 /** The result of reading a znode. */
 export interface ZnodeData {
@@ -23,10 +21,10 @@ export interface FollowOptions {
   readonly signal?: AbortSignal;
 }
 
-const followRules: OptionRules<FollowOptions> = { signal: signalRule };
+export const followRules: OptionRules<FollowOptions> = { signal: signalRule };
 
 /** Reads the current state of the znode being followed. */
-type ZnodeReader = (options: RequestOptions) => Promise<ZnodeData | null>;
+export type ZnodeReader = (options: RequestOptions) => Promise<ZnodeData | null>;
 
 /**
  * Yields the data of a znode initially and after each change, or null while the znode does not exist. A slow
@@ -49,38 +47,17 @@ export function follow(
 }
 
 /**
- * Yields the znode and data of the current leader among the clients that call `elect` with this path, or null
- * while there is no leader. In all other respects, behaves like `follow`.
- */
-export function followLeader(
-  zk: ZooKeeper,
-  path: string,
-  options: FollowOptions = {},
-): AsyncGenerator<ZnodeData | null, void, undefined> {
-  const readLeader: ZnodeReader = async (requestOptions) => {
-    for (;;) {
-      const [leaderNode] = sortLockNodes(await listChildren(zk, path, requestOptions.signal));
-      if (leaderNode === undefined) return null;
-      const znode = await readZnode(zk, getChildPath(path, leaderNode), requestOptions);
-      // A missing znode means that the leader has just stepped down, so retry.
-      if (znode !== null) return znode;
-    }
-  };
-  return new AbortableGenerator((stopSignal) => {
-    checkOptions("followLeader", options, followRules);
-    getSession(zk);
-    return watchChanges(zk, path, readLeader, [stopSignal, options.signal]);
-  });
-}
-
-/**
  * Identifies the last change to a znode. Includes mtime because servers restored from a backup reuse zxids.
  */
 export function getRevision(stat: Stat | undefined): string | undefined {
   return stat && `${stat.mzxid} ${stat.mtime}`;
 }
 
-async function readZnode(zk: ZooKeeper, path: string, options: RequestOptions): Promise<ZnodeData | null> {
+export async function readZnode(
+  zk: ZooKeeper,
+  path: string,
+  options: RequestOptions,
+): Promise<ZnodeData | null> {
   const znode = await withRetries(zk).get(path, options).catch(ignoreError(NoNodeError, null));
   return znode === null ? null : { path, ...znode };
 }
@@ -89,7 +66,7 @@ async function readZnode(zk: ZooKeeper, path: string, options: RequestOptions): 
  * Yields the result of `readCurrent` initially, and again whenever a watch event on `path` changes the
  * result. Ends when any of the signals is aborted.
  */
-async function* watchChanges(
+export async function* watchChanges(
   zk: ZooKeeper,
   path: string,
   readCurrent: ZnodeReader,

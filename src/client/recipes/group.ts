@@ -3,10 +3,9 @@ import { getChildPath } from "../../util/znodePaths.ts";
 import { toServerPath } from "../chroot.ts";
 import type { ZooKeeper } from "../zooKeeper.ts";
 import { watchUntil } from "./changeWatcher.ts";
-import { holdClaim, type HeldLock } from "./lockLossAndRelease.ts";
-import { NamedNode, type LockOptions } from "./locksAndSemaphore.ts";
+import { holdClaim, NamedNode, type HeldLock, type LockOptions } from "./locks.ts";
 import { checkRecipeArgs, recipeAclRule } from "./options.ts";
-import { createMarker } from "./retry.ts";
+import { createMarker } from "./znodeHelpers.ts";
 
 /** Options for `joinGroup`. */
 export interface GroupOptions extends LockOptions {

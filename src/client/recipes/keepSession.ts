@@ -1,15 +1,14 @@
 import { toError } from "../../util/errorInspection.ts";
 import { checkOptions, describeValue, type OptionRules } from "../../util/optionValidation.ts";
+import { withAbort } from "../abort.ts";
 import { ConnectionLossError, NotReadOnlyError, SessionExpiredError } from "../errors.ts";
-import { requestRules, type RequestOptions } from "../requestOptionRules.ts";
 import { PermanentConnectionError } from "../session/serverConnection.ts";
 import { logRetryWarning, notifyListener } from "../session/stateEvents.ts";
-import { getSession, type ZooKeeper } from "../zooKeeper.ts";
-import { observeAcquisitions } from "./acquisitionTracker.ts";
-import { LockLostError, outageListeners } from "./lockLossAndRelease.ts";
+import { getSession, requestRules, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
+import { observeAcquisitions } from "./leakTracker.ts";
+import { LockLostError, outageListeners } from "./locks.ts";
 import { functionRule } from "./options.ts";
 import { Backoff, retryableErrors } from "./retry.ts";
-import { withAbort } from "./runSerially.ts";
 
 /** Options for `keepSession`. */
 export interface KeepSessionOptions {

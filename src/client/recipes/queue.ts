@@ -1,20 +1,20 @@
 import { checkOptions, stringRule, type OptionRules } from "../../util/optionValidation.ts";
 import { getChildPath } from "../../util/znodePaths.ts";
+import { withAbort } from "../abort.ts";
 import { toServerPath } from "../chroot.ts";
 import { NoNodeError, SessionExpiredError } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
 import { toBytes, type AclSpec, type Data } from "../operationCodec.ts";
-import { requestRules, type RequestOptions } from "../requestOptionRules.ts";
-import { getSession, type ZooKeeper } from "../zooKeeper.ts";
-import { trackAcquisition } from "./acquisitionTracker.ts";
+import { getSession, requestRules, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
 import { watchUntil } from "./changeWatcher.ts";
-import { holdClaim, LockLostError, type HeldLock } from "./lockLossAndRelease.ts";
-import { NamedNode, SequentialNode } from "./locksAndSemaphore.ts";
+import { trackAcquisition } from "./leakTracker.ts";
+import { holdClaim, LockLostError, NamedNode, SequentialNode, type HeldLock } from "./locks.ts";
 import { checkRecipeArgs, recipeAclRule, type AclOptions } from "./options.ts";
 import { decodeItem, encodeItem } from "./queueItemCodec.ts";
-import { ensureParent, listChildren, retryIdempotent, withRetries } from "./retry.ts";
-import { runSerially, withAbort } from "./runSerially.ts";
+import { retryIdempotent, withRetries } from "./retry.ts";
+import { runSerially } from "./runSerially.ts";
 import { writeOnce } from "./writeOnce.ts";
+import { ensureParent, listChildren } from "./znodeHelpers.ts";
 
 /** Options for `queue`. */
 export interface QueueOptions extends AclOptions {

@@ -1,22 +1,11 @@
-import { toHexString } from "../../../protocol/zxidAndHex.ts";
 import { onAbort } from "../abort.ts";
-import {
-  ConnectionLossError,
-  NoAuthError,
-  NodeExistsError,
-  NoNodeError,
-  SessionMovedError,
-  ThrottledOpError,
-} from "../errors.ts";
-import { ignoreError } from "../ignoreError.ts";
+import { ConnectionLossError, SessionMovedError, ThrottledOpError } from "../errors.ts";
 import { toBytes, type Data } from "../operationCodec.ts";
 import type { ClientPlatform } from "../platform.ts";
-import type { CreateOptions, RequestOptions, WatchOptions } from "../requestOptionRules.ts";
 import { defaultMaxRequestBytes } from "../session/pendingRequest.ts";
 import { reportRetry } from "../session/stateEvents.ts";
-import type { Watch, WatchEvent, WatchReader } from "../session/watchManager.ts";
-import { getSession, type ZooKeeper } from "../zooKeeper.ts";
-import { sendUntracked, trackAcquisition } from "./acquisitionTracker.ts";
+import { getSession, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
+import { sendUntracked } from "./leakTracker.ts";
 
 const minBackoffMs = 100;
 const maxBackoffMs = 5000;
@@ -130,75 +119,10 @@ export function withRetries(zk: ZooKeeper): RecipeClient {
 }
 
 /**
- * Adds a watch that emits `missed` after every reconnect, because servers restored from a backup can have
- * different data at the same zxid that the client last saw.
- */
-export function addRecipeWatch(zk: ZooKeeper, path: string, options?: WatchOptions): WatchReader {
-  const reader = sendUntracked(zk, () => zk.watch(path, options)) as WatchReader;
-  reader.shouldReportGap = true;
-  return reader;
-}
-
-/**
- * A watch that is re-registered if the server throttles addWatch. The consumer then receives a `missed`
- * event.
- */
-export class RetryingWatch implements Watch {
-  readonly #path: string;
-  readonly #addWatch: () => Watch;
-  readonly #retrier: Retrier;
-  readonly #abortController = new AbortController();
-  readonly #untrack: () => void;
-  #watch: Watch;
-
-  constructor(zk: ZooKeeper, path: string, options?: WatchOptions) {
-    this.#path = path;
-    this.#addWatch = () => addRecipeWatch(zk, path, options);
-    this.#retrier = new Retrier(zk);
-    this.#watch = this.#addWatch();
-    this.#untrack = trackAcquisition(zk);
-  }
-
-  async next(): Promise<IteratorResult<WatchEvent, undefined>> {
-    try {
-      return await this.#watch.next();
-    } catch (error) {
-      if (!(error instanceof ThrottledOpError)) throw error;
-      await this.#retrier.wait(error, this.#abortController.signal);
-    }
-    if (this.#abortController.signal.aborted) return { value: undefined, done: true };
-    this.#watch = this.#addWatch();
-    return { value: { type: "missed", path: this.#path, zxid: -1n }, done: false };
-  }
-
-  return(): Promise<IteratorResult<WatchEvent, undefined>> {
-    this.#abortController.abort();
-    this.#untrack();
-    return this.#watch.return();
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.return();
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-}
-
-/**
  * Maximum number of attempts for a write with caller-supplied data. Attempts are limited because the data
  * itself may be causing the connection losses.
  */
 const maxWriteAttempts = 16;
-
-/** Number of markers generated in this process. Combined with the session ID, it makes each marker unique. */
-let markerCount = 0;
-
-/** Returns a unique marker for use in a znode name. */
-export function createMarker(zk: ZooKeeper): string {
-  return `${toHexString(zk.session.id)}-${++markerCount}`;
-}
 
 /**
  * Returns the maximum number of attempts for a write with this data. Data that exceeds the default request
@@ -227,43 +151,4 @@ export async function retryIdempotent<T>(
       await retrier.wait(error, signal);
     }
   }
-}
-
-/**
- * Deletes a znode if it exists. The delete is retried, so use this only for paths that no other client can
- * recreate.
- */
-export function deleteIfExists(zk: ZooKeeper, path: string): Promise<void> {
-  return retryIdempotent(zk, () => zk.delete(path)).catch(ignoreError(NoNodeError, undefined));
-}
-
-/**
- * Creates a parent znode and its ancestors if they do not exist. With mode `container`, the servers delete
- * the znode once it is empty.
- */
-export async function ensureParent(
-  zk: ZooKeeper,
-  path: string,
-  mode: "container" | "persistent",
-  { acl, parents = true, signal }: CreateOptions,
-): Promise<void> {
-  try {
-    await retryIdempotent(zk, () => zk.create(path, "", { mode, acl, parents, signal }), signal);
-  } catch (error) {
-    // NoNode means that an ancestor container was just deleted. The caller retries.
-    if (error instanceof NodeExistsError || error instanceof NoNodeError) return;
-    // Ignore NoAuth if the znode exists, because the server checks the parent's ACL before it checks for
-    // NodeExists.
-    if (!(error instanceof NoAuthError) || (await withRetries(zk).exists(path, { signal })) === null)
-      throw error;
-  }
-}
-
-/** Resolves with the names of the children, or with an empty list if the parent does not exist. */
-export function listChildren(
-  zk: ZooKeeper,
-  parentPath: string,
-  signal: AbortSignal | undefined,
-): Promise<string[]> {
-  return withRetries(zk).children(parentPath, { signal }).catch(ignoreError<string[]>(NoNodeError, []));
 }

@@ -1,17 +1,7 @@
-import { onAbort } from "../abort.ts";
+import { withAbort } from "../abort.ts";
 
 /** The most recent queued or running call, by owner and key. */
 const lastCallsByOwner = new WeakMap<object, Map<string, Promise<unknown>>>();
-
-/** Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. */
-export async function withAbort<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  signal?.throwIfAborted();
-  let removeAbortListener = (): void => {};
-  const abortPromise = new Promise<never>(
-    (_, reject) => (removeAbortListener = onAbort(signal, () => reject(signal?.reason))),
-  );
-  return Promise.race([promise, abortPromise]).finally(removeAbortListener);
-}
 
 /**
  * Serializes calls with the same owner and key, so that they do not contend with each other on the servers.

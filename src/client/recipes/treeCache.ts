@@ -8,7 +8,7 @@ import { notifyListener } from "../session/stateEvents.ts";
 import { getSession, type ZooKeeper } from "../zooKeeper.ts";
 import { ChangeWatcher } from "./changeWatcher.ts";
 import { getRevision, type ZnodeData } from "./follow.ts";
-import { outageListeners } from "./lockLossAndRelease.ts";
+import { outageListeners } from "./locks.ts";
 import { checkRecipeArgs, functionRule } from "./options.ts";
 import { withRetries } from "./retry.ts";
 

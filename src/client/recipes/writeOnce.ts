@@ -3,17 +3,10 @@ import { getChildPath } from "../../util/znodePaths.ts";
 import { ConnectionLossError, NoNodeError } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
 import { encodeMultiOps, toBytes, type MultiOp, type MultiResult } from "../operationCodec.ts";
-import type { RequestOptions } from "../requestOptionRules.ts";
-import { getSession, type ZooKeeper } from "../zooKeeper.ts";
+import { getSession, type RequestOptions, type ZooKeeper } from "../zooKeeper.ts";
 import { checkRecipeArgs, recipeAclRule, type AclOptions } from "./options.ts";
-import {
-  createMarker,
-  deleteIfExists,
-  ensureParent,
-  getMaxAttempts,
-  retryIdempotent,
-  withRetries,
-} from "./retry.ts";
+import { getMaxAttempts, retryIdempotent, withRetries } from "./retry.ts";
+import { createMarker, deleteIfExists, ensureParent } from "./znodeHelpers.ts";
 
 /** Options for `writeOnce`. `acl` applies only to the receipt and its parents, not to `create` operations. */
 export interface WriteOnceOptions extends RequestOptions, AclOptions {

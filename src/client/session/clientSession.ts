@@ -1,5 +1,5 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
-import type { WatcherEvent } from "../../../protocol/records/client.ts";
+import type { ConnectRequest, WatcherEvent } from "../../../protocol/records/client.ts";
 import { toError } from "../../util/errorInspection.ts";
 import { Fifo } from "../../util/fifo.ts";
 import {
@@ -13,10 +13,11 @@ import {
 } from "../errors.ts";
 import { ignoreError } from "../ignoreError.ts";
 import { encodeMultiOps } from "../operationCodec.ts";
-import { setIoTimeout, type ClientPlatform, type ServerAddress } from "../platform.ts";
+import type { ClientPlatform, ServerAddress } from "../platform.ts";
+import { LivenessTracker } from "./livenessTracker.ts";
 import {
   Call,
-  defaultMaxRequestBytes,
+  createConnectionLossError,
   type AnyCall,
   type CallResult,
   type ReplyBody,
@@ -24,119 +25,6 @@ import {
   type RequestType,
 } from "./pendingRequest.ts";
 import { PermanentConnectionError, ServerConnection, type HandshakeResponse } from "./serverConnection.ts";
-import { findReadWriteServer, ServerList } from "./serverSelection.ts";
-
-/** The session operations that `LivenessTracker` needs. */
-export interface TrackedSession {
-  /** The negotiated session timeout, in ms. */
-  readonly timeoutMs: number;
-  /** Sends a request to verify that the session is alive. Resolves when the request succeeds or fails. */
-  probe(): Promise<void>;
-  /** Switches to another server, if there is one. */
-  failOver(): void;
-}
-
-/**
- * Tracks how long a session is guaranteed to be alive. Only a response that requires a quorum confirms
- * liveness, because a partitioned follower keeps responding to pings and reads. While a lock is held,
- * liveness is confirmed three times per session timeout.
- */
-export class LivenessTracker {
-  readonly #platform: Pick<ClientPlatform, "setTimer" | "nowMs">;
-  readonly #session: TrackedSession;
-  readonly #expiryCallbacks = new Set<() => void>();
-  #lastConfirmedAtMs = 0;
-  #isRevoked = false;
-  #isProbing = false;
-  /** True if the session has switched servers because its liveness was not confirmed. */
-  #hasFailedOver = false;
-  #cancelTimer = (): void => {};
-
-  constructor(platform: Pick<ClientPlatform, "setTimer" | "nowMs">, session: TrackedSession) {
-    this.#platform = platform;
-    this.#session = session;
-  }
-
-  /** True if liveness was confirmed recently enough to acquire a lock without a new sync. */
-  get isFresh(): boolean {
-    return this.#confirmationAgeMs < this.#session.timeoutMs / 3;
-  }
-
-  /** True if enough of the session timeout remains for a caller to receive a lock and listen for its loss. */
-  get isUsable(): boolean {
-    return this.#confirmationAgeMs < 0.9 * this.#session.timeoutMs;
-  }
-
-  get isRevoked(): boolean {
-    return this.#isRevoked;
-  }
-
-  /** Permanently revokes the liveness guarantee, because the client is about to end the session. */
-  revoke(): void {
-    this.#isRevoked = true;
-    this.#checkLiveness();
-  }
-
-  /** Records that the session was alive at `sentMs`, the send time of a quorum-confirmed request. */
-  confirm(sentMs: number): void {
-    if (sentMs <= this.#lastConfirmedAtMs) return;
-    this.#lastConfirmedAtMs = sentMs;
-    this.#hasFailedOver = false;
-  }
-
-  /**
-   * Calls `callback` once the session timeout has elapsed since the last quorum-confirmed request was sent.
-   * After that point, the servers may have expired the session. Returns a function that cancels the call.
-   */
-  onExpiry(callback: () => void): () => void {
-    const wrapper = (): void => callback();
-    this.#expiryCallbacks.add(wrapper);
-    this.#checkLiveness();
-    return () => {
-      this.#expiryCallbacks.delete(wrapper);
-      if (this.#expiryCallbacks.size === 0) this.#cancelTimer();
-    };
-  }
-
-  /** Runs the expiry callbacks now if they are overdue, because timers can fire late in a busy process. */
-  checkExpiry(): void {
-    if (this.#confirmationAgeMs < this.#session.timeoutMs) return;
-    const callbacks = [...this.#expiryCallbacks];
-    this.#expiryCallbacks.clear();
-    for (const callback of callbacks) callback();
-  }
-
-  get #confirmationAgeMs(): number {
-    return this.#isRevoked ? Infinity : this.#platform.nowMs() - this.#lastConfirmedAtMs;
-  }
-
-  #checkLiveness(): void {
-    this.#cancelTimer();
-    if (this.#expiryCallbacks.size === 0) return;
-    const { timeoutMs } = this.#session;
-    const ageMs = this.#confirmationAgeMs;
-    const elapsedThirds = Math.floor((3 * ageMs) / timeoutMs);
-    if (elapsedThirds >= 3) return this.checkExpiry();
-    if (elapsedThirds >= 1 && !this.#isProbing) void this.#probe();
-    // The server has not responded to the sync, so it may be partitioned from the quorum.
-    else if (elapsedThirds === 2 && !this.#hasFailedOver) {
-      this.#hasFailedOver = true;
-      this.#session.failOver();
-    }
-    let delayMs = ((elapsedThirds + 1) * timeoutMs) / 3 - ageMs;
-    // The server may throttle the probe, so retry at short intervals until liveness is confirmed.
-    if (elapsedThirds >= 1) delayMs = Math.min(delayMs, timeoutMs / 20);
-    this.#cancelTimer = setIoTimeout(this.#platform, Math.max(1, Math.ceil(delayMs)), () =>
-      this.#checkLiveness(),
-    );
-  }
-
-  async #probe(): Promise<void> {
-    this.#isProbing = true;
-    await this.#session.probe();
-    this.#isProbing = false;
-  }
-}
 
 /** Lower bound for the handshake timeout, in ms. */
 export const minHandshakeTimeoutMs = 1000;
@@ -589,13 +477,126 @@ async function hasLostData(sendRequest: SendRequest, seenZxid: bigint): Promise<
   return zxid <= seenZxid;
 }
 
-function createConnectionLossError({ path, bytes, isSuspect }: AnyCall): ConnectionLossError {
-  const message = isSuspect
-    ? "repeated connection loss on this request"
-    : `connection lost on a request of ${bytes} bytes, which may exceed jute.maxbuffer (default ` +
-      `${defaultMaxRequestBytes})`;
-  if (!isSuspect && bytes <= defaultMaxRequestBytes) return new ConnectionLossError(path);
-  const error = new ConnectionLossError(path, path === "" ? message : `${path}: ${message}`);
-  // Flag an oversized request so that `keepSession` does not retry it.
-  return Object.assign(error, { isOversized: bytes > defaultMaxRequestBytes });
+/** Delay before the second round of connection attempts. It doubles with each subsequent round. */
+const minRoundDelayMs = 50;
+const maxRoundDelayMs = 1000;
+
+/** Cycles through the servers in a random order, so that clients are spread evenly across them. */
+export class ServerList {
+  #servers: ServerAddress[] = [];
+  readonly #random: () => number;
+  #nextIndex = 0;
+  /** Number of servers tried since the last healthy connection. */
+  #attemptCount = 0;
+
+  /** @param random Returns a number in the range [0, 1). */
+  constructor(servers: readonly ServerAddress[], random: () => number) {
+    this.#random = random;
+    this.update(servers);
+  }
+
+  /**
+   * Replaces and shuffles the server list. Does nothing if the set is unchanged, so that every server is
+   * still tried in turn.
+   */
+  update(servers: readonly ServerAddress[]): void {
+    if (getServerSetKey(servers) === getServerSetKey(this.#servers)) return;
+    this.#servers = [...servers];
+    this.#nextIndex = 0;
+    for (let i = this.#servers.length - 1; i > 0; i--) {
+      const j = Math.floor(this.#random() * (i + 1));
+      [this.#servers[i], this.#servers[j]] = [this.#servers[j], this.#servers[i]];
+    }
+  }
+
+  get length(): number {
+    return this.#servers.length;
+  }
+
+  /**
+   * True if every server has been tried since the last healthy connection and a new round is about to start.
+   */
+  get isRoundDone(): boolean {
+    return this.#attemptCount > 0 && this.#attemptCount % this.#servers.length === 0;
+  }
+
+  /** Delay before trying the next server, in ms. Nonzero only between rounds. */
+  get delayMs(): number {
+    if (!this.isRoundDone) return 0;
+    const round = this.#attemptCount / this.#servers.length;
+    return (
+      Math.min(maxRoundDelayMs, minRoundDelayMs * 2 ** Math.min(round - 1, 10)) * (0.5 + this.#random() / 2)
+    );
+  }
+
+  /** The server that `take` will return. */
+  get next(): ServerAddress {
+    return this.#servers[this.#nextIndex];
+  }
+
+  /** Skips the next server. */
+  skip(): void {
+    this.#nextIndex = (this.#nextIndex + 1) % this.#servers.length;
+  }
+
+  take(): ServerAddress {
+    const server = this.next;
+    this.#attemptCount++;
+    this.skip();
+    return server;
+  }
+
+  /** Resets the backoff after a healthy connection, so that the next server is tried immediately. */
+  reset(): void {
+    this.#attemptCount = 0;
+  }
+}
+
+function getServerSetKey(servers: readonly ServerAddress[]): string {
+  return servers
+    .map(({ host, port }) => `${host}:${port}`)
+    .sort()
+    .join();
+}
+
+/** Initial delay between probes for a read-write server, in ms. It doubles after each probe. */
+const minProbeDelayMs = 100;
+const maxProbeDelayMs = 10_000;
+/** Timeout for a server's response, in ms. */
+const probeTimeoutMs = 2000;
+
+/**
+ * Probes the servers until a read-write server accepts a new session, and leaves that server as
+ * `servers.next`. The current session cannot be resumed, because it is local to the read-only server.
+ * Resolves with the handshake response, or with null if `stopPromise` resolves first.
+ */
+export async function findReadWriteServer(
+  platform: ClientPlatform,
+  servers: ServerList,
+  request: Omit<ConnectRequest, "protocolVersion">,
+  stopPromise: Promise<unknown>,
+): Promise<HandshakeResponse | null> {
+  let isStopped = false;
+  let wake = (): void => {};
+  void stopPromise.then(() => {
+    isStopped = true;
+    wake();
+  });
+  for (let delayMs = minProbeDelayMs; ; delayMs = Math.min(delayMs * 2, maxProbeDelayMs)) {
+    await new Promise<void>((resolve) => {
+      const cancel = platform.setTimer(delayMs, resolve);
+      wake = () => {
+        cancel();
+        resolve();
+      };
+    });
+    if (isStopped) return null;
+    const noopListener = { onEvent: () => {}, onReply: () => {} };
+    const connection = new ServerConnection(platform, servers.next, probeTimeoutMs, noopListener);
+    const response = await connection.open(request, false).catch(() => null);
+    connection.drop(new Error("server probe finished"));
+    if (isStopped) return null;
+    if (response !== null && response.timeOut > 0) return response;
+    servers.skip();
+  }
 }

@@ -3,6 +3,7 @@ import type { Codec, Infer } from "../../../protocol/jute/schema.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { OpCode, requestTypes } from "../../../protocol/opcodes.ts";
 import { replyBodies, requestBodies } from "../../../protocol/records/bodiesByOpcode.ts";
+import { ConnectionLossError } from "../errors.ts";
 
 const writeOpCodes: ReadonlySet<number> = new Set(
   Object.entries(requestTypes).flatMap(([type, { kind }]) => (kind === "write" ? [Number(type)] : [])),
@@ -132,4 +133,15 @@ export class Call<Type extends RequestType = RequestType> {
     this.#isSettled = true;
     this.#reject(reason);
   }
+}
+
+export function createConnectionLossError({ path, bytes, isSuspect }: AnyCall): ConnectionLossError {
+  const message = isSuspect
+    ? "repeated connection loss on this request"
+    : `connection lost on a request of ${bytes} bytes, which may exceed jute.maxbuffer (default ` +
+      `${defaultMaxRequestBytes})`;
+  if (!isSuspect && bytes <= defaultMaxRequestBytes) return new ConnectionLossError(path);
+  const error = new ConnectionLossError(path, path === "" ? message : `${path}: ${message}`);
+  // Flag an oversized request so that `keepSession` does not retry it.
+  return Object.assign(error, { isOversized: bytes > defaultMaxRequestBytes });
 }

@@ -3,7 +3,7 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
 import { limitNodeName, StatsTrack } from "../../core/tree/quota/statsTrack.ts";
-import { getChildPath, getParentPath, getAncestorPaths } from "../../util/znodePaths.ts";
+import { getAncestorPaths, getChildPath, getParentPath } from "../../util/znodePaths.ts";
 import {
   buildCreateOp,
   buildCreateOpFromZnode,
@@ -13,7 +13,6 @@ import {
   opOverheadBytes,
   type OpGroup,
 } from "./batchOps.ts";
-import type { PreservedField } from "./exportLineFormat.ts";
 import {
   builtinPaths,
   isQuotaPath,
@@ -30,6 +29,8 @@ import {
   type Znode,
   type ZnodeSource,
 } from "./znodeSource.ts";
+
+export type PreservedField = "data" | "acl";
 
 /** The desired state of the znodes on a server. */
 export interface DesiredState<Source = ZnodeSource> {

@@ -1,15 +1,20 @@
+import type { ACL } from "../../../protocol/records/client.ts";
+import { formatPerms, parsePermLetter } from "../../core/auth/aclFormat.ts";
 import { limitNodeName, statNodeName } from "../../core/tree/quota/statsTrack.ts";
-import { getChildPath, getParentPath } from "../../util/znodePaths.ts";
-import type { DesiredState } from "./diff.ts";
-import {
-  formatLine,
-  InvalidLineError,
-  parseLine,
-  type ByteCodec,
-  type PreservedField,
-} from "./exportLineFormat.ts";
+import { maxTtlMs } from "../../core/tree/znode/ephemeralOwner.ts";
+import { escapeInvisible } from "../../util/escapeInvisible.ts";
+import { getChildPath, getParentPath, isValidPath } from "../../util/znodePaths.ts";
+import { openAcl } from "./batchOps.ts";
+import type { DesiredState, PreservedField } from "./diff.ts";
 import { builtinPaths, isQuotaStatsPath, isServerManaged, quotaRoot, withQuotaRoot } from "./systemPaths.ts";
-import { emptyZnode, walkZnodes, type Znode, type ZnodeSource } from "./znodeSource.ts";
+import {
+  decodeText,
+  emptyZnode,
+  isSameAcl,
+  walkZnodes,
+  type Znode,
+  type ZnodeSource,
+} from "./znodeSource.ts";
 
 /**
  * Stores the znodes parsed from an import file, parents first. Must initially contain `/`, `/zookeeper` and
@@ -119,4 +124,166 @@ export function countPersistentChildren(tree: ZnodeSource, path: string): number
     if (tree.isPersistent(child) && !unexportedPaths.has(child)) count++;
   }
   return count;
+}
+
+/** A znode parsed from one line of an export file. */
+export interface ZnodeLine {
+  readonly path: string;
+  readonly data: Uint8Array | null;
+  readonly acl: ACL[];
+  readonly isContainer: boolean;
+  /** 0 if the znode has no TTL. */
+  readonly ttlMs: number;
+  /**
+   * The sequence number of the next sequential child. On import, the counter is at least the number of
+   * children in the export.
+   */
+  readonly nextSequence: number;
+  /**
+   * The fields to preserve if the znode already exists. A line without data changes only the fields that it
+   * specifies.
+   */
+  readonly preservedFields: readonly PreservedField[];
+}
+
+/** Conversions between bytes and strings, implemented for Node and for browsers. */
+export interface ByteCodec {
+  encodeUtf8(text: string): Uint8Array;
+  toBase64(bytes: Uint8Array): string;
+  /** May return arbitrary bytes if the string is not valid base64. */
+  fromBase64(text: string): Uint8Array;
+}
+
+/**
+ * Returns the export line for a znode, without a line terminator. Fields with default values are omitted.
+ *
+ * @param childCount Number of exported children. Importing each child advances the sequence counter by one.
+ */
+export function formatLine(path: string, znode: Znode, childCount: number, codec: ByteCodec): string {
+  const { data, acl, kind, ttlMs, created: nextSequence } = znode;
+  const text = data === null ? null : decodeText(data);
+  const fields = {
+    path,
+    ...(text === null && data !== null ? { base64: codec.toBase64(data) } : { data: text }),
+    ...(acl.length === 0 || isSameAcl(acl, openAcl) ? {} : { acl: acl.map(formatAclEntry) }),
+    ...(kind === "container" ? { container: true } : {}),
+    ...(kind === "ttl" ? { ttlMs } : {}),
+    ...(nextSequence > childCount ? { next: nextSequence } : {}),
+  };
+  // Escape invisible characters to make the file readable. This does not change the parsed JSON value.
+  return escapeInvisible(JSON.stringify(fields));
+}
+
+/** Formats an ACL entry as `scheme:id:permissions`. */
+export function formatAclEntry({ perms, id }: ACL): string {
+  return `${id.scheme}:${id.id}:${formatPerms(perms)}`;
+}
+
+const fieldNames: ReadonlySet<string> = new Set([
+  "path",
+  "data",
+  "base64",
+  "acl",
+  "container",
+  "ttlMs",
+  "next",
+]);
+
+/** Thrown for an invalid line in an import file. The message describes the problem and how to fix it. */
+export class InvalidLineError extends Error {}
+
+/** Parses a line. Throws an `InvalidLineError` if it is invalid. */
+export function parseLine(line: string, codec: ByteCodec): ZnodeLine {
+  let value: unknown;
+  try {
+    value = JSON.parse(line);
+  } catch {
+    throw new InvalidLineError(
+      `${quoteValue(line)} is not valid JSON; expected a line such as {"path":"/a","data":"text"}`,
+    );
+  }
+  if (typeof value !== "object" || value === null || Array.isArray(value))
+    throw new InvalidLineError(
+      `${quoteValue(line)} is not a JSON object; expected a line such as {"path":"/a","data":"text"}`,
+    );
+  const fields: Readonly<Record<string, unknown>> = { ...value };
+  const unknownField = Object.keys(fields).find((name) => !fieldNames.has(name));
+  if (unknownField !== undefined)
+    throw new InvalidLineError(
+      `unknown field ${JSON.stringify(unknownField)}; valid fields are ${[...fieldNames].join(", ")}`,
+    );
+  const { path, container = false, ttlMs = 0, next = 0 } = fields;
+  if (typeof path !== "string" || !isValidPath(path))
+    throw new InvalidLineError(`invalid path ${quoteValue(path)}; expected a znode path such as "/a/b"`);
+  if (typeof container !== "boolean")
+    throw new InvalidLineError(`invalid container value ${quoteValue(container)}; set it to true or omit it`);
+  if (!isIntegerUpTo(ttlMs, Number(maxTtlMs)) || (container && ttlMs !== 0))
+    throw new InvalidLineError(
+      `invalid ttlMs ${quoteValue(ttlMs)}; expected milliseconds as an integer (a container cannot ` +
+        "have a TTL)",
+    );
+  if (!isIntegerUpTo(next, 2 ** 31 - 1))
+    throw new InvalidLineError(
+      `invalid next value ${quoteValue(next)}; expected the next sequence number, such as 42`,
+    );
+  const { data, base64, acl } = fields;
+  const isPartial = data === undefined && base64 === undefined;
+  return {
+    path,
+    data: parseData(fields, codec),
+    acl: parseAcl(acl),
+    isContainer: container,
+    ttlMs,
+    nextSequence: next,
+    preservedFields: !isPartial ? [] : acl === undefined ? ["data", "acl"] : ["data"],
+  };
+}
+
+function isIntegerUpTo(value: unknown, max: number): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max;
+}
+
+function parseData({ data, base64 }: Readonly<Record<string, unknown>>, codec: ByteCodec): Uint8Array | null {
+  if (base64 === undefined) {
+    if (data === undefined || data === null) return null;
+    if (typeof data === "string") return codec.encodeUtf8(data);
+    throw new InvalidLineError(
+      `invalid data ${quoteValue(data)}; use a string, or use the base64 field instead`,
+    );
+  }
+  if (data !== undefined)
+    throw new InvalidLineError("data and base64 are mutually exclusive; remove one of them");
+  const bytes = typeof base64 === "string" ? codec.fromBase64(base64) : null;
+  if (bytes === null || codec.toBase64(bytes) !== base64)
+    throw new InvalidLineError(`invalid or truncated base64 value ${quoteValue(base64)}`);
+  return bytes;
+}
+
+function parseAcl(acl: unknown): ACL[] {
+  if (acl === undefined) return openAcl;
+  const hint = 'expected an array such as ["world:anyone:r","digest:bob:aGFzaA==:cdrwa"]';
+  if (!Array.isArray(acl) || acl.length === 0)
+    throw new InvalidLineError(`invalid acl ${quoteValue(acl)}; ${hint}`);
+  return acl.map((entry: unknown) => {
+    const aclEntry = typeof entry === "string" ? parseAclEntry(entry) : null;
+    if (aclEntry === null) throw new InvalidLineError(`invalid acl entry ${quoteValue(entry)}; ${hint}`);
+    return aclEntry;
+  });
+}
+
+/** Parses `scheme:id:permissions`. Returns null for any other input. */
+export function parseAclEntry(text: string): ACL | null {
+  const match = /^([^:]+):([\s\S]*):([cdrwa]*)$/.exec(text);
+  if (match === null) return null;
+  const [, scheme, id, letters] = match;
+  return {
+    perms: Array.from(letters, parsePermLetter).reduce((perms, bit) => perms | bit, 0),
+    id: { scheme, id },
+  };
+}
+
+/** Quotes and truncates a value for use in a message. */
+function quoteValue(value: unknown): string {
+  const text = typeof value === "string" ? value : (JSON.stringify(value) ?? "missing");
+  return escapeInvisible(JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text));
 }

@@ -4,8 +4,8 @@ import { isReady, maxUnresponsiveTicks } from "../../core/metrics/healthChecks.t
 import type { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
+import { getReadiness } from "../../server/admin/healthRoutes.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
-import { getReadiness } from "../../server/admin/status/healthResponseFormat.ts";
 import { isWildcardHost } from "../../server/config/listenAddress.ts";
 import type { ElectionStatus, MemberRole, MemberStatus, ServerEvent } from "../messages/feed.ts";
 

@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { WebSocketServer, type WebSocket } from "ws";
-import type { AccessGuard } from "../../server/admin/commandAuthorization.ts";
+import type { AccessGuard } from "../../server/admin/auth.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
 import { formatJavaAddress } from "../../server/net/addresses.ts";
 import type { ClientStream } from "../../server/net/clientSocket.ts";
-import { FeedHub, type UpgradeRequest } from "./feedHub.ts";
+import { FeedHub, type UpgradeRequest } from "./feedConnections.ts";
 import { ReadOnlyFilter } from "./readOnlyFilter.ts";
 
 const lengthPrefixBytes = 4;

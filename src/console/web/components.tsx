@@ -74,21 +74,6 @@ export function FilterField({ text, hint }: { text: Signal<string>; hint: string
   );
 }
 
-export function CredentialFields({ placeholder }: { placeholder?: string }): JSX.Element {
-  return (
-    <>
-      <label>
-        Username
-        <input name="name" required autocomplete="username" placeholder={placeholder} />
-      </label>
-      <label>
-        Password
-        <input name="password" type="password" autocomplete="current-password" />
-      </label>
-    </>
-  );
-}
-
 /** A decorative icon, defined by an SVG path in a 20x20 viewBox. */
 export function Icon({ path }: { path: string }): JSX.Element {
   return (

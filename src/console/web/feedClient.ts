@@ -27,7 +27,7 @@ import {
   type ReceivedEvent,
 } from "./mergeEvents.ts";
 import { maxReportAgeMs, mergeMembers } from "./mergeMembers.ts";
-import { buildWebSocketUrl, currentCredentials, zk } from "./sessionAndLogin.ts";
+import { buildWebSocketUrl, currentCredentials, zk } from "./session.ts";
 
 /** Maximum number of metrics samples retained per member: about an hour at one sample per second. */
 const maxSamples = 3700;

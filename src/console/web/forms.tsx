@@ -5,7 +5,7 @@ import { ErrorCode } from "../../../protocol/errorCodes.ts";
 import { ZooKeeperError, type ZooKeeper } from "../../client/browser/browserClient.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { formatBytes } from "./format.ts";
-import { zk } from "./sessionAndLogin.ts";
+import { zk } from "./session.ts";
 
 const unknownOutcomeCodes: ReadonlySet<number> = new Set([
   ErrorCode.CONNECTIONLOSS,

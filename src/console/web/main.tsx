@@ -4,7 +4,7 @@ import { openFeed } from "./feedClient.ts";
 import { installFocusRecovery } from "./focusRecovery.ts";
 import { pollServers } from "./gateway/status.tsx";
 import { App } from "./layout/app.tsx";
-import { maintainSession } from "./sessionAndLogin.ts";
+import { maintainSession } from "./session.ts";
 
 await loadEnvironment();
 const root = document.getElementById("console");

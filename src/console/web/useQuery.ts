@@ -8,7 +8,7 @@ import {
   type QueryParams,
   type ResponseByKind,
 } from "./feedClient.ts";
-import { currentCredentials } from "./sessionAndLogin.ts";
+import { currentCredentials } from "./session.ts";
 
 const retryDelayMs = 1000;
 /** Delay before the first retry. It is short, because the feed connects soon after the page loads. */

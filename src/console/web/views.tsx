@@ -1,45 +1,12 @@
-import type { ComponentType, JSX, TargetedSubmitEvent } from "preact";
+import type { ComponentType } from "preact";
 import { ChartsView } from "./charts/view.tsx";
-import { CredentialFields } from "./components.tsx";
 import { ConfigurationView } from "./configuration/view.tsx";
 import { EnsembleView } from "./ensemble/view.tsx";
-import { access, logInAsAdmin, server } from "./feedClient.ts";
 import { ServersView, UnavailableView } from "./gateway/serversView.tsx";
+import { withAdminLogin } from "./login.tsx";
 import { SessionsView } from "./sessions/view.tsx";
 import { TransactionsView } from "./transactions/view.tsx";
 import { TreeView } from "./tree/view.tsx";
-
-/** Wraps a view so that it first prompts for AdminServer credentials if the server requires them. */
-function withAdminLogin(Body: ComponentType): ComponentType {
-  return () => (access.value?.login === "needed" ? <AdminLoginForm /> : <Body />);
-}
-
-function AdminLoginForm(): JSX.Element {
-  const handleSubmit = (event: TargetedSubmitEvent<HTMLFormElement>): void => {
-    event.preventDefault();
-    const formData = new FormData(event.currentTarget);
-    logInAsAdmin(`digest ${String(formData.get("name"))}:${String(formData.get("password"))}`);
-  };
-  const error = access.value?.error;
-  return (
-    <form class="panel gate" onSubmit={handleSubmit}>
-      <h2>Administrator login</h2>
-      <p>
-        {server.value?.guest === undefined
-          ? "This server is reachable from other machines, so this view requires AdminServer credentials."
-          : "This view requires the observer's superuser credentials, which are stored in the “login” " +
-            "file in its data directory."}
-      </p>
-      <CredentialFields placeholder="super" />
-      <p role="alert" class={error === undefined ? "unseen" : "note bad"}>
-        {error}
-      </p>
-      <button type="submit" class="primary">
-        Log in
-      </button>
-    </form>
-  );
-}
 
 /** A top-level view of the console. */
 interface View {

@@ -1,16 +1,16 @@
-import { QuotaReporter } from "../tree/quota/quotaReporter.ts";
+import { QuotaReporter } from "../tree/quota/quotaMetrics.ts";
 import { ConnectResponder } from "./clients/connectCodec.ts";
-import { RejectionLog } from "./clients/connectionCountLimits.ts";
 import { ConnectionManager } from "./clients/connectionManager.ts";
 import { WatcherCleaner } from "./clients/deadWatcherCleaner.ts";
-import { MemoryAdmission } from "./clients/memoryAdmission.ts";
 import { ReplySender } from "./clients/replySender.ts";
-import { RequestThrottleQueue } from "./clients/requestThrottleQueue.ts";
 import { SessionLeases } from "./clients/sessionLeases.ts";
 import { SuperuserAuthThrottle } from "./clients/superuserAuthThrottle.ts";
 import { WatchNotifier } from "./clients/watchNotifier.ts";
+import { RejectionLog } from "./limits/connectionLimits.ts";
+import { MemoryAdmission } from "./limits/lowMemory.ts";
+import { RequestThrottleQueue } from "./limits/requestThrottle.ts";
 import { ServerState } from "./serverState.ts";
-import { RequestRecorder } from "./telemetry/requestRecorder.ts";
+import { RequestRecorder } from "./telemetry/requestAndCommitMetrics.ts";
 import { Prep } from "./writes/prep.ts";
 
 /**

@@ -1,10 +1,46 @@
-import type { AccessControl, AuthEnforcement } from "../auth/accessControl.ts";
+import type { AccessControl } from "../auth/accessControl.ts";
+import type { AuthEnforcement } from "../auth/authEnforcement.ts";
 import type { SaslNegotiation } from "../auth/sasl/negotiation.ts";
-import type { AuditLog } from "./telemetry/auditLineFormat.ts";
+import type { ConnectionThrottleOptions, ConnectionWeights } from "./limits/connectionLimits.ts";
 import type { ServerHooks } from "./telemetry/hooks.ts";
-import type { ConnectionThrottleOptions, ConnectionWeights } from "./throttle/connectionThrottle.ts";
-import type { RequestThrottleOptions } from "./throttle/requestThrottle.ts";
 import type { PrepOptions } from "./writes/prepContext.ts";
+
+/** The destination for audit log entries, and the user name recorded for the server's own operations. */
+export interface AuditLog {
+  readonly serverUser: string;
+  /** Writes an entry. ZooKeeper logs failures at error level and all other entries at info level. */
+  write(line: string, isFailure: boolean): void;
+}
+
+/**
+ * Settings for `RequestThrottle`, each documented with its ZooKeeper property name. See
+ * `defaultRequestThrottleOptions` for the defaults.
+ */
+export interface RequestThrottleOptions {
+  /**
+   * request_throttle_max_requests: maximum number of requests in the pipeline. Additional requests are
+   * queued. 0 means no limit.
+   */
+  readonly maxRequests: number;
+  /**
+   * request_throttle_stall_time: delay in ms before a stalled request is reevaluated. If 0 or less, the
+   * request waits until another request completes.
+   */
+  readonly stallTimeMs: number;
+  /**
+   * request_throttle_drop_stale: whether to drop stale requests and close their connections. Has no effect
+   * unless `maxRequests` is set.
+   */
+  readonly dropStale: boolean;
+  /** request_stale_connection_check: whether requests from a closed connection are considered stale. */
+  readonly staleConnectionCheck: boolean;
+  /** request_stale_latency_check: whether requests older than their session timeout are considered stale. */
+  readonly staleLatencyCheck: boolean;
+  /**
+   * throttled_op_wait_time: queue time in ms after which a request fails with THROTTLEDOP. 0 means no limit.
+   */
+  readonly throttledOpWaitTimeMs: number;
+}
 
 /** Options that control how a server handles clients. The I/O layer builds them from the configuration. */
 export interface ServerOptions {

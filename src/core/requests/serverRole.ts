@@ -1,6 +1,5 @@
 import type { AuthId } from "../auth/authId.ts";
-import type { EnsembleState } from "../zab/quorum/quorumConfig.ts";
-import type { QuorumVerifier } from "../zab/quorum/quorumVerifiers.ts";
+import type { EnsembleState, QuorumVerifier } from "../zab/quorum/quorumConfig.ts";
 
 /** The role of a server in its ensemble, with its links to the other servers. */
 export type Role = StandaloneRole | LeaderRole | LearnerRole | ReadOnlyRole;

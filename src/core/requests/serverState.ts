@@ -5,18 +5,24 @@ import { ServerStats } from "../metrics/serverStats.ts";
 import { TrafficSampler } from "../metrics/trafficSampling.ts";
 import type { TxnLog } from "../storage/types.ts";
 import type { Tree } from "../tree/tree.ts";
-import { PendingRequestCounter, type ClientConnection } from "./clients/clientConnection.ts";
+import type { ClientConnection } from "./clients/clientConnection.ts";
 import type { Effects } from "./effects.ts";
+import {
+  LargeRequestLimiter,
+  OutstandingRequests,
+  PendingRequestCounter,
+} from "./limits/outstandingAndLargeRequests.ts";
 import type { ServerOptions } from "./serverOptions.ts";
 import type { Role } from "./serverRole.ts";
-import type { GlobalSessionRegistry, SessionRegistry, SessionTimeouts } from "./sessions/session.ts";
 import {
   LearnerSessionTracker,
   SessionTracker,
   UpgradeableSessionTracker,
+  type GlobalSessionRegistry,
+  type SessionRegistry,
+  type SessionTimeouts,
 } from "./sessions/sessionTracker.ts";
 import { ServerHooks } from "./telemetry/hooks.ts";
-import { LargeRequestLimiter, OutstandingRequests } from "./throttle/outstandingAndLargeRequests.ts";
 import { WatchTables } from "./watches/watchManager.ts";
 
 /** The recovered state that a new server starts from. */

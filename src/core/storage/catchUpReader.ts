@@ -1,10 +1,9 @@
-import { assert } from "../../util/assert.ts";
 import { copyToSlab } from "../../util/slabAllocator.ts";
 import type { CommittedProposal } from "./committedLog.ts";
 import { parseSnapshotName } from "./fileNames.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
 import { findDataFiles, listExistingDir, type StorageDirs } from "./findDataFiles.ts";
-import { isNextZxid, readPreviousZxid, readRecordZxid } from "./logGapDetection.ts";
+import { isNextZxid, readPreviousZxid, readRecordZxid } from "./logGapsAndDuplicates.ts";
 import { readLog } from "./logReader.ts";
 
 /** Estimated object overhead per transaction, in bytes. This is often larger than the transaction's data. */
@@ -17,66 +16,6 @@ export function estimateTxnBytes(length: number): number {
 
 /** Receives the transactions read from disk, or null if the learner needs a snapshot instead. */
 export type HistoryCallback = (history: readonly CommittedProposal[] | null) => void;
-
-interface QueuedRead<Learner> {
-  readonly learner: Learner;
-  readonly read: (maxBytes: number, done: HistoryCallback) => void;
-  readonly done: HistoryCallback;
-}
-
-/**
- * Queues the disk reads of transactions that learners missed during a long outage. Reads run one at a time,
- * so that each read knows the remaining memory budget. A learner that needs more than the budget receives a
- * streamed snapshot instead.
- */
-export class HistoryReadQueue<Learner extends { readonly isClosed: boolean }> {
-  readonly #maxBytes: number;
-  readonly #reservedBytesByLearner = new Map<Learner, number>();
-  /** Queued reads, at most one per learner. The read at the head of the queue is in progress. */
-  readonly #queue: QueuedRead<Learner>[] = [];
-
-  constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes;
-  }
-
-  /**
-   * Queues a read for the learner. `read` is called when the entry reaches the front of the queue, and `done`
-   * when the read completes. Neither is called if the learner has disconnected.
-   */
-  enqueue(learner: Learner, read: QueuedRead<Learner>["read"], done: HistoryCallback): void {
-    this.#queue.push({ learner, read, done });
-    if (this.#queue.length === 1) this.#startNextRead();
-  }
-
-  /** Releases the memory reserved for a learner that has received its history or disconnected. */
-  release(learner: Learner): void {
-    this.#reservedBytesByLearner.delete(learner);
-  }
-
-  #startNextRead(): void {
-    while (this.#queue.length > 0 && this.#queue[0].learner.isClosed) this.#queue.shift();
-    if (this.#queue.length === 0) return;
-    const queuedRead = this.#queue[0];
-    const { learner, read, done } = queuedRead;
-    let remainingBytes = this.#maxBytes;
-    for (const bytes of this.#reservedBytesByLearner.values()) remainingBytes -= bytes;
-    read(remainingBytes, (history) => {
-      assert(this.#queue.at(0) === queuedRead, "history read completed twice for the same learner");
-      if (!learner.isClosed) {
-        if (history !== null) this.#reservedBytesByLearner.set(learner, estimateHistoryBytes(history));
-        done(history);
-      }
-      this.#queue.shift();
-      this.#startNextRead();
-    });
-  }
-}
-
-function estimateHistoryBytes(history: readonly CommittedProposal[]): number {
-  let bytes = 0;
-  for (const { data } of history) bytes += estimateTxnBytes(data.length);
-  return bytes;
-}
 
 /** Thrown to stop reading once all required transactions have been found. */
 class HistoryCompleteSignal extends Error {}

@@ -11,8 +11,8 @@ import { LogDirectory } from "./logDirectoryId.ts";
 import { LogWriter } from "./logWriter.ts";
 import { purgeDataDirs } from "./purge.ts";
 import { replaceCorruptData } from "./quarantineCorruptData.ts";
+import { SnapshotTrigger } from "./snapCountTrigger.ts";
 import type { Inflater } from "./snapshotReader.ts";
-import { SnapshotTrigger } from "./snapshotTrigger.ts";
 import {
   prepareSnapshot,
   writeSnapshot,

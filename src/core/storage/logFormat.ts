@@ -1,5 +1,5 @@
 import { adler32 } from "../../../protocol/checksums.ts";
-import { getReadLimitBytes } from "../../util/byteSizes.ts";
+import { getReadLimitBytes } from "../../util/recordSizeLimit.ts";
 import { readInt32 } from "../tree/znode/statLayout.ts";
 
 /**
@@ -9,7 +9,7 @@ export const logMagic = 0x5a4b4c47;
 export const logHeaderBytes = 16;
 /**
  * Offset of the dbid field, which holds 0 or encodes the last zxid before this log (see
- * `logGapDetection.ts`).
+ * `logGapsAndDuplicates.ts`).
  */
 export const previousZxidOffset = 8;
 /** Size of a record header: an int64 checksum and an int32 length. */

@@ -12,7 +12,7 @@ import {
   recordHeaderBytes,
   writeLogHeader,
 } from "./logFormat.ts";
-import { encodePreviousZxid } from "./logGapDetection.ts";
+import { encodePreviousZxid } from "./logGapsAndDuplicates.ts";
 
 /**
  * Buffer size of a long-lived block, enough for 1,000 writes of 1 KB. Unused pages take no physical memory.

@@ -1,6 +1,7 @@
 import { formatHex, getCounter } from "../../../protocol/zxidAndHex.ts";
-import { getReadLimitBytes } from "../../util/byteSizes.ts";
+import { getReadLimitBytes } from "../../util/recordSizeLimit.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import { canStartEmpty, consumeInitializeFile } from "./dbAutocreate.ts";
 import { SnapshotError } from "./errors.ts";
 import {
   expectedDirectoryIdFileName,
@@ -11,7 +12,6 @@ import {
 import { datasync, startDatasync, wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
 import {
   findDataFiles,
-  getParentDir,
   type LogFile,
   type SnapshotFile,
   type StorageDirs,
@@ -19,11 +19,16 @@ import {
 } from "./findDataFiles.ts";
 import { LogDirectory } from "./logDirectoryId.ts";
 import { describeLogEnd } from "./logFormat.ts";
-import { createLogGapError, readPreviousZxid, readRecordZxid, ZxidOrderChecker } from "./logGapDetection.ts";
+import {
+  createLogGapError,
+  readPreviousZxid,
+  readRecordZxid,
+  ZxidOrderChecker,
+} from "./logGapsAndDuplicates.ts";
 import { classifyTail, readLog, type LogScan } from "./logReader.ts";
 import { inspectSnapshot } from "./snapshotFormat.ts";
 import { readSnapshot, type Inflater } from "./snapshotReader.ts";
-import type { RecoveryListener, SnapshotSink, TxnSink } from "./types.ts";
+import type { RecoveryListener, RecoveryOptions, SnapshotSink, TxnSink } from "./types.ts";
 
 /** Replay progress is logged for logs larger than this many bytes. */
 const largeLogBytes = 64 * 1024 * 1024;
@@ -211,26 +216,6 @@ async function warnIfMisnamedSnapshot(
       { code: "MISSING_DATA", reason },
     );
   }
-}
-
-export interface RecoveryOptions {
-  readonly maxJuteLength: number;
-  /** snapshot.trust.empty: logs without a snapshot are applied to an empty tree. */
-  readonly trustEmptySnapshot: boolean;
-  readonly datadirAutocreate: boolean;
-  /** db.autocreate: empty data directories are treated as a new database. Defaults to true. */
-  readonly dbAutocreate?: boolean;
-  /**
-   * True for an ensemble member. With db.autocreate=false, the member can start with empty data directories
-   * and sync from a leader, but must not lead until it has synced. `lastZxid` is then -1, and the member's
-   * vote does not count.
-   */
-  readonly canSyncFromLeader?: boolean;
-  /**
-   * True if starting without data is normal and needs no warning, as in an ensemble that bootstraps
-   * automatically.
-   */
-  readonly isEmptyStartExpected?: boolean;
 }
 
 export interface RecoveryResult {
@@ -531,48 +516,4 @@ function checkCanStartWithoutSnapshot(
       { code: "NO_SNAPSHOT" },
     );
   }
-}
-
-/**
- * Deletes the `initialize` file next to version-2 and returns whether it existed. With db.autocreate=false,
- * this file is required to create a new database (spec/disk.md#empty-data). DIFFERS: ZooKeeper checks only
- * dataLogDir, even though zkServer-initialize.sh creates the file in dataDir.
- */
-async function consumeInitializeFile(fileSystem: FileSystem, dirs: StorageDirs): Promise<boolean> {
-  let hasFile = false;
-  for (const parent of new Set([getParentDir(dirs.snapshots), getParentDir(dirs.logs)])) {
-    if ((await fileSystem.list(parent))?.some(({ name }) => name === "initialize") !== true) continue;
-    await fileSystem.remove(`${parent}/initialize`);
-    hasFile = true;
-  }
-  return hasFile;
-}
-
-/**
- * Returns true if the server may create a new database in empty directories, or false if it must sync from a
- * leader. Throws if neither is allowed.
- */
-function canStartEmpty(
-  dirs: StorageDirs,
-  { dbAutocreate = true, canSyncFromLeader = false, isEmptyStartExpected = false }: RecoveryOptions,
-  listener: RecoveryListener,
-): boolean {
-  if (dbAutocreate) return true;
-  const file = `${getParentDir(dirs.snapshots)}/initialize`;
-  const problem = `no database in ${dirs.snapshots}, and db.autocreate is false`;
-  if (!canSyncFromLeader)
-    throw new ZabraError(
-      problem,
-      `to start with an empty database, create the file ${file} or set db.autocreate=true`,
-      { code: "NO_DATABASE" },
-    );
-  const reason = `${problem}, so this server does not vote until it has synced with a leader`;
-  if (isEmptyStartExpected) listener.onProgress(reason);
-  else
-    listener.warn(
-      `${reason}. If this is a new ensemble, stop all servers, create the file ${file} on each, and ` +
-        "restart them",
-      { code: "MISSING_DATA", reason },
-    );
-  return false;
 }

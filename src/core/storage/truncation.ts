@@ -3,7 +3,7 @@ import { parseLogName, parseSnapshotName } from "./fileNames.ts";
 import { datasync, wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
 import { listExistingDir, type StorageDirs } from "./findDataFiles.ts";
 import { logHeaderBytes } from "./logFormat.ts";
-import { readRecordZxid } from "./logGapDetection.ts";
+import { readRecordZxid } from "./logGapsAndDuplicates.ts";
 import { readLog } from "./logReader.ts";
 
 /**

@@ -2,6 +2,26 @@ import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import type { SnapshotNode } from "./snapshotFormat.ts";
 
+export interface RecoveryOptions {
+  readonly maxJuteLength: number;
+  /** snapshot.trust.empty: logs without a snapshot are applied to an empty tree. */
+  readonly trustEmptySnapshot: boolean;
+  readonly datadirAutocreate: boolean;
+  /** db.autocreate: empty data directories are treated as a new database. Defaults to true. */
+  readonly dbAutocreate?: boolean;
+  /**
+   * True for an ensemble member. With db.autocreate=false, the member can start with empty data directories
+   * and sync from a leader, but must not lead until it has synced. `lastZxid` is then -1, and the member's
+   * vote does not count.
+   */
+  readonly canSyncFromLeader?: boolean;
+  /**
+   * True if starting without data is normal and needs no warning, as in an ensemble that bootstraps
+   * automatically.
+   */
+  readonly isEmptyStartExpected?: boolean;
+}
+
 /** The server's interface for appending to the log. `StorageListener.onSynced` reports durability. */
 export interface TxnLog {
   /**

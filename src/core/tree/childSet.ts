@@ -1,7 +1,7 @@
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { assert } from "../../util/assert.ts";
 import { spreadHashCode } from "../jvm/hashCode.ts";
-import { JavaHashTable, noEntry, type HashEntries } from "../jvm/hashTable.ts";
+import { JavaHashTable, noEntry, type HashEntries } from "../jvm/hashSet.ts";
 import { LinkColumn } from "./columns.ts";
 import type { NodeRef } from "./nodeRef.ts";
 import type { PathStore } from "./pathStore.ts";

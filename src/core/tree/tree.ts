@@ -1,4 +1,4 @@
-import type { DataTree } from "./dataTree.ts";
+import { DataTree } from "./dataTree.ts";
 
 /**
  * The public interface of the data tree: the znodes with their ACLs and quotas, and the tree digest. A

@@ -17,7 +17,7 @@ import {
   LearnerConnections,
   type LearnerMasterNetwork,
   type LearnerMasterOptions,
-} from "./leader/learnerConnections.ts";
+} from "./leader/learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "./leader/learnerHandler.ts";
 import { LearnerSyncer } from "./leader/learnerSyncer.ts";
 import type { QuorumConfig } from "./quorum/quorumConfig.ts";

@@ -3,7 +3,7 @@ import { zeroConfigOrigin } from "./defaultsAndOverrides.ts";
 import { toListenHost, type ListenAddress } from "./listenAddress.ts";
 import type { Membership } from "./serverList.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
-import { explainMissingSetting } from "./zooCfgReader.ts";
+import { explainMissingSetting } from "./zooCfgParser.ts";
 
 /**
  * Port and socket settings. At least one client address is set, except on a member that serves no clients.

@@ -4,8 +4,8 @@ import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ExplicitConfig } from "./defaultsAndOverrides.ts";
-import { escapePath } from "./lenientParser.ts";
 import type { ConfigEntry, Settings } from "./settingsStore.ts";
+import { escapePath } from "./zooCfgParser.ts";
 
 /**
  * Resolves ambiguous dataDir and dataLogDir values such as `/x # note` or `~/x`. Zabra corrects such values,

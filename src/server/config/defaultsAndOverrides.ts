@@ -1,8 +1,13 @@
 import { ZabraError, type MessageParts } from "../../util/zabraError.ts";
-import type { Environment } from "./lenientParser.ts";
 import { isLoopback } from "./listenAddress.ts";
-import type { ConfigEntry, Settings } from "./settingsStore.ts";
-import { readPropertiesFile } from "./zooCfgReader.ts";
+import {
+  applyEntries,
+  describeSetting,
+  Settings,
+  type ConfigEntry,
+  type Environment,
+} from "./settingsStore.ts";
+import { readPropertiesFile } from "./zooCfgParser.ts";
 
 /**
  * Configuration sources. All are optional; if none is given, the defaults for running without a zoo.cfg
@@ -160,4 +165,26 @@ export function getZeroConfigDefaults(
     if (isCli) defaults["zabra.console"] = "true";
   }
   return Object.entries(defaults).map(([key, value]) => ({ key, value, origin: zeroConfigOrigin }));
+}
+
+/**
+ * Applies the defaults for running without a zoo.cfg. Every other source, including a -D option, overrides
+ * them.
+ */
+export function applyZeroConfigDefaults(settings: Settings, defaults: readonly ConfigEntry[]): void {
+  const unsetDefaults = defaults.filter(({ key }) => !settings.properties.has(`zookeeper.${key}`));
+  applyEntries(settings, unsetDefaults);
+}
+
+/**
+ * Warns if a server without a zoo.cfg accepts remote clients, because its defaults are meant for local use
+ * only.
+ */
+export function warnIfExposed(settings: Settings): void {
+  const hostSetting = settings.find("clientPortAddress");
+  if (hostSetting === undefined || isLoopback(hostSetting.value)) return;
+  settings.notices.warn(
+    `${describeSetting("clientPortAddress", hostSetting)}: remote clients can connect`,
+    "use a zoo.cfg to configure access control",
+  );
 }

@@ -25,9 +25,8 @@ import { createFileError, readTextFile, trimBlanks } from "../../node/textFile.t
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { Log } from "../log/logger.ts";
-import { escapePath, normalizeLines } from "./lenientParser.ts";
 import { parseJavaProperties } from "./propertiesFileParser.ts";
-import { readPropertiesFile } from "./zooCfgReader.ts";
+import { escapePath, normalizeLines, readPropertiesFile } from "./zooCfgParser.ts";
 
 /** Returns the file path for a committed configuration. The name ends with the version in hexadecimal. */
 export function getDynamicFilePath(configFile: string, version: bigint): string {

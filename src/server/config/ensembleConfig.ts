@@ -21,7 +21,7 @@ import {
   type QuorumSaslConfig,
   type QuorumTlsConfig,
 } from "./quorumSecurityConfig.ts";
-import type { ConfigEntry, Settings } from "./settingsStore.ts";
+import { Settings, type ConfigEntry } from "./settingsStore.ts";
 import { readIntAtLeast } from "./storageConfig.ts";
 
 /** Configuration of an ensemble member. */
@@ -327,4 +327,25 @@ function readTickLimit(settings: Settings, name: "initLimit" | "syncLimit"): num
         "an ensemble requires this setting (typical values, in ticks: initLimit=10, syncLimit=5)",
       )
     : settings.createError(name, "must be a positive number of ticks");
+}
+
+/** Validates the quorum settings. Invalid values abort startup even on a standalone server. */
+export function validateQuorumSettings(settings: Settings): void {
+  if (settings.getInt("electionAlg") !== 3)
+    throw settings.createError("electionAlg", "must be 3", "remove the setting");
+  const peerType = settings.getString("peerType", "participant").toLowerCase();
+  if (peerType !== "participant" && peerType !== "observer") {
+    throw settings.createError("peerType", "must be participant or observer");
+  }
+  const isSaslEnabled = settings.getBoolean("quorum.auth.enableSasl");
+  const isServerSaslRequired = settings.getBoolean("quorum.auth.serverRequireSasl");
+  const isLearnerSaslRequired = settings.getBoolean("quorum.auth.learnerRequireSasl");
+  if (isLearnerSaslRequired && !isSaslEnabled)
+    throw settings.createError("quorum.auth.learnerRequireSasl", "requires quorum.auth.enableSasl=true");
+  if (isServerSaslRequired && !(isSaslEnabled && isLearnerSaslRequired)) {
+    throw settings.createError(
+      "quorum.auth.serverRequireSasl",
+      "requires quorum.auth.learnerRequireSasl=true and quorum.auth.enableSasl=true",
+    );
+  }
 }

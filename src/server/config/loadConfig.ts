@@ -2,16 +2,22 @@ import { ZabraError, type Notice } from "../../util/zabraError.ts";
 import { checkDataDirAccess, checkDataDirs } from "./dataDirChecks.ts";
 import { resolveDataDirs } from "./dataDirResolution.ts";
 import {
+  applyZeroConfigDefaults,
   getOverrideEntries,
   getZeroConfigDefaults,
   readExplicitConfig,
+  warnIfExposed,
   type ConfigInput,
   type ExplicitConfig,
 } from "./defaultsAndOverrides.ts";
-import { collectOptionSources } from "./envFilesAndVariables.ts";
-import { warnAboutImageVariables, warnAboutJmxVariables } from "./ignoredEnvVariables.ts";
-import { collectSystemProperties } from "./jvmOptions.ts";
-import { isLoopback } from "./listenAddress.ts";
+import { validateQuorumSettings } from "./ensembleConfig.ts";
+import {
+  collectOptionSources,
+  collectSystemProperties,
+  parseHeapLimit,
+  warnAboutImageVariables,
+  warnAboutJmxVariables,
+} from "./jvmOptionsAndEnv.ts";
 import { checkJaasUsers } from "./saslAndJaasConfig.ts";
 import { buildServerConfig, type MemoryLimit, type ServerConfig } from "./serverConfig.ts";
 import { readMembership } from "./serverList.ts";
@@ -19,17 +25,18 @@ import {
   applyAliasProperties,
   applyEntries,
   ConfigNotices,
-  describeSetting,
   Settings,
-  type ConfigEntry,
   type SourcedValue,
 } from "./settingsStore.ts";
-import { resolveAlias } from "./settingsTable.ts";
-import { checkSettingSupport, checkUnreadValues } from "./settingValidation.ts";
-import { warnAboutImplausibleValues, warnAboutIneffectiveValues } from "./suspiciousValues.ts";
-import { checkUnknownSettings } from "./unrecognizedSettings.ts";
-import { parseHeapLimit } from "./xmxOption.ts";
-import { explainMissingSetting } from "./zooCfgReader.ts";
+import {
+  checkSettingSupport,
+  checkUnknownSettings,
+  checkUnreadValues,
+  reportValueProblems,
+  warnAboutImplausibleValues,
+  warnAboutIneffectiveValues,
+} from "./settingValidation.ts";
+import { explainMissingSetting } from "./zooCfgParser.ts";
 
 /** A validated server configuration. */
 export interface LoadedConfig {
@@ -106,30 +113,6 @@ function loadWithNotices(input: ConfigInput, notices: ConfigNotices): LoadedConf
   };
 }
 
-/**
- * Applies the defaults for running without a zoo.cfg. Every other source, including a -D option, overrides
- * them.
- */
-function applyZeroConfigDefaults(settings: Settings, defaults: readonly ConfigEntry[]): void {
-  const unsetDefaults = defaults.filter(({ key }) => !settings.properties.has(`zookeeper.${key}`));
-  applyEntries(settings, unsetDefaults);
-}
-
-/**
- * Reports zoo.cfg values that were corrected or are invalid, unless another source overrides the setting. A
- * corrected value produces a warning, and an invalid value aborts startup.
- */
-function reportValueProblems(settings: Settings, { entries }: ExplicitConfig): void {
-  for (const { key, origin, warning, problem } of entries) {
-    if (warning === undefined && problem === undefined) continue;
-    // `resolveDataDirs` reports these two settings, because the outcome depends on the directories' contents.
-    if (key === "dataDir" || key === "dataLogDir") continue;
-    if (settings.find(resolveAlias(key))?.origin !== origin) continue;
-    if (problem !== undefined) throw new ZabraError(`${origin}: ${problem[0]}`, problem[1]);
-    if (warning !== undefined) settings.notices.warn(`${origin}: ${warning[0]}`, warning[1]);
-  }
-}
-
 function resolveConfig(
   settings: Settings,
   input: ConfigInput,
@@ -170,38 +153,4 @@ function resolveConfig(
   if (!isMemoryOnly) checkDataDirs(config, settings);
   checkJaasUsers(settings, config.auth, config.sasl);
   return config;
-}
-
-/** Validates the quorum settings. Invalid values abort startup even on a standalone server. */
-function validateQuorumSettings(settings: Settings): void {
-  if (settings.getInt("electionAlg") !== 3)
-    throw settings.createError("electionAlg", "must be 3", "remove the setting");
-  const peerType = settings.getString("peerType", "participant").toLowerCase();
-  if (peerType !== "participant" && peerType !== "observer") {
-    throw settings.createError("peerType", "must be participant or observer");
-  }
-  const isSaslEnabled = settings.getBoolean("quorum.auth.enableSasl");
-  const isServerSaslRequired = settings.getBoolean("quorum.auth.serverRequireSasl");
-  const isLearnerSaslRequired = settings.getBoolean("quorum.auth.learnerRequireSasl");
-  if (isLearnerSaslRequired && !isSaslEnabled)
-    throw settings.createError("quorum.auth.learnerRequireSasl", "requires quorum.auth.enableSasl=true");
-  if (isServerSaslRequired && !(isSaslEnabled && isLearnerSaslRequired)) {
-    throw settings.createError(
-      "quorum.auth.serverRequireSasl",
-      "requires quorum.auth.learnerRequireSasl=true and quorum.auth.enableSasl=true",
-    );
-  }
-}
-
-/**
- * Warns if a server without a zoo.cfg accepts remote clients, because its defaults are meant for local use
- * only.
- */
-function warnIfExposed(settings: Settings): void {
-  const hostSetting = settings.find("clientPortAddress");
-  if (hostSetting === undefined || isLoopback(hostSetting.value)) return;
-  settings.notices.warn(
-    `${describeSetting("clientPortAddress", hostSetting)}: remote clients can connect`,
-    "use a zoo.cfg to configure access control",
-  );
 }

@@ -2,7 +2,7 @@ import type { AuditConfig } from "../log/auditLog.ts";
 import type { LogLevel } from "../log/levels.ts";
 import { LOG_FORMATS, parseLogFormat, type LogFormat } from "../log/lineFormat.ts";
 import type { RotatingFileConfig } from "../log/rotatingFile.ts";
-import type { Settings } from "./settingsStore.ts";
+import { describeSetting, type Settings } from "./settingsStore.ts";
 
 /** Logging configuration for the CLI. An embedded server uses the logger passed to it. */
 export interface LogConfig {
@@ -16,7 +16,7 @@ export interface LogConfig {
 
 /**
  * Reads the `log.*` and `audit.*` settings. The CLI applies logback.xml on top of them
- * (src/cli/config/applyLogback.ts).
+ * (src/cli/config/logbackXml.ts).
  */
 export function buildLogConfig(settings: Settings): { readonly log: LogConfig; readonly audit: AuditConfig } {
   const logFile = settings.getNonEmptyString("log.file");
@@ -43,4 +43,20 @@ function readLogFormat(settings: Settings): LogFormat | null {
 
 function createDefaultFileConfig(path: string): RotatingFileConfig {
   return { path, pattern: null, maxFileBytes: null, maxRotatedFiles: null, rotatedPattern: null };
+}
+
+const SUPPORTED_AUDIT_CLASSES = ["Slf4jAuditLogger", "org.apache.zookeeper.audit.Slf4jAuditLogger"];
+
+export function checkAuditSettings(settings: Settings): void {
+  const isEnabled = settings.find("audit.enable")?.value.toLowerCase() === "true";
+  const fileSetting = settings.find("audit.file");
+  if (!isEnabled && fileSetting !== undefined && fileSetting.value !== "")
+    settings.notices.warn(
+      `${describeSetting("audit.file", fileSetting)} has no effect without audit.enable=true`,
+    );
+  if (!isEnabled) return;
+  const className = settings.find("audit.impl.class")?.value;
+  if (className !== undefined && !SUPPORTED_AUDIT_CLASSES.includes(className)) {
+    throw settings.createError("audit.impl.class", "Zabra cannot load Java classes", "remove the setting");
+  }
 }

@@ -1,4 +1,4 @@
-import { type TlsSettings } from "../tls/settingTypes.ts";
+import type { TlsSettings } from "../tls/settings.ts";
 import { readHostNames, type AdminTlsConfig } from "./adminConfig.ts";
 import { toListenHost, type ListenAddress } from "./listenAddress.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";

@@ -6,7 +6,7 @@ import {
 } from "../../core/auth/sasl/jaasParser.ts";
 import type { ServerAddress } from "../../core/zab/quorum/quorumServer.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import type { TlsSettings } from "../tls/settingTypes.ts";
+import type { TlsSettings } from "../tls/settings.ts";
 import {
   buildQuorumKerberosConfig,
   findKerberosOptions,

@@ -11,9 +11,9 @@ import { createFileError, readTextFile } from "../../node/textFile.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { saslUserPrefix, type AuthConfig } from "./authConfig.ts";
 import { buildKerberosConfig, findKerberosOptions, type KerberosConfig } from "./kerberosConfig.ts";
-import { doubleQuotes } from "./lenientParser.ts";
 import { standardJvmProperties } from "./propertiesFileParser.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
+import { doubleQuotes } from "./zooCfgParser.ts";
 
 /** SASL settings for client authentication. */
 export interface SaslConfig {

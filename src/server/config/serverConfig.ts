@@ -4,7 +4,12 @@ import { buildAdminConfig, type AdminConfig } from "./adminConfig.ts";
 import { buildAuthConfig, type AuthConfig } from "./authConfig.ts";
 import { buildNetworkConfig, type NetworkConfig } from "./clientPortConfig.ts";
 import type { EnsembleConfig } from "./ensembleConfig.ts";
-import { buildLimitsConfig, type LimitsConfig } from "./limitsConfig.ts";
+import {
+  buildLimitsConfig,
+  buildThrottleConfig,
+  type LimitsConfig,
+  type ThrottleConfig,
+} from "./limitsAndThrottleConfig.ts";
 import { buildLogConfig, type LogConfig } from "./logConfig.ts";
 import { buildMetricsConfig, type MetricsConfig } from "./metricsConfig.ts";
 import { buildSaslConfig, type SaslConfig } from "./saslAndJaasConfig.ts";
@@ -13,7 +18,6 @@ import { type SessionsConfig, buildSessionsConfig } from "./sessionsConfig.ts";
 import type { Settings } from "./settingsStore.ts";
 import { getSettingSpec } from "./settingsTable.ts";
 import { buildDiskConfig, type DiskConfig } from "./storageConfig.ts";
-import { buildThrottleConfig, type ThrottleConfig } from "./throttleConfig.ts";
 import { buildClientTlsConfig, type ClientTlsConfig } from "./tlsConfig.ts";
 
 export type { DiskConfig } from "./storageConfig.ts";

@@ -14,7 +14,7 @@ import { buildEnsembleConfig, type EnsembleConfig } from "./ensembleConfig.ts";
 import { toListenHost, type ListenAddress } from "./listenAddress.ts";
 import { readMyid } from "./myid.ts";
 import { describeSetting, type ConfigEntry, type Settings } from "./settingsStore.ts";
-import { readPropertiesFile } from "./zooCfgReader.ts";
+import { readPropertiesFile } from "./zooCfgParser.ts";
 
 /**
  * Finds the server.N line of a joining or removed server, which is not in the current member list but still

@@ -1,12 +1,11 @@
 import { Notice, ZabraError, type MessageParts } from "../../util/zabraError.ts";
 import {
-  parseJavaInt,
-  parseJavaLong,
   decodeJavaInt,
   decodeJavaLong,
   parseJavaDouble,
+  parseJavaInt,
+  parseJavaLong,
 } from "./javaNumberParser.ts";
-import type { Environment } from "./lenientParser.ts";
 import {
   DOCUMENTED_ALIASES,
   findSettingSpec,
@@ -16,6 +15,8 @@ import {
   type SettingSpec,
   type ValueKind,
 } from "./settingsTable.ts";
+
+export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Collects the notices from one configuration load, deduplicated by text. */
 export class ConfigNotices {

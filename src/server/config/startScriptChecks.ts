@@ -2,11 +2,10 @@ import { readFileSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
-import { type Environment } from "./envFilesAndVariables.ts";
-import { isServerProperty } from "./jvmOptions.ts";
+import { isServerProperty, type Environment } from "./jvmOptionsAndEnv.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
 import { findSettingSpec } from "./settingsTable.ts";
-import { isSecuritySetting } from "./unrecognizedSettings.ts";
+import { isSecuritySetting } from "./settingValidation.ts";
 
 /** Matches script lines that cannot pass options to the server: comments, help text and client options. */
 const IRRELEVANT_LINE = /^(#|echo\b|(export\s+)?(CLIENT_JVMFLAGS|ZOO_DATADIR_AUTOCREATE)=)/;

@@ -1,4 +1,4 @@
-import type { StoreSettings, TlsPrefix, TlsSettings } from "../tls/settingTypes.ts";
+import type { StoreSettings, TlsPrefix, TlsSettings } from "../tls/settings.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
 
 /** TLS settings for client connections. */

@@ -1,7 +1,35 @@
 import { basename } from "node:path";
+import { formatHex } from "../../../protocol/zxidAndHex.ts";
+import { ticksPerMs } from "../../core/metrics/latencyHistogram.ts";
 import { parseLogName } from "../../core/storage/fileNames.ts";
 import type { FileHandle, FileSystem } from "../../core/storage/fileSystem.ts";
 import { monotonicMs } from "../../node/realTime.ts";
+import type { DiskConfig } from "../config/storageConfig.ts";
+import type { Log } from "../log/logger.ts";
+import type { StateMachines } from "../runtime/context.ts";
+
+/** Records the duration of a log sync, and warns if it exceeds `fsync.warningthresholdms`. */
+export function recordSyncDuration(
+  elapsedMs: number,
+  { fsyncWarningThresholdMs }: DiskConfig,
+  { core, metrics }: StateMachines,
+  log: Log,
+): void {
+  metrics?.latencies?.fsync.add(Math.trunc(elapsedMs * ticksPerMs));
+  if (core === null) return;
+  core.metrics.summaries.fsynctime.add(Math.trunc(elapsedMs));
+  if (elapsedMs <= fsyncWarningThresholdMs) return;
+  core.stats.fsyncThresholdExceedCount++;
+  log.warn(
+    {
+      elapsedMs: Math.trunc(elapsedMs),
+      thresholdMs: fsyncWarningThresholdMs,
+      zxid: formatHex(core.lastProcessedZxid),
+    },
+    `fsync-ing the write ahead log took ${Math.trunc(elapsedMs)} ms, which delays every write; ` +
+      "consider a dedicated disk for the log",
+  );
+}
 
 /**
  * Wraps a file system to time each datasync of a transaction log. `onSync` receives the duration in ms,

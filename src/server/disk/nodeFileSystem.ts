@@ -12,7 +12,7 @@ import {
 import { fsyncDirectory, writeFully, type WarningHandler } from "../../node/durableWrites.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import { getErrorMessage, toError } from "../../util/errorInspection.ts";
-import { createFileOps } from "./windowsFileRetry.ts";
+import { createFileOps } from "./platformFileOps.ts";
 
 /** The Node functions used to list a directory. Tests replace them to inject faults. */
 export interface DirectoryOps {

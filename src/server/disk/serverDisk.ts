@@ -1,27 +1,36 @@
+import { randomInt } from "node:crypto";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
-import { ticksPerMs } from "../../core/metrics/latencyHistogram.ts";
-import type { ServerMetrics } from "../../core/metrics/serverMetrics.ts";
+import type { LogMessage } from "../../core/logMessage.ts";
+import { ServerMetrics } from "../../core/metrics/serverMetrics.ts";
+import { TreeLoader } from "../../core/requests/maintenance/treeAndSessionRecovery.ts";
+import type { SessionTimeouts } from "../../core/requests/sessions/sessionTracker.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
+import { CommittedLog } from "../../core/storage/committedLog.ts";
 import type { ServerStorage, StorageListener } from "../../core/storage/diskStorage.ts";
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import { MemoryStorage } from "../../core/storage/memoryStorage.ts";
+import type { RecoveryResult } from "../../core/storage/startupRecovery.ts";
+import { DataTree } from "../../core/tree/dataTree.ts";
 import { ExitCode, getExitCode } from "../../node/exitCodes.ts";
+import { getLegacyCharsets } from "../../node/jvmCharsets.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import { getErrorMessage, isVolumeFull } from "../../util/errorInspection.ts";
-import type { DiskConfig } from "../config/serverConfig.ts";
+import { getReadLimitBytes } from "../../util/recordSizeLimit.ts";
+import type { ZabraError } from "../../util/zabraError.ts";
+import type { DiskConfig, ServerConfig } from "../config/serverConfig.ts";
 import type { Log } from "../log/logger.ts";
 import type { ServerContext, StateMachines } from "../runtime/context.ts";
 import type { FlushScheduler } from "../runtime/flushScheduler.ts";
 import type { Lifecycle } from "../runtime/lifecycle.ts";
 import type { ServerClock } from "../runtime/time/clock.ts";
+import { StartupTimer } from "../runtime/time/startupTimer.ts";
 import type { Autopurge } from "./autopurge.ts";
-import type { LockHandle } from "./createStorage.ts";
-import type { LoadedData } from "./dataLoader.ts";
+import type { LockHandle } from "./diskBackend.ts";
 import type { OpenLogs } from "./fsyncTiming.ts";
 import { SnapshotScheduler, type SnapshotSchedulerDeps } from "./snapshotScheduler.ts";
 
 /** The modules that a server needs to persist its data to disk. */
-export type DiskBackend = typeof import("./createStorage.ts");
+export type DiskBackend = typeof import("./diskBackend.ts");
 
 /**
  * The storage of a running server. Notifies `ZooKeeperServer` or `QuorumPeer` of completed log syncs, takes
@@ -64,7 +73,7 @@ export class ServerDisk implements StorageListener {
         : diskBackend.createStorage(
             config,
             this,
-            (elapsedMs) => this.#recordSyncDuration(elapsedMs),
+            (elapsedMs) => diskBackend.recordSyncDuration(elapsedMs, config.disk, stateMachines, log),
             () => flusher.canBlockOnSync(),
             this.#openLogs,
           );
@@ -111,25 +120,6 @@ export class ServerDisk implements StorageListener {
     if (this.#lifecycle.hasFailed) return;
     // Flush immediately, to send the replies and start the next log write.
     this.#flusher.run();
-  }
-
-  #recordSyncDuration(elapsedMs: number): void {
-    const { core, metrics } = this.#stateMachines;
-    metrics?.latencies?.fsync.add(Math.trunc(elapsedMs * ticksPerMs));
-    if (core === null) return;
-    core.metrics.summaries.fsynctime.add(Math.trunc(elapsedMs));
-    const { fsyncWarningThresholdMs } = this.#config;
-    if (elapsedMs <= fsyncWarningThresholdMs) return;
-    core.stats.fsyncThresholdExceedCount++;
-    this.#log.warn(
-      {
-        elapsedMs: Math.trunc(elapsedMs),
-        thresholdMs: fsyncWarningThresholdMs,
-        zxid: formatHex(core.lastProcessedZxid),
-      },
-      `fsync-ing the write ahead log took ${Math.trunc(elapsedMs)} ms, which delays every write; ` +
-        "consider a dedicated disk for the log",
-    );
   }
 
   /**
@@ -242,4 +232,69 @@ function estimateSnapshotSize(core: ZooKeeperServer | null, isCompressed: boolea
   if (core === null) return 0;
   const { approximateDataSize, nodeCount } = core.tree;
   return (approximateDataSize + nodeCount * nodeOverheadBytes) * (isCompressed ? minCompressionRatio : 1);
+}
+
+/** The data loaded at startup, which the server uses to serve clients and to join its ensemble. */
+export interface LoadedData {
+  readonly tree: DataTree;
+  readonly timeouts: SessionTimeouts;
+  readonly lastZxid: bigint;
+  readonly metrics: ServerMetrics;
+  readonly loader: TreeLoader;
+  /** Recently committed transactions. Populated only in an ensemble. */
+  readonly committedLog: CommittedLog;
+  /** Result of recovery from disk. Null for an in-memory server or if the data is corrupt. */
+  readonly recovery: RecoveryResult | null;
+  /**
+   * Why an ensemble member's data cannot be read, or null if the data is intact. The member may then repair
+   * itself from the other members.
+   */
+  readonly corruption: ZabraError | null;
+}
+
+export function createTree(treeConfig: ServerConfig["tree"]): DataTree {
+  return new DataTree({ ...treeConfig, legacyCharsets: getLegacyCharsets }, randomInt(2 ** 32));
+}
+
+/**
+ * Loads the snapshot and logs into a new tree, and repairs incomplete writes left by a killed server. Rejects
+ * with ZabraError if recovery would lose data. On an ensemble member, a corruption error is returned in
+ * `corruption` instead. An in-memory server starts with an empty tree.
+ * @param onStart Called with the loader before anything is read, so that the caller can report progress.
+ */
+export async function loadData(
+  { disk, ensemble, limits, tree: treeConfig, metrics: metricsConfig }: ServerConfig,
+  storage: ServerStorage,
+  report: (entry: LogMessage) => void,
+  onStart: (loader: TreeLoader) => void = () => undefined,
+): Promise<LoadedData> {
+  const tree = createTree(treeConfig);
+  const timeouts: SessionTimeouts = new Map();
+  const maxJuteLength = getReadLimitBytes(limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes);
+  const loader = new TreeLoader(tree, timeouts, treeConfig.digestEnabled, maxJuteLength, report);
+  onStart(loader);
+  const startupTimer = new StartupTimer();
+  // A member must know the digest of its data before it joins the ensemble.
+  loader.shouldDeferDigests = ensemble === null;
+  loader.onSnapshotLoaded = () => startupTimer.onSnapshotLoaded();
+  const committedLog = new CommittedLog(disk.commitLogCount);
+  if (ensemble !== null) {
+    const { createCommittedLogAppender } = await import("../../core/zab/peer/peerData.ts");
+    loader.onTxn = createCommittedLogAppender(committedLog);
+  }
+  let recovery: RecoveryResult | null = null;
+  let corruption: ZabraError | null = null;
+  try {
+    recovery = await storage.recover(loader, loader);
+  } catch (error) {
+    const { isCorruptionError } = await import("../../core/storage/repairPolicy.ts");
+    if (ensemble === null || !isCorruptionError(error)) throw error;
+    corruption = error;
+  }
+  if (recovery === null) tree.reset();
+  const metrics = new ServerMetrics(Math.random);
+  if (metricsConfig !== null) metrics.enableExport();
+  if (recovery !== null) startupTimer.recordMetrics(metrics, recovery, loader.mismatchCount);
+  const lastZxid = recovery?.lastZxid ?? 0n;
+  return { tree, timeouts, lastZxid, metrics, loader, committedLog, recovery, corruption };
 }

@@ -10,7 +10,7 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadClientKerberosOptions } from "../config/saslAndJaasConfig.ts";
 import type { SaslConfig, ServerConfig } from "../config/serverConfig.ts";
-import { buildKerberosEnv } from "./environment.ts";
+import { buildKerberosEnv } from "./krb5ConfAndReplayCache.ts";
 
 /** Authenticates clients with Kerberos, with one GSSAPI exchange per connection. */
 export class KerberosAuthenticator {

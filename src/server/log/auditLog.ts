@@ -1,4 +1,5 @@
-import { formatAuditLine, type AuditLog } from "../../core/requests/telemetry/auditLineFormat.ts";
+import type { AuditLog } from "../../core/requests/serverOptions.ts";
+import { formatAuditLine } from "../../core/requests/telemetry/auditTrail.ts";
 import { getCurrentUser } from "../../node/currentUser.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { formatLogbackTime } from "./lineFormat.ts";

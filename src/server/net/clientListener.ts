@@ -1,9 +1,9 @@
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import type { GssResult, GssStep } from "../../core/auth/sasl/gssapi.ts";
 import type { LogMessage } from "../../core/logMessage.ts";
-import { TraceMask } from "../../core/metrics/traceMask.ts";
 import type { ClientConnection, ConnectionOrigin } from "../../core/requests/clients/clientConnection.ts";
 import type { Effects } from "../../core/requests/effects.ts";
+import { TraceMask } from "../../core/requests/telemetry/requestTracing.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import type { ClientAddresses } from "../../core/zab/quorum/quorumServer.ts";
 import { clearTimeout, monotonicMs, setTimeout } from "../../node/realTime.ts";
@@ -11,7 +11,7 @@ import { toMebibytes } from "../../util/byteSizes.ts";
 import { LogRateLimiter } from "../../util/logRateLimiter.ts";
 import type { ZabraError } from "../../util/zabraError.ts";
 import { countResponsePackets, FourLetterCommands } from "../admin/fourLetter/commands.ts";
-import { detectForeignProtocol, type ClientCommand } from "../admin/fourLetter/namesAndWhitelist.ts";
+import type { ClientCommand } from "../admin/fourLetter/namesAndWhitelist.ts";
 import { joinIntoChunks, type Lines } from "../admin/fourLetter/textChunks.ts";
 import type { LiveServerView } from "../admin/status/liveServerView.ts";
 import type { KerberosAuthenticator } from "../kerberos/authenticator.ts";
@@ -25,7 +25,9 @@ import type { ClientPortReconfig } from "./clientPortReconfig.ts";
 import { ClientPorts, type ClientPortKind } from "./clientPorts.ts";
 import { ClientScheduler, FlushQueue } from "./clientScheduler.ts";
 import { ClientSocket, type AcceptedClient, type ClientSocketDeps } from "./clientSocket.ts";
-import { type EarlyClientDeps } from "./notServingConnections.ts";
+import type { EarlyClientDeps } from "./connectionsDuringStartup.ts";
+import { StuckClientDetector } from "./stuckClientDetector.ts";
+import { describeForeignProtocol } from "./wrongProtocol.ts";
 
 /**
  * Connects client sockets to one `ZooKeeperServer` instance. Passes frames directly to `core`, and answers
@@ -156,68 +158,6 @@ class ClientService implements ClientSocketDeps {
       this.#lifecycle.crash(error);
       return "";
     }
-  }
-}
-
-/** Returns a hint if the first four bytes, read as `length`, belong to another protocol such as TLS. */
-function describeForeignProtocol(length: number): string | null {
-  switch (detectForeignProtocol(length)) {
-    case "TLS":
-      return (
-        "received a TLS handshake on the plaintext client port; connect the client to " +
-        "secureClientPort, or enable client.portUnification"
-      );
-    case "HTTP":
-      return "received an HTTP request on the client port, which does not serve HTTP";
-    case "PROXY":
-      return (
-        "received a PROXY protocol header, which ZooKeeper does not support; remove send-proxy " +
-        "(HAProxy) or proxy_protocol (nginx) for this port"
-      );
-    case "SSH":
-      return "received an SSH handshake on the client port, which does not serve SSH";
-    default:
-      return null;
-  }
-}
-
-/** Output counters of a client connection. */
-interface OutputCounters {
-  /** Number of bytes waiting to be sent to the client. */
-  readonly unsentBytes: number;
-  /** Number of bytes sent to the client so far. */
-  readonly sentBytes: number;
-}
-
-/** Minimum unsent output for a client to count as stuck. The server also pauses reading above this size. */
-const stuckThresholdBytes = 1024 * 1024;
-/**
- * Number of checks without progress after which a client is considered stuck. A single write can be many
- * megabytes, and counts as progress only when it completes.
- */
-const maxStalledChecks = 10;
-
-/** Detects clients that are not reading their output, by checking all clients periodically. */
-export class StuckClientDetector<T extends OutputCounters> {
-  /** For each client with a backlog: its `sentBytes`, and the number of checks since that value changed. */
-  #progressByClient = new Map<T, { readonly sentBytes: number; readonly stalledChecks: number }>();
-
-  /**
-   * Returns the clients that have more than a megabyte unsent and made no progress in the last ten checks.
-   */
-  find(clients: Iterable<T>): T[] {
-    const previousProgress = this.#progressByClient;
-    this.#progressByClient = new Map();
-    const stuckClients: T[] = [];
-    for (const client of clients) {
-      const { unsentBytes, sentBytes } = client;
-      if (unsentBytes <= stuckThresholdBytes) continue;
-      const previous = previousProgress.get(client);
-      const stalledChecks = previous?.sentBytes === sentBytes ? previous.stalledChecks + 1 : 0;
-      if (stalledChecks >= maxStalledChecks) stuckClients.push(client);
-      else this.#progressByClient.set(client, { sentBytes, stalledChecks });
-    }
-    return stuckClients;
   }
 }
 

@@ -13,8 +13,8 @@ import { formatJavaAddress } from "./addresses.ts";
 import type { AcceptedClient } from "./clientSocket.ts";
 import { isTlsEnabled, openClientStores, readStoreFile } from "./clientTlsStores.ts";
 import { checkPortConflicts } from "./conflictingPortSettings.ts";
+import { EarlyClient, type EarlyClientDeps } from "./connectionsDuringStartup.ts";
 import { createListenError, getSystemErrorCode, type PortSpec } from "./listenErrors.ts";
-import { type EarlyClientDeps, EarlyClient } from "./notServingConnections.ts";
 import { PortListener } from "./portListener.ts";
 
 /**

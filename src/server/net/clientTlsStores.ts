@@ -3,7 +3,7 @@ import { createSecureContext } from "node:tls";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
-import type { TlsRole } from "../tls/settingTypes.ts";
+import type { TlsRole } from "../tls/settings.ts";
 import type { TlsServerOptions } from "../tls/types.ts";
 
 /** Reads a key store, trust store or password file for the client ports. */

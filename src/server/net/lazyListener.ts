@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, isIP, type Socket } from "node:net";
 import { isWildcardHost, toListenHost } from "../config/listenAddress.ts";
-import { checkPortOverlap } from "./portInUseProbe.ts";
+import { checkPortOverlap } from "./portListener.ts";
 
 /**
  * A listener for the control API, the fault injection port or a test server's console. These ports are rarely

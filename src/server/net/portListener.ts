@@ -2,7 +2,6 @@ import type { EventEmitter } from "node:events";
 import { Server, type AddressInfo } from "node:net";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { resolveListenAddresses } from "./addresses.ts";
-import { checkPortOverlap } from "./portInUseProbe.ts";
 
 /** Address and port to listen on. */
 interface ListenOptions {
@@ -157,4 +156,18 @@ function closeServer(server: PortServer): Promise<void> {
     if (!server.listening) server.once("close", () => resolve());
     server.close(() => resolve());
   });
+}
+
+/**
+ * Rejects with EADDRINUSE if another program listens on an overlapping address, as `listen` does on Linux.
+ * Call this before listening. On macOS, BSD and Windows, a socket can bind 127.0.0.1 while another program
+ * listens on all addresses at the same port, and vice versa. One program then silently receives the other's
+ * connections.
+ *
+ * @param host Null for all addresses of the machine.
+ */
+export async function checkPortOverlap(host: string | null, port: number): Promise<void> {
+  if (process.platform === "linux" || port === 0) return;
+  const { rejectIfListening } = await import("./listenAddressChecks.ts");
+  await rejectIfListening(host, port);
 }

@@ -3,9 +3,9 @@ import { FrameSplitter } from "../../../protocol/frameSplitter.ts";
 import { JuteError } from "../../../protocol/jute/juteError.ts";
 import { Notification, notificationBytesMax } from "../../../protocol/records/election.ts";
 import { shouldKeepOutgoingConnection, VoteSendQueue } from "../../core/zab/election/connectionRules.ts";
-import { clearInterval, setImmediate, setInterval } from "../../node/realTime.ts";
+import { setImmediate } from "../../node/realTime.ts";
 import { assert } from "../../util/assert.ts";
-import { ElectionDialer, formatAddresses } from "./electionDialer.ts";
+import { ElectionDialer, formatAddresses, RedialTimer } from "./electionDialer.ts";
 import { ElectionPort, type ElectionPortListener, type ElectionPortOptions } from "./electionListener.ts";
 import type { DialTarget } from "./transport.ts";
 
@@ -112,38 +112,6 @@ export function isReachable(host: string, port: number, timeoutMs: number): Prom
     socket.once("connect", () => finish(true));
     socket.on("error", (error: NodeJS.ErrnoException) => finish(hostUpCodes.has(error.code ?? "")));
   });
-}
-
-const redialIntervalMs = 1000;
-
-/**
- * During leader election, redials each server with a queued vote once per second, because the next vote may
- * not be sent for up to a minute. DIFFERS: ZooKeeper dials only when it sends a vote, so elections are slow
- * if a peer's DNS record is created late.
- */
-class RedialTimer {
-  readonly #isLooking: () => boolean;
-  readonly #dialAll: () => void;
-  #timer: NodeJS.Timeout | null = null;
-
-  /** @param dialAll Dials all servers that have a queued vote. */
-  constructor(isLooking: () => boolean, dialAll: () => void) {
-    this.#isLooking = isLooking;
-    this.#dialAll = dialAll;
-  }
-
-  /** Called when a vote is queued because there is no connection. */
-  start(): void {
-    this.#timer ??= setInterval(() => {
-      if (this.#isLooking()) this.#dialAll();
-      else this.stop();
-    }, redialIntervalMs).unref();
-  }
-
-  stop(): void {
-    clearInterval(this.#timer ?? undefined);
-    this.#timer = null;
-  }
 }
 
 interface ElectionConnectionsOptions extends ElectionPortOptions {

@@ -1,7 +1,7 @@
 import { isIP, type Socket } from "node:net";
 import { ElectionProtocol, InitialMessage } from "../../../protocol/records/election.ts";
 import { shouldKeepOutgoingConnection } from "../../core/zab/election/connectionRules.ts";
-import { monotonicMs } from "../../node/realTime.ts";
+import { clearInterval, monotonicMs, setInterval } from "../../node/realTime.ts";
 import type { DialTarget, PeerTransport } from "./transport.ts";
 import { destroySocket, type FailureLevel } from "./unidentifiedConnections.ts";
 
@@ -302,4 +302,36 @@ export class ElectionDialer {
 
 export function formatAddresses(addresses: readonly DialTarget[]): string {
   return addresses.map(({ host, port }) => `${host}:${port}`).join(", ");
+}
+
+const redialIntervalMs = 1000;
+
+/**
+ * During leader election, redials each server with a queued vote once per second, because the next vote may
+ * not be sent for up to a minute. DIFFERS: ZooKeeper dials only when it sends a vote, so elections are slow
+ * if a peer's DNS record is created late.
+ */
+export class RedialTimer {
+  readonly #isLooking: () => boolean;
+  readonly #dialAll: () => void;
+  #timer: NodeJS.Timeout | null = null;
+
+  /** @param dialAll Dials all servers that have a queued vote. */
+  constructor(isLooking: () => boolean, dialAll: () => void) {
+    this.#isLooking = isLooking;
+    this.#dialAll = dialAll;
+  }
+
+  /** Called when a vote is queued because there is no connection. */
+  start(): void {
+    this.#timer ??= setInterval(() => {
+      if (this.#isLooking()) this.#dialAll();
+      else this.stop();
+    }, redialIntervalMs).unref();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer ?? undefined);
+    this.#timer = null;
+  }
 }

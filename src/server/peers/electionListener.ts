@@ -4,8 +4,8 @@ import { initialAddressBytesMax, InitialMessage } from "../../../protocol/record
 import { classifyIncomingConnection } from "../../core/zab/election/connectionRules.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
-import { detectForeignProtocol } from "../admin/fourLetter/namesAndWhitelist.ts";
 import { PortListener } from "../net/portListener.ts";
+import { detectForeignProtocol } from "../net/wrongProtocol.ts";
 import type { DescriptorReserve } from "../runtime/limits/fileDescriptors.ts";
 import type { ElectionDialer, ElectionDialerOptions } from "./electionDialer.ts";
 import type { DialTarget } from "./transport.ts";

@@ -4,7 +4,7 @@ import { quorumAuthMagic, QuorumAuthPacket, QuorumAuthStatus } from "../../../pr
 import { GssapiClient, GssapiServer, type GssAction, type GssResult } from "../../core/auth/sasl/gssapi.ts";
 import { GssAuthenticator, type GssExchange } from "../../node/gss/authenticator.ts";
 import type { QuorumKerberosConfig } from "../config/kerberosConfig.ts";
-import { buildKerberosEnv, type DataDirConfig } from "../kerberos/environment.ts";
+import { buildKerberosEnv, type DataDirConfig } from "../kerberos/krb5ConfAndReplayCache.ts";
 import { TicketRenewer } from "../kerberos/ticketRenewal.ts";
 import { AuthPacketReader, type QuorumSasl, type SaslListener } from "./quorumDigestMd5.ts";
 import type { KnownHostsProvider } from "./quorumTls.ts";

@@ -18,7 +18,7 @@ import {
 } from "../tls/peerVerification.ts";
 import { RevocationChecker } from "../tls/revocation/checker.ts";
 import { buildSecureContextOptions, SecureContextCache } from "../tls/secureContext.ts";
-import { selectStores } from "../tls/settingTypes.ts";
+import { selectStores } from "../tls/settings.ts";
 import type { TlsLog, TlsServerOptions } from "../tls/types.ts";
 import { findHostsByAddress } from "./hostResolver.ts";
 import { destroySocket, type HandshakeListener } from "./unidentifiedConnections.ts";

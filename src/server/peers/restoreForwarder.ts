@@ -4,7 +4,7 @@ import { QuorumPacket } from "../../../protocol/records/quorum.ts";
 import { RestoreOutcome, restorePacketType, RestoreRequest } from "../../../protocol/records/restore.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import type { RestoreResult } from "../disk/snapshotRestore/types.ts";
+import type { RestoreResult } from "../disk/snapshotAndRestore.ts";
 import type { Log } from "../log/logger.ts";
 import { ChunkQueue, PacketSocket, type PacketSocketListener } from "./packetSocket.ts";
 import type { DialTarget, PeerTransport } from "./transport.ts";

@@ -3,7 +3,7 @@ import type { Log } from "../log/logger.ts";
 import type { ServerContext, StateMachines } from "./context.ts";
 import type { FlushScheduler } from "./flushScheduler.ts";
 import type { Lifecycle } from "./lifecycle.ts";
-import { StallDetector } from "./stallDetector.ts";
+import { StallDetector } from "./pauseMonitor.ts";
 import type { ServerClock } from "./time/clock.ts";
 
 /**

@@ -9,20 +9,20 @@ import { readClientHello, TLS_HANDSHAKE, type ClientHello } from "./clientHello.
 import { describeEarlyClose, type ConnectionInfo } from "./handshakeErrors.ts";
 import { checkKeyLengths } from "./keyStrengthAndUsage.ts";
 import {
-  verifyPeerHostName,
   createHandshakeError,
-  getTrustedCertificate,
   getCertificateChain,
+  getTrustedCertificate,
   getX509Identities,
   reverseDnsLookup,
-  SessionExpiryChecker,
+  verifyPeerHostName,
   type HostNamesLookup,
   type ReverseLookup,
   type TlsIdentity,
 } from "./peerVerification.ts";
 import { RevocationChecker, type RevocationOptions } from "./revocation/checker.ts";
 import { SecureContextCache } from "./secureContext.ts";
-import type { TlsSettings } from "./settingTypes.ts";
+import { SessionExpiryChecker } from "./sessionResumption.ts";
+import type { TlsSettings } from "./settings.ts";
 import type { ClientAuth, TlsLog, TlsServerOptions } from "./types.ts";
 
 /** Callbacks for the result of peeking at a connection's first bytes. Exactly one of them is called, once. */

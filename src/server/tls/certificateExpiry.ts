@@ -9,7 +9,7 @@ import {
   type ValidityPeriod,
 } from "./keyStrengthAndUsage.ts";
 import { isValidForHost } from "./peerVerification.ts";
-import type { TlsPrefix } from "./settingTypes.ts";
+import type { TlsPrefix } from "./settings.ts";
 import type { TlsLog, TlsServerOptions } from "./types.ts";
 
 /** How long before a certificate expires to start warning: 30 days, which leaves time to renew it. */

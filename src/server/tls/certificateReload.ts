@@ -5,7 +5,7 @@ import { clearInterval, clearTimeout, setInterval, setTimeout, wallMs } from "..
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ExpiryMonitor } from "./certificateExpiry.ts";
 import { buildSecureContextOptions } from "./secureContext.ts";
-import { selectStores, type RoleStores, type TlsRole, type TlsSettings } from "./settingTypes.ts";
+import { selectStores, type RoleStores, type TlsRole, type TlsSettings } from "./settings.ts";
 import type { ReadFile } from "./storeContent.ts";
 import type { TlsLog, TlsServerOptions } from "./types.ts";
 

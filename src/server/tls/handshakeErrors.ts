@@ -1,4 +1,4 @@
-import type { TlsPrefix } from "./settingTypes.ts";
+import type { TlsPrefix } from "./settings.ts";
 
 /** Describes both ends of a connection, for use in error messages. */
 export interface ConnectionInfo {

@@ -9,7 +9,6 @@ import {
   describeUntrustedCertificate,
   type ConnectionInfo,
 } from "./handshakeErrors.ts";
-import { getChainValidityPeriod, getValidityPeriod } from "./keyStrengthAndUsage.ts";
 import type { ClientAuth } from "./types.ts";
 import { findCommonName, formatSubjectName } from "./x500Name.ts";
 
@@ -96,50 +95,6 @@ export function createHandshakeError(
     return new ZabraError(describeEarlyClose(connectionInfo), "", { code: "ERR_TLS_HANDSHAKE" });
   const text = typeof reason === "string" ? describeHandshakeFailure(reason, connectionInfo) : error.message;
   return new ZabraError(text, "", { code: "ERR_TLS_HANDSHAKE" });
-}
-
-/**
- * Maximum size of the chain expiry map. Only chains in which an issuer expires before the leaf certificate
- * are tracked, and such chains are rare.
- */
-const maxTrackedChains = 10_000;
-
-/**
- * Rejects resumed TLS sessions whose certificates have expired. OpenSSL verifies certificates only in the
- * initial handshake, and a resumed session retains only the peer's leaf certificate.
- */
-export class SessionExpiryChecker {
-  readonly #connectionInfo: ConnectionInfo;
-  /**
-   * Expiration time of each chain in wall-clock milliseconds, keyed by the fingerprint of its leaf
-   * certificate.
-   */
-  readonly #chainExpiryByLeaf = new Map<string, number>();
-
-  constructor(connectionInfo: ConnectionInfo) {
-    this.#connectionInfo = connectionInfo;
-  }
-
-  /** Throws {@link ZabraError} if any certificate in the session's chain has expired. */
-  check(chain: readonly X509Certificate[], nowMs: number): void {
-    const [leaf] = chain;
-    const leafExpiryMs = getValidityPeriod(leaf).untilMs;
-    const chainExpiryMs = getChainValidityPeriod(chain).untilMs;
-    // Skip a chain that has already expired: the handshake succeeded, so OpenSSL must have used a different
-    // issuer certificate from the trust store.
-    if (chainExpiryMs < leafExpiryMs && chainExpiryMs > nowMs)
-      this.#trackChain(leaf.fingerprint256, chainExpiryMs);
-    if (nowMs >= Math.min(leafExpiryMs, this.#chainExpiryByLeaf.get(leaf.fingerprint256) ?? Infinity))
-      throw new ZabraError(describeUntrustedCertificate("CERT_HAS_EXPIRED", this.#connectionInfo), "", {
-        code: "ERR_TLS_PEER",
-      });
-  }
-
-  #trackChain(fingerprint: string, chainExpiryMs: number): void {
-    this.#chainExpiryByLeaf.set(fingerprint, chainExpiryMs);
-    const [oldestFingerprint] = this.#chainExpiryByLeaf.keys();
-    if (this.#chainExpiryByLeaf.size > maxTrackedChains) this.#chainExpiryByLeaf.delete(oldestFingerprint);
-  }
 }
 
 /** Returns the forward-confirmed reverse DNS name of an address, or undefined if there is none. */

@@ -1,7 +1,7 @@
 import { constants } from "node:crypto";
 import type { SecureVersion } from "node:tls";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
-import type { TlsSettings } from "./settingTypes.ts";
+import type { TlsSettings } from "./settings.ts";
 
 /** Enabled protocols in the format that node:tls expects. */
 interface ProtocolOptions {

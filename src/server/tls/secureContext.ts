@@ -17,7 +17,7 @@ import {
   type ValidityPeriod,
 } from "./keyStrengthAndUsage.ts";
 import { buildProtocolOptions, DEFAULT_CIPHERSUITES, toOpensslSuites } from "./protocolsAndCiphers.ts";
-import { selectStores, type TlsRole, type TlsSettings } from "./settingTypes.ts";
+import { selectStores, type TlsRole, type TlsSettings } from "./settings.ts";
 import { type ReadFile } from "./storeContent.ts";
 import type { ClientAuth, TlsServerOptions } from "./types.ts";
 

@@ -10,11 +10,12 @@ import { runServer, type Server } from "../../server/server.ts";
 import type { ServerInternals, TestHooks } from "../../server/testHooks.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConnectionTracker } from "./connectionTracker.ts";
+import type { DiskFaults } from "./diskFaults.ts";
 import { FaultProxy } from "./faultProxy.ts";
-import type { ClusterSpace } from "./faultRegistry.ts";
+import type { ClusterSpace } from "./faults.ts";
 import { createMemberConfig } from "./memberConfig.ts";
 import type { MemberNetwork, PartitionMode } from "./memberNetwork.ts";
-import { MemoryDisk, type DiskFaults } from "./memoryDiskAndFaults.ts";
+import { MemoryDisk } from "./memoryDisk.ts";
 import { createSocketPair } from "./memorySocket.ts";
 import type { ClusterOptions } from "./types.ts";
 import { withUnrefPorts } from "./unrefPorts.ts";
@@ -223,7 +224,7 @@ export class ClusterMember {
     if (options.log === undefined) emitProcessWarnings(notices);
     else for (const { level, text } of notices) log[level](text);
     this.#clock = new MemberClock();
-    const durableDisk = await import("../../server/disk/createStorage.ts");
+    const durableDisk = await import("../../server/disk/diskBackend.ts");
     this.#maxFrameBytes = config.limits.juteMaxBufferBytes;
     const server = await withUnrefPorts(() =>
       runServer(config, { log, testHooks: this.#createTestHooks(durableDisk) }),

@@ -1,11 +1,18 @@
 import { ErrorCode } from "../../../protocol/errorCodes.ts";
 import { EventType } from "../../../protocol/flags.ts";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
-import type { FaultProxy, ProxyListener, TriggeredFault } from "./faultProxy.ts";
-import type { ClusterSpace, FaultRegistry, FaultTarget, InjectedFault } from "./faultRegistry.ts";
-import type { FaultKind, OpName } from "./parseFault.ts";
-import type { ParsedRequest, ParsedResponse } from "./proxyFrames.ts";
-import { pickRandomFault, SeededRandom } from "./randomFaults.ts";
+import type { FaultProxy, ParsedRequest, ParsedResponse, ProxyListener } from "./faultProxy.ts";
+import {
+  pickRandomFault,
+  SeededRandom,
+  type ClusterSpace,
+  type FaultKind,
+  type FaultRegistry,
+  type FaultTarget,
+  type InjectedFault,
+  type OpName,
+  type TriggeredFault,
+} from "./faults.ts";
 import type { ConnectionEvent } from "./types.ts";
 
 /** The parts of the test cluster that `ConnectionTracker` depends on. */

@@ -1,4 +1,6 @@
 import { setTimeout } from "../../node/realTime.ts";
+import { ZabraError } from "../../util/zabraError.ts";
+import type { ClusterMember } from "./clusterMember.ts";
 
 /** Maximum time that an operation waits for a leader. An election takes less than a second. */
 const leaderTimeoutMs = 10_000;
@@ -27,4 +29,14 @@ export async function waitForLeader<Member extends { readonly isLeader: boolean 
   const findLeader = (): Member | undefined => members.find(({ isLeader }) => isLeader);
   await pollUntil(() => isCanceled() || findLeader() !== undefined, leaderTimeoutMs);
   return findLeader();
+}
+
+/** Resolves with the leader, or rejects if there is none. */
+export async function requireLeader(members: readonly ClusterMember[]): Promise<ClusterMember> {
+  const leader = await waitForLeader(members);
+  if (leader !== undefined) return leader;
+  throw new ZabraError(
+    "cannot write because there is no leader",
+    "start, resume or rejoin enough servers to form a quorum",
+  );
 }

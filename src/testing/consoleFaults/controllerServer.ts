@@ -14,7 +14,7 @@ import {
   isLoopbackHostHeader,
   matchesSecret,
   rejectWebSocket,
-} from "../../server/admin/http/controlPortGuard.ts";
+} from "../../server/admin/http/requestChecks.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 

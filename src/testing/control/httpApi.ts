@@ -6,10 +6,10 @@ import {
   type ServerResponse,
 } from "node:http";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
-import { isLoopbackHostHeader, matchesSecret } from "../../server/admin/http/controlPortGuard.ts";
+import { isLoopbackHostHeader, matchesSecret } from "../../server/admin/http/requestChecks.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { getHttpStatus, ZabraError } from "../../util/zabraError.ts";
-import { createSharedResourceError } from "../cluster/parseFault.ts";
+import { createSharedResourceError } from "../cluster/faults.ts";
 import type { TestSpace } from "../spaces.ts";
 import type { FaultSpec, TestOperations } from "../testOperations.ts";
 import type { PartitionOptions, TestServer, TestServerMember } from "../testServer.ts";

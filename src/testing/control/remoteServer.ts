@@ -4,11 +4,12 @@ import { text } from "node:stream/consumers";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError, type ZabraErrorCode } from "../../util/zabraError.ts";
-import { formatValue, parseSessionId } from "../cluster/parseFault.ts";
+import { formatValue } from "../cluster/formatValue.ts";
+import { parseSessionId } from "../cluster/sessionIds.ts";
 import type { FaultHit, SessionId, SessionInfo } from "../cluster/types.ts";
+import type { TestEvent } from "../events.ts";
 import type { FaultSpec } from "../testOperations.ts";
 import { getPartitionMode, type PartitionOptions, type TestServerMember } from "../testServer.ts";
-import type { TestEvent } from "../timeline.ts";
 import { parseTree, type TreeEntry, type TreeSpec } from "../znodes/treeFormat.ts";
 
 /**

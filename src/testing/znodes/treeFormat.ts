@@ -4,7 +4,7 @@ import { decodeText } from "../../client/subtree/znodeSource.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { isValidPath } from "../../util/znodePaths.ts";
 import { toServerPath } from "../cluster/chroot.ts";
-import { parseSessionId } from "../cluster/parseFault.ts";
+import { parseSessionId } from "../cluster/sessionIds.ts";
 
 /**
  * A znode in a `TreeSpec`: either its data as a string, or an object for binary data, queue items and

@@ -17,18 +17,22 @@ import { basename, join } from "node:path";
 import { mock } from "node:test";
 import { expect } from "chai";
 import { getBackupRecordPath, readRecord } from "../../../src/cli/backup/catalog/backupJson.ts";
+import { groupHistories } from "../../../src/cli/backup/catalog/histories.ts";
 import {
   describeBackup,
-  groupHistories,
   listBackups,
   parseBackupTime,
   readCatalog,
-} from "../../../src/cli/backup/catalog/catalog.ts";
-import { deleteBackup, deleteHistory } from "../../../src/cli/backup/listAndDelete.ts";
-import { findDeletableBackups, pruneBackups } from "../../../src/cli/backup/retention.ts";
+} from "../../../src/cli/backup/catalog/listBackups.ts";
+import {
+  deleteBackup,
+  deleteHistory,
+  findDeletableBackups,
+  pruneBackups,
+} from "../../../src/cli/backup/retentionAndDeletion.ts";
 import { takeBackup } from "../../../src/cli/backup/takeBackup.ts";
 import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
-import { loadState, type StateSource } from "../../../src/cli/transfer/loadSource.ts";
+import { loadState, type StateSource } from "../../../src/cli/transfer/exportOrRestoreSource.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 

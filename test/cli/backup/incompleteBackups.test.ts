@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync }
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { createStagingDir, removeAbandonedStagingDirs } from "../../../src/cli/backup/stagingAndLocking.ts";
+import { createStagingDir, removeAbandonedStagingDirs } from "../../../src/cli/backup/takeBackup.ts";
 import { skipUnless } from "../../harness/platform.ts";
 
 describe("removeAbandonedStagingDirs", () => {

@@ -1,11 +1,11 @@
 import { expect } from "chai";
+import type { BackupEntry } from "../../../src/cli/backup/catalog/backupJson.ts";
 import {
   detectClockError,
   formatBackupName,
   parseBackupTime,
-  type BackupEntry,
-} from "../../../src/cli/backup/catalog/catalog.ts";
-import { findExpiredBackups } from "../../../src/cli/backup/retention.ts";
+} from "../../../src/cli/backup/catalog/listBackups.ts";
+import { findExpiredBackups } from "../../../src/cli/backup/retentionAndDeletion.ts";
 
 const dayMs = 86_400_000;
 const nowMs = Date.UTC(2030, 4, 31);

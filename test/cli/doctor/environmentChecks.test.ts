@@ -5,7 +5,7 @@ import { adler32 } from "../../../protocol/checksums.ts";
 import { getLocationFromPath } from "../../../src/cli/doctor/dataLocation.ts";
 import { checkOwnership, type PermissionChecker } from "../../../src/cli/doctor/directoryChecks.ts";
 import { checkDiskSpace } from "../../../src/cli/doctor/diskSpaceChecks.ts";
-import { checkClocks, summarizeLogs } from "../../../src/cli/doctor/logAnalysis.ts";
+import { checkClocks, summarizeLogs } from "../../../src/cli/doctor/txnLogChecks.ts";
 import { withProgress } from "../../../src/cli/terminal/progress.ts";
 import { withGoldenCopy } from "../../harness/goldenDisk.ts";
 import { skipUnless } from "../../harness/platform.ts";

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { adaptFindingsToPod } from "../../../src/cli/doctor/podHints.ts";
 import type { FindingKind } from "../../../src/cli/doctor/reportFormat.ts";
-import { adaptWarningToPod, getPodStartupHint } from "../../../src/cli/scaling/kubernetes/podStartupHints.ts";
+import { adaptWarningToPod, getPodStartupHint } from "../../../src/cli/scaling/kubernetes/kubectlHints.ts";
 import { ZabraError } from "../../../src/util/zabraError.ts";
 
 describe("hint rewriting for Kubernetes pods", () => {

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { diagnoseData, type DataDiagnosis } from "../../../src/cli/doctor/dataDiagnosis.ts";
+import { diagnoseData, type DataDiagnosis } from "../../../src/cli/doctor/dataChecks.ts";
 import { getLocationFromPath } from "../../../src/cli/doctor/dataLocation.ts";
 import type { Finding, FindingKind } from "../../../src/cli/doctor/reportFormat.ts";
 import { withProgress } from "../../../src/cli/terminal/progress.ts";

@@ -1,11 +1,7 @@
 import { expect } from "chai";
 import { OpCode } from "../../../protocol/opcodes.ts";
-import {
-  compareVoters,
-  DigestVerifier,
-  fetchDigestHistory,
-  isKnownMisprediction,
-} from "../../../src/cli/observe/digestVerifier.ts";
+import { compareVoters, fetchDigestHistory } from "../../../src/cli/observe/compareVoters.ts";
+import { DigestVerifier, isKnownMisprediction } from "../../../src/cli/observe/digestVerifier.ts";
 import { createTree } from "../../../src/cli/storedData/snapshotLoader.ts";
 import { applyTxn } from "../../../src/core/requests/writes/applyTxn.ts";
 import type { DecodedTxn, TxnOp } from "../../../src/core/requests/writes/txnOp.ts";

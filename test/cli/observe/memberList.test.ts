@@ -1,8 +1,9 @@
 import { expect } from "chai";
 import { commands } from "../../../src/cli/arguments/commandTable.ts";
 import { parseArguments } from "../../../src/cli/arguments/parser.ts";
-import { chooseObserverId, MemberList, rewriteLocalAddresses } from "../../../src/cli/observe/memberList.ts";
-import { parseObserveOptions } from "../../../src/cli/observe/validateOptions.ts";
+import { MemberList, rewriteLocalAddresses } from "../../../src/cli/observe/discoverEnsemble.ts";
+import { chooseObserverId } from "../../../src/cli/observe/observerId.ts";
+import { parseObserveOptions } from "../../../src/cli/observe/options.ts";
 import { QuorumConfig } from "../../../src/core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../../src/core/zab/quorum/quorumServer.ts";
 

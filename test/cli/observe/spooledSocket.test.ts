@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect } from "chai";
-import { SpooledSocket, type SpoolListener } from "../../../src/cli/observe/rateLimitedLeaderLink.ts";
+import { SpooledSocket, type SpoolListener } from "../../../src/cli/observe/snapshotLimitsAndSpooling.ts";
 
 describe("SpooledSocket", () => {
   let tempDir: string;

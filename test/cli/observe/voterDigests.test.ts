@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { expect } from "chai";
 import type { DiscoveredEnsemble } from "../../../src/cli/observe/discoverEnsemble.ts";
 import { EnsembleVerifier } from "../../../src/cli/observe/ensembleVerifier.ts";
-import type { ReportLine } from "../../../src/cli/observe/statusAndEvents.ts";
+import type { ReportLine } from "../../../src/cli/observe/outputFormat.ts";
 import type { QuorumServer } from "../../../src/core/zab/quorum/quorumServer.ts";
 import type { ObserverServer } from "../../../src/server/peers/unlistedObserver.ts";
 

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { expect } from "chai";
-import { VoterSessions } from "../../../src/cli/observe/voterSessions.ts";
+import { VoterSessions } from "../../../src/cli/observe/compareZnodes.ts";
 import { startServer } from "../../../src/index.ts";
 
 describe("VoterSessions", () => {

@@ -2,9 +2,9 @@ import { copyFile, cp, mkdir, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { formatBackupName } from "../../../src/cli/backup/catalog/catalog.ts";
+import { formatBackupName } from "../../../src/cli/backup/catalog/listBackups.ts";
 import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
-import { loadState } from "../../../src/cli/transfer/loadSource.ts";
+import { loadState } from "../../../src/cli/transfer/exportOrRestoreSource.ts";
 import { getGoldenDiskPath } from "../../harness/goldenDisk.ts";
 
 describe("loadState with a target time", () => {

@@ -1,6 +1,6 @@
 import { PeerState, type Notification } from "../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../src/core/zab/election/fastLeaderElection.ts";
-import { noVote } from "../../../src/core/zab/election/voteComparison.ts";
+import { noVote } from "../../../src/core/zab/election/votes.ts";
 import { QuorumConfig } from "../../../src/core/zab/quorum/quorumConfig.ts";
 import { formatZxid, parseZxid } from "./learnerRunner.ts";
 

@@ -14,7 +14,7 @@ const directoriesByArea: Readonly<Record<string, readonly string[]>> = {
   election: ["zab/election"],
   roles: ["zab/peer"],
   sessions: ["requests/sessions"],
-  "request pipeline": ["requests/*", "requests/pipeline", "requests/clients", "requests/throttle"],
+  "request pipeline": ["requests/*", "requests/pipeline", "requests/clients", "requests/limits"],
   writes: ["requests/writes"],
   watches: ["requests/watches"],
   storage: ["storage"],

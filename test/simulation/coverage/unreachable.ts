@@ -20,8 +20,8 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
     "storage/fileSystem.ts": ["isSlow"],
     "storage/logWriter.ts": ["hasBufferedTxns"],
     "storage/diskStorage.ts": ["hasBufferedTxns"],
-    "requests/throttle/outstandingAndLargeRequests.ts": ["computeOutstandingLimitShare"],
-    "tree/treeReader.ts": ["findOversizedNodes"],
+    "requests/limits/outstandingAndLargeRequests.ts": ["computeOutstandingLimitShare"],
+    "tree/dataTree.ts": ["findOversizedNodes"],
   },
   "Used only by four-letter commands, the AdminServer, metrics or unit tests": {
     "zab/election/fastLeaderElection.ts": ["state", "logicalClock"],
@@ -30,7 +30,7 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
     "requests/zooKeeperServer.ts": ["recordFourLetterCommand", "recordFourLetterResponse"],
     "requests/sessions/expiryQueue.ts": ["count"],
     "storage/diskStorage.ts": ["lastSnapshotZxid", "getSizes"],
-    "requests/throttle/connectionThrottle.ts": ["dropChance"],
+    "requests/limits/connectionLimits.ts": ["dropChance"],
     "requests/watches/watchManager.ts": ["watcherCount"],
     "zab/leader/learnerHandler.ts": ["unflushedPackets", "reset"],
     "zab/leader/leader.ts": ["proposalStats"],
@@ -74,10 +74,10 @@ export const unreachableFunctions: Readonly<Record<string, Readonly<Record<strin
   },
   "Reachable, but no simulated fault triggers this code yet": {
     // Reaching this code requires a new voter that is ahead of the leader during a pending reconfiguration.
-    "zab/peer/learnerLifecycle.ts": ["onCandidacy"],
+    "zab/peer/learnerManager.ts": ["onCandidacy"],
     // Reaching this code requires a snapshot that is aborted for lack of memory.
     "storage/errors.ts": ["constructor_2"],
     // Reaching this code requires two servers with the same ID.
-    "zab/leader/learnerConnections.ts": ["getHost"],
+    "zab/leader/learnerAdmissionAndTimeouts.ts": ["getHost"],
   },
 };

@@ -7,14 +7,13 @@ import type { SettingSampler } from "./settingSampler.ts";
 const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>> = {
   "requests/zooKeeperServer.ts": { maxExpirationsPerTick: [1] },
   "requests/pipeline/writePipeline.ts": { maxCommitBatch: [1, 3], maxZxidCounter: [400, 2000] },
-  "requests/pipeline/sessionCloseLimiter.ts": { maxCloseCost: [1, 10] },
-  "requests/pipeline/expensiveReadLimiter.ts": {
+  "requests/limits/sessionCloseLimiter.ts": { maxCloseCost: [1, 10] },
+  "requests/limits/expensiveReadLimiter.ts": {
     maxCostPerTick: [64],
     minExpensiveBytes: [8],
   },
   "requests/pipeline/readHandler.ts": { maxSetWatchesBatch: [1, 2] },
-  "requests/clients/clientConnection.ts": { maxHeldRequests: [2], minPendingLimit: [3] },
-  "requests/clients/memoryAdmission.ts": {
+  "requests/limits/lowMemory.ts": {
     maxSetWatchesBytes: [30],
     maxIdentityLength: [20],
     maxAcceptsPerCheck: [1],
@@ -22,7 +21,11 @@ const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, rea
   "requests/clients/sessionLeases.ts": { maxHeldBytes: [100] },
   "requests/clients/connectionManager.ts": { maxIdleClosesPerTick: [1] },
   "requests/maintenance/containerAndTtlCleaner.ts": { maxScansPerTick: [2], maxRemovalsPerTick: [1] },
-  "requests/throttle/outstandingAndLargeRequests.ts": { maxPerConnection: [2] },
+  "requests/limits/outstandingAndLargeRequests.ts": {
+    maxPerConnection: [2],
+    maxHeldRequests: [2],
+    minPendingLimit: [3],
+  },
   "requests/writes/outstandingChanges.ts": { minBuckets: [2] },
   "requests/watches/watchManager.ts": { maxRemovalBatch: [1] },
   "storage/committedLog.ts": { minCommitLogCount: [1, 8] },
@@ -49,7 +52,7 @@ const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, rea
   "zab/observerMaster.ts": { maxPendingRevalidations: [1], minPruneThreshold: [1] },
   "zab/leader/learnerSyncer.ts": { diffChunkBytes: [200], historyBudgetBytes: [2000] },
   "zab/peer/readOnlyMode.ts": { minGracePeriodMs: [100] },
-  "zab/peer/learnerLifecycle.ts": { failuresBeforeBackoff: [1] },
+  "zab/peer/learnerManager.ts": { failuresBeforeBackoff: [1] },
 };
 
 /**

@@ -8,19 +8,17 @@ export const originalConstantKeys: ReadonlyMap<string, string> = new Map(
     "requests/zooKeeperServer.ts:maxExpirationsPerTick": "server/zooKeeperServer.ts:expiriesPerTickMax",
     "requests/pipeline/writePipeline.ts:maxCommitBatch": "server/pipeline/broadcast.ts:commitsAtOnceMax",
     "requests/pipeline/writePipeline.ts:maxZxidCounter": "server/pipeline/writePath.ts:counterMax",
-    "requests/pipeline/sessionCloseLimiter.ts:maxCloseCost": "server/pipeline/sessionEnds.ts:endCostMax",
-    "requests/pipeline/expensiveReadLimiter.ts:maxCostPerTick": "server/pipeline/longReads.ts:costMax",
-    "requests/pipeline/expensiveReadLimiter.ts:minExpensiveBytes":
-      "server/pipeline/longReads.ts:longBytesMin",
+    "requests/limits/sessionCloseLimiter.ts:maxCloseCost": "server/pipeline/sessionEnds.ts:endCostMax",
+    "requests/limits/expensiveReadLimiter.ts:maxCostPerTick": "server/pipeline/longReads.ts:costMax",
+    "requests/limits/expensiveReadLimiter.ts:minExpensiveBytes": "server/pipeline/longReads.ts:longBytesMin",
     "requests/pipeline/readHandler.ts:maxSetWatchesBatch": "server/pipeline/longReads.ts:watchesAtOnceMax",
-    "requests/clients/clientConnection.ts:maxHeldRequests":
+    "requests/limits/outstandingAndLargeRequests.ts:maxHeldRequests":
       "server/clients/waitingRequests.ts:heldRequestsMax",
-    "requests/clients/clientConnection.ts:minPendingLimit":
+    "requests/limits/outstandingAndLargeRequests.ts:minPendingLimit":
       "server/clients/waitingRequests.ts:waitingRequestsMin",
-    "requests/clients/memoryAdmission.ts:maxSetWatchesBytes":
-      "server/clients/memoryRoom.ts:returningBytesMax",
-    "requests/clients/memoryAdmission.ts:maxIdentityLength": "server/clients/memoryRoom.ts:authUnitsMax",
-    "requests/clients/memoryAdmission.ts:maxAcceptsPerCheck": "server/clients/memoryRoom.ts:acceptedMax",
+    "requests/limits/lowMemory.ts:maxSetWatchesBytes": "server/clients/memoryRoom.ts:returningBytesMax",
+    "requests/limits/lowMemory.ts:maxIdentityLength": "server/clients/memoryRoom.ts:authUnitsMax",
+    "requests/limits/lowMemory.ts:maxAcceptsPerCheck": "server/clients/memoryRoom.ts:acceptedMax",
     "requests/clients/sessionLeases.ts:maxHeldBytes": "server/clients/sessionLeases.ts:heldBytesMax",
     "requests/clients/connectionManager.ts:maxIdleClosesPerTick":
       "server/clients/connections.ts:closedAtOnceMax",
@@ -28,7 +26,7 @@ export const originalConstantKeys: ReadonlyMap<string, string> = new Map(
       "server/upkeep/containerCleaner.ts:lookedAtPerTick",
     "requests/maintenance/containerAndTtlCleaner.ts:maxRemovalsPerTick":
       "server/upkeep/containerCleaner.ts:removedPerTick",
-    "requests/throttle/outstandingAndLargeRequests.ts:maxPerConnection":
+    "requests/limits/outstandingAndLargeRequests.ts:maxPerConnection":
       "throttle/outstandingRequests.ts:ofOneConnectionMax",
     "requests/writes/outstandingChanges.ts:minBuckets": "writes/pendingNodeTable.ts:bucketsMin",
     "requests/watches/watchManager.ts:maxRemovalBatch": "watches/watchTables.ts:removedAtOnceMax",
@@ -52,6 +50,6 @@ export const originalConstantKeys: ReadonlyMap<string, string> = new Map(
     "zab/leader/learnerSyncer.ts:diffChunkBytes": "zab/sync/diffPieces.ts:diffPieceBytes",
     "zab/leader/learnerSyncer.ts:historyBudgetBytes": "zab/sync/syncPlan.ts:historiesBytesMax",
     "zab/peer/readOnlyMode.ts:minGracePeriodMs": "peer/readOnly.ts:graceMsMin",
-    "zab/peer/learnerLifecycle.ts:failuresBeforeBackoff": "peer/masterFinder.ts:vainCallsMax",
+    "zab/peer/learnerManager.ts:failuresBeforeBackoff": "peer/masterFinder.ts:vainCallsMax",
   }),
 );

@@ -1,4 +1,4 @@
-import { defaultConnectionThrottleOptions } from "../../../src/core/requests/throttle/connectionThrottle.ts";
+import { defaultConnectionThrottleOptions } from "../../../src/core/requests/limits/connectionLimits.ts";
 import type { PrepOptions } from "../../../src/core/requests/writes/prepContext.ts";
 import type { StorageOptions } from "../../../src/core/storage/diskStorage.ts";
 import type { PeerOptions } from "../../../src/core/zab/peer/options.ts";

@@ -6,12 +6,10 @@ import { Notification } from "../../../protocol/records/election.ts";
 import { PacketType, QuorumPacket, TouchTable } from "../../../protocol/records/quorum.ts";
 import type { Clock } from "../../../src/core/clock.ts";
 import { ServerMetrics } from "../../../src/core/metrics/serverMetrics.ts";
-import {
-  maxHeldRequests,
-  type ClientConnection,
-} from "../../../src/core/requests/clients/clientConnection.ts";
-import type { MemoryState } from "../../../src/core/requests/clients/memoryAdmission.ts";
+import type { ClientConnection } from "../../../src/core/requests/clients/clientConnection.ts";
 import type { Effects } from "../../../src/core/requests/effects.ts";
+import type { MemoryState } from "../../../src/core/requests/limits/lowMemory.ts";
+import { maxHeldRequests } from "../../../src/core/requests/limits/outstandingAndLargeRequests.ts";
 import { TreeLoader } from "../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import type { Role } from "../../../src/core/requests/serverRole.ts";
 import { ZooKeeperServer } from "../../../src/core/requests/zooKeeperServer.ts";

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { pickRandomFault, SeededRandom } from "../../../src/testing/cluster/randomFaults.ts";
+import { pickRandomFault, SeededRandom } from "../../../src/testing/cluster/faults.ts";
 import { ClusterClient, Op, withCluster } from "./clusterClient.ts";
 
 /**

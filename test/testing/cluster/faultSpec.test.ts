@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { parseFault } from "../../../src/testing/cluster/parseFault.ts";
+import { parseFault } from "../../../src/testing/cluster/faults.ts";
 import { ZabraError } from "../../../src/util/zabraError.ts";
 
 describe("parseFault", () => {

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { PathPattern } from "../../../src/testing/cluster/parseFault.ts";
+import { PathPattern } from "../../../src/testing/cluster/faults.ts";
 
 describe("PathPattern", () => {
   for (const [pattern, path, isMatch] of [

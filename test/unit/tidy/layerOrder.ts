@@ -20,7 +20,6 @@ export const layerOrder: readonly string[] = [
   "src/core/requests/watches",
   "src/core/requests/writes",
   "src/core/requests/sessions",
-  "src/core/requests/throttle",
   "src/core/requests",
   "src/core/zab/election",
   "src/core/zab",

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { isLoopbackHostHeader } from "../../../src/server/admin/http/controlPortGuard.ts";
+import { isLoopbackHostHeader } from "../../../src/server/admin/http/requestChecks.ts";
 import { isLoopbackAddress, isLoopbackHost } from "../../../src/util/loopback.ts";
 
 const loopbackAddresses = ["127.0.0.1", "127.0.0.2", "127.255.255.255", "::1", "0:0:0:0:0:0:0:1"];

@@ -4,11 +4,55 @@ import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { formatHex, parseHex } from "../../../../protocol/zxidAndHex.ts";
 import { parseLogName, parseSnapshotName } from "../../../core/storage/fileNames.ts";
-import { rename } from "../../../server/disk/windowsFileRetry.ts";
+import { rename } from "../../../server/disk/platformFileOps.ts";
 import { isError } from "../../../util/errorInspection.ts";
 import { findDataDir } from "../../storedData/dataDirLoader.ts";
+import type { StoredState } from "../../storedData/snapshotLoader.ts";
 import { syncFile } from "../../storedData/syncFile.ts";
-import type { Fingerprint, ZnodeSample } from "./historyFingerprint.ts";
+
+export interface BackupEntry {
+  readonly dir: string;
+  /** The timestamp in the directory name, according to the clock of the host that took the backup. */
+  readonly timeMs: number;
+  /** The backup's sequence number (see `BackupRecord`), or 0 if unknown. */
+  readonly number: number;
+  /** The contents of `backup.json`, or null for a backup from an earlier release. */
+  readonly record: BackupRecord | null;
+}
+
+export interface RecordedBackup extends BackupEntry {
+  readonly record: BackupRecord;
+}
+
+/** The stat of one sampled znode. */
+export interface ZnodeSample {
+  readonly path: string;
+  readonly czxid: bigint;
+  readonly ctimeMs: number;
+  readonly mzxid: bigint;
+  readonly mtimeMs: number;
+  readonly pzxid: bigint;
+  readonly version: number;
+  /** The total number of children ever created. */
+  readonly childrenCreated: number;
+}
+
+/**
+ * A summary of a backup's state. It is enough to decide whether a later state descends from that state,
+ * without reloading the backup.
+ */
+export interface Fingerprint {
+  /** The state includes every transaction up to this zxid. A fuzzy snapshot also includes some later ones. */
+  readonly zxid: bigint;
+  readonly root: ZnodeSample;
+  /**
+   * Samples of the most recently changed znodes, and of persistent top-level znodes, which are rarely
+   * deleted.
+   */
+  readonly marks: readonly ZnodeSample[];
+  /** Every znode that changed after this zxid is in `marks`. */
+  readonly completeAfter: bigint;
+}
 
 /**
  * The contents of `backup.json`, which is stored next to a backup's `version-2` directory. No field depends
@@ -175,4 +219,13 @@ export async function matchesChecksum(dir: string, { checksum }: BackupRecord): 
   } catch {
     return false;
   }
+}
+
+/**
+ * Returns an error message if `state`, loaded from all of a backup's files, ends before the recorded zxid.
+ */
+export function checkCompleteness(dir: string, state: StoredState): string | null {
+  const { zxid } = readRecord(dir);
+  if (state.zxid >= zxid) return null;
+  return `${dir} is incomplete: it was taken at ${formatHex(zxid)}, but its data ends at ${formatHex(state.zxid)}`;
 }

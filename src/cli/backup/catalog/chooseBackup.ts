@@ -1,18 +1,22 @@
 import { wallMs } from "../../../node/realTime.ts";
 import { quoteShellArg } from "../../../node/shellQuote.ts";
-import { hasLogs, type LoadListener } from "../../storedData/dataDirLoader.ts";
-import { findZxidAtTime, formatRecoveryTarget, type RecoveryTarget } from "../../storedData/pointInTime.ts";
+import { hasLogs } from "../../storedData/dataDirLoader.ts";
+import {
+  findZxidAtTime,
+  formatRecoveryTarget,
+  type LoadListener,
+  type RecoveryTarget,
+} from "../../storedData/pointInTime.ts";
+import type { BackupEntry } from "./backupJson.ts";
+import { groupHistories, type BackupHistory } from "./histories.ts";
 import {
   createFailure,
   describeBackup,
   detectClockError,
   findBackupDirs,
-  groupHistories,
   listBackups,
   readCatalog,
-  type BackupEntry,
-  type BackupHistory,
-} from "./catalog.ts";
+} from "./listBackups.ts";
 
 /** A selected backup and the target up to which its logs are replayed. */
 interface BackupChoice<Backup = BackupEntry> {

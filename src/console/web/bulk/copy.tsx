@@ -14,13 +14,14 @@ import { computeNextSequence, emptyZnode, walkZnodes } from "../../../client/sub
 import { getChildPath, isValidPath, getParentPath, getAncestorPaths } from "../../../util/znodePaths.ts";
 import { formatCount, formatPath, getBasename } from "../format.ts";
 import { navigateToZnode } from "../router.ts";
+import { ConflictGuard } from "./conflictGuard.ts";
 import { deselectDeletedPaths } from "./delete.tsx";
 import type { BulkOperation, OperationPlan } from "./dialog.tsx";
 import { describePaths, formatResult, formatPathList, znodeTypeNote } from "./report.ts";
 import { findChangedPaths, readZnodes, ZnodeMap } from "./scanSubtrees.ts";
 import { isSystemPath } from "./selection.ts";
 import { hasChroot, type BulkTask } from "./task.ts";
-import { ConflictGuard, planChanges } from "./writeSteps.ts";
+import { planChanges } from "./writeSteps.ts";
 
 type CopyMode = "Copy" | "Move";
 

@@ -2,11 +2,12 @@ import type { Change } from "../../../client/subtree/diff.ts";
 import { getParentPath, getAncestorPaths } from "../../../util/znodePaths.ts";
 import { formatCount } from "../format.ts";
 import { currentPath, navigateToZnode } from "../router.ts";
+import { ConflictGuard } from "./conflictGuard.ts";
 import { Checkbox, type BulkOperation } from "./dialog.tsx";
 import { describePaths, formatPathList } from "./report.ts";
 import { findChangedPaths, readZnodes, ZnodeMap } from "./scanSubtrees.ts";
 import { selectedPaths, setSelected } from "./selection.ts";
-import { ConflictGuard, planChanges } from "./writeSteps.ts";
+import { planChanges } from "./writeSteps.ts";
 
 /**
  * Deselects deleted znodes and their descendants. Returns the deleted path that contains the current znode,

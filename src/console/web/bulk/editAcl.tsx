@@ -2,18 +2,19 @@ import { Perms } from "../../../../protocol/flags.ts";
 import type { ACL } from "../../../../protocol/records/client.ts";
 import type { AclEntry } from "../../../client/browser/browserClient.ts";
 import type { Change } from "../../../client/subtree/diff.ts";
-import { formatAclEntry, parseAclEntry } from "../../../client/subtree/exportLineFormat.ts";
+import { formatAclEntry, parseAclEntry } from "../../../client/subtree/importExport.ts";
 import { isSameAcl, type Znode } from "../../../client/subtree/znodeSource.ts";
 import { toBase64 } from "../../../core/auth/hashFunctions.ts";
 import { formatCount, formatPath } from "../format.ts";
-import { currentCredentials } from "../sessionAndLogin.ts";
+import { currentCredentials } from "../session.ts";
 import { describeLostAccess, matchesStoredAcl } from "./aclSafety.ts";
+import { ConflictGuard } from "./conflictGuard.ts";
 import { Checkbox, type BulkOperation } from "./dialog.tsx";
 import { formatResult, formatPathList, truncateList, type ReportLine } from "./report.ts";
 import { readZnodes } from "./scanSubtrees.ts";
 import { isSystemPath } from "./selection.ts";
 import { hasChroot, type BulkTask } from "./task.ts";
-import { ConflictGuard, planChanges } from "./writeSteps.ts";
+import { planChanges } from "./writeSteps.ts";
 
 /**
  * Replaces the ACL of a znode, optionally recursively. `displayedAcl` is the ACL that the console currently

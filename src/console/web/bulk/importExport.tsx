@@ -1,12 +1,17 @@
 import { diffTrees, type DesiredState } from "../../../client/subtree/diff.ts";
-import { InvalidLineError, type ByteCodec } from "../../../client/subtree/exportLineFormat.ts";
-import { exportLines, ImportTreeBuilder } from "../../../client/subtree/importExport.ts";
+import {
+  exportLines,
+  ImportTreeBuilder,
+  InvalidLineError,
+  type ByteCodec,
+} from "../../../client/subtree/importExport.ts";
 import { builtinPaths, quotaRoot, withQuotaRoot } from "../../../client/subtree/systemPaths.ts";
 import { emptyZnode } from "../../../client/subtree/znodeSource.ts";
 import { toBase64 } from "../../../core/auth/hashFunctions.ts";
 import { getAncestorPaths } from "../../../util/znodePaths.ts";
 import { formatCount, formatPath, getBasename } from "../format.ts";
 import { addEarlyAclChanges, matchesStoredAcl } from "./aclSafety.ts";
+import { ConflictGuard } from "./conflictGuard.ts";
 import { Checkbox, type BulkOperation } from "./dialog.tsx";
 import { compress, decompress, isGzip, readBlob } from "./gzip.ts";
 import {
@@ -27,7 +32,7 @@ import {
 } from "./scanSubtrees.ts";
 import { isSystemPath } from "./selection.ts";
 import { hasChroot, type BulkTask } from "./task.ts";
-import { ConflictGuard, planChanges } from "./writeSteps.ts";
+import { planChanges } from "./writeSteps.ts";
 
 /** Text and base64 conversions for export files, implemented with browser APIs. */
 const browserCodec: ByteCodec = {

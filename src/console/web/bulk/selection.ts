@@ -1,7 +1,7 @@
 import { effect, signal } from "@preact/signals";
 import { isQuotaPath, isServerManaged } from "../../../client/subtree/systemPaths.ts";
 import { getAncestorPaths } from "../../../util/znodePaths.ts";
-import { zk } from "../sessionAndLogin.ts";
+import { zk } from "../session.ts";
 
 /** The paths that the user has selected in the tree for a bulk operation. */
 export const selectedPaths = signal<ReadonlySet<string>>(new Set());

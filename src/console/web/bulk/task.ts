@@ -9,7 +9,7 @@ import { runConcurrently, type ConcurrencyOptions } from "../../../client/subtre
 import { getSession } from "../../../client/zooKeeper.ts";
 import { environment } from "../environment.ts";
 import { isOutcomeUnknown } from "../forms.tsx";
-import { buildWebSocketUrl, connectionStatus, zk } from "../sessionAndLogin.ts";
+import { buildWebSocketUrl, connectionStatus, zk } from "../session.ts";
 import type { Identities } from "./aclSafety.ts";
 
 /** Thrown when a resumable operation is interrupted. A write that fails with this error was not sent. */

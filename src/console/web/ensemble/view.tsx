@@ -18,7 +18,7 @@ import { formatAge, formatMs, formatTime } from "../format.ts";
 import { isZxid, mergeEvents, type ReceiveContext } from "../mergeEvents.ts";
 import { formatLag } from "../mergeMembers.ts";
 import { buildHref, route } from "../router.ts";
-import { currentCredentials } from "../sessionAndLogin.ts";
+import { currentCredentials } from "../session.ts";
 import { useMemberQueries } from "../useQuery.ts";
 import { AnimationPlayer, type LoadedAnimation } from "./animationPlayer.ts";
 import { formatTxnTitle } from "./animations.ts";

@@ -7,7 +7,7 @@ import { StatusBar } from "../components.tsx";
 import { environment, fetchJson } from "../environment.ts";
 import { formatCount, formatTime } from "../format.ts";
 import { buildHref, route } from "../router.ts";
-import { connectionStatus } from "../sessionAndLogin.ts";
+import { connectionStatus } from "../session.ts";
 
 const pollIntervalMs = 1500;
 

@@ -1,15 +1,13 @@
-import { effect, signal, useSignal } from "@preact/signals";
+import { effect, signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { Icon, CredentialFields, RoleBadge } from "../components.tsx";
+import { Icon, RoleBadge } from "../components.tsx";
 import { environment } from "../environment.ts";
 import { server } from "../feedClient.ts";
-import { formatPath } from "../format.ts";
-import { Dialog } from "../forms.tsx";
 import { UnavailableView } from "../gateway/serversView.tsx";
 import { EnsembleSwitcher, GatewayStatusBar } from "../gateway/status.tsx";
+import { LoginButton } from "../login.tsx";
 import { buildHref, route } from "../router.ts";
-import { currentCredentials, logIn, logOut } from "../sessionAndLogin.ts";
 import { gatewayViews, views } from "../views.tsx";
 import { ServerStatusBar } from "./statusBar.tsx";
 
@@ -47,42 +45,6 @@ function ThemeButton(): JSX.Element {
     >
       <Icon path={themeIcons[theme.value]} />
     </button>
-  );
-}
-
-/** The button for logging in with the `digest` scheme and for logging out. */
-function LoginButton(): JSX.Element {
-  const isOpen = useSignal(false);
-  const handleSubmit = (formData: FormData, { signal }: { signal: AbortSignal }): Promise<void> =>
-    logIn({ name: String(formData.get("name")), password: String(formData.get("password")) }, signal);
-  const username = currentCredentials.value?.name;
-  const ensembleName = environment.value.gateway?.name;
-  return (
-    <>
-      <button
-        type="button"
-        class="quiet"
-        title={username === undefined ? undefined : "Log out"}
-        onClick={() => (username === undefined ? (isOpen.value = true) : logOut())}
-      >
-        {username === undefined ? "Log in" : formatPath(username)}
-        {username !== undefined && <span class="unseen">: log out</span>}
-      </button>
-      {isOpen.value && (
-        <Dialog
-          title="Log in"
-          submitLabel="Log in"
-          onSubmit={handleSubmit}
-          onClose={() => (isOpen.value = false)}
-        >
-          <p>
-            Authenticate with the digest scheme. The credentials are kept only in this tab
-            {ensembleName === undefined ? "" : ` and sent only to ${ensembleName}`}.
-          </p>
-          <CredentialFields />
-        </Dialog>
-      )}
-    </>
   );
 }
 

@@ -2,8 +2,8 @@ import type { JSX } from "preact";
 import { StatusBar } from "../components.tsx";
 import { ensemble, memberReports, unresponsiveSince } from "../feedClient.ts";
 import { formatTime } from "../format.ts";
-import { connectionStatus } from "../sessionAndLogin.ts";
-import { describeServer, listHealthIssues, type StatusBarContent } from "./healthSummary.ts";
+import { connectionStatus } from "../session.ts";
+import { describeServer, listHealthIssues, type StatusBarContent } from "./statusBarText.ts";
 
 /**
  * The status bar of a server's built-in console. While disconnected, it links to the other members' consoles.

@@ -8,7 +8,7 @@ import { feeds, localFeed, recentEvents } from "../feedClient.ts";
 import { formatMs, formatNumber, formatPath, formatTime } from "../format.ts";
 import { maxEvents, type ReceivedEvent } from "../mergeEvents.ts";
 import { buildHref, navigate, route } from "../router.ts";
-import { currentCredentials } from "../sessionAndLogin.ts";
+import { currentCredentials } from "../session.ts";
 import { useQuery } from "../useQuery.ts";
 import {
   eventCategories,

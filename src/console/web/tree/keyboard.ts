@@ -2,7 +2,7 @@ import { getChildPath, getParentPath } from "../../../util/znodePaths.ts";
 import { selectedPaths, setSelected } from "../bulk/selection.ts";
 import { currentPath, navigateToZnode } from "../router.ts";
 import type { TreeRow } from "./model.ts";
-import { collapseZnode, expandZnode, tree } from "./state.ts";
+import { collapseZnode, expandZnode, tree } from "./watches.ts";
 
 /** Number of rows that a typeahead search scans per batch. */
 const typeaheadBatchSize = 2000;

@@ -6,7 +6,7 @@ import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { getChildPath } from "../../../util/znodePaths.ts";
 import { formatPath } from "../format.ts";
 import { focusCurrentRow, navigateToZnode, toSegments } from "../router.ts";
-import { connectionStatus, zk } from "../sessionAndLogin.ts";
+import { connectionStatus, zk } from "../session.ts";
 import { watchZnode } from "../znodeWatch.ts";
 import { findLowerBound } from "./model.ts";
 

@@ -11,7 +11,7 @@ import { ZnodePane } from "../znode/pane.tsx";
 import { handleTreeKey, selectRangeTo, toggleExpanded } from "./keyboard.ts";
 import type { TreeRow } from "./model.ts";
 import { PathSearch } from "./pathSearch.tsx";
-import { childErrors, expandZnode, getRowInfo, treeRevision, setVisibleRows, tree } from "./state.ts";
+import { childErrors, expandZnode, getRowInfo, setVisibleRows, tree, treeRevision } from "./watches.ts";
 
 interface ZnodeRowProps {
   readonly row: TreeRow;

@@ -5,7 +5,7 @@ import { getLimitsPath, getStatsPath, StatsTrack } from "../../../core/tree/quot
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { decompress, isGzip, maxDecompressedBytes } from "../bulk/gzip.ts";
 import { currentPath } from "../router.ts";
-import { zk } from "../sessionAndLogin.ts";
+import { zk } from "../session.ts";
 import { refreshOnChange } from "../znodeWatch.ts";
 
 /** Whether the znode's data is gzip-compressed and, if so, the result of decompressing it. */

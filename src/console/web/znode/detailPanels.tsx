@@ -4,13 +4,14 @@ import type { Stat } from "../../../../protocol/records/client.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import type { AclEntry } from "../../../client/browser/browserClient.ts";
 import { escapeInvisible } from "../../../util/escapeInvisible.ts";
+import type { WatchersResponse } from "../../messages/feed.ts";
 import { formatIdentity, formatPermissions } from "../bulk/aclSafety.ts";
 import { AclButton } from "../bulk/toolbar.tsx";
-import { recentEvents } from "../feedClient.ts";
+import { localFeed, recentEvents } from "../feedClient.ts";
 import { formatAge, formatBytes, formatCount, formatNumber, formatTime } from "../format.ts";
 import { buildHref } from "../router.ts";
-import { zk } from "../sessionAndLogin.ts";
-import { useWatchers } from "../sessions/useWatchers.ts";
+import { zk } from "../session.ts";
+import { useMemberQueries, type QueryState } from "../useQuery.ts";
 import type { ZnodeDetails } from "./currentZnode.ts";
 
 /** The stat, ACL, quota and watches of a znode. */
@@ -202,4 +203,32 @@ function AclList({ acl }: { acl: readonly AclEntry[] }): JSX.Element {
       )}
     </>
   );
+}
+
+/**
+ * Queries all members for the watchers of a znode, because each member only knows its own clients' watches.
+ * The response is null until the local member has responded. `missingMemberIds` lists the members whose
+ * watchers are not included.
+ */
+export function useWatchers(
+  path: string,
+  intervalMs: number,
+): QueryState<WatchersResponse> & { readonly missingMemberIds: number[] } {
+  const queries = useMemberQueries("watchers", { path }, intervalMs);
+  const {
+    response = null,
+    updatedAt = 0,
+    error = null,
+  } = queries.find(({ feed }) => feed === localFeed) ?? {};
+  const remoteQueries = queries.filter(({ feed }) => feed !== localFeed);
+  const remoteResponses = remoteQueries.flatMap((query) =>
+    query.error === null ? (query.response ?? []) : [],
+  );
+  const missingMemberIds = remoteQueries.flatMap((query) =>
+    query.error !== null || query.response === null ? query.id : [],
+  );
+  if (response === null) return { response, updatedAt, error, missingMemberIds };
+  const watchers = [response, ...remoteResponses].flatMap((memberResponse) => memberResponse.watchers);
+  const total = remoteResponses.reduce((sum, memberResponse) => sum + memberResponse.total, response.total);
+  return { response: { ...response, watchers, total }, updatedAt, error, missingMemberIds };
 }

@@ -5,44 +5,10 @@ import { mergeAuthIds, type AuthId } from "../../auth/authId.ts";
 import type { DigestMd5Server } from "../../auth/sasl/digestMd5.ts";
 import type { GssapiServer } from "../../auth/sasl/gssapi.ts";
 import { ConnectionStats } from "../../metrics/serverStats.ts";
+import { PendingRequestCounter } from "../limits/outstandingAndLargeRequests.ts";
 import { notQueued, type Expirable } from "../sessions/expiryQueue.ts";
-import type { Session } from "../sessions/session.ts";
+import type { Session } from "../sessions/sessionTracker.ts";
 import type { Watcher } from "../watches/watchManager.ts";
-
-/**
- * Maximum number of requests that can be queued behind a connection's writes before the server stops reading
- * from the connection. This bounds the output buffer, because held requests are all answered in one
- * event-loop iteration and each reply can be a megabyte.
- */
-export const maxHeldRequests = 50;
-
-/**
- * The server stops reading from a connection that has this many in-flight and queued requests, or
- * globalOutstandingLimit if that is larger. globalOutstandingLimit alone does not count requests with an xid
- * of 0 or less, which could exhaust memory while the disk is slow.
- */
-const minPendingLimit = 1000;
-
-/**
- * Counts the requests queued across all of a server's connections: in-flight writes and the reads waiting for
- * them.
- */
-export class PendingRequestCounter {
-  reads = 0;
-  writes = 0;
-  /** Number of connections with at least one queued request. */
-  sessions = 0;
-  readonly #maxPerConnection: number;
-
-  constructor(globalOutstandingLimit = 0) {
-    this.#maxPerConnection = Math.max(minPendingLimit, globalOutstandingLimit);
-  }
-
-  /** Returns whether a connection may queue another request. If not, the server must pause the connection. */
-  canEnqueue(connection: { readonly heldCount: number; readonly waitingCount: number }): boolean {
-    return connection.heldCount < maxHeldRequests && connection.waitingCount < this.#maxPerConnection;
-  }
-}
 
 /**
  * The lifecycle phase of a connection. Frames are accepted only in the "new" phase (the ConnectRequest) and

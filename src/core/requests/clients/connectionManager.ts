@@ -1,11 +1,11 @@
 import { isLoopbackAddress } from "../../../util/loopback.ts";
+import { ConnectionLimits, type RejectionLog } from "../limits/connectionLimits.ts";
+import type { MemoryAdmission } from "../limits/lowMemory.ts";
 import type { ServerState } from "../serverState.ts";
 import { ExpiryQueue } from "../sessions/expiryQueue.ts";
-import type { RequestRecorder } from "../telemetry/requestRecorder.ts";
+import type { RequestRecorder } from "../telemetry/requestAndCommitMetrics.ts";
 import { ClientConnection, type ConnectionOrigin } from "./clientConnection.ts";
-import { ConnectionLimits, type RejectionLog } from "./connectionCountLimits.ts";
 import { WatcherCleaner } from "./deadWatcherCleaner.ts";
-import type { MemoryAdmission } from "./memoryAdmission.ts";
 
 /** Maximum number of idle connections closed per tick. */
 export const maxIdleClosesPerTick = 500;

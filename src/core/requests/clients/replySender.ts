@@ -2,11 +2,11 @@ import { Xid } from "../../../../protocol/flags.ts";
 import type { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { OpStats } from "../../metrics/serverMetrics.ts";
+import type { RequestThrottleQueue } from "../limits/requestThrottle.ts";
 import type { ServerState } from "../serverState.ts";
-import type { RequestRecorder } from "../telemetry/requestRecorder.ts";
+import type { RequestRecorder } from "../telemetry/requestAndCommitMetrics.ts";
 import type { ClientConnection } from "./clientConnection.ts";
 import type { ConnectionManager } from "./connectionManager.ts";
-import type { RequestThrottleQueue } from "./requestThrottleQueue.ts";
 import type { SessionLeases } from "./sessionLeases.ts";
 
 /** Size of a frame's length prefix. Size statistics exclude it. */

@@ -1,5 +1,5 @@
 import type { ServerState } from "../serverState.ts";
-import type { Session } from "../sessions/session.ts";
+import type { Session } from "../sessions/sessionTracker.ts";
 import type { ClientConnection } from "./clientConnection.ts";
 import type { ConnectionManager } from "./connectionManager.ts";
 

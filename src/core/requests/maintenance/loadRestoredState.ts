@@ -5,7 +5,7 @@ import { readSnapshotStream, type Inflater } from "../../storage/snapshotReader.
 import type { SnapshotSink } from "../../storage/types.ts";
 import type { Tree } from "../../tree/tree.ts";
 import { canBeSessionId } from "../../tree/znode/ephemeralOwner.ts";
-import type { SessionTimeouts } from "../sessions/session.ts";
+import type { SessionTimeouts } from "../sessions/sessionTracker.ts";
 import { TreeLoader } from "./treeAndSessionRecovery.ts";
 
 /**

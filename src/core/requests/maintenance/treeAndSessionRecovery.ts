@@ -2,20 +2,17 @@ import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { ACL } from "../../../../protocol/records/client.ts";
 import { txnDigestVersion } from "../../../../protocol/records/txn.ts";
-import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
-import { charsetHint } from "../../jvm/strings.ts";
 import type { LogMessage } from "../../logMessage.ts";
 import type { LoadProgress } from "../../metrics/healthChecks.ts";
 import { SnapshotError } from "../../storage/errors.ts";
 import type { SnapshotNode } from "../../storage/snapshotFormat.ts";
 import type { SnapshotSink, TxnSink } from "../../storage/types.ts";
-import type { DigestMismatch } from "../../tree/nodeRef.ts";
 import type { Tree } from "../../tree/tree.ts";
-import type { ServerContext } from "../serverContext.ts";
-import { applySessionTxn, type SessionTimeouts } from "../sessions/session.ts";
+import { applySessionTxn, type SessionTimeouts } from "../sessions/sessionTracker.ts";
 import { applyTxn } from "../writes/applyTxn.ts";
 import { readTxn } from "../writes/txnOp.ts";
+import { toMismatchLogMessage } from "./digestVerification.ts";
 
 /** Thrown when a snapshot's nodes are inconsistent. Recovery then tries the next older snapshot. */
 class SnapshotContentError extends SnapshotError {
@@ -23,20 +20,6 @@ class SnapshotContentError extends SnapshotError {
     super(message);
     this.name = "SnapshotContentError";
   }
-}
-
-/** Returns the log message for a mismatch between a digest on disk and the tree's digest. */
-function toMismatchLogMessage({ zxid, expected, actual }: DigestMismatch): LogMessage {
-  return {
-    level: "warn",
-    message: "tree digest differs from the one on disk",
-    details: {
-      zxid: formatHex(zxid),
-      expected: formatHex(expected),
-      actual: formatHex(actual),
-      hint: charsetHint,
-    },
-  };
 }
 
 /**
@@ -259,41 +242,5 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   #reportMismatch(report: LogMessage): void {
     this.#mismatchCount++;
     if (this.#mismatchCount <= 10) this.#report(report);
-  }
-}
-
-/**
- * Batch size and interval for background verification. A million nodes take ten seconds at 10% CPU, and each
- * batch delays client requests by at most 0.1 ms.
- */
-const verifyBatchSize = 200;
-const verifyIntervalMs = 2;
-
-/**
- * Verifies the tree against its snapshot's digest in the background, a few nodes at a time. Used when this
- * check was deferred at startup.
- */
-export class DigestVerifier {
-  readonly #server: ServerContext;
-  #nextRunMs: number;
-
-  constructor(server: ServerContext) {
-    this.#server = server;
-    this.#nextRunMs = server.clock.monotonicMs + verifyIntervalMs;
-  }
-
-  get nextDueMs(): number {
-    return this.#server.tree.hasDeferredDigests ? this.#nextRunMs : Infinity;
-  }
-
-  tick(): void {
-    const { tree, clock, metrics, effects, prep } = this.#server;
-    if (clock.monotonicMs < this.nextDueMs) return;
-    this.#nextRunMs = clock.monotonicMs + verifyIntervalMs;
-    const mismatch = tree.computeDeferredDigests(verifyBatchSize);
-    if (mismatch === null) return;
-    prep.changes.correctDigest(mismatch.actual - mismatch.expected);
-    metrics.counters.digestMismatchesCount.add(1);
-    effects.report(toMismatchLogMessage(mismatch));
   }
 }

@@ -7,14 +7,14 @@ import { isDigestDue } from "../../metrics/digestLog.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply } from "../clients/replySender.ts";
+import type { SessionCloseLimiter } from "../limits/sessionCloseLimiter.ts";
 import type { ServerContext } from "../serverContext.ts";
-import { applySessionTxn } from "../sessions/session.ts";
+import { applySessionTxn } from "../sessions/sessionTracker.ts";
 import { applyTxn, writeChangedStat, writeCreatedStat } from "../writes/applyTxn.ts";
 import type { TxnOp } from "../writes/txnOp.ts";
+import type { SessionValidator } from "./connectHandler.ts";
 import type { Proposal } from "./proposal.ts";
 import type { ReadHandler } from "./readHandler.ts";
-import type { SessionCloseLimiter } from "./sessionCloseLimiter.ts";
-import type { SessionValidator } from "./sessionValidation.ts";
 
 /**
  * Applies committed transactions to the tree and the sessions, and replies to the client

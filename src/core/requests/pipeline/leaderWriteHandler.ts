@@ -5,20 +5,20 @@ import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { LearnerRequest } from "../../../../protocol/records/quorum.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
-import { getReadLimitBytes } from "../../../util/byteSizes.ts";
+import { getReadLimitBytes } from "../../../util/recordSizeLimit.ts";
 import type { AuthId } from "../../auth/authId.ts";
 import { StatOffset } from "../../tree/znode/statLayout.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
+import type { SessionCloseLimiter } from "../limits/sessionCloseLimiter.ts";
 import type { ServerContext } from "../serverContext.ts";
-import type { ExpiryListener, Session } from "../sessions/session.ts";
+import type { ExpiryListener, Session } from "../sessions/sessionTracker.ts";
 import { Submission } from "../writes/prepContext.ts";
+import type { SessionValidator } from "./connectHandler.ts";
 import { isGeneratedCxid } from "./learnerWriteHandler.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
 import type { Proposal } from "./proposal.ts";
 import type { ReadHandler } from "./readHandler.ts";
 import type { WriteHandler } from "./readOnlyWriteHandler.ts";
-import type { SessionCloseLimiter } from "./sessionCloseLimiter.ts";
-import type { SessionValidator } from "./sessionValidation.ts";
 import type { WritePipeline } from "./writePipeline.ts";
 
 /**

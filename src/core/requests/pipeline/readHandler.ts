@@ -13,12 +13,12 @@ import { noNode } from "../../tree/nodeRef.ts";
 import type { Tree } from "../../tree/tree.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply, endReplyWithError } from "../clients/replySender.ts";
+import { ExpensiveReadLimiter } from "../limits/expensiveReadLimiter.ts";
 import type { ServerContext } from "../serverContext.ts";
 import { NamespaceCounter } from "../telemetry/namespaceMetrics.ts";
 import { WatcherMode, type WatchManager, type WatchTables } from "../watches/watchManager.ts";
 import { writeMultiHeader } from "../writes/applyTxn.ts";
 import { isReadOp, readMultiOps } from "../writes/prepareMulti.ts";
-import { ExpensiveReadLimiter } from "./expensiveReadLimiter.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
 import {
   handleWatchRequest,

@@ -1,16 +1,14 @@
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
-import { OpCode, opCodeName, type RequestKind } from "../../../../protocol/opcodes.ts";
+import { OpCode, type RequestKind } from "../../../../protocol/opcodes.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { Slab } from "../../../util/slabAllocator.ts";
 import type { GssResult } from "../../auth/sasl/gssapi.ts";
-import { TraceBit } from "../../metrics/traceMask.ts";
 import { OpCodeTable } from "../../opCodeTable.ts";
-import { HeldRequest, maxHeldRequests, type ClientConnection } from "../clients/clientConnection.ts";
+import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply, frameLengthBytes, replyHeaderBytes } from "../clients/replySender.ts";
+import { maxHeldRequests } from "../limits/outstandingAndLargeRequests.ts";
 import type { ServerContext } from "../serverContext.ts";
-import type { ServerState } from "../serverState.ts";
-import { peekRequestPaths } from "../telemetry/requestPaths.ts";
 import { AuthHandler } from "./authHandler.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
 import type { ReadHandler } from "./readHandler.ts";
@@ -20,7 +18,7 @@ import type { LinearizableReads } from "./syncAndLinearizableReads.ts";
 const requestKinds = new OpCodeTable<RequestKind>(({ kind }) => kind, "unknown");
 
 /** Returns the kind of a request type, which determines its handler. */
-function getRequestKind(type: number): RequestKind {
+export function getRequestKind(type: number): RequestKind {
   return requestKinds.get(type);
 }
 
@@ -226,56 +224,5 @@ export class RequestDispatcher {
     stats.recordResponse(connection.stats, replyHeaderBytes - frameLengthBytes);
     replies.scheduleFlush(connection);
     connections.close(connection, "unknown request type");
-  }
-}
-
-/**
- * Dispatches the requests selected by `TrafficSampler` and records them in the hot path and top client
- * statistics. While request tracing is enabled, every request is sampled and logged.
- */
-export class RequestSampler {
-  readonly #state: ServerState;
-  readonly #dispatcher: RequestDispatcher;
-
-  constructor(state: ServerState, dispatcher: RequestDispatcher) {
-    this.#state = state;
-    this.#dispatcher = dispatcher;
-  }
-
-  /**
-   * Dispatches a frame through `RequestDispatcher.dispatch` and records it as a sample. The reply size is not
-   * counted if the reply must wait for an earlier write.
-   */
-  dispatch(connection: ClientConnection, reader: JuteReader, bytes: Uint8Array, end: number): void {
-    const { traffic, clock, options } = this.#state;
-    const sampleWeight = traffic.beginSample();
-    const start = reader.position;
-    const outputStart = connection.out.length;
-    const [xid, type] = reader.remaining < 8 ? [0, OpCode.error] : [reader.readInt(), reader.readInt()];
-    const paths = peekRequestPaths(type, reader);
-    const bodyBytes = reader.remaining;
-    reader.position = start;
-    const traceMask = options.traceMask?.() ?? 0n;
-    const traceBit = type === OpCode.ping ? TraceBit.SERVER_PING : TraceBit.CLIENT_REQUEST;
-    if ((traceMask & traceBit) !== 0n) this.#traceRequest(connection, xid, type, paths);
-    this.#dispatcher.dispatch(connection, reader, bytes, end);
-    const kind = getRequestKind(type);
-    const isWrite = kind === "write";
-    const payloadBytes = isWrite ? bodyBytes : Math.max(0, connection.out.length - outputStart);
-    // Skip client writes on an unlisted observer, which rejects them. Its write statistics come from the
-    // ensemble's transactions instead.
-    if (type !== OpCode.ping && (isWrite ? options.isUnlistedObserver !== true : kind === "read"))
-      traffic.add(connection, paths, isWrite, sampleWeight, payloadBytes, clock.monotonicMs);
-    traffic.endSample(clock.monotonicMs, traceMask !== 0n);
-  }
-
-  #traceRequest(connection: ClientConnection, xid: number, type: number, paths: readonly string[]): void {
-    const details = {
-      session: formatHex(connection.sessionId),
-      address: connection.origin.remoteAddress,
-      xid,
-    };
-    const message = [`request: ${opCodeName(type)}`, ...paths].join(" ");
-    this.#state.effects.report({ level: "trace", message, details });
   }
 }

@@ -5,7 +5,7 @@ import { getCounter } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import { Fifo } from "../../../util/fifo.ts";
 import { copyToSlab } from "../../../util/slabAllocator.ts";
-import { MajorityQuorum, type QuorumVerifier } from "../../zab/quorum/quorumVerifiers.ts";
+import { MajorityQuorum, type QuorumVerifier } from "../../zab/quorum/quorumConfig.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { ServerContext } from "../serverContext.ts";
 import type { BroadcastListener } from "../serverRole.ts";

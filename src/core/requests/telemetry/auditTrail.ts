@@ -5,6 +5,7 @@ import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { AclList, Stat, type ACL } from "../../../../protocol/records/client.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
+import { escapeInvisible } from "../../../util/escapeInvisible.ts";
 import type { AccessControl } from "../../auth/accessControl.ts";
 import { formatAcl } from "../../auth/aclFormat.ts";
 import { removeAliases } from "../../auth/authId.ts";
@@ -14,10 +15,10 @@ import { noNode } from "../../tree/nodeRef.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { Proposal } from "../pipeline/proposal.ts";
+import type { AuditLog } from "../serverOptions.ts";
 import type { ServerState } from "../serverState.ts";
 import { readMultiOps } from "../writes/prepareMulti.ts";
 import { getTxnPaths, type TxnOp } from "../writes/txnOp.ts";
-import { formatAuditLine, type AuditFields, type AuditLog } from "./auditLineFormat.ts";
 
 /** The parts of a write's body that the audit log needs. */
 interface AuditedRequestBody {
@@ -307,4 +308,53 @@ export class AuditTrail {
 export function createAuditTrail(state: ServerState): AuditTrail | null {
   const { auditLog = null } = state.options;
   return auditLog === null || state.role.kind === "readOnly" ? null : new AuditTrail(auditLog, state);
+}
+
+/** The fields of an audit log entry. Null and undefined fields are omitted. */
+export interface AuditFields {
+  /** The session ID in hexadecimal, including the `0x` prefix. */
+  readonly session?: string | null | undefined;
+  readonly user?: string | null | undefined;
+  readonly ip?: string | null | undefined;
+  readonly operation: string;
+  readonly znode?: string | null | undefined;
+  readonly znodeType?: string | null | undefined;
+  readonly acl?: string | null | undefined;
+  readonly result: "success" | "failure" | "invoked";
+}
+
+/**
+ * Maximum length of a logged value, in UTF-16 code units. A rejected request can have a path of up to a
+ * megabyte, which ZooKeeper logs in full.
+ */
+const maxValueLength = 16_384;
+
+/**
+ * Formats an audit log entry, without a trailing newline, as tab-separated `key=value` pairs in the same
+ * order as ZooKeeper (AuditEvent.toString).
+ * DIFFERS: ZooKeeper does not escape values, so a client can forge fields and entries.
+ */
+export function formatAuditLine(fields: AuditFields): string {
+  const { session, user, ip, operation, znode, znodeType, acl, result } = fields;
+  const pairs = [
+    ["session", session],
+    ["user", user],
+    ["ip", ip],
+    ["operation", operation],
+    ["znode", znode],
+    ["znode_type", znodeType],
+    ["acl", acl],
+    ["result", result],
+  ] as const;
+  return pairs
+    .flatMap(([key, value]) => (typeof value !== "string" ? [] : [`${key}=${sanitizeValue(value)}`]))
+    .join("\t");
+}
+
+function sanitizeValue(value: string): string {
+  const truncatedValue =
+    value.length <= maxValueLength
+      ? value
+      : `${value.slice(0, maxValueLength)}… (${value.length} characters total)`;
+  return escapeInvisible(truncatedValue);
 }

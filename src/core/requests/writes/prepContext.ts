@@ -1,7 +1,7 @@
 import type { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import type { AccessControl } from "../../auth/accessControl.ts";
 import type { AuthId } from "../../auth/authId.ts";
-import type { QuotaReporter } from "../../tree/quota/quotaReporter.ts";
+import type { QuotaReporter } from "../../tree/quota/quotaMetrics.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { EnsembleState } from "../../zab/quorum/quorumConfig.ts";
 import { OutstandingChanges } from "./outstandingChanges.ts";

@@ -1,5 +1,5 @@
 import { isQuorum, type ElectionConfigs, type ElectionState } from "./types.ts";
-import { isBetterCandidate, noVote, type Candidate } from "./voteComparison.ts";
+import { isBetterCandidate, noVote, type Candidate } from "./votes.ts";
 
 /** The placeholder proposal of a server that is not voting for any candidate yet. */
 export const noCandidate: Candidate = { leader: noVote, zxid: noVote, peerEpoch: noVote };

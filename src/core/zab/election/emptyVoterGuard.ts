@@ -1,7 +1,6 @@
 import { PeerState, type Notification } from "../../../../protocol/records/election.ts";
 import { getVoters, type ElectionConfigs, type ElectionState } from "./types.ts";
-import { noVote, type Candidate } from "./voteComparison.ts";
-import type { VoteTracker } from "./voteTracker.ts";
+import { noVote, type Candidate, type VoteTracker } from "./votes.ts";
 
 /**
  * Decides when an empty voter, one that has never synchronized with a leader, must abstain. The voter's disk

@@ -1,6 +1,24 @@
-import type { Notification, PeerState } from "../../../../protocol/records/election.ts";
+import { PeerState, type Notification } from "../../../../protocol/records/election.ts";
 import type { Oracle } from "../quorum/oracle.ts";
-import type { Vote } from "./voteComparison.ts";
+
+/**
+ * A server's vote for a leader: a proposal while the server is LOOKING, and the election result afterward.
+ */
+export interface Vote {
+  readonly leader: bigint;
+  /** Last zxid of the proposed leader at the time of the proposal. */
+  readonly zxid: bigint;
+  /** The election round: the voter's logical clock, or the round in which its last election finished. */
+  readonly electionEpoch: bigint;
+  /**
+   * currentEpoch of the proposed leader. Once a server has synchronized, this is the epoch in which it
+   * serves.
+   */
+  readonly peerEpoch: bigint;
+  readonly state: PeerState;
+  /** Version of the notification. It is 0 for the two unversioned formats and for a server's own votes. */
+  readonly version: number;
+}
 
 /** The part of an ensemble's configuration that an election needs. */
 export interface ElectionConfig {

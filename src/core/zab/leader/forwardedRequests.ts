@@ -16,9 +16,9 @@ import type { AuthId } from "../../auth/authId.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { RoleListener } from "../roleInterfaces.ts";
 import type { LeaderBroadcast } from "./leaderBroadcast.ts";
-import type { LearnerConnections } from "./learnerConnections.ts";
+import type { QuorumPinger } from "./leadershipConfirmation.ts";
+import type { LearnerConnections } from "./learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "./learnerHandler.ts";
-import type { QuorumPinger } from "./quorumPings.ts";
 
 /**
  * A sync request that completes once `zxid` is committed and a quorum has confirmed leadership for the read

@@ -11,19 +11,19 @@ import type { BufferStats } from "../../metrics/serverStats.ts";
 import type { LeaderGauges } from "../../metrics/serverView.ts";
 import type { BroadcastListener } from "../../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
-import { LeaseGranter } from "../leasePackets.ts";
+import { LeaseGranter } from "../leaseGrantAndRenewal.ts";
 import type { LeaderHistory, ProposedTxn, RoleListener } from "../roleInterfaces.ts";
 import { EpochAgreement, type EpochAgreementDeps } from "./epochAgreement.ts";
 import { LearnerRequestHandler } from "./forwardedRequests.ts";
 import { LeaderBroadcast } from "./leaderBroadcast.ts";
+import { QuorumPinger, type QuorumPingDeps } from "./leadershipConfirmation.ts";
 import {
   LearnerConnections,
   type LearnerMasterNetwork,
   type LearnerMasterOptions,
-} from "./learnerConnections.ts";
+} from "./learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler, LearnerPhase } from "./learnerHandler.ts";
 import { LearnerSyncer, type SyncSource } from "./learnerSyncer.ts";
-import { QuorumPinger, type QuorumPingDeps } from "./quorumPings.ts";
 import { ReconfigCoordinator, type LeaderConfigs } from "./reconfigCoordinator.ts";
 
 interface LeaderView {

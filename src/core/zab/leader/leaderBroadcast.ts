@@ -5,7 +5,7 @@ import type { ServerCounters } from "../../metrics/serverMetrics.ts";
 import { BufferStats } from "../../metrics/serverStats.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { CommittedLog } from "../../storage/committedLog.ts";
-import type { LearnerConnections, LearnerMasterOptions } from "./learnerConnections.ts";
+import type { LearnerConnections, LearnerMasterOptions } from "./learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "./learnerHandler.ts";
 import type { ReconfigCoordinator } from "./reconfigCoordinator.ts";
 

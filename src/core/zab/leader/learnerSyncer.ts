@@ -2,14 +2,14 @@ import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { LeaderInfo, learnerProtocolVersion, PacketType } from "../../../../protocol/records/quorum.ts";
 import { formatHex, getCounter, getEpoch, makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
-import { HistoryReadQueue } from "../../storage/catchUpReader.ts";
+import type { ServerMetrics } from "../../metrics/serverMetrics.ts";
+import { estimateTxnBytes, type HistoryCallback } from "../../storage/catchUpReader.ts";
 import type { CommittedLog, CommittedProposal } from "../../storage/committedLog.ts";
 import { writePacket } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { RoleListener, SyncSourceHistory } from "../roleInterfaces.ts";
-import type { LearnerConnections, LearnerMasterOptions } from "./learnerConnections.ts";
-import type { LearnerHandler, LearnerPhase } from "./learnerHandler.ts";
-import { LearnerSyncThrottler } from "./learnerSyncThrottler.ts";
+import type { LearnerConnections, LearnerMasterOptions } from "./learnerAdmissionAndTimeouts.ts";
+import type { LearnerHandler, LearnerPhase, SyncKind } from "./learnerHandler.ts";
 
 /**
  * Maximum total size in bytes, across all learners, of transactions read from disk but not yet sent. A
@@ -329,4 +329,129 @@ export class LearnerSyncer {
     this.#learners.send(learner, PacketType.NEWLEADER, makeZxid(this.#source.getEpoch(), 0), writer.view());
     this.#source.onNewLeaderSent?.(learner);
   }
+}
+
+/** Default values of zookeeper.leader.maxConcurrentSnapSyncs and maxConcurrentDiffSyncs. */
+const defaultMaxConcurrentSyncs = { SNAP: 10, DIFF: 100 };
+
+/**
+ * Tracks concurrent learner syncs and rejects observers above the limit. A sync lasts from its first packet
+ * until the learner acknowledges NEWLEADER. The `mntr` metrics are updated at the same points as in ZooKeeper
+ * 3.9.6 (LearnerSyncThrottler and LearnerHandler.run).
+ */
+export class LearnerSyncThrottler {
+  readonly #limitByKind: Readonly<Record<SyncKind, number>>;
+  readonly #metrics: ServerMetrics | undefined;
+  readonly #counts: Record<SyncKind, number> = { SNAP: 0, DIFF: 0 };
+
+  /** @param metrics If omitted, no metrics are recorded for `mntr`. */
+  constructor(
+    limitByKind: Readonly<Record<SyncKind, number>> = defaultMaxConcurrentSyncs,
+    metrics?: ServerMetrics,
+  ) {
+    this.#limitByKind = limitByKind;
+    this.#metrics = metrics;
+  }
+
+  /**
+   * Reserves a slot for a sync. Returns null on success, or the reason for the rejection. Followers count
+   * toward the limit but are never rejected, because they may be needed for a quorum.
+   */
+  tryAcquire(learner: LearnerHandler, kind: SyncKind): string | null {
+    assert(learner.syncKind === null, "learner is already syncing");
+    const count = this.#counts[kind];
+    if (!learner.isParticipant && count >= this.#limitByKind[kind])
+      return `too many concurrent ${kind} syncs (${count} in progress)`;
+    this.#counts[kind]++;
+    learner.syncKind = kind;
+    this.#recordInFlightCount(kind);
+    if (kind === "DIFF") this.#metrics?.counters.diffCount.add(1);
+    return null;
+  }
+
+  /** Called when all sync data has been sent or the transfer has failed. */
+  onTransferEnd({ syncKind }: LearnerHandler): void {
+    if (syncKind === "SNAP") this.#metrics?.counters.snapCount.add(1);
+  }
+
+  /** Called when the learner is in sync. */
+  onSynced(learner: LearnerHandler): void {
+    const { syncKind } = learner;
+    this.release(learner);
+    if (syncKind !== null) this.#recordInFlightCount(syncKind);
+  }
+
+  /** Called when the learner has finished syncing or has disconnected. */
+  release(learner: LearnerHandler): void {
+    const { syncKind } = learner;
+    if (syncKind === null) return;
+    assert(this.#counts[syncKind] > 0, "sync count underflow");
+    this.#counts[syncKind]--;
+    learner.syncKind = null;
+  }
+
+  #recordInFlightCount(kind: SyncKind): void {
+    const { inflightSnapCount, inflightDiffCount } = this.#metrics?.summaries ?? {};
+    (kind === "SNAP" ? inflightSnapCount : inflightDiffCount)?.add(this.#counts[kind]);
+  }
+}
+
+interface QueuedRead<Learner> {
+  readonly learner: Learner;
+  readonly read: (maxBytes: number, done: HistoryCallback) => void;
+  readonly done: HistoryCallback;
+}
+
+/**
+ * Queues the disk reads of transactions that learners missed during a long outage. Reads run one at a time,
+ * so that each read knows the remaining memory budget. A learner that needs more than the budget receives a
+ * streamed snapshot instead.
+ */
+export class HistoryReadQueue<Learner extends { readonly isClosed: boolean }> {
+  readonly #maxBytes: number;
+  readonly #reservedBytesByLearner = new Map<Learner, number>();
+  /** Queued reads, at most one per learner. The read at the head of the queue is in progress. */
+  readonly #queue: QueuedRead<Learner>[] = [];
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /**
+   * Queues a read for the learner. `read` is called when the entry reaches the front of the queue, and `done`
+   * when the read completes. Neither is called if the learner has disconnected.
+   */
+  enqueue(learner: Learner, read: QueuedRead<Learner>["read"], done: HistoryCallback): void {
+    this.#queue.push({ learner, read, done });
+    if (this.#queue.length === 1) this.#startNextRead();
+  }
+
+  /** Releases the memory reserved for a learner that has received its history or disconnected. */
+  release(learner: Learner): void {
+    this.#reservedBytesByLearner.delete(learner);
+  }
+
+  #startNextRead(): void {
+    while (this.#queue.length > 0 && this.#queue[0].learner.isClosed) this.#queue.shift();
+    if (this.#queue.length === 0) return;
+    const queuedRead = this.#queue[0];
+    const { learner, read, done } = queuedRead;
+    let remainingBytes = this.#maxBytes;
+    for (const bytes of this.#reservedBytesByLearner.values()) remainingBytes -= bytes;
+    read(remainingBytes, (history) => {
+      assert(this.#queue.at(0) === queuedRead, "history read completed twice for the same learner");
+      if (!learner.isClosed) {
+        if (history !== null) this.#reservedBytesByLearner.set(learner, estimateHistoryBytes(history));
+        done(history);
+      }
+      this.#queue.shift();
+      this.#startNextRead();
+    });
+  }
+}
+
+function estimateHistoryBytes(history: readonly CommittedProposal[]): number {
+  let bytes = 0;
+  for (const { data } of history) bytes += estimateTxnBytes(data.length);
+  return bytes;
 }

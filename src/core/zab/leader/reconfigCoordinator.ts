@@ -2,9 +2,13 @@ import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { getCounter, getEpoch, makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import { OracleQuorum, type Oracle } from "../quorum/oracle.ts";
-import { QuorumConfig, type EnsembleState } from "../quorum/quorumConfig.ts";
+import {
+  JointQuorum,
+  QuorumConfig,
+  type EnsembleState,
+  type QuorumVerifier,
+} from "../quorum/quorumConfig.ts";
 import { hasSameQuorumAddresses } from "../quorum/quorumServer.ts";
-import { JointQuorum, type QuorumVerifier } from "../quorum/quorumVerifiers.ts";
 import type { StateSummary } from "./epochAgreement.ts";
 
 /** The leader's current configurations. */

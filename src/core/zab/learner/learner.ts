@@ -13,15 +13,15 @@ import {
 } from "../../../../protocol/records/quorum.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
-import { getReadLimitBytes } from "../../../util/byteSizes.ts";
 import { Fifo } from "../../../util/fifo.ts";
+import { getReadLimitBytes } from "../../../util/recordSizeLimit.ts";
 import { copyToSlab } from "../../../util/slabAllocator.ts";
 import type { AuthId } from "../../auth/authId.ts";
 import type { LeaderLink } from "../../requests/serverRole.ts";
 import { readTxn } from "../../requests/writes/txnOp.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
-import { isNextZxid } from "../../storage/logGapDetection.ts";
-import { LeaseRenewer } from "../leasePackets.ts";
+import { isNextZxid } from "../../storage/logGapsAndDuplicates.ts";
+import { LeaseRenewer } from "../leaseGrantAndRenewal.ts";
 import type { ObserverMaster } from "../observerMaster.ts";
 import { readTxnConfig, readTxnTime, writePacket, writeRequest } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";

@@ -12,7 +12,7 @@ import {
 import { formatHex, getCounter, getEpoch, makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import { copyToSlab } from "../../../util/slabAllocator.ts";
-import { isNextZxid } from "../../storage/logGapDetection.ts";
+import { isNextZxid } from "../../storage/logGapsAndDuplicates.ts";
 import { isMoreRecent, type StateSummary } from "../leader/epochAgreement.ts";
 import { readConfig, readTxnConfig } from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";

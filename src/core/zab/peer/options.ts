@@ -1,5 +1,5 @@
 import type { ElectionOptions } from "../election/types.ts";
-import type { LearnerMasterOptions } from "../leader/learnerConnections.ts";
+import type { LearnerMasterOptions } from "../leader/learnerAdmissionAndTimeouts.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 
 /** Settings for a quorum peer. */

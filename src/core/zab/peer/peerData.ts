@@ -2,7 +2,7 @@ import { copyToSlab } from "../../../util/slabAllocator.ts";
 import type { ZabraError } from "../../../util/zabraError.ts";
 import type { RestoredState } from "../../requests/maintenance/loadRestoredState.ts";
 import type { TreeLoader } from "../../requests/maintenance/treeAndSessionRecovery.ts";
-import type { SessionTimeouts } from "../../requests/sessions/session.ts";
+import type { SessionTimeouts } from "../../requests/sessions/sessionTracker.ts";
 import type { CommittedLog } from "../../storage/committedLog.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";

@@ -1,5 +1,5 @@
-import { getReadLimitBytes } from "../../../util/byteSizes.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
+import { getReadLimitBytes } from "../../../util/recordSizeLimit.ts";
 import type { HistoryCallback } from "../../storage/catchUpReader.ts";
 import type { DiskStorage, PreparedState } from "../../storage/diskStorage.ts";
 import {

@@ -7,7 +7,7 @@ import type { RestoredState } from "../../requests/maintenance/loadRestoredState
 import type { LeaderRole, LearnerRole } from "../../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { PreparedState } from "../../storage/diskStorage.ts";
-import type { Vote } from "../election/voteComparison.ts";
+import type { Vote } from "../election/types.ts";
 import { Leader } from "../leader/leader.ts";
 import type { LearnerHandler } from "../leader/learnerHandler.ts";
 import type { Learner } from "../learner/learner.ts";
@@ -20,7 +20,7 @@ import { ConfigActivator } from "./configActivation.ts";
 import { ConfigConflictDetector } from "./configMismatchWarnings.ts";
 import { ConfigStore } from "./configStore.ts";
 import { ElectionMetrics } from "./electionMetrics.ts";
-import { LearnerManager } from "./learnerLifecycle.ts";
+import { LearnerManager } from "./learnerManager.ts";
 import { LookingState, type LookingStateListener } from "./lookingState.ts";
 import { getMinConnectWaitMs, type PeerOptions } from "./options.ts";
 import type { PeerData } from "./peerData.ts";

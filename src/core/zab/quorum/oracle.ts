@@ -1,4 +1,4 @@
-import type { QuorumVerifier } from "./quorumVerifiers.ts";
+import type { QuorumVerifier } from "./quorumConfig.ts";
 
 /**
  * An external arbiter that lets one of two voters form a quorum on its own when the other is down

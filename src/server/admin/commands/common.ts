@@ -2,12 +2,30 @@ import type { ServerResponse } from "node:http";
 import type { ServerView } from "../../../core/metrics/serverView.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import type { Steps } from "../../../util/yieldPoints.ts";
-import type { AuthConfig } from "../../config/serverConfig.ts";
-import type { Principal, Rejection } from "../authentication.ts";
-import type { Caller } from "../hostAndOriginChecks.ts";
+import type { Caller } from "../forwardedHeaders.ts";
 import type { AdminContext } from "../http/context.ts";
 import type { HttpExchange } from "../http/router.ts";
 import type { JsonField } from "../json.ts";
+
+/** The HTTP status and error message for a rejected command. */
+export interface Rejection {
+  readonly status: number;
+  readonly error: string;
+}
+
+/** An authenticated client that has all permissions on `/`. */
+export interface Principal {
+  readonly scheme: string;
+  /** User name for logs, or null if the client did not provide one. */
+  readonly user: string | null;
+  /**
+   * Who is granted all permissions by the ACL of `/`: this user, the client's IP address, or everyone. The
+   * superuser bypasses the ACL and counts as `user`.
+   */
+  readonly grantedTo: "user" | "address" | "everybody";
+  /** Whether the credentials contain the superuser's name with a wrong password. */
+  readonly hasWrongSuperPassword: boolean;
+}
 
 /** Allows a command once per interval (ZooKeeper's RateLimiter with a rate of 1). */
 export class RateLimiter {
@@ -88,47 +106,6 @@ export type Command = ServingCommand | AlwaysAvailableCommand;
 
 /** ZooKeeper's error message for a server that is not serving requests, such as during an election. */
 export const notServingMessage = "This ZooKeeper instance is not currently serving requests";
-
-export const tooManyFailuresRejection: Rejection = {
-  status: 429,
-  error: "too many failed authentication attempts from this address; try again in a few seconds",
-};
-
-export const crossSiteRejection: Rejection = {
-  status: 403,
-  error:
-    "cross-site request rejected; run the command from the command list page, use a client such as " +
-    "curl, or add the requesting page's host to admin.hostNames",
-};
-
-/** Builds the rejection for a request whose Host header does not match any of this server's names. */
-export function createHostRejection(host: string): Rejection {
-  const quotedHost = JSON.stringify(host.slice(0, 100));
-  return {
-    status: 403,
-    error:
-      `the Host header ${quotedHost} is not a known name of this server; use the server's IP address, ` +
-      "authenticate as the superuser, or add the name to admin.hostNames",
-  };
-}
-
-/** Builds the rejection for a remote client that is authorized only by an open ACL or by its IP address. */
-export function createRemoteClientRejection({ superDigest, digestAlg }: AuthConfig): Rejection {
-  const authHint = "authenticate as the superuser with the header Authorization: digest <user>:<password>";
-  const hashHint =
-    digestAlg === "SHA1"
-      ? "printf super:<password> | openssl dgst -sha1 -binary | base64"
-      : `base64-encoded ${digestAlg} hash of super:<password>`;
-  const settingHint = `DigestAuthenticationProvider.superDigest=super:<hash> in zoo.cfg (hash: ${hashHint})`;
-  const hint = superDigest === undefined ? `set ${settingHint} and ${authHint}` : authHint;
-  return {
-    status: 403,
-    error:
-      "Not authorized: remote clients can run this command only as the superuser or as a named user " +
-      `that has all permissions in the ACL of /; ${hint}, or set admin.openToAnyone=true to allow all ` +
-      "clients",
-  };
-}
 
 /**
  * Builds the response for a command that was not executed. DIFFERS: ZooKeeper leaves `error` null in most of

@@ -9,7 +9,7 @@ import { formatSnapshotName, type SnapshotCompression } from "../../../core/stor
 import { delay } from "../../../node/realTime.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { getHttpStatus } from "../../../util/zabraError.ts";
-import type { LiveSnapshot } from "../../disk/snapshotRestore/types.ts";
+import type { LiveSnapshot } from "../../disk/snapshotAndRestore.ts";
 import { rejectCommand, type Command, type CommandRequest, type CommandResult } from "./common.ts";
 
 export const snapshotCommands: readonly Command[] = [

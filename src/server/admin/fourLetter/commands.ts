@@ -10,7 +10,7 @@ import type {
   ServerView,
   SessionsView,
 } from "../../../core/metrics/serverView.ts";
-import type { TraceMask } from "../../../core/metrics/traceMask.ts";
+import type { TraceMask } from "../../../core/requests/telemetry/requestTracing.ts";
 import { escapeInvisible } from "../../../util/escapeInvisible.ts";
 import { formatEnvi } from "./environment.ts";
 import { formatJavaDate } from "./javaDate.ts";

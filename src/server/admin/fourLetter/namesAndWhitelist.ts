@@ -42,7 +42,7 @@ export function findCommand(prefix: number): ClientCommand | null {
   return commandByPrefix.get(prefix | 0) ?? null;
 }
 
-function toPrefix(text: string): number {
+export function toPrefix(text: string): number {
   let prefix = 0;
   for (let i = 0; i < text.length; i++) prefix = (prefix << 8) | text.charCodeAt(i);
   return prefix;
@@ -66,25 +66,4 @@ export function parseWhitelist(
   if (isReadOnlyModeEnabled) enabledCommands.add("isro");
   enabledCommands.add("srvr");
   return enabledCommands;
-}
-
-/** Non-ZooKeeper protocols that a misconfigured client may use on a ZooKeeper port. */
-export type ForeignProtocol = "TLS" | "HTTP" | "PROXY" | "SSH";
-
-/** The first four bytes of each protocol. */
-const protocolByPrefix: ReadonlyMap<number, ForeignProtocol> = new Map([
-  ...["GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "PRI "].map(
-    (methodPrefix): [number, ForeignProtocol] => [toPrefix(methodPrefix), "HTTP"],
-  ),
-  // Versions 1 and 2 of the PROXY protocol.
-  [toPrefix("PROX"), "PROXY"],
-  [toPrefix("\r\n\r\n"), "PROXY"],
-  [toPrefix("SSH-"), "SSH"],
-]);
-
-/** Detects a non-ZooKeeper protocol from a connection's first four bytes. Returns null if none matches. */
-export function detectForeignProtocol(prefix: number): ForeignProtocol | null {
-  // A TLS handshake record starts with content type 0x16, followed by major version 3.
-  if (prefix >>> 16 === 0x1603) return "TLS";
-  return protocolByPrefix.get(prefix | 0) ?? null;
 }

@@ -21,12 +21,12 @@ import type {
 } from "../../../core/metrics/serverView.ts";
 import type { ClientConnection } from "../../../core/requests/clients/clientConnection.ts";
 import type { ExpiryBucket } from "../../../core/requests/sessions/expiryQueue.ts";
-import type { Session } from "../../../core/requests/sessions/session.ts";
+import type { Session } from "../../../core/requests/sessions/sessionTracker.ts";
 import type { WatchManager } from "../../../core/requests/watches/watchManager.ts";
 import type { ZooKeeperServer } from "../../../core/requests/zooKeeperServer.ts";
 import type { ServerStorage } from "../../../core/storage/diskStorage.ts";
-import { collectQuotaGauges } from "../../../core/tree/quota/quotaReporter.ts";
-import type { LearnerConnections } from "../../../core/zab/leader/learnerConnections.ts";
+import { collectQuotaGauges } from "../../../core/tree/quota/quotaMetrics.ts";
+import type { LearnerConnections } from "../../../core/zab/leader/learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "../../../core/zab/leader/learnerHandler.ts";
 import type { QuorumPeer } from "../../../core/zab/peer/quorumPeer.ts";
 import type { ClientAddress, QuorumServer } from "../../../core/zab/quorum/quorumServer.ts";

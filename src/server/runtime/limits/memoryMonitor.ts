@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { getHeapStatistics, type HeapInfo } from "node:v8";
-import type { MemoryLevel, MemoryState } from "../../../core/requests/clients/memoryAdmission.ts";
+import type { MemoryLevel, MemoryState } from "../../../core/requests/limits/lowMemory.ts";
 import { clearTimeout, delay, monotonicMs, setTimeout } from "../../../node/realTime.ts";
 import { runGc } from "../../../node/runtimeInternals.ts";
 import { bytesPerMebibyte, toMebibytes } from "../../../util/byteSizes.ts";

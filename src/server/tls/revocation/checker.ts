@@ -3,7 +3,7 @@ import { clearTimeout, setTimeout, wallMs } from "../../../node/realTime.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { ZabraError } from "../../../util/zabraError.ts";
 import { getCertificateChain } from "../peerVerification.ts";
-import type { TlsSettings } from "../settingTypes.ts";
+import type { TlsSettings } from "../settings.ts";
 import { formatDistinguishedName, normalizeDistinguishedName } from "../x500Name.ts";
 import {
   parseCertificateFields,

@@ -31,7 +31,7 @@ export const regressionMutants: Mutants = {
     patches: [
       clientXidAsCxidPatch,
       {
-        file: "requests/pipeline/sessionValidation.ts",
+        file: "requests/pipeline/connectHandler.ts",
         before: "this.#syncs.send(callback, sessionId);",
         after: "callback();",
       },
@@ -39,7 +39,7 @@ export const regressionMutants: Mutants = {
   },
   "general: a server mistakes the corrupt tail of an older log for a torn write and becomes leader": {
     patches: [
-      { file: "storage/logGapDetection.ts", before: "return isEpochStart &&", after: "return false &&" },
+      { file: "storage/logGapsAndDuplicates.ts", before: "return isEpochStart &&", after: "return false &&" },
       {
         file: "storage/logReader.ts",
         before: "const hasBitFlip = findFlipOffsets(",
@@ -60,7 +60,7 @@ export const regressionMutants: Mutants = {
   "general: a leader reports a session expiry before it is committed": {
     patches: [
       {
-        file: "requests/pipeline/sessionValidation.ts",
+        file: "requests/pipeline/connectHandler.ts",
         before: "let zxid = 0n;",
         after: "if (!wasLive) return onResult(false);\nlet zxid = 0n;",
       },

@@ -5,7 +5,7 @@ import { encodeUtf8 } from "../../../../src/core/auth/utf8AndLatin1.ts";
 import type { Role } from "../../../../src/core/requests/serverRole.ts";
 import type { ZooKeeperServer } from "../../../../src/core/requests/zooKeeperServer.ts";
 import { statNodeName } from "../../../../src/core/tree/quota/statsTrack.ts";
-import type { QuorumVerifier } from "../../../../src/core/zab/quorum/quorumVerifiers.ts";
+import type { QuorumVerifier } from "../../../../src/core/zab/quorum/quorumConfig.ts";
 import { listAllPaths } from "../../../harness/treeDump.ts";
 import { asDataTree } from "../../../harness/treeStorage.ts";
 import { replaceMethod, type Mutants } from "./mutant.ts";

@@ -1,4 +1,4 @@
-import { maxHeldRequests } from "../../../../src/core/requests/clients/clientConnection.ts";
+import { maxHeldRequests } from "../../../../src/core/requests/limits/outstandingAndLargeRequests.ts";
 import type { SettingSampler } from "../settingSampler.ts";
 
 /** The queue limits of the servers in a run, and the load that its clients generate. */

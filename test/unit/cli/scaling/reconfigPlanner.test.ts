@@ -1,16 +1,16 @@
 import { expect } from "chai";
 import fc from "fast-check";
-import { StatefulSet } from "../../../../src/cli/scaling/kubernetes/statefulSet.ts";
+import { StatefulSet } from "../../../../src/cli/scaling/kubernetes/apiClient.ts";
+import {
+  getSoleSurvivorConfig,
+  planNextChange,
+  type LeaderlessServerState,
+} from "../../../../src/cli/scaling/membershipReconciler.ts";
 import {
   explainMembershipDrift,
   explainNoLeader,
   type MemberView,
 } from "../../../../src/cli/scaling/problemMessages.ts";
-import {
-  getSoleSurvivorConfig,
-  planNextChange,
-  type LeaderlessServerState,
-} from "../../../../src/cli/scaling/reconfigPlanner.ts";
 import { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";
 import { parseQuorumServer, type QuorumServer } from "../../../../src/core/zab/quorum/quorumServer.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
-import { addScalingFinding } from "../../../../src/cli/doctor/configDiagnosis.ts";
+import { addScalingFinding } from "../../../../src/cli/doctor/configChecks.ts";
 import { SizeTracker } from "../../../../src/cli/scaling/membershipReconciler.ts";
 import { createSourceOutageProblem } from "../../../../src/cli/scaling/problemMessages.ts";
 import { ProblemReporter } from "../../../../src/cli/scaling/problemReporter.ts";

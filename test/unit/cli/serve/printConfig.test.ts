@@ -7,8 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { compareSettings } from "../../../../src/server/config/compareSettings.ts";
-import { inspectApacheProcess } from "../../../../src/server/config/inspectApacheProcess.ts";
+import { compareSettings, inspectApacheProcess } from "../../../../src/cli/serve/compareCommand.ts";
 import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 

@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { notifySystemd } from "../../../../src/cli/serve/command.ts";
+import { notifySystemd } from "../../../../src/cli/serve/systemdNotify.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 import { createRecordingLogger } from "../../../harness/recordingLogger.ts";
 

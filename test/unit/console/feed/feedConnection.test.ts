@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import { expect } from "chai";
 import type { WebSocket } from "ws";
-import { FeedConnection, type FeedConnectionDeps } from "../../../../src/console/feed/feedConnection.ts";
+import { FeedConnection, type FeedConnectionDeps } from "../../../../src/console/feed/feedConnections.ts";
 import type { FeedEvent } from "../../../../src/console/messages/feed.ts";
 import { generateSessionPassword } from "../../../../src/core/jvm/sessionPassword.ts";
 

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { AuthEnforcement } from "../../../../src/core/auth/accessControl.ts";
+import { AuthEnforcement } from "../../../../src/core/auth/authEnforcement.ts";
 import {
   defaultAuthSettings,
   splitCommaList,

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect } from "chai";
 import { TreeLoader } from "../../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
-import type { SessionTimeouts } from "../../../../src/core/requests/sessions/session.ts";
+import type { SessionTimeouts } from "../../../../src/core/requests/sessions/sessionTracker.ts";
 import { recover } from "../../../../src/core/storage/startupRecovery.ts";
 import { DataTree } from "../../../../src/core/tree/dataTree.ts";
 import { createGzipInflater } from "../../../../src/server/disk/gzip.ts";

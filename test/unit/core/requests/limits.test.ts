@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { OpCode, opCodeName } from "../../../../protocol/opcodes.ts";
-import { defaultConnectionThrottleOptions } from "../../../../src/core/requests/throttle/connectionThrottle.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/throttle/requestThrottle.ts";
+import { defaultConnectionThrottleOptions } from "../../../../src/core/requests/limits/connectionLimits.ts";
+import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import { openAcl } from "../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../harness/coreHarness.ts";
 

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { OpCode } from "../../../../protocol/opcodes.ts";
+import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import type { Role } from "../../../../src/core/requests/serverRole.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/throttle/requestThrottle.ts";
 import type { TxnOp } from "../../../../src/core/requests/writes/txnOp.ts";
 import { openAcl, type CoreClient } from "../../../harness/coreClient.ts";
 import { CoreHarness, type HarnessOptions } from "../../../harness/coreHarness.ts";

@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { ServerMetrics } from "../../../../src/core/metrics/serverMetrics.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/throttle/requestThrottle.ts";
+import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import { maxRemovalBatch, WatcherMode } from "../../../../src/core/requests/watches/watchManager.ts";
 import { LearnerHandler } from "../../../../src/core/zab/leader/learnerHandler.ts";
-import { LearnerSyncThrottler } from "../../../../src/core/zab/leader/learnerSyncThrottler.ts";
+import { LearnerSyncThrottler } from "../../../../src/core/zab/leader/learnerSyncer.ts";
 import { CoreHarness } from "../../../harness/coreHarness.ts";
 import { LeaderFixture, tickTimeMs } from "../zab/leader/leaderFixture.ts";
 

@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { Xid } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import type { MemoryLevel } from "../../../../src/core/requests/clients/memoryAdmission.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/throttle/requestThrottle.ts";
+import type { MemoryLevel } from "../../../../src/core/requests/limits/lowMemory.ts";
+import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import { openAcl, type CoreClient } from "../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../harness/coreHarness.ts";
 

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { AddWatchMode } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/throttle/requestThrottle.ts";
+import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import { openAcl, type CoreClient } from "../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../harness/coreHarness.ts";
 

@@ -1,5 +1,6 @@
 import { expect } from "chai";
-import { HistoryReadQueue, type HistoryCallback } from "../../../../src/core/storage/catchUpReader.ts";
+import type { HistoryCallback } from "../../../../src/core/storage/catchUpReader.ts";
+import { HistoryReadQueue } from "../../../../src/core/zab/leader/learnerSyncer.ts";
 
 describe("HistoryReadQueue", () => {
   /**

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { estimateTxnBytes, readHistory } from "../../../../src/core/storage/catchUpReader.ts";
 import { DiskStorage, type StorageOptions } from "../../../../src/core/storage/diskStorage.ts";
 import { MemoryStorage } from "../../../../src/core/storage/memoryStorage.ts";
-import { SnapshotTrigger } from "../../../../src/core/storage/snapshotTrigger.ts";
+import { SnapshotTrigger } from "../../../../src/core/storage/snapCountTrigger.ts";
 import { createGzipDeflater, createGzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { appendTxn } from "../../../harness/appendTxn.ts";
 import { SeededRandom } from "../../../simulation/random.ts";

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { DiskStorage } from "../../../../src/core/storage/diskStorage.ts";
 import { writeAt } from "../../../../src/core/storage/fileSystem.ts";
-import { encodePreviousZxid } from "../../../../src/core/storage/logGapDetection.ts";
+import { encodePreviousZxid } from "../../../../src/core/storage/logGapsAndDuplicates.ts";
 import { createGzipDeflater, createGzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 import { SimulatedDisk } from "../../../simulation/simulatedDisk.ts";

@@ -11,7 +11,7 @@ import { isCorruptionError } from "../../../../src/core/storage/repairPolicy.ts"
 import type { Tree } from "../../../../src/core/tree/tree.ts";
 import { PeerData } from "../../../../src/core/zab/peer/peerData.ts";
 import { PeerDisk } from "../../../../src/core/zab/peer/peerDisk.ts";
-import { fileSystem as realDisk } from "../../../../src/server/disk/createStorage.ts";
+import { fileSystem as realDisk } from "../../../../src/server/disk/diskBackend.ts";
 import { createGzipDeflater, createGzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { sampleCases } from "../../../harness/sampling.ts";
 import { createTxnBody, ModelSnapshotSource, StorageModel } from "../../../simulation/storageModel.ts";

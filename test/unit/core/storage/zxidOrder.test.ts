@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { ZxidOrderChecker } from "../../../../src/core/storage/logGapDetection.ts";
+import { ZxidOrderChecker } from "../../../../src/core/storage/logGapsAndDuplicates.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 
 /**

@@ -17,9 +17,8 @@ describe("src/core/tree", () => {
       ))
         if (!publicModules.includes(name)) internalImports.push(`${file} imports ${name}`);
     expect(internalImports).to.have.members([
-      "server/disk/snapshotRestore/restoreSnapshot.ts imports dataTree.ts",
-      "server/disk/dataLoader.ts imports dataTree.ts",
-      "server/disk/snapshotRestore/service.ts imports dataTree.ts",
+      "server/disk/snapshotAndRestore.ts imports dataTree.ts",
+      "server/disk/serverDisk.ts imports dataTree.ts",
       "cli/storedData/snapshotLoader.ts imports dataTree.ts",
     ]);
   });

@@ -15,7 +15,7 @@ import {
 } from "../../../../protocol/records/quorum.ts";
 import { makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { CommittedLog } from "../../../../src/core/storage/committedLog.ts";
-import type { LearnerMasterNetwork } from "../../../../src/core/zab/leader/learnerConnections.ts";
+import type { LearnerMasterNetwork } from "../../../../src/core/zab/leader/learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "../../../../src/core/zab/leader/learnerHandler.ts";
 import { ObserverMaster, type ObserverMasterDeps } from "../../../../src/core/zab/observerMaster.ts";
 import { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { AuthFailureLog, AuthThrottle } from "../../../../src/server/admin/failedAuthThrottleAndLog.ts";
+import { AuthFailureLog, AuthThrottle } from "../../../../src/server/admin/authThrottle.ts";
 
 const clientAddress = "10.0.0.7";
 

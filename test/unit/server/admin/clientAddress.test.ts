@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { expect } from "chai";
-import { identifyCaller } from "../../../../src/server/admin/hostAndOriginChecks.ts";
+import { identifyCaller } from "../../../../src/server/admin/forwardedHeaders.ts";
 
 type FakeRequest = Pick<IncomingMessage, "headers"> & { readonly socket: { readonly remoteAddress: string } };
 

@@ -19,8 +19,8 @@ import {
   parseFileVersion,
   replaceFile,
 } from "../../../../src/server/config/dynamicConfigFile.ts";
-import { escapePath } from "../../../../src/server/config/lenientParser.ts";
 import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
+import { escapePath } from "../../../../src/server/config/zooCfgParser.ts";
 import { createLog, type Log } from "../../../../src/server/log/logger.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 import { join } from "../../../harness/portablePaths.ts";

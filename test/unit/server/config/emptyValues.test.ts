@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { resolve } from "node:path";
 import { expect } from "chai";
-import { escapePath } from "../../../../src/server/config/lenientParser.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import type { ListenAddress } from "../../../../src/server/config/serverConfig.ts";
+import { escapePath } from "../../../../src/server/config/zooCfgParser.ts";
 import { join, toForwardSlashes } from "../../../harness/portablePaths.ts";
 
 /** Empty values typically come from a template with an unset variable. */

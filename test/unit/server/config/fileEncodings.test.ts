@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
-import { normalizePath } from "../../../../src/server/config/lenientParser.ts";
 import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
 import { readJaasSections } from "../../../../src/server/config/saslAndJaasConfig.ts";
+import { normalizePath } from "../../../../src/server/config/zooCfgParser.ts";
 import { loadKeyStore } from "../../../../src/server/tls/keyStore.ts";
 import { clientPortCases, dataDirCases, invalidConfigCases } from "../../../harness/configFixtures.ts";
 import { join, toForwardSlashes } from "../../../harness/portablePaths.ts";

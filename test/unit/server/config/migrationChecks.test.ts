@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { expect } from "chai";
 import { loadCommandConfig } from "../../../../src/cli/config/loadCommandConfig.ts";
-import { parseArgumentFile } from "../../../../src/server/config/jvmOptions.ts";
+import { parseArgumentFile } from "../../../../src/server/config/jvmOptionsAndEnv.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import { checkStartScripts } from "../../../../src/server/config/startScriptChecks.ts";
 import { join } from "../../../harness/portablePaths.ts";

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir, userInfo } from "node:os";
 import { pathToFileURL } from "node:url";
 import { expect } from "chai";
-import { applyLogback } from "../../../../src/cli/config/applyLogback.ts";
+import { applyLogback } from "../../../../src/cli/config/logbackXml.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import { join, toForwardSlashes } from "../../../harness/portablePaths.ts";
 

@@ -5,7 +5,7 @@ import {
   parseJavaInt,
   parseJavaLong,
 } from "../../../../src/server/config/javaNumberParser.ts";
-import { collectSystemProperties, splitShellArgs } from "../../../../src/server/config/jvmOptions.ts";
+import { collectSystemProperties, splitShellArgs } from "../../../../src/server/config/jvmOptionsAndEnv.ts";
 import { ConfigNotices } from "../../../../src/server/config/settingsStore.ts";
 
 describe("Java-compatible number parsing", () => {

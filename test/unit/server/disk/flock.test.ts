@@ -1,6 +1,6 @@
 import { constants } from "node:fs";
 import { expect } from "chai";
-import { openWithLock } from "../../../../src/server/disk/flock.ts";
+import { openWithLock } from "../../../../src/server/disk/directoryLock.ts";
 import { createDiskError } from "../../../simulation/simulatedDisk.ts";
 
 describe("openWithLock", () => {

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { PeerState } from "../../../../protocol/records/election.ts";
-import { runLogLevelCommand } from "../../../../src/server/admin/commands/configAndLogLevel.ts";
+import { runLogLevelCommand } from "../../../../src/server/admin/commands/logging.ts";
 import { createServerLog } from "../../../../src/server/log/embeddedLogger.ts";
 import { parseLogLevel, type LogLevel } from "../../../../src/server/log/levels.ts";
 import { formatLogLine } from "../../../../src/server/log/lineFormat.ts";

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { expect } from "chai";
 import { ClientConnection } from "../../../../src/core/requests/clients/clientConnection.ts";
-import { StuckClientDetector } from "../../../../src/server/net/clientListener.ts";
 import { ClientSocket, type ClientSocketDeps } from "../../../../src/server/net/clientSocket.ts";
+import { StuckClientDetector } from "../../../../src/server/net/stuckClientDetector.ts";
 
 const megabyte = 1024 * 1024;
 

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { expect } from "chai";
-import { EarlyClient } from "../../../../src/server/net/notServingConnections.ts";
+import { EarlyClient } from "../../../../src/server/net/connectionsDuringStartup.ts";
 
 /**
  * Each test uses a TCP connection with a raw socket on the client side and an EarlyClient on the server side.

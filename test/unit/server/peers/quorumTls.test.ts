@@ -10,7 +10,7 @@ import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.t
 import { setMemberRegistry } from "../../../../src/server/peers/hostResolver.ts";
 import { QuorumTls } from "../../../../src/server/peers/quorumTls.ts";
 import { PeerTransport } from "../../../../src/server/peers/transport.ts";
-import { type TlsSettings } from "../../../../src/server/tls/settingTypes.ts";
+import type { TlsSettings } from "../../../../src/server/tls/settings.ts";
 import { createCertificate } from "../../../harness/certificates.ts";
 import { stubDnsLookup } from "../../../harness/dnsStub.ts";
 

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { StallDetector } from "../../../../src/server/runtime/stallDetector.ts";
+import { StallDetector } from "../../../../src/server/runtime/pauseMonitor.ts";
 
 const blockThread = (ms: number): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 

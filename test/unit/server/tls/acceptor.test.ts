@@ -11,7 +11,7 @@ import {
   type TlsAcceptorOptions,
 } from "../../../../src/server/tls/acceptor.ts";
 import { buildSecureContextOptions } from "../../../../src/server/tls/secureContext.ts";
-import { type TlsSettings } from "../../../../src/server/tls/settingTypes.ts";
+import type { TlsSettings } from "../../../../src/server/tls/settings.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 
 const fixturesDir = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));

@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
 import { TlsAcceptor } from "../../../../src/server/tls/acceptor.ts";
 import { buildSecureContextOptions } from "../../../../src/server/tls/secureContext.ts";
-import { type TlsSettings } from "../../../../src/server/tls/settingTypes.ts";
+import type { TlsSettings } from "../../../../src/server/tls/settings.ts";
 import type { TlsServerOptions } from "../../../../src/server/tls/types.ts";
 import { createCertificate, type TestCertificate } from "../../../harness/certificates.ts";
 

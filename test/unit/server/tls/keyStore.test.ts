@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { loadKeyStore, loadTrustStore } from "../../../../src/server/tls/keyStore.ts";
-import type { StoreSettings } from "../../../../src/server/tls/settingTypes.ts";
+import type { StoreSettings } from "../../../../src/server/tls/settings.ts";
 import { readPassword } from "../../../../src/server/tls/storePassword.ts";
 import { ZabraError, type ZabraErrorCode } from "../../../../src/util/zabraError.ts";
 

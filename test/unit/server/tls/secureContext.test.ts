@@ -9,7 +9,7 @@ import {
   toOpensslSuites,
 } from "../../../../src/server/tls/protocolsAndCiphers.ts";
 import { buildSecureContextOptions } from "../../../../src/server/tls/secureContext.ts";
-import { type TlsPrefix, type TlsSettings } from "../../../../src/server/tls/settingTypes.ts";
+import type { TlsPrefix, TlsSettings } from "../../../../src/server/tls/settings.ts";
 import type { TlsServerOptions } from "../../../../src/server/tls/types.ts";
 import { createCertificate, type TestCertificate } from "../../../harness/certificates.ts";
 

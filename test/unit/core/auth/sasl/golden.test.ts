@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { AuthEnforcement } from "../../../../../src/core/auth/accessControl.ts";
+import { AuthEnforcement } from "../../../../../src/core/auth/authEnforcement.ts";
 import type { AuthId } from "../../../../../src/core/auth/authId.ts";
 import type { DigestMd5Server } from "../../../../../src/core/auth/sasl/digestMd5.ts";
 import { SaslNegotiation, type SaslDecision } from "../../../../../src/core/auth/sasl/negotiation.ts";

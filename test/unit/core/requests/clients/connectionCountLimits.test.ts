@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { ErrorCode } from "../../../../../protocol/errorCodes.ts";
 import { AddWatchMode } from "../../../../../protocol/flags.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
-import type { MemoryLevel } from "../../../../../src/core/requests/clients/memoryAdmission.ts";
+import type { MemoryLevel } from "../../../../../src/core/requests/limits/lowMemory.ts";
 import type { CoreClient } from "../../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";
 

@@ -4,7 +4,7 @@ import {
   ProposalAckTracker,
   maxCommitBatch,
 } from "../../../../../src/core/requests/pipeline/writePipeline.ts";
-import { MajorityQuorum } from "../../../../../src/core/zab/quorum/quorumVerifiers.ts";
+import { MajorityQuorum } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 
 function createTracker(voterSids: bigint[]): {
   leader: ProposalAckTracker<{ zxid: bigint }>;

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { JuteReader } from "../../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
-import { maxCloseCost } from "../../../../../src/core/requests/pipeline/sessionCloseLimiter.ts";
+import { maxCloseCost } from "../../../../../src/core/requests/limits/sessionCloseLimiter.ts";
 import { readTxn } from "../../../../../src/core/requests/writes/txnOp.ts";
 import { openAcl, type CoreClient } from "../../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";

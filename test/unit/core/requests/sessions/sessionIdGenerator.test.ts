@@ -2,7 +2,7 @@ import { expect } from "chai";
 import {
   computeInitialSessionId,
   SessionIdGenerator,
-} from "../../../../../src/core/requests/sessions/session.ts";
+} from "../../../../../src/core/requests/sessions/sessionTracker.ts";
 
 describe("session ID generation", () => {
   it("combines the server ID, the clock and a 16-bit counter, like ZooKeeper", () => {

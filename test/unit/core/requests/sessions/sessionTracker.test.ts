@@ -3,10 +3,10 @@ import { ErrorCode } from "../../../../../protocol/errorCodes.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import {
   applySessionTxn,
+  SessionTracker,
   type Session,
   type SessionTimeouts,
-} from "../../../../../src/core/requests/sessions/session.ts";
-import { SessionTracker } from "../../../../../src/core/requests/sessions/sessionTracker.ts";
+} from "../../../../../src/core/requests/sessions/sessionTracker.ts";
 
 describe("SessionTracker", () => {
   let tracker: SessionTracker;

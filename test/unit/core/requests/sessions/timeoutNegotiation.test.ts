@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { negotiateTimeout } from "../../../../../src/core/requests/sessions/session.ts";
+import { negotiateTimeout } from "../../../../../src/core/requests/sessions/sessionTracker.ts";
 
 describe("negotiateTimeout", () => {
   const cases: [requestedMs: number, minMs: number, maxMs: number, negotiatedMs: number][] = [

@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { ErrorCode } from "../../../../../protocol/errorCodes.ts";
-import type { Session } from "../../../../../src/core/requests/sessions/session.ts";
 import {
   LearnerSessionTracker,
   SessionTracker,
   UpgradeableSessionTracker,
+  type Session,
 } from "../../../../../src/core/requests/sessions/sessionTracker.ts";
 
 const tickTimeMs = 2000;

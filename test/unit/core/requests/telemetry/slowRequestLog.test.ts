@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import type { LogMessage } from "../../../../../src/core/logMessage.ts";
 import type { Role } from "../../../../../src/core/requests/serverRole.ts";
-import { MajorityQuorum } from "../../../../../src/core/zab/quorum/quorumVerifiers.ts";
+import { MajorityQuorum } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 import { CoreHarness, type HarnessOptions } from "../../../../harness/coreHarness.ts";
 import { createLeaderRole } from "../../../../harness/leaderRole.ts";
 

@@ -6,7 +6,7 @@ import {
 } from "../../../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
 import type { ElectionConfig, ElectionState } from "../../../../../src/core/zab/election/types.ts";
-import { noVote } from "../../../../../src/core/zab/election/voteComparison.ts";
+import { noVote } from "../../../../../src/core/zab/election/votes.ts";
 import { createMajorityConfig } from "./simulatedEnsemble.ts";
 
 const threeVoterConfig = createMajorityConfig([1n, 2n, 3n]);

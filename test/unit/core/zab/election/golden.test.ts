@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { Notification, PeerState } from "../../../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
-import { noVote } from "../../../../../src/core/zab/election/voteComparison.ts";
+import { noVote } from "../../../../../src/core/zab/election/votes.ts";
 import { createMajorityConfig } from "./simulatedEnsemble.ts";
 
 /** A notification recorded between ZooKeeper servers. */

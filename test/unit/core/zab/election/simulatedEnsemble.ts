@@ -1,7 +1,6 @@
 import { PeerState, type Notification } from "../../../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
-import type { ElectionConfig } from "../../../../../src/core/zab/election/types.ts";
-import type { Vote } from "../../../../../src/core/zab/election/voteComparison.ts";
+import type { ElectionConfig, Vote } from "../../../../../src/core/zab/election/types.ts";
 import type { SeededRandom } from "../../../../simulation/random.ts";
 
 /** Returns a majority-quorum configuration of the given servers. Weights default to 1. */

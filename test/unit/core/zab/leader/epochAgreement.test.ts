@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { makeZxid } from "../../../../../protocol/zxidAndHex.ts";
 import { EpochAgreement } from "../../../../../src/core/zab/leader/epochAgreement.ts";
-import { MajorityQuorum } from "../../../../../src/core/zab/quorum/quorumVerifiers.ts";
+import { MajorityQuorum } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 
 const timeoutMs = 1000;
 const observerSid = 9n;

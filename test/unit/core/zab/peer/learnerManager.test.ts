@@ -1,12 +1,9 @@
 import { expect } from "chai";
 import { PacketType } from "../../../../../protocol/records/quorum.ts";
 import { makeZxid } from "../../../../../protocol/zxidAndHex.ts";
-import type { Vote } from "../../../../../src/core/zab/election/voteComparison.ts";
+import type { Vote } from "../../../../../src/core/zab/election/types.ts";
 import type { ConfigConflictDetector } from "../../../../../src/core/zab/peer/configMismatchWarnings.ts";
-import {
-  LearnerManager,
-  type LearnerManagerDeps,
-} from "../../../../../src/core/zab/peer/learnerLifecycle.ts";
+import { LearnerManager, type LearnerManagerDeps } from "../../../../../src/core/zab/peer/learnerManager.ts";
 
 const noop = (): void => undefined;
 

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { FULL_VERSION } from "../../../../../src/core/metrics/apacheVersion.ts";
 import type { ServerView } from "../../../../../src/core/metrics/serverView.ts";
-import { TraceMask } from "../../../../../src/core/metrics/traceMask.ts";
+import { TraceMask } from "../../../../../src/core/requests/telemetry/requestTracing.ts";
 import {
   countResponsePackets,
   FourLetterCommands,

@@ -1,7 +1,7 @@
 import { constants } from "node:buffer";
 import { expect } from "chai";
 import type { ServerView } from "../../../../../src/core/metrics/serverView.ts";
-import { TraceMask } from "../../../../../src/core/metrics/traceMask.ts";
+import { TraceMask } from "../../../../../src/core/requests/telemetry/requestTracing.ts";
 import { FourLetterCommands } from "../../../../../src/server/admin/fourLetter/commands.ts";
 import {
   minChunkLength,

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import type { ServerView } from "../../../../../src/core/metrics/serverView.ts";
+import type { HealthResponse } from "../../../../../src/server/admin/healthRoutes.ts";
 import { scrape } from "../../../../../src/server/admin/prometheus/exporter.ts";
 import { GcMonitor } from "../../../../../src/server/admin/prometheus/processMetrics.ts";
-import type { HealthResponse } from "../../../../../src/server/admin/status/healthResponseFormat.ts";
 import { createFakeLeaderView, createFakeServerView } from "../../../../harness/fakeServerView.ts";
 import { jvmOnlyMetrics, recordedMetrics } from "../../../../harness/metricNames.ts";
 import { getSampleValue, parsePrometheus, type MetricFamily } from "../../../../harness/prometheusText.ts";

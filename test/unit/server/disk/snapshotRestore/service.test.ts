@@ -10,7 +10,7 @@ import { MemoryStorage } from "../../../../../src/core/storage/memoryStorage.ts"
 import { snappyCompress, snappyHeader } from "../../../../../src/core/storage/snappy.ts";
 import { DataTree } from "../../../../../src/core/tree/dataTree.ts";
 import { loadConfig } from "../../../../../src/server/config/loadConfig.ts";
-import { restoreSnapshot } from "../../../../../src/server/disk/snapshotRestore/restoreSnapshot.ts";
+import { restoreSnapshot } from "../../../../../src/server/disk/snapshotAndRestore.ts";
 import { runServer, type Server } from "../../../../../src/server/server.ts";
 import { ZabraError } from "../../../../../src/util/zabraError.ts";
 import { createInvalidBackups, loadValidBackups } from "../../../../harness/backupFixtures.ts";

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import type { MemoryState } from "../../../../../src/core/requests/clients/memoryAdmission.ts";
+import type { MemoryState } from "../../../../../src/core/requests/limits/lowMemory.ts";
 import { MemoryGuard, type MemoryUsage } from "../../../../../src/server/runtime/limits/memoryMonitor.ts";
 
 const megabyte = 1024 * 1024;

@@ -1,0 +1,598 @@
+import { existsSync } from "node:fs";
+import { hostname } from "node:os";
+import { basename, dirname, join, resolve } from "node:path";
+import { readTextFile } from "../../node/textFile.ts";
+import type { Environment } from "../../server/config/jvmOptionsAndEnv.ts";
+import type { LoadedConfig } from "../../server/config/loadConfig.ts";
+import { parseJavaProperties, standardJvmProperties } from "../../server/config/propertiesFileParser.ts";
+import { ConfigNotices, type Settings } from "../../server/config/settingsStore.ts";
+import { LOG_LEVELS, parseLogLevel, type LogLevel } from "../../server/log/levels.ts";
+import {
+  apacheLogPattern,
+  createDateFormatter,
+  createPatternLayout,
+} from "../../server/log/logbackPattern.ts";
+import type { RotatingFileConfig } from "../../server/log/rotatingFile.ts";
+import { findWriteProblem } from "../../server/log/writePermissionCheck.ts";
+import { ZabraError } from "../../util/zabraError.ts";
+
+interface LogbackContext {
+  /** Path to zoo.cfg. */
+  readonly file: string | null;
+  readonly properties: LoadedConfig["properties"];
+  readonly environment: Environment;
+  readonly notices: ConfigNotices;
+}
+
+/**
+ * Applies the server log and audit log destinations from ZooKeeper's logback.xml, unless `log.file` and
+ * `audit.file` are set. Only the CLI does this, so an embedded server does not load the parser.
+ * DIFFERS: The rest of logback.xml, such as the format for standard output, is ignored.
+ */
+export function applyLogback(loadedConfig: LoadedConfig, environment: Environment): LoadedConfig {
+  const { config, properties } = loadedConfig;
+  const notices = new ConfigNotices();
+  const context = { file: config.source.file, properties, environment, notices };
+  const path = findLogbackFile(context);
+  const logbackConfig = path === null ? null : loadLogbackFile(context, path);
+  const resolveLogFile = (
+    key: "log.file" | "audit.file",
+    target?: LogbackTarget,
+  ): RotatingFileConfig | null => {
+    if (logbackConfig === null || target === undefined) return null;
+    for (const warning of [...logbackConfig.warnings, ...target.warnings])
+      notices.warn(`${path}: ${warning}`);
+    return validateLogFile(context, key, target.file, path);
+  };
+  let { log, audit } = config;
+  const logFile = log.file === null ? resolveLogFile("log.file", logbackConfig?.log) : null;
+  if (logFile !== null) log = { ...log, file: logFile, level: logbackConfig?.log.level ?? null };
+  const appender =
+    audit.enabled && audit.file === null ? resolveLogFile("audit.file", logbackConfig?.audit) : null;
+  if (appender !== null) audit = { ...audit, file: appender.path, appender };
+  const ignoredConfigPath =
+    path === null
+      ? findFileInConfigDir(context, "log4j.properties")
+      : logbackConfig?.log.file === null
+        ? path
+        : undefined;
+  if (ignoredConfigPath !== undefined && log.file === null)
+    notices.info(
+      `${ignoredConfigPath} is ignored; set log.format=apache to use ZooKeeper's log format, and ` +
+        "log.file=<path> to write to a rotating log file",
+    );
+  const warnings = notices.getAll().filter(({ level }) => level !== "info");
+  return {
+    ...loadedConfig,
+    config: { ...config, log, audit },
+    notices: [...loadedConfig.notices, ...notices.getAll()],
+    warnings: [...loadedConfig.warnings, ...warnings.map(String)],
+  };
+}
+
+/** Returns true if logback.xml or any file that it includes references the property. */
+export function isUsedByLogback({ file, properties, environment }: Settings, property: string): boolean {
+  // Discard the notices, because applyLogback() already reports problems with these files.
+  const context = { file, properties, environment, notices: new ConfigNotices() };
+  const path = findLogbackFile(context);
+  const fileContents: string[] = [];
+  if (path !== null) loadLogbackFile(context, path, fileContents);
+  return fileContents.some((text) => text.includes(`\${${property}}`) || text.includes(`\${${property}:-`));
+}
+
+/**
+ * Returns the path of the configuration file that logback would read, or null if there is none. ZooKeeper's
+ * scripts look for it in the directory that contains zoo.cfg.
+ */
+function findLogbackFile(context: LogbackContext): string | null {
+  const propertyValue = context.properties.get("logback.configurationFile")?.value;
+  const configuredPath = propertyValue === undefined ? undefined : stripFileScheme(propertyValue);
+  if (configuredPath !== undefined && existsSync(configuredPath)) return configuredPath;
+  // A bare file name may refer to a file next to zoo.cfg, because ZooKeeper's scripts put that directory on
+  // the classpath.
+  const fallbackPath =
+    findFileInConfigDir(
+      context,
+      configuredPath !== undefined && configuredPath === basename(configuredPath)
+        ? configuredPath
+        : "logback.xml",
+    ) ?? null;
+  if (configuredPath !== undefined && (fallbackPath === null || basename(fallbackPath) !== configuredPath))
+    context.notices.warn(
+      `logback.configurationFile=${configuredPath}: no such file`,
+      fallbackPath === null ? "continuing without a logback configuration" : `using ${fallbackPath} instead`,
+    );
+  return fallbackPath;
+}
+
+/** Finds a file in ZooKeeper's configuration directory. */
+function findFileInConfigDir({ environment, file }: LogbackContext, name: string): string | undefined {
+  const dirs = [file === null ? "" : dirname(file), environment["ZOOCFGDIR"] ?? ""];
+  return dirs.flatMap((dir) => (dir === "" ? [] : join(dir, name))).find((path) => existsSync(path));
+}
+
+/** Parses a logback.xml file. Appends the contents of every file read to `fileContents`. */
+function loadLogbackFile(
+  { properties, environment, notices }: LogbackContext,
+  path: string,
+  fileContents: string[] = [],
+): LogbackConfig | null {
+  // ZooKeeper's scripts set these properties from environment variables.
+  const scriptProperties: Readonly<Record<string, string | undefined>> = {
+    "zookeeper.log.dir": environment["ZOO_LOG_DIR"],
+    "zookeeper.log.file": environment["ZOO_LOG_FILE"],
+  };
+  const lookup: VariableLookup = (name) =>
+    properties.get(name)?.value ??
+    scriptProperties[name] ??
+    standardJvmProperties.get(name)?.() ??
+    environment[name];
+  try {
+    const xml = readTextFile(path);
+    fileContents.push(xml);
+    return parseLogbackConfig(xml, {
+      lookup,
+      hostName: hostname(),
+      now: new Date(),
+      readFile: (includePath) => {
+        const text = tryReadTextFile(resolve(dirname(path), includePath)) ?? tryReadTextFile(includePath);
+        if (text !== null) fileContents.push(text);
+        return text;
+      },
+    });
+  } catch (error) {
+    if (!(error instanceof ZabraError)) throw error;
+    notices.warn(`${path} is ignored: ${error.message}; set log.file=<path> to write to a rotating log file`);
+    return null;
+  }
+}
+
+function tryReadTextFile(path: string): string | null {
+  try {
+    return readTextFile(path);
+  } catch (error) {
+    if (error instanceof ZabraError) return null;
+    throw error;
+  }
+}
+
+/**
+ * Validates a log file destination from logback.xml. Returns its settings and adds a notice if it is usable.
+ * Otherwise, returns null and adds a warning: as in ZooKeeper, an unusable log file never prevents startup.
+ */
+function validateLogFile(
+  { notices }: LogbackContext,
+  key: "log.file" | "audit.file",
+  fileConfig: RotatingFileConfig | string | null,
+  source: string | null,
+): RotatingFileConfig | null {
+  if (fileConfig === null) return null;
+  const writeProblem = typeof fileConfig === "string" ? fileConfig : findWriteProblem(fileConfig.path);
+  const logName = key === "log.file" ? "log" : "audit log";
+  if (typeof fileConfig === "string" || writeProblem !== null) {
+    const reasonPrefix = typeof fileConfig === "string" ? "" : `cannot write ${fileConfig.path}: `;
+    notices.warn(
+      `${source}: not writing the ${logName} to a file: ${reasonPrefix}${writeProblem}; set ${key}=<path> to ` +
+        "specify a file",
+    );
+    return null;
+  }
+  notices.info(
+    `writing the ${logName} to ${resolve(fileConfig.path)}, as configured in ${source}; set ${key}=<path> to ` +
+      "override",
+  );
+  if (fileConfig.pattern === null || createPatternLayout(fileConfig.pattern) !== null) return fileConfig;
+  notices.warn(
+    `${source}: unsupported pattern ${fileConfig.pattern}`,
+    "using ZooKeeper's default pattern instead",
+  );
+  return { ...fileConfig, pattern: key === "log.file" ? apacheLogPattern : null };
+}
+
+/** An element of an XML document. */
+interface XmlElement {
+  /** The element name, in lowercase. */
+  readonly name: string;
+  readonly attributes: ReadonlyMap<string, string>;
+  readonly children: XmlElement[];
+  /** The element's own text and CDATA sections, with references decoded. */
+  text: string;
+}
+
+const maxElementDepth = 100;
+const predefinedEntities = new Map(Object.entries({ lt: "<", gt: ">", quot: '"', apos: "'", amp: "&" }));
+
+/**
+ * Matches one token: comment, declaration, CDATA, end tag, start tag or text. Never matches the empty string.
+ */
+const XML_TOKEN_PATTERN =
+  /<!--[^]*?-->|<\?[^]*?\?>|<!DOCTYPE[^>[]*(?:\[[^\]]*\]\s*)?>|<!\[CDATA\[([^]*?)\]\]>|<\/([\w.:-]+)\s*>|<([\w.:-]+)((?:\s+[\w.:-]+\s*=\s*(?:"[^"]*"|'[^']*'))*)\s*(\/?)>|([^<]+)/y;
+const XML_ATTRIBUTE_PATTERN = /([\w.:-]+)\s*=\s*(?:"([^"]*)"|'([^']*)')/g;
+
+/**
+ * Parses an XML configuration file and returns its root element. DTD entities are not supported. On a syntax
+ * error, throws a ZabraError that includes the line number.
+ *
+ * The parse-xml package (4.2.3, 20 KB) is not used because it rejects files that this parser accepts (a bare
+ * `&`, `--` in a comment, an end tag in a different case) and overflows the stack on deep nesting.
+ */
+function parseXml(xml: string): XmlElement {
+  const document: XmlElement = { name: "", attributes: new Map(), children: [], text: "" };
+  const openElements = [document];
+  let offset = 0;
+  const fail = (reason: string): never => {
+    throw new ZabraError(`line ${xml.slice(0, offset).split("\n").length}: ${reason}`);
+  };
+  const decodeEntities = (text: string): string =>
+    text.replace(/&(#?)(\w+);/g, (reference, numberSign: string, name: string) => {
+      const codePoint = numberSign === "" ? NaN : Number(`0${name}`);
+      if (codePoint <= 0x10ffff) return String.fromCodePoint(codePoint);
+      return predefinedEntities.get(name) ?? fail(`unknown entity ${reference}`);
+    });
+  for (; offset < xml.length; offset = XML_TOKEN_PATTERN.lastIndex) {
+    XML_TOKEN_PATTERN.lastIndex = offset;
+    const [, cdata, endTagName, name, attributeText, selfClosingSlash, text] =
+      XML_TOKEN_PATTERN.exec(xml) ?? fail("malformed XML tag");
+    const parent = openElements[openElements.length - 1];
+    if (endTagName !== undefined) {
+      if (endTagName.toLowerCase() !== parent.name) fail(`unexpected </${endTagName}>`);
+      openElements.pop();
+    } else if (name !== undefined) {
+      const attributes = new Map<string, string>();
+      for (const [, key, doubleQuoted, singleQuoted] of attributeText.matchAll(XML_ATTRIBUTE_PATTERN))
+        attributes.set(key, decodeEntities(doubleQuoted ?? singleQuoted).trim());
+      const element = { name: name.toLowerCase(), attributes, children: [], text: "" };
+      if (parent.children.push(element) > 1 && parent === document)
+        fail(`<${name}> is outside the root element`);
+      if (selfClosingSlash === "" && openElements.push(element) > maxElementDepth)
+        fail("elements are nested too deeply");
+    } else parent.text += cdata ?? decodeEntities(text ?? "");
+  }
+  if (openElements.length > 1) fail(`<${openElements[openElements.length - 1].name}> is not closed`);
+  return document.children.at(0) ?? fail("no XML element found");
+}
+
+/** Logback's defaults. */
+const defaultMaxFileBytes = 10 * 1024 * 1024;
+const defaultMaxRotatedFiles = 7;
+/** Maximum number of rotated files. The number is limited because each rotation renames every older file. */
+const maxRotatedFiles = 1000;
+
+/** Maps each element that is supported or safe to ignore to a pattern for its accepted values or classes. */
+const supportedElements = new Map<string, RegExp>([
+  ["encoder", /^$|(PatternLayout|LayoutWrapping)Encoder$/],
+  ["layout", /^$|PatternLayout$/],
+  ["rollingpolicy", /FixedWindowRollingPolicy$/],
+  ["triggeringpolicy", /SizeBasedTriggeringPolicy$/],
+  ["filter", /ThresholdFilter$/],
+  ["charset", /^utf-?8$/i],
+  ["append", /^true$/i],
+  ["prudent", /^false$/i],
+  ["minindex", /^1$/],
+  ["maxindex", /^\+?0*([1-9]\d{0,2}|1000)$/],
+  ["maxfilesize", /^0*[1-9]\d*\s*([KMG]?B?|[KMG]Bs)$/i],
+  // Time-based rotation and compression use other file name patterns, which are not supported.
+  ["filenamepattern", /^[^%]*%i[^%]*(?<!\.gz|\.zip|\.xz)$/],
+  ...["file", "pattern", "level", "immediateflush", "buffersize"].map((name) => [name, /^/] as const),
+]);
+
+/**
+ * Parses a file appender from logback.xml. Returns an error message if the appender does not specify a usable
+ * file.
+ *
+ * @param expand Expands the variables in a value.
+ * @param warn Called with a warning that lists the ignored settings.
+ */
+function readFileAppender(
+  appender: XmlElement,
+  expand: (text: string) => string,
+  warn: (text: string) => void,
+): RotatingFileConfig | string {
+  const valueByElement = new Map<string, string>();
+  const ignoredElements: string[] = [];
+  let hasUnsupportedLayout = false;
+  for (const { name, attributes, text } of getDescendants(appender)) {
+    const value = expand(attributes.get("class") ?? text.trim());
+    if (supportedElements.get(name)?.test(value) === true) valueByElement.set(name, value);
+    else {
+      // Omit the value of an unknown element from the warning, because it may be a secret.
+      const canShowValue = supportedElements.has(name) || attributes.has("class") || name === "maxhistory";
+      ignoredElements.push(canShowValue ? `<${name}> ${value}` : `<${name}>`);
+      hasUnsupportedLayout ||= name === "encoder" || name === "layout";
+    }
+  }
+  const label = `appender ${appender.attributes.get("name")}`;
+  const path = valueByElement.get("file");
+  if (path === undefined || path === "") return `${label} has no <File> element`;
+  const rotatedPattern = valueByElement.get("filenamepattern") ?? null;
+  const unsetVariable = /\$\{([^${}]*)\}/.exec(`${path}${rotatedPattern}`)?.[1];
+  if (unsetVariable !== undefined) return `${label} refers to the undefined variable ${unsetVariable}`;
+  const isRolling = appender.attributes.get("class")?.endsWith("RollingFileAppender") === true;
+  const fileConfig = {
+    path,
+    pattern: hasUnsupportedLayout ? null : (valueByElement.get("pattern") ?? null),
+    maxFileBytes: isRolling ? parseFileSize(valueByElement.get("maxfilesize")) : Infinity,
+    maxRotatedFiles: Math.min(
+      Number(valueByElement.get("maxindex") ?? defaultMaxRotatedFiles),
+      maxRotatedFiles,
+    ),
+    rotatedPattern,
+  };
+  if (ignoredElements.length > 0) {
+    const rotationNote = isRolling
+      ? `rotates at ${fileConfig.maxFileBytes} bytes and retains ${fileConfig.maxRotatedFiles} rotated files`
+      : "does not rotate";
+    const formatNote = fileConfig.pattern === null ? "uses Zabra's default format and " : "";
+    warn(
+      `${label}: ignoring unsupported elements: ${ignoredElements.join(", ")}. The log ${formatNote}${rotationNote}`,
+    );
+  }
+  return fileConfig;
+}
+
+function getDescendants({ children }: XmlElement): XmlElement[] {
+  return children.flatMap((child) => [child, ...getDescendants(child)]);
+}
+
+/** Parses a size such as `10MB` into bytes. Returns logback's default if the text is not a size. */
+function parseFileSize(text = ""): number {
+  const [, digits, unit] = /^(\d+)\s*([KMG]?)/i.exec(text) ?? [];
+  if (digits === undefined) return defaultMaxFileBytes;
+  return Number(digits) * 1024 ** ["", "K", "M", "G"].indexOf(unit.toUpperCase());
+}
+
+/** The `logback.xml` configuration for one log. */
+export interface LogbackTarget {
+  /**
+   * The log file settings. Null if no file appender is configured, or an error message if the appender is
+   * unusable.
+   */
+  readonly file: RotatingFileConfig | string | null;
+  readonly level: LogLevel | null;
+  /** Warnings about logback features that are configured for this log but not supported by Zabra. */
+  readonly warnings: readonly string[];
+}
+
+/** The `logback.xml` configuration for the server log and the audit log. */
+export interface LogbackConfig {
+  readonly log: LogbackTarget;
+  readonly audit: LogbackTarget;
+  /** Warnings that may apply to either log. */
+  readonly warnings: readonly string[];
+}
+
+/** Looks up `${name}` variables that logback.xml does not define. */
+export type VariableLookup = (name: string) => string | undefined;
+
+/** The external inputs needed to evaluate a logback.xml file. */
+interface LogbackDeps {
+  /** Looks up a variable in the system properties, then in the environment. */
+  readonly lookup: VariableLookup;
+  readonly hostName: string;
+  /** Startup time, for file names that include a timestamp. */
+  readonly now: Date;
+  /** Returns the text of an included file or a properties file, or null if it cannot be read. */
+  readonly readFile: (path: string) => string | null;
+}
+
+/** The loggers that receive all of ZooKeeper's log messages, from the most specific to the root. */
+const SERVER_LOGGERS = ["org.apache.zookeeper", "org.apache", "org", "root"];
+const AUDIT_LOGGERS = ["org.apache.zookeeper.audit.slf4jauditlogger", "org.apache.zookeeper.audit"];
+/** Elements that affect only logback's internals. */
+const IGNORED_ELEMENT_PATTERN =
+  /^(import|statuslistener|contextlistener|shutdownhook|jmxconfigurator|conversionrule)$/;
+const maxIncludes = 32;
+const maxValueLength = 10_000;
+
+/**
+ * Reads the properties, includes, file appenders and loggers from a logback.xml file, and warns about any
+ * other element that would affect logging. As in logback, a property defined in the file overrides a system
+ * property. Throws a ZabraError if the XML is malformed.
+ */
+export function parseLogbackConfig(xml: string, deps: LogbackDeps): LogbackConfig {
+  const reader = new LogbackReader(deps);
+  reader.read(parseXml(xml));
+  return {
+    log: reader.getLogTarget(SERVER_LOGGERS),
+    audit: reader.getLogTarget(AUDIT_LOGGERS),
+    warnings: reader.warnings,
+  };
+}
+
+class LogbackReader {
+  readonly #deps: LogbackDeps;
+  readonly #properties: Map<string, string>;
+  readonly #appenders = new Map<string, XmlElement>();
+  /** Logger elements by lowercase name. A logger may be configured more than once. */
+  readonly #loggers = new Map<string, XmlElement[]>();
+  readonly warnings: string[] = [];
+  #includeCount = 0;
+
+  constructor(deps: LogbackDeps) {
+    this.#deps = deps;
+    // These two properties are built into logback.
+    this.#properties = new Map(Object.entries({ HOSTNAME: deps.hostName, CONTEXT_NAME: "default" }));
+  }
+
+  /** Reads the child elements in order, because an element may use properties defined by earlier elements. */
+  read(root: XmlElement): void {
+    if (this.#getAttribute(root, "scan") === "true")
+      this.warnings.push('scan="true" is not supported, so changes take effect only after a restart');
+    for (const element of root.children) {
+      const { name } = element;
+      if (name === "appender") this.#appenders.set(this.#getAttribute(element, "name"), element);
+      else if (name === "root" || name === "logger") this.#addLogger(element);
+      else if (name === "include") this.#include(element);
+      else if (name === "contextname")
+        this.#properties.set("CONTEXT_NAME", this.#expand(element.text.trim()));
+      else if (!IGNORED_ELEMENT_PATTERN.test(name) && !this.#defineProperties(element))
+        this.warnings.push(`ignoring the unsupported element <${name}> and its contents`);
+    }
+  }
+
+  #addLogger(element: XmlElement): void {
+    const name = element.name === "root" ? "root" : this.#getAttribute(element, "name");
+    const key = name.toLowerCase();
+    if (key.startsWith("org.apache.zookeeper.") && !AUDIT_LOGGERS.includes(key))
+      this.warnings.push(`ignoring logger ${name} because Zabra uses a single logger`);
+    const elements = this.#loggers.get(key) ?? [];
+    elements.push(element);
+    this.#loggers.set(key, elements);
+  }
+
+  #include(element: XmlElement): void {
+    if (++this.#includeCount > maxIncludes)
+      throw new ZabraError(`more than ${maxIncludes} includes; check whether a file includes itself`);
+    const source = this.#readSource(element);
+    if (source === null) return;
+    let root: XmlElement;
+    try {
+      root = parseXml(source.text);
+    } catch (error) {
+      if (!(error instanceof ZabraError)) throw error;
+      return void this.warnings.push(`ignoring the included file ${source.path}: ${error.message}`);
+    }
+    this.read(root);
+  }
+
+  /** Reads the file that an element references. On failure, adds a warning and returns null. */
+  #readSource(element: XmlElement): { readonly path: string; readonly text: string } | null {
+    const url = this.#getAttribute(element, "url");
+    const path =
+      this.#getAttribute(element, "file") ||
+      this.#getAttribute(element, "resource") ||
+      (url.startsWith("file:") ? stripFileScheme(url) : "");
+    const text = path === "" ? null : this.#deps.readFile(path);
+    if (text === null && this.#getAttribute(element, "optional") !== "true")
+      this.warnings.push(`ignoring <${element.name}>: cannot read ${path || "its URL"}`);
+    return text === null ? null : { path, text };
+  }
+
+  /**
+   * Adds the properties that an element defines. Returns false if the element is not a supported property
+   * definition.
+   */
+  #defineProperties(element: XmlElement): boolean {
+    const { name, attributes } = element;
+    const getAttribute = (key: string): string => this.#getAttribute(element, key);
+    if (name === "timestamp") {
+      const format = createDateFormatter(getAttribute("datePattern"));
+      if (format !== null) this.#properties.set(getAttribute("key"), format(this.#deps.now));
+      return format !== null;
+    }
+    if (name === "define" && /Host_?NamePropertyDefiner$/i.test(getAttribute("class")))
+      this.#properties.set(getAttribute("name"), this.#deps.hostName);
+    else if (name !== "property" && name !== "variable") return false;
+    else if (attributes.has("name")) this.#properties.set(getAttribute("name"), getAttribute("value"));
+    else
+      for (const entry of parseJavaProperties(this.#readSource(element)?.text ?? ""))
+        this.#properties.set(entry.key, this.#expand(entry.value));
+    return true;
+  }
+
+  /**
+   * Returns the log file and level for a chain of loggers. If there are multiple file appenders, the one with
+   * the least restrictive filter is used.
+   */
+  getLogTarget(loggerChain: readonly string[]): LogbackTarget {
+    const warnings: string[] = [];
+    const warn = (text: string): void => void warnings.push(text);
+    const loggers = loggerChain.flatMap((name) => this.#loggers.get(name)?.toReversed() ?? []);
+    const levels = loggers.map((logger) => this.#getLevel(logger, warn));
+    const level = levels.find((candidate) => candidate !== null) ?? null;
+    const nonAdditiveIndex = loggers.findIndex(
+      (logger) => this.#getAttribute(logger, "additivity") === "false",
+    );
+    const [selectedAppender, ...unusedAppenders] = this.#getFileAppenders(
+      nonAdditiveIndex === -1 ? loggers : loggers.slice(0, nonAdditiveIndex + 1),
+      warn,
+    )
+      .map((appender) => ({ appender, rank: this.#getFilterRank(appender) }))
+      .sort((a, b) => a.rank - b.rank);
+    if (selectedAppender === undefined) return { file: null, level, warnings };
+    const selectedName = this.#getAttribute(selectedAppender.appender, "name");
+    for (const { appender } of unusedAppenders)
+      warn(
+        `ignoring appender ${this.#getAttribute(appender, "name")}: only one file appender per log is ` +
+          `supported; using ${selectedName}`,
+      );
+    // Zabra's log level also applies to standard output, so cap the appender's threshold at info to keep the
+    // startup messages visible.
+    const threshold = LOG_LEVELS.at(selectedAppender.rank) ?? "trace";
+    const rank = Math.max(
+      LOG_LEVELS.indexOf(level ?? "info"),
+      Math.min(LOG_LEVELS.indexOf(threshold), LOG_LEVELS.indexOf("info")),
+    );
+    if (LOG_LEVELS.indexOf(threshold) > rank)
+      warn(`appender ${selectedName}: ignoring the threshold ${threshold}; set the level on <root> instead`);
+    const file = readFileAppender(selectedAppender.appender, (text) => this.#expand(text), warn);
+    return { file, level: level === null ? null : LOG_LEVELS[rank], warnings };
+  }
+
+  #getLevel(logger: XmlElement, warn: (text: string) => void): LogLevel | null {
+    const child = logger.children.find(({ name }) => name === "level");
+    const text =
+      child === undefined ? this.#getAttribute(logger, "level") : this.#getAttribute(child, "value");
+    const level = parseLogLevel(text) ?? null;
+    if (level === null && !/^(|inherited|null)$/i.test(text)) warn(`ignoring unknown level ${text}`);
+    return level;
+  }
+
+  /**
+   * Ranks an appender by how restrictive its filter is: 0 for no filter, the LOG_LEVELS index for a
+   * ThresholdFilter, and LOG_LEVELS.length for any other filter.
+   */
+  #getFilterRank({ children }: XmlElement): number {
+    const filter = children.find(({ name }) => name === "filter");
+    if (filter === undefined) return 0;
+    if (!this.#getAttribute(filter, "class").endsWith("ThresholdFilter")) return LOG_LEVELS.length;
+    const text = filter.children.find(({ name }) => name === "level")?.text ?? "";
+    return LOG_LEVELS.indexOf(parseLogLevel(this.#expand(text.trim())) ?? "trace");
+  }
+
+  /** Returns the loggers' file appenders, including those wrapped in an AsyncAppender. */
+  #getFileAppenders(loggers: readonly XmlElement[], warn: (text: string) => void): XmlElement[] {
+    const appenders: XmlElement[] = [];
+    const getAppenderRefs = ({ children }: XmlElement): string[] =>
+      children.filter(({ name }) => name === "appender-ref").map((ref) => this.#getAttribute(ref, "ref"));
+    const names = new Set(loggers.flatMap(getAppenderRefs));
+    for (const name of names) {
+      const appender = this.#appenders.get(name);
+      const className = appender === undefined ? "" : this.#getAttribute(appender, "class");
+      if (appender === undefined) warn(`appender ${name} is not defined`);
+      else if (className.endsWith("FileAppender")) appenders.push(appender);
+      else if (className.endsWith("AsyncAppender")) {
+        for (const innerName of getAppenderRefs(appender)) names.add(innerName);
+        if (this.#getFilterRank(appender) > 0) warn(`appender ${name}: ignoring its filter`);
+      } else if (!className.endsWith("ConsoleAppender"))
+        warn(`ignoring appender ${name}: class ${className} is not supported`);
+    }
+    return appenders;
+  }
+
+  #getAttribute({ attributes }: XmlElement, name: string): string {
+    return this.#expand(attributes.get(name) ?? "");
+  }
+
+  /** Expands `${name}` and `${name:-default}`, innermost first. Undefined variables are left unexpanded. */
+  #expand(text: string): string {
+    let result = text;
+    for (let depth = 0; depth < 10; depth++) {
+      if (result.length > maxValueLength)
+        throw new ZabraError(`a value exceeds ${maxValueLength} characters`);
+      const previous = result;
+      result = previous.replace(
+        /\$\{([^${}]+?)(?::-([^{}]*))?\}/g,
+        (match, name: string, fallback?: string) =>
+          this.#properties.get(name) ?? this.#deps.lookup(name) ?? fallback ?? match,
+      );
+      if (result === previous) break;
+    }
+    return result;
+  }
+}
+
+/** Converts a file URL to a path as logback does. The slash before a Windows drive letter is dropped. */
+export function stripFileScheme(text: string): string {
+  return text.replace(/^file:(?:\/\/(?=\/))?(?:\/(?=[A-Za-z]:\/))?/, "");
+}

@@ -1,0 +1,252 @@
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { quoteShellArg } from "../../node/shellQuote.ts";
+import { getPortClaims } from "../../server/config/configuredPorts.ts";
+import { checkWriteAccess } from "../../server/config/dataDirChecks.ts";
+import { loadConfig, type LoadedConfig } from "../../server/config/loadConfig.ts";
+import type { ServerConfig } from "../../server/config/serverConfig.ts";
+import { checkStartScripts } from "../../server/config/startScriptChecks.ts";
+import { readPropertiesFile } from "../../server/config/zooCfgParser.ts";
+import { resolveListenAddresses } from "../../server/net/addresses.ts";
+import { checkPortOverlap } from "../../server/net/portListener.ts";
+import { getErrorCode, isError } from "../../util/errorInspection.ts";
+import { ZabraError, type Notice } from "../../util/zabraError.ts";
+import { loadCommandConfig } from "../config/loadCommandConfig.ts";
+import { runPreflightChecks } from "../config/preflightChecks.ts";
+import { readProblem } from "../scaling/problemReporter.ts";
+import { diagnoseData } from "./dataChecks.ts";
+import {
+  formatBackupCommand,
+  formatDigestCommand,
+  getLocationFromConfig,
+  getLocationFromPath,
+  type DataLocation,
+} from "./dataLocation.ts";
+import { checkMembership, checkQuorum } from "./quorumChecks.ts";
+import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";
+
+/**
+ * Returns a finding for each configured port that another process is using. Call this only when the server is
+ * not running.
+ */
+export async function checkPorts(config: ServerConfig): Promise<Finding[]> {
+  const { ensemble, disk } = config;
+  const findings: Finding[] = [];
+  for (const { host, port, setting } of getPortClaims(config)) {
+    const addresses = await resolveListenAddresses(host).catch(() => []);
+    let isInUse = false;
+    for (const address of addresses) isInUse ||= await isPortInUse(address, port);
+    if (!isInUse) continue;
+    findings.push({
+      kind: "port",
+      weight: "refused",
+      cause: `${setting}: port ${port} is in use by another process`,
+      loss: "none",
+      next:
+        `stop that process or choose another port. To find the process, run: ${formatFindListenerCommand(port)}` +
+        (/server\.\d+=/.test(setting) && ensemble !== null
+          ? `; if the process is another member, both servers have myid ${ensemble.sid}, so correct ${join(disk.dataDir, "myid")} on one of them`
+          : ""),
+    });
+  }
+  return findings;
+}
+
+/** Checks whether a port is in use by briefly listening on it, as the server would. */
+async function isPortInUse(address: string | null, port: number): Promise<boolean> {
+  const server = createServer((socket) => socket.destroy());
+  try {
+    await checkPortOverlap(address, port);
+    await once(server.listen({ host: address ?? undefined, port, exclusive: true }), "listening");
+  } catch (error) {
+    return getErrorCode(error) === "EADDRINUSE";
+  }
+  await once(server.close(), "close");
+  return false;
+}
+
+function formatFindListenerCommand(port: number): string {
+  if (process.platform === "linux") return `ss -ltnp 'sport = :${port}'`;
+  return process.platform === "win32"
+    ? `netstat -ano | findstr :${port}`
+    : `lsof -nP -iTCP:${port} -sTCP:LISTEN`;
+}
+
+/**
+ * Adds a finding for the membership problem that the server recorded in dataDir, if any. If a "no leader"
+ * finding already exists, updates it instead, because the recorded problem is more specific.
+ */
+export function addScalingFinding(findings: readonly Finding[], dataDir: string): Finding[] {
+  const problem = readProblem(dataDir);
+  if (problem === null) return [...findings];
+  const { reason: cause, hint: next, loss, isInformational = false } = problem;
+  if (!isInformational && findings.some(({ kind }) => kind === "server"))
+    return findings.map((finding) =>
+      finding.kind === "server" ? { ...finding, cause, next, loss: loss ?? finding.loss } : finding,
+    );
+  const weight = isInformational ? "note" : "todo";
+  return [...findings, { kind: "member", weight, cause, loss: loss ?? "none", next }];
+}
+
+/** The diagnosis for a zoo.cfg. `location` is null if the file specifies no data directory. */
+interface ConfigDiagnosis extends Diagnosis {
+  readonly location: DataLocation | null;
+}
+
+/**
+ * Examines a server based on its zoo.cfg. Runs the startup configuration checks, and then checks the ports
+ * and the data.
+ */
+export async function diagnoseConfig(file: string, defines: readonly string[]): Promise<ConfigDiagnosis> {
+  const args = [...defines, file].map(quoteShellArg).join(" ");
+  const { loadedConfig, findings } = await loadAndValidateConfig(file, defines, args);
+  const location =
+    loadedConfig === null ? parseDataLocation(file, args) : getLocationFromConfig(loadedConfig.config, args);
+  if (location === null || loadedConfig?.config.disk.memoryOnly === true)
+    return { name: file, findings, state: null, lockOwner: null, repair: null, location: null };
+  const dataDiagnosis = await diagnoseData(file, location);
+  // An empty data directory is normal for a new server, so report it only as a note.
+  const dataFindings = dataDiagnosis.findings.map((finding) =>
+    dataDiagnosis.dryRun === null ? downgradeEmptyDirFinding(finding) : finding,
+  );
+  const configFindingIndex = findings.findIndex(isBlockingDataDirFinding);
+  const dataFindingIndex = dataFindings.findIndex(({ weight }) => weight === "refused");
+  // If the configuration check and the data check both report the data directory, keep the configuration
+  // finding, which cites the line in zoo.cfg, and take the permissions advice from the data finding.
+  if (configFindingIndex !== -1 && dataFindingIndex !== -1 && dataDiagnosis.dryRun === null) {
+    const [{ next }] = dataFindings.splice(dataFindingIndex, 1);
+    if (next !== null && /^(run as the owner|chmod)/.test(next))
+      findings[configFindingIndex] = { ...findings[configFindingIndex], next };
+  }
+  if (loadedConfig !== null && dataDiagnosis.lockOwner === null)
+    findings.push(...(await checkPorts(loadedConfig.config)));
+  if (loadedConfig !== null && !findings.some(({ weight }) => weight === "refused"))
+    findings.push(...(await checkQuorum(loadedConfig.config, dataDiagnosis.lockOwner !== null)));
+  const { dryRun } = dataDiagnosis;
+  if (loadedConfig !== null && dryRun !== null && dryRun.error === null)
+    findings.push(...checkMembership(loadedConfig.config, dryRun.tree));
+  return {
+    ...dataDiagnosis,
+    findings: [...addScalingFinding(findings, location.dataDir), ...dataFindings],
+    location,
+  };
+}
+
+function downgradeEmptyDirFinding(finding: Finding): Finding {
+  return finding.weight !== "todo" || finding.kind !== "folder" || finding.next?.startsWith("cd ") === true
+    ? finding
+    : {
+        ...finding,
+        weight: "note",
+        next: "if this server had data before, mount its disk or correct dataDir",
+      };
+}
+
+/** Returns whether the finding is about a data directory that prevents startup. */
+function isBlockingDataDirFinding({ kind, weight }: Finding): boolean {
+  return kind === "owner" && weight === "refused";
+}
+
+/**
+ * Loads and validates a configuration. `loadedConfig` is null if the configuration is rejected before the
+ * data directories are known.
+ */
+async function loadAndValidateConfig(
+  file: string,
+  defines: readonly string[],
+  args: string,
+): Promise<{ loadedConfig: LoadedConfig | null; findings: Finding[] }> {
+  let loadedConfig: LoadedConfig | null = null;
+  const findings: Finding[] = [];
+  try {
+    loadedConfig = await loadCommandConfig({ kind: "serve", positional: [file], options: {}, defines });
+    for (const notice of [...loadedConfig.notices, ...checkStartScripts(loadedConfig, process.env)])
+      if (notice.level !== "info") findings.push(noticeToFinding(notice, args));
+    checkWriteAccess(loadedConfig.config);
+    const usesQuorumTls = loadedConfig.config.ensemble?.tls?.isOutboundTls === true;
+    for (const notice of await runPreflightChecks(loadedConfig.config)) {
+      const finding = noticeToFinding(notice, args);
+      findings.push(
+        usesQuorumTls && notice.code === "REFUSED_MEMBER"
+          ? { ...finding, weight: "refused", loss: peerRejectionLossMessage }
+          : finding,
+      );
+    }
+  } catch (error) {
+    if (!isError(error)) throw error;
+    findings.unshift(errorToFinding(error, args));
+  }
+  return { loadedConfig, findings };
+}
+
+const peerRejectionLossMessage =
+  "none, but this server cannot join a quorum because the other members reject it";
+
+function getFindingKind({ code }: ZabraError): FindingKind {
+  if (code.startsWith("ERR_TLS_")) return "certificate";
+  if (code === "DATA_FOLDER") return "owner";
+  return code === "MEMBERS" || code === "ELECTION_PORT" ? "member" : "configuration";
+}
+
+function errorToFinding(error: Error, args: string): Finding {
+  const isZabraError = error instanceof ZabraError;
+  const hint = (isZabraError && error.advice) || "fix the configuration";
+  return {
+    kind: isZabraError ? getFindingKind(error) : "configuration",
+    weight: "refused",
+    cause: isZabraError ? error.reason : error.message,
+    loss: "none, because the server exits before loading any data",
+    next: `${hint}; then run: zabra --check-config ${args}`,
+  };
+}
+
+/**
+ * Converts a startup warning to a finding. An expiring certificate requires action, because it must be
+ * renewed in time.
+ */
+function noticeToFinding({ reason, hint, code }: Notice, args: string): Finding {
+  const isCertificateNotice = code !== null;
+  return {
+    kind: isCertificateNotice ? "certificate" : "configuration",
+    weight: isCertificateNotice ? "todo" : "note",
+    cause: reason,
+    loss: isCertificateNotice ? "none, but TLS connections will fail once the certificate expires" : "none",
+    next: hint === "" ? null : isCertificateNotice ? `${hint} (zabra --check-config ${args})` : hint,
+  };
+}
+
+/** Extracts the data directories from a configuration file that failed to load. */
+function parseDataLocation(file: string, args: string): DataLocation | null {
+  try {
+    const { entries } = readPropertiesFile(file, process.env, file);
+    const getValue = (name: string): string | undefined => entries.findLast(({ key }) => key === name)?.value;
+    const dataDir = getValue("dataDir");
+    if (dataDir === undefined || dataDir === "") return null;
+    const location = getLocationFromPath(dataDir, getValue("dataLogDir"));
+    return { ...location, doctorArgs: args, serverArgs: args, ...buildSuggestedCommands(entries) };
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * Returns the commands that back up a running server and print its digest. Uses only the listener settings,
+ * because the configuration file as a whole failed to load.
+ */
+function buildSuggestedCommands(
+  entries: readonly { readonly key: string; readonly value: string }[],
+): Partial<DataLocation> {
+  const defaults = { "admin.enableServer": "true", "admin.serverPort": "8080" };
+  const listenerEntries = entries.filter(({ key }) => /^(client|secureClient|admin\.|ssl\.)/.test(key));
+  const settings = {
+    ...defaults,
+    ...Object.fromEntries(listenerEntries.map(({ key, value }) => [key, value])),
+  };
+  try {
+    const { config } = loadConfig({ keys: settings, overrides: { memory: true } });
+    return { saveCommand: formatBackupCommand(config), digestCommand: formatDigestCommand(config) };
+  } catch {
+    return {};
+  }
+}

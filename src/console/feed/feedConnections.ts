@@ -1,0 +1,483 @@
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import type { WebSocket } from "ws";
+import { Perms } from "../../../protocol/flags.ts";
+import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
+import type { AuthId } from "../../core/auth/authId.ts";
+import { generateSessionPassword } from "../../core/jvm/sessionPassword.ts";
+import { isPasswordValid } from "../../core/requests/clients/connectCodec.ts";
+import { noNode } from "../../core/tree/nodeRef.ts";
+import {
+  clearInterval,
+  clearTimeout,
+  monotonicMs,
+  setImmediate,
+  setInterval,
+  setTimeout,
+  wallMs,
+} from "../../node/realTime.ts";
+import type { AccessGuard } from "../../server/admin/auth.ts";
+import { identifyCaller } from "../../server/admin/forwardedHeaders.ts";
+import type { AdminContext } from "../../server/admin/http/context.ts";
+import { isLoopback } from "../../server/config/listenAddress.ts";
+import { formatVersion } from "../../server/runtime/productVersion.ts";
+import { getErrorMessage } from "../../util/errorInspection.ts";
+import type {
+  AccessEvent,
+  ConsoleMessage,
+  FeedEvent,
+  Query,
+  QueryResponse,
+  ServerEvent,
+  SessionHandshake,
+  TransactionsQuery,
+  TxnEvent,
+} from "../messages/feed.ts";
+import { getRecorder, type FeedRecorder } from "./historyRecorder.ts";
+import { findNearestAncestor, getPathAcls, type PathAcls } from "./pathAcls.ts";
+import { executeQuery, listSettings, parseMessage, type QueryContext } from "./queries.ts";
+import { getServerStatus } from "./serverStatus.ts";
+import { SessionTimelines } from "./sessionTimelines.ts";
+import { TxnHistory, type LoggedTxn } from "./txnLogReader.ts";
+import type { TracedOp, TracedTxn } from "./txnTracer.ts";
+
+const tickIntervalMs = 250;
+/**
+ * How long session timelines are retained after the last console closes, in case the console is only
+ * reloading.
+ */
+const timelineRetentionMs = 60_000;
+const ticksPerSecond = 1000 / tickIntervalMs;
+
+/** Publishes the event feed to all open consoles. Subscribes to server events while a console is open. */
+export class FeedHub {
+  readonly #context: AdminContext;
+  readonly #accessGuard: AccessGuard;
+  /** Consoles that have completed the handshake. */
+  readonly #connections = new Set<FeedConnection>();
+  readonly #recorder: FeedRecorder;
+  readonly #txnHistory: TxnHistory;
+  readonly #timelines: SessionTimelines;
+  readonly #version = formatVersion();
+  #tickTimer: NodeJS.Timeout | null = null;
+  #retentionTimer: NodeJS.Timeout | undefined;
+  #tickCount = 0;
+
+  constructor(context: AdminContext, accessGuard: AccessGuard) {
+    this.#context = context;
+    this.#accessGuard = accessGuard;
+    this.#recorder = getRecorder(context);
+    this.#txnHistory = new TxnHistory(context, this.#recorder);
+    this.#timelines = new SessionTimelines(() => context.stateMachines.core);
+  }
+
+  /** Registers a console connection, which receives no events until it completes the handshake. */
+  addConnection(webSocket: WebSocket, upgradeRequest: UpgradeRequest): void {
+    const connection: FeedConnection = new FeedConnection(webSocket, {
+      context: this.#context,
+      timelines: this.#timelines,
+      recorder: this.#recorder,
+      txnHistory: this.#txnHistory,
+      isAuthExempt: isAuthExempt(this.#context, upgradeRequest.request),
+      verifyCredentials: (credentials) => this.#verifyCredentials(credentials, upgradeRequest),
+      onHandshake: () => {
+        this.#startPublishing();
+        this.#connections.add(connection);
+        // Send the initial state: the current status and the election history.
+        const pastEvents = this.#recorder.history.electionEvents;
+        connection.sendEvents(
+          [this.#getServerEvent(), ...pastEvents.map((event) => ({ ...event, isPast: true as const }))],
+          [],
+        );
+      },
+    });
+    webSocket.on("close", () => {
+      this.#connections.delete(connection);
+      if (this.#connections.size === 0) this.#stopPublishing();
+    });
+  }
+
+  /** Verifies credentials the same way as for an admin command that requires authentication. */
+  async #verifyCredentials(
+    credentials: string,
+    { request, identities }: UpgradeRequest,
+  ): Promise<string | null> {
+    const rejection = await this.#accessGuard.verifyCredentials(credentials, request, identities);
+    return rejection?.error ?? null;
+  }
+
+  #startPublishing(): void {
+    if (this.#tickTimer !== null) return;
+    clearTimeout(this.#retentionTimer);
+    this.#context.hooks.sessions = this.#timelines;
+    this.#timelines.start();
+    this.#recorder.startBuffering();
+    this.#tickTimer = setInterval(() => this.#tick(), tickIntervalMs);
+    this.#tickTimer.unref();
+  }
+
+  #stopPublishing(): void {
+    if (this.#tickTimer === null) return;
+    clearInterval(this.#tickTimer);
+    this.#tickTimer = null;
+    this.#retentionTimer = setTimeout(() => this.#clearTimelines(), timelineRetentionMs).unref();
+    this.#recorder.stopBuffering();
+  }
+
+  #clearTimelines(): void {
+    this.#context.hooks.sessions = null;
+    this.#timelines.clear();
+  }
+
+  #tick(): void {
+    const { stateMachines, clock } = this.#context;
+    clock.update();
+    const { events, txns } = this.#recorder.drainEvents();
+    const isNewSecond = ++this.#tickCount % ticksPerSecond === 0;
+    if (isNewSecond) {
+      if (stateMachines.core !== null) this.#timelines.checkIdleSessions(stateMachines.core);
+      for (const connection of this.#connections) connection.resetRateLimits();
+    }
+    // Send the status every second as a heartbeat, so that a console can detect a stalled feed.
+    if (isNewSecond || events.some(({ kind }) => kind === "role")) events.push(this.#getServerEvent());
+    for (const connection of this.#connections) connection.sendEvents(events, txns);
+  }
+
+  #getServerEvent(): ServerEvent {
+    return { ...getServerStatus(this.#context, this.#version), keptSince: this.#recorder.startedAt };
+  }
+
+  close(): void {
+    this.#stopPublishing();
+    clearTimeout(this.#retentionTimer);
+    this.#clearTimelines();
+  }
+}
+
+/** A connection that has requested a WebSocket upgrade. */
+export interface UpgradeRequest {
+  readonly request: IncomingMessage;
+  readonly socket: Socket;
+  /** Bytes received after the upgrade request. */
+  readonly head: Buffer;
+  /** Identities from the client certificate. */
+  readonly identities: readonly AuthId[];
+}
+
+/**
+ * Returns true if a console may skip authentication: the server listens only on loopback addresses, and the
+ * request did not come through a proxy. The console of `zabra observe` always requires authentication.
+ */
+export function isAuthExempt({ config, unlistedObserver }: AdminContext, request: IncomingMessage): boolean {
+  if (unlistedObserver !== undefined) return false;
+  const { admin, network, auth } = config;
+  const hosts = [admin?.address, network.clientAddress, network.secureClientAddress].flatMap(
+    (address) => address ?? [],
+  );
+  const isLoopbackOnly = hosts.every(({ host }) => host !== null && isLoopback(host));
+  return isLoopbackOnly && identifyCaller(request, auth.useXForwardedFor).isLocal;
+}
+
+/** Maximum size of a console's send buffer. Events are dropped while the buffer exceeds this size. */
+const maxBufferedBytes = 512 * 1024;
+/** Time limit for a console to identify its session. */
+const handshakeTimeoutMs = 10_000;
+/** Maximum number of queries per console per second. */
+const maxQueriesPerSecond = 20;
+/**
+ * Limits for transaction queries: how many may run concurrently, and how many transactions have their ACLs
+ * checked per event-loop iteration.
+ */
+const maxConcurrentTxnQueries = 4;
+const txnBatchSize = 10;
+/** An ACL that grants nothing, so only clients that bypass ACL checks can read the znode. */
+const denyAllAcls: PathAcls = [[{ perms: 0, id: { scheme: "world", id: "anyone" } }]];
+/** WebSocket close codes (RFC 6455). */
+const policyViolationCode = 1008;
+const internalErrorCode = 1011;
+const tryAgainLaterCode = 1013;
+
+type DisplayedTxn = Omit<TracedTxn, "startMs" | "isCommitted" | "isReported">;
+
+/** The dependencies of a console connection, including the AdminServer's credential check. */
+export interface FeedConnectionDeps {
+  readonly context: AdminContext;
+  readonly timelines: SessionTimelines;
+  readonly recorder: FeedRecorder;
+  readonly txnHistory: TxnHistory;
+  /** Whether the console may skip AdminServer authentication. */
+  readonly isAuthExempt: boolean;
+  /** Resolves to the reason the credentials were rejected, or null if they are valid. */
+  verifyCredentials(credentials: string): Promise<string | null>;
+  /** Called once the console has identified its session. */
+  onHandshake(connection: FeedConnection): void;
+}
+
+/** The feed connection of one console, from handshake to close. */
+export class FeedConnection {
+  readonly #webSocket: WebSocket;
+  readonly #deps: FeedConnectionDeps;
+  /** Whether the console has completed the handshake. */
+  #isHandshakeComplete = false;
+  /** The console's session ID, or 0 if the console has no session. */
+  #sessionId = 0n;
+  /**
+   * The session's identities. Cached so that they survive an election, during which there are no client
+   * connections.
+   */
+  #authIds: readonly AuthId[] = [];
+  #authState: AccessEvent["login"];
+  #droppedEventCount = 0;
+  #queriesThisSecond = 0;
+  #hasQueriedMetricsThisSecond = false;
+  #activeTxnQueryCount = 0;
+  readonly #searchCache: QueryContext["searchCache"] = { last: null };
+
+  constructor(webSocket: WebSocket, deps: FeedConnectionDeps) {
+    this.#webSocket = webSocket;
+    this.#deps = deps;
+    this.#authState = deps.isAuthExempt ? "free" : "needed";
+    webSocket.on("message", (data, isBinary) => {
+      const message = isBinary ? null : parseMessage(String(data));
+      if (message === null) return webSocket.close(policyViolationCode, "invalid console message");
+      this.#handleMessage(message).catch((error: unknown) => {
+        deps.context.log.error(
+          { err: error },
+          `failed to handle a console message: ${getErrorMessage(error)}`,
+        );
+        webSocket.close(internalErrorCode, "internal server error");
+      });
+    });
+    // Ignore errors, because the socket closes automatically after an error.
+    webSocket.on("error", () => undefined);
+    const handshakeTimer = setTimeout(() => {
+      if (!this.#isHandshakeComplete)
+        webSocket.close(policyViolationCode, "timed out waiting for the session handshake");
+    }, handshakeTimeoutMs);
+    webSocket.on("close", () => clearTimeout(handshakeTimer));
+  }
+
+  async #handleMessage(message: ConsoleMessage): Promise<void> {
+    if ("session" in message || "visit" in message) {
+      if (this.#isHandshakeComplete)
+        return this.#webSocket.close(policyViolationCode, "duplicate session handshake");
+      return this.#completeHandshake(message, "session" in message ? this.#verifySession(message) : 0n);
+    }
+    if (!this.#isHandshakeComplete)
+      return this.#webSocket.close(policyViolationCode, "session handshake required");
+    // Unlike events, responses cannot be dropped, so disconnect a console that is not keeping up.
+    if (this.#webSocket.bufferedAmount > maxBufferedBytes)
+      return this.#webSocket.close(tryAgainLaterCode, "the console is not keeping up with the feed");
+    if ("login" in message) return this.#authenticate(message.login);
+    const error = this.#checkQueryAllowed(message);
+    if (error !== null) return this.#send({ answer: message.ask, error });
+    this.#send(
+      message.what === "transactions" ? await this.#queryTransactions(message) : this.#executeQuery(message),
+    );
+  }
+
+  /**
+   * Returns the session ID if the password matches and the session is open on this server, otherwise null.
+   * While the server is not serving requests, open sessions are unknown, so only the password is checked.
+   */
+  #verifySession({ session, password }: SessionHandshake): bigint | null {
+    const { core } = this.#deps.context.stateMachines;
+    const sessionId = parseHex(session);
+    if (
+      sessionId === null ||
+      !isPasswordValid(Buffer.from(password, "hex"), generateSessionPassword(sessionId))
+    )
+      return null;
+    return core === null || core.timeouts.has(sessionId) || core.sessions.get(sessionId) !== undefined
+      ? sessionId
+      : null;
+  }
+
+  async #completeHandshake(
+    { login: credentials }: Pick<SessionHandshake, "login">,
+    sessionId: bigint | null,
+  ): Promise<void> {
+    if (sessionId === null)
+      return this.#webSocket.close(policyViolationCode, "session not found on this server");
+    this.#isHandshakeComplete = true;
+    this.#sessionId = sessionId;
+    if (credentials === undefined || this.#authState === "free") this.#sendAccessEvent();
+    else await this.#authenticate(credentials);
+    // The console may have disconnected while authentication was pending.
+    if (this.#webSocket.readyState === this.#webSocket.OPEN) this.#deps.onHandshake(this);
+  }
+
+  async #authenticate(credentials: string): Promise<void> {
+    if (this.#authState === "free") return this.#sendAccessEvent();
+    const error = await this.#deps.verifyCredentials(credentials);
+    this.#authState = error === null ? "given" : "needed";
+    this.#sendAccessEvent(error);
+  }
+
+  #sendAccessEvent(error: string | null = null): void {
+    this.#send([{ kind: "access", login: this.#authState, ...(error === null ? {} : { error }) }]);
+  }
+
+  #checkQueryAllowed({ what: queryType }: Query): string | null {
+    if (this.#authState === "needed" && queryType !== "watchers" && queryType !== "figures")
+      return "AdminServer authentication required";
+    const isRateLimited =
+      ++this.#queriesThisSecond > maxQueriesPerSecond ||
+      (queryType === "figures" && this.#hasQueriedMetricsThisSecond) ||
+      (queryType === "transactions" && this.#activeTxnQueryCount >= maxConcurrentTxnQueries);
+    return isRateLimited ? "too many requests; try again later" : null;
+  }
+
+  async #queryTransactions(query: TransactionsQuery): Promise<QueryResponse> {
+    const { txnHistory, recorder } = this.#deps;
+    this.#activeTxnQueryCount++;
+    try {
+      const txns: TxnEvent[] = [];
+      for (const txn of await txnHistory.read(
+        query,
+        () => this.#webSocket.readyState === this.#webSocket.OPEN,
+      )) {
+        if (txns.length % txnBatchSize === 0) await new Promise((resolve) => setImmediate(resolve));
+        this.#refreshAuthIds();
+        txns.push("steps" in txn ? this.#toTxnEvent(txn) : this.#toLoggedTxnEvent(txn));
+      }
+      return { answer: query.ask, txns, hasLog: txnHistory.hasLog, knowsAcls: recorder.aclSource !== null };
+    } catch (error) {
+      return { answer: query.ask, error: `cannot read the transaction log: ${getErrorMessage(error)}` };
+    } finally {
+      this.#activeTxnQueryCount--;
+    }
+  }
+
+  #executeQuery(query: Exclude<Query, TransactionsQuery>): QueryResponse {
+    const { ask: requestId } = query;
+    const { context, timelines, recorder } = this.#deps;
+    const { core } = context.stateMachines;
+    if (query.what === "figures") {
+      this.#hasQueriedMetricsThisSecond = true;
+      return { answer: requestId, figures: recorder.history.getSamples(monotonicMs()) };
+    }
+    if (query.what === "configuration") return { answer: requestId, settings: listSettings(context.config) };
+    if (core === null) return { answer: requestId, error: "this server has no leader; try again later" };
+    context.clock.update();
+    this.#refreshAuthIds();
+    return executeQuery(query, {
+      core,
+      timelines,
+      searchCache: this.#searchCache,
+      ownSessionId: this.#sessionId,
+      canSeeSessions: this.#authState !== "needed",
+      canSeePath: (path, acls) => this.#canSeePath(path, acls),
+      canRead: (path) => this.#canRead(path),
+    });
+  }
+
+  #canRead(path: string): boolean {
+    const { tree } = this.#deps.recorder.aclSource ?? {};
+    return (
+      tree !== undefined && tree.find(path) !== noNode && this.#canSeePath(path, getPathAcls(tree, path))
+    );
+  }
+
+  /**
+   * Checks whether the console's session can discover a path and read its znode. The session must have had
+   * access when the event occurred and must still have access, because a znode that was once public may now
+   * hold a secret.
+   */
+  #canSeePath(path: string, eventAcls: PathAcls | null): boolean {
+    const { aclSource } = this.#deps.recorder;
+    if (aclSource === null || eventAcls === null) return false;
+    const { tree, access } = aclSource;
+    const isReadable = (acls: PathAcls): boolean =>
+      acls.every((acl) => access.isAllowed(acl, Perms.READ, this.#authIds));
+    return isReadable(eventAcls) && isReadable(getPathAcls(tree, path) ?? eventAcls);
+  }
+
+  /**
+   * Refreshes `#authIds`, because the session may have authenticated since the last call. Returns false if
+   * the session has ended.
+   */
+  #refreshAuthIds(): boolean {
+    const { core } = this.#deps.context.stateMachines;
+    if (core === null || this.#sessionId === 0n) return true;
+    const session = core.sessions.get(this.#sessionId);
+    const connection = session?.connection ?? null;
+    if (connection !== null) this.#authIds = connection.authIds;
+    return session !== undefined || core.timeouts.has(this.#sessionId);
+  }
+
+  /** Resets the per-second query limits. */
+  resetRateLimits(): void {
+    this.#queriesThisSecond = 0;
+    this.#hasQueriedMetricsThisSecond = false;
+  }
+
+  /** Sends new events, omitting paths that the console is not allowed to read. */
+  sendEvents(events: readonly FeedEvent[], txns: readonly TracedTxn[]): void {
+    if (!this.#refreshAuthIds()) return this.#webSocket.close(policyViolationCode, "the session has ended");
+    const txnEvents = this.#authState === "needed" ? [] : txns.map((txn) => this.#toTxnEvent(txn));
+    const batch = [...events, ...txnEvents];
+    if (batch.length === 0) return;
+    if (this.#webSocket.bufferedAmount > maxBufferedBytes) {
+      this.#droppedEventCount += batch.length;
+      return;
+    }
+    if (this.#droppedEventCount > 0)
+      batch.push({ kind: "missed", at: wallMs(), events: this.#droppedEventCount });
+    this.#droppedEventCount = 0;
+    this.#send(batch);
+  }
+
+  #toTxnEvent({
+    zxid,
+    at: timestamp,
+    type,
+    parts,
+    session,
+    via: viaServerId,
+    bytes,
+    steps,
+  }: DisplayedTxn): TxnEvent {
+    const toPathField = ({ path, acls }: TracedOp): { path?: string } =>
+      path !== null && this.#canSeePath(path, acls) ? { path } : {};
+    const isMulti = type === "multi";
+    return {
+      kind: "txn",
+      at: timestamp,
+      zxid: formatHex(zxid),
+      type,
+      ...(isMulti || parts.length === 0 ? {} : toPathField(parts[0])),
+      ...(isMulti ? { parts: parts.map((part) => ({ type: part.type, ...toPathField(part) })) } : {}),
+      session: formatHex(session),
+      ...(viaServerId === null ? {} : { via: viaServerId }),
+      bytes,
+      // An observer takes no part in the commit, so its step timings are meaningless.
+      steps: this.#deps.context.stateMachines.peer?.isParticipant === false ? [] : steps,
+    };
+  }
+
+  /**
+   * Converts a logged transaction to a feed event. The log does not record the ACLs in effect at the time, so
+   * the console sees only paths that it can read now.
+   */
+  #toLoggedTxnEvent({ parts, ...txn }: LoggedTxn): TxnEvent {
+    const { tree } = this.#deps.recorder.aclSource ?? {};
+    const partsWithAcls = parts.map(({ type, path }) => {
+      const acls =
+        path === null || tree === undefined || tree.find(path) === noNode ? null : getPathAcls(tree, path);
+      return { type, path, acls: acls ?? denyAllAcls };
+    });
+    const event = this.#toTxnEvent({ ...txn, parts: partsWithAcls, via: null, steps: [] });
+    const path = txn.type === "multi" || event.path !== undefined ? null : (parts[0]?.path ?? null);
+    const ancestorPath = path === null || tree === undefined ? "" : findNearestAncestor(tree, path);
+    return {
+      ...event,
+      isLogged: true,
+      ...(ancestorPath !== "" && this.#canRead(ancestorPath) ? { below: ancestorPath } : {}),
+    };
+  }
+
+  #send(message: QueryResponse | readonly FeedEvent[]): void {
+    if (this.#webSocket.readyState === this.#webSocket.OPEN) this.#webSocket.send(JSON.stringify(message));
+  }
+}

@@ -1,0 +1,48 @@
+import { ZabraError } from "../../util/zabraError.ts";
+import type { FileSystem } from "./fileSystem.ts";
+import { getParentDir, type StorageDirs } from "./findDataFiles.ts";
+import type { RecoveryListener, RecoveryOptions } from "./types.ts";
+
+/**
+ * Returns true if the server may create a new database in empty directories, or false if it must sync from a
+ * leader. Throws if neither is allowed.
+ */
+export function canStartEmpty(
+  dirs: StorageDirs,
+  { dbAutocreate = true, canSyncFromLeader = false, isEmptyStartExpected = false }: RecoveryOptions,
+  listener: RecoveryListener,
+): boolean {
+  if (dbAutocreate) return true;
+  const file = `${getParentDir(dirs.snapshots)}/initialize`;
+  const problem = `no database in ${dirs.snapshots}, and db.autocreate is false`;
+  if (!canSyncFromLeader)
+    throw new ZabraError(
+      problem,
+      `to start with an empty database, create the file ${file} or set db.autocreate=true`,
+      { code: "NO_DATABASE" },
+    );
+  const reason = `${problem}, so this server does not vote until it has synced with a leader`;
+  if (isEmptyStartExpected) listener.onProgress(reason);
+  else
+    listener.warn(
+      `${reason}. If this is a new ensemble, stop all servers, create the file ${file} on each, and ` +
+        "restart them",
+      { code: "MISSING_DATA", reason },
+    );
+  return false;
+}
+
+/**
+ * Deletes the `initialize` file next to version-2 and returns whether it existed. With db.autocreate=false,
+ * this file is required to create a new database (spec/disk.md#empty-data). DIFFERS: ZooKeeper checks only
+ * dataLogDir, even though zkServer-initialize.sh creates the file in dataDir.
+ */
+export async function consumeInitializeFile(fileSystem: FileSystem, dirs: StorageDirs): Promise<boolean> {
+  let hasFile = false;
+  for (const parent of new Set([getParentDir(dirs.snapshots), getParentDir(dirs.logs)])) {
+    if ((await fileSystem.list(parent))?.some(({ name }) => name === "initialize") !== true) continue;
+    await fileSystem.remove(`${parent}/initialize`);
+    hasFile = true;
+  }
+  return hasFile;
+}

@@ -1,0 +1,189 @@
+import { PacketType, TouchTable, type Touch } from "../../../protocol/records/quorum.ts";
+import { Fifo } from "../../util/fifo.ts";
+import type { ReadBarrier } from "../requests/serverRole.ts";
+import type { ZooKeeperServer } from "../requests/zooKeeperServer.ts";
+import type { LearnerConnections } from "./leader/learnerAdmissionAndTimeouts.ts";
+import type { LearnerHandler } from "./leader/learnerHandler.ts";
+
+/**
+ * Grace period beyond syncLimit, in ticks, for a learner to disconnect its clients after losing its leader.
+ */
+const learnerShutdownTicks = 2;
+
+/**
+ * The leader's side of session leases (`SessionLeases`). Renews the leases of clients connected to the leader
+ * or to a learner.
+ */
+export class LeaseGranter {
+  readonly #server: ZooKeeperServer;
+  readonly #learners: LearnerConnections;
+  readonly #readBarrier: ReadBarrier;
+  readonly #tickTimeMs: number;
+  /** Renewals waiting for leadership confirmation, oldest first. */
+  readonly #pendingGrants = new Fifo<{ readonly ticket: number; readonly grant: () => void }>();
+  /** When the last periodic round of PINGs was sent. */
+  #lastPingMs = -Infinity;
+
+  constructor(
+    server: ZooKeeperServer,
+    learners: LearnerConnections,
+    readBarrier: ReadBarrier,
+    tickTimeMs: number,
+  ) {
+    this.#server = server;
+    this.#learners = learners;
+    this.#readBarrier = readBarrier;
+    this.#tickTimeMs = tickTimeMs;
+    server.leases.enable();
+  }
+
+  get nextDueMs(): number {
+    return this.#server.leases.renewalDueMs;
+  }
+
+  /** Renews the leases of local clients if a renewal is due. */
+  tick(): void {
+    const { leases, clock } = this.#server;
+    const startMs = clock.monotonicMs;
+    if (startMs < leases.renewalDueMs) return;
+    leases.beginRenewal();
+    this.#grantWhenConfirmed(() => leases.endRenewal(startMs));
+  }
+
+  /** Handles a LEASE request. The response lists the sessions that are closed or closing. */
+  handleRequest(learner: LearnerHandler, touchTable: Uint8Array): void {
+    const { sessions, clock } = this.#server;
+    learner.supportsLeases = true;
+    const rejectedSessions = TouchTable.decode(touchTable).filter(({ sessionId, timeout }) => {
+      const session = sessions.get(sessionId);
+      return session === undefined || !sessions.extend(session, timeout, clock.monotonicMs);
+    });
+    this.#grantWhenConfirmed(() =>
+      this.#learners.send(learner, PacketType.LEASE, -1n, TouchTable.encode(rejectedSessions)),
+    );
+  }
+
+  /** Called when `ReadBarrier.completedTicket` advances. */
+  onLeadershipConfirmed(): void {
+    while ((this.#pendingGrants.first()?.ticket ?? Infinity) <= this.#readBarrier.completedTicket)
+      this.#pendingGrants.shift()?.grant();
+  }
+
+  /**
+   * Extends the sessions of unresponsive learners that lack lease support, such as Apache ZooKeeper servers.
+   * These learners keep serving clients for syncLimit after losing contact with the leader. When a learner
+   * misses a PING, its sessions that own ephemeral znodes are therefore kept alive for that period. Called
+   * before each periodic round of PINGs. DIFFERS: a ZooKeeper leader expires these sessions while their
+   * clients are still connected.
+   */
+  extendUnresponsiveSessions(): void {
+    const { sessions, tree, clock } = this.#server;
+    const nowMs = clock.monotonicMs;
+    const lastPingMs = this.#lastPingMs;
+    this.#lastPingMs = nowMs;
+    for (const learner of this.#learners) {
+      if (learner.supportsLeases || learner.phase !== "serving" || learner.lastReceivedMs >= lastPingMs)
+        continue;
+      const remainingMs = learner.deadlineMs + learnerShutdownTicks * this.#tickTimeMs - nowMs;
+      for (const sessionId of tree.getEphemeralOwners()) {
+        const session = sessions.get(sessionId);
+        if (session?.owner === learner) sessions.extend(session, remainingMs, nowMs);
+      }
+    }
+  }
+
+  #grantWhenConfirmed(grant: () => void): void {
+    this.#pendingGrants.push({ ticket: this.#readBarrier.requestTicket(), grant });
+    this.onLeadershipConfirmed();
+  }
+}
+
+/**
+ * Renews a learner's session leases (`SessionLeases`). If the leader or observer master supports LEASE,
+ * leases are renewed on demand with no disk I/O. Otherwise, each PING response that reports active sessions
+ * is followed by a sync, and the sync response confirms that the leader has received the report.
+ */
+export class LeaseRenewer {
+  readonly #server: ZooKeeperServer;
+  readonly #send: (type: PacketType, zxid: bigint, data: Uint8Array) => void;
+  /** Response handlers for in-flight LEASE requests, oldest first. */
+  readonly #responseHandlers = new Fifo<(response: Uint8Array) => void>();
+
+  constructor(server: ZooKeeperServer, send: (type: PacketType, zxid: bigint, data: Uint8Array) => void) {
+    this.#server = server;
+    this.#send = send;
+    server.leases.enable();
+  }
+
+  /** Whether the leader or observer master has announced that it supports LEASE. */
+  get isSupported(): boolean {
+    return this.#server.leases.canReportTouches;
+  }
+
+  get nextDueMs(): number {
+    return this.#server.leases.renewalDueMs;
+  }
+
+  /** Responds to a PING with the sessions that have been active since the previous PING. */
+  onPing(zxid: bigint, supportsLease: boolean): void {
+    const { learnerSessions, leases, options } = this.#server;
+    const touches = learnerSessions?.drainTouches() ?? [];
+    this.#send(PacketType.PING, zxid, TouchTable.encode(touches));
+    if (supportsLease && !this.isSupported && options.isUnlistedObserver !== true) {
+      leases.canReportTouches = true;
+      // Send an empty LEASE request to tell the leader that this server uses leases.
+      const sentMs = this.#server.clock.monotonicMs;
+      this.request(TouchTable.encode([]), () => leases.onLeaderConfirmed(sentMs));
+    }
+    if (!this.isSupported && touches.length > 0) this.#confirmTouchesWithSync(touches);
+  }
+
+  tick(): void {
+    const { leases, clock, learnerWrites } = this.#server;
+    const startMs = clock.monotonicMs;
+    if (startMs < leases.renewalDueMs) return;
+    const sessions = leases.beginRenewal();
+    if (!this.isSupported) return learnerWrites?.syncs.send(() => leases.endRenewal(startMs));
+    const touchTimesMs = sessions.map((session) => session.touchedMs);
+    // Request only the remainder of each session's timeout, so that a renewal never delays expiration.
+    const touches = sessions.map(({ id, timeoutMs }, i) => ({
+      sessionId: id,
+      timeout: Math.max(0, Math.ceil(touchTimesMs[i] + timeoutMs - startMs)),
+    }));
+    this.request(TouchTable.encode(touches), (response) => {
+      for (const { sessionId } of TouchTable.decode(response)) this.#closeRejectedSession(sessionId);
+      for (const [i, session] of sessions.entries())
+        session.confirmedMs = Math.max(session.confirmedMs, touchTimesMs[i]);
+      leases.endRenewal(startMs);
+    });
+  }
+
+  /** Sends a LEASE request for this server or on behalf of one of its observers. */
+  request(touchTable: Uint8Array, onResponse: (response: Uint8Array) => void): void {
+    this.#responseHandlers.push(onResponse);
+    this.#send(PacketType.LEASE, -1n, touchTable);
+  }
+
+  onResponse(response: Uint8Array): void {
+    this.#responseHandlers.shift()?.(response);
+  }
+
+  #closeRejectedSession(sessionId: bigint): void {
+    const connection = this.#server.sessions.get(sessionId)?.connection ?? null;
+    if (connection === null || connection.phase === "closing") return;
+    this.#server.connections.close(connection, "session is closing");
+  }
+
+  #confirmTouchesWithSync(touches: readonly Touch[]): void {
+    const { sessions, leases, clock, learnerWrites } = this.#server;
+    const sentMs = clock.monotonicMs;
+    const reportedSessions = touches.map(({ sessionId }) => sessions.get(sessionId));
+    learnerWrites?.syncs.send(() => {
+      // Confirm only sessions that cannot have expired yet, because the leader silently ignores activity
+      // reported for a session that is already expiring.
+      for (const session of reportedSessions)
+        if (session !== undefined && leases.isSessionSafe(session)) session.confirmedMs = sentMs;
+      leases.onLeaderConfirmed(sentMs);
+    });
+  }
+}

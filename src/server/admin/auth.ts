@@ -1,0 +1,267 @@
+import type { IncomingMessage } from "node:http";
+import { Perms } from "../../../protocol/flags.ts";
+import type { AuthId } from "../../core/auth/authId.ts";
+import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
+import type { AuthConfig } from "../config/serverConfig.ts";
+import { AuthFailureLog, AuthThrottle } from "./authThrottle.ts";
+import { notServingMessage, type Command, type Principal, type Rejection } from "./commands/common.ts";
+import { identifyCaller, type Caller } from "./forwardedHeaders.ts";
+import {
+  isCrossSiteRequest,
+  isKnownHostHeader,
+  isListedHostName,
+  isRemoteClientUsingFqdn,
+} from "./hostAndOriginChecks.ts";
+import type { AdminContext } from "./http/context.ts";
+import type { HttpExchange } from "./http/router.ts";
+
+/** The inputs to an authentication check. */
+interface AuthRequest {
+  readonly request: Pick<IncomingMessage, "headers" | "socket">;
+  readonly identities: readonly AuthId[];
+}
+
+/** The result of the access checks for a request. */
+export interface AccessDecision {
+  readonly caller: Caller;
+  /**
+   * The authenticated client, or null if the request is unauthenticated. Some commands need no
+   * authentication.
+   */
+  readonly principal: Principal | null;
+  /** The reason for rejecting the command, or null if the command may run. */
+  readonly rejection: Rejection | null;
+}
+
+/**
+ * Authorizes AdminServer commands. DIFFERS: ZooKeeper does not check where a request comes from. With an open
+ * ACL on `/` (the default), anyone who can reach its admin port can replace all data, as can any web page
+ * that an operator visits.
+ */
+export class AccessGuard {
+  readonly #context: AdminContext;
+  readonly #isOpenToAnyone: boolean;
+  readonly #throttle = new AuthThrottle();
+  readonly #failureLog: AuthFailureLog;
+
+  constructor(context: AdminContext, isOpenToAnyone: boolean) {
+    const { lifecycle, log } = context;
+    this.#context = context;
+    this.#isOpenToAnyone = isOpenToAnyone;
+    this.#failureLog = new AuthFailureLog(
+      (text) => log.warn(text),
+      () => lifecycle.state === "stopped" || lifecycle.state === "failed",
+    );
+  }
+
+  /**
+   * Checks access to a command. The check may be delayed if the client has repeatedly sent wrong passwords.
+   */
+  async authorize(command: Command, exchange: HttpExchange): Promise<AccessDecision> {
+    const caller = identifyCaller(exchange.request, this.#context.config.auth.useXForwardedFor);
+    const requiresAuth =
+      ("requiresAuth" in command && command.requiresAuth === true) ||
+      this.#context.unlistedObserver?.isPublicCommand(command.names[0]) === false;
+    const hasOptionalAuth = "hasOptionalAuth" in command && command.hasOptionalAuth === true;
+    const isMutating = command.isMutating === true;
+    const originRejection =
+      requiresAuth || hasOptionalAuth || isMutating ? this.#checkOrigin(exchange) : null;
+    if (!requiresAuth && !hasOptionalAuth && originRejection === null)
+      return { caller, principal: null, rejection: null };
+    const result = await this.#authenticate(exchange, caller, originRejection);
+    if (!("status" in result)) return { caller, principal: result, rejection: null };
+    return {
+      caller,
+      principal: null,
+      rejection: requiresAuth ? result : isMutating ? originRejection : null,
+    };
+  }
+
+  /**
+   * Verifies credentials in `Authorization` header format that were sent outside the request headers. Returns
+   * null if they authorize privileged commands, or a rejection otherwise. The caller must check the Origin
+   * header first.
+   */
+  async verifyCredentials(
+    authorization: string,
+    { headers, socket }: IncomingMessage,
+    identities: readonly AuthId[],
+  ): Promise<Rejection | null> {
+    const { config } = this.#context;
+    const request = { headers: { ...headers, authorization }, socket };
+    const caller = identifyCaller(request, config.auth.useXForwardedFor);
+    const result = await this.#authenticate({ request, identities }, caller, null);
+    return "status" in result ? result : null;
+  }
+
+  async #authenticate(
+    exchange: AuthRequest,
+    caller: Caller,
+    originRejection: Rejection | null,
+  ): Promise<Principal | Rejection> {
+    const { clock } = this.#context;
+    const { authorization } = exchange.request.headers;
+    const credentials = authorization === undefined ? undefined : parseCredentials(authorization);
+    const { name: callerName } = caller;
+    if (credentials?.scheme !== "digest" || credentials.data === null) {
+      const result = this.#evaluateCredentials(credentials, exchange, caller, originRejection);
+      // A header that this server cannot parse may be meant for a proxy, so it is not logged as a failure.
+      if ("status" in result && credentials !== undefined && credentials !== null)
+        this.#failureLog.add(callerName);
+      return result;
+    }
+    const canProceed = await this.#throttle.waitForAttempt(callerName, clock.monotonicMs);
+    clock.update();
+    const result = canProceed
+      ? this.#evaluateCredentials(credentials, exchange, caller, originRejection)
+      : tooManyFailuresRejection;
+    const isRejected = "status" in result;
+    if (isRejected || result.hasWrongSuperPassword) this.#failureLog.add(callerName);
+    // Only rejected attempts count toward throttling. With an open ACL, a wrong password is accepted, so the
+    // response reveals nothing about the real password.
+    if (canProceed && isRejected) this.#throttle.recordFailure(callerName, clock.monotonicMs);
+    if (!isRejected && result.grantedTo === "user") this.#throttle.recordSuccess(callerName);
+    return result;
+  }
+
+  /** Verifies the credentials and checks whether they are sufficient for this request. */
+  #evaluateCredentials(
+    credentials: Credentials | null | undefined,
+    { identities }: AuthRequest,
+    { address, isLocal, isLoopbackConnection }: Caller,
+    originRejection: Rejection | null,
+  ): Principal | Rejection {
+    const { config, stateMachines, unlistedObserver } = this.#context;
+    // An election may have started while the request was delayed by the throttle.
+    if (stateMachines.core === null) return { status: 503, error: notServingMessage };
+    const result = authenticateRequest(credentials, address, identities, stateMachines.core);
+    if (!("status" in result) && result.grantedTo === "user") return result;
+    if (unlistedObserver !== undefined)
+      return { status: credentials ? 403 : 401, error: unlistedObserver.authErrorMessage };
+    if ("status" in result) return result;
+    // As in ZooKeeper, a local proxy may make requests on behalf of addresses listed in the ACL.
+    const isTrustedProxy = result.grantedTo === "address" && isLoopbackConnection;
+    const isAllowed = isLocal || isTrustedProxy || this.#isOpenToAnyone;
+    return isAllowed ? (originRejection ?? result) : createRemoteClientRejection(config.auth);
+  }
+
+  /** Returns a rejection if the request may be a CSRF or DNS rebinding attack, or null otherwise. */
+  #checkOrigin({ request }: HttpExchange): Rejection | null {
+    const { headers } = request;
+    const { config } = this.#context;
+    if (isCrossSiteRequest(headers, (host) => isListedHostName(host, config))) return crossSiteRejection;
+    const { host = "" } = headers;
+    const ensemble = this.#context.getView()?.getEnsemble() ?? null;
+    const members = ensemble === null ? [] : [...ensemble.voters, ensemble.self ?? []].flat();
+    return isKnownHostHeader(host, config, members) || isRemoteClientUsingFqdn(request)
+      ? null
+      : createHostRejection(host);
+  }
+}
+
+/** A parsed `Authorization: <scheme> [data]` header, such as `digest super:secret`. */
+export interface Credentials {
+  readonly scheme: string;
+  /** The text after the scheme, or null if the header contains only the scheme. */
+  readonly data: Buffer | null;
+}
+
+/** Schemes that can authenticate an HTTP request. All other schemes require a ZooKeeper client connection. */
+const httpAuthSchemes: ReadonlySet<string> = new Set(["digest", "x509", "ip"]);
+
+const notAuthenticatedRejection: Rejection = { status: 401, error: "Not authenticated" };
+const noCertificateRejection: Rejection = {
+  status: 401,
+  error:
+    "Not authenticated: no client certificate was presented; the server requests a certificate only if " +
+    "the request uses HTTPS and admin.needClientAuth=true",
+};
+
+/** Parses an Authorization header. Returns null if the format or scheme is not supported. */
+export function parseCredentials(authorization: string): Credentials | null {
+  const [scheme = "", data, ...extraParts] = authorization.replace(/(?<! ) +$/, "").split(" ");
+  if (extraParts.length > 0 || !httpAuthSchemes.has(scheme)) return null;
+  // Node decodes each header byte as one character (latin1).
+  return { scheme, data: data === undefined ? null : Buffer.from(data, "latin1") };
+}
+
+/**
+ * Authenticates a request as ZooKeeper does (Commands.handleAuthentication). The client must have all
+ * permissions on `/`.
+ *
+ * @param credentials Undefined if the request has no Authorization header.
+ * @param identities Identities derived from the client certificate.
+ */
+export function authenticateRequest(
+  credentials: Credentials | null | undefined,
+  remoteAddress: string,
+  identities: readonly AuthId[],
+  { options: { access }, tree }: ZooKeeperServer,
+): Principal | Rejection {
+  if (credentials === undefined) return { status: 401, error: "Auth info is missing for the command" };
+  if (credentials === null) return notAuthenticatedRejection;
+  const { scheme, data } = credentials;
+  const result = access.authenticate(scheme, data, { remoteAddress, authIds: identities });
+  if (!result.ok)
+    return scheme === "x509" && identities.length === 0 ? noCertificateRejection : notAuthenticatedRejection;
+  // A certificate can also identify the client as the superuser.
+  const ids = [...(scheme === "x509" ? identities : []), ...result.addedIds];
+  const acl = tree.getAcl(tree.find("/"));
+  const requiredPerms = [Perms.READ, Perms.WRITE, Perms.CREATE, Perms.DELETE, Perms.ADMIN];
+  if (!requiredPerms.every((perm) => access.isAllowed(acl, perm, ids)))
+    return { status: 403, error: "Not authorized" };
+  const schemeId = ids.find((id) => id.scheme === scheme);
+  // A value without a colon could be a password, so it must not be logged as a user name.
+  const isSecret = scheme === "digest" && data?.includes(":") !== true;
+  return {
+    scheme,
+    user: schemeId === undefined || isSecret ? null : access.getUserName(schemeId),
+    grantedTo: !access.isExplicitlyAllowed(acl, Perms.ALL, ids)
+      ? "everybody"
+      : scheme === "ip"
+        ? "address"
+        : "user",
+    hasWrongSuperPassword: result.isWrongSuperPassword === true,
+  };
+}
+
+export const tooManyFailuresRejection: Rejection = {
+  status: 429,
+  error: "too many failed authentication attempts from this address; try again in a few seconds",
+};
+
+export const crossSiteRejection: Rejection = {
+  status: 403,
+  error:
+    "cross-site request rejected; run the command from the command list page, use a client such as " +
+    "curl, or add the requesting page's host to admin.hostNames",
+};
+
+/** Builds the rejection for a request whose Host header does not match any of this server's names. */
+export function createHostRejection(host: string): Rejection {
+  const quotedHost = JSON.stringify(host.slice(0, 100));
+  return {
+    status: 403,
+    error:
+      `the Host header ${quotedHost} is not a known name of this server; use the server's IP address, ` +
+      "authenticate as the superuser, or add the name to admin.hostNames",
+  };
+}
+
+/** Builds the rejection for a remote client that is authorized only by an open ACL or by its IP address. */
+export function createRemoteClientRejection({ superDigest, digestAlg }: AuthConfig): Rejection {
+  const authHint = "authenticate as the superuser with the header Authorization: digest <user>:<password>";
+  const hashHint =
+    digestAlg === "SHA1"
+      ? "printf super:<password> | openssl dgst -sha1 -binary | base64"
+      : `base64-encoded ${digestAlg} hash of super:<password>`;
+  const settingHint = `DigestAuthenticationProvider.superDigest=super:<hash> in zoo.cfg (hash: ${hashHint})`;
+  const hint = superDigest === undefined ? `set ${settingHint} and ${authHint}` : authHint;
+  return {
+    status: 403,
+    error:
+      "Not authorized: remote clients can run this command only as the superuser or as a named user " +
+      `that has all permissions in the ACL of /; ${hint}, or set admin.openToAnyone=true to allow all ` +
+      "clients",
+  };
+}

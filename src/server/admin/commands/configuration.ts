@@ -1,0 +1,83 @@
+import { arch, endianness, EOL } from "node:os";
+import { delimiter, sep } from "node:path";
+import type { ServerConfig } from "../../config/serverConfig.ts";
+import { findSettingSpec, getPropertyName } from "../../config/settingsTable.ts";
+import { listEnvironment } from "../fourLetter/environment.ts";
+import type { JsonField } from "../json.ts";
+import { redactConfig, redactValue } from "../responseRedaction.ts";
+import type { Command } from "./common.ts";
+
+export const configurationCommands: readonly Command[] = [
+  /** Returns the effective settings (ZooKeeperServerConf.toMap). */
+  {
+    names: ["configuration", "conf", "config"],
+    runWhenServing(view) {
+      const conf = view.getConf();
+      return [
+        ["client_port", conf.clientPort],
+        ["data_dir", conf.dataDir],
+        ["data_log_dir", conf.dataLogDir],
+        ["tick_time", conf.tickTime],
+        ["max_client_cnxns", conf.maxClientCnxns],
+        ["min_session_timeout", conf.minSessionTimeout],
+        ["max_session_timeout", conf.maxSessionTimeout],
+        ["server_id", conf.serverId],
+        ["client_port_listen_backlog", conf.clientPortListenBacklog],
+      ];
+    },
+  },
+  /** Returns the contents of zoo.cfg as read at startup. As in ZooKeeper, ensemble members return null. */
+  {
+    names: ["initial_configuration", "icfg"],
+    runWhenServing(_, { context }) {
+      const { source: configSource, ensemble } = context.config;
+      const text = ensemble === null ? configSource.initialConfig : null;
+      return [["initial_configuration", text === null ? null : redactConfig(text)]];
+    },
+  },
+  {
+    names: ["environment", "env", "envi"],
+    runAlways: () => listEnvironment(),
+  },
+  /**
+   * Lists host properties and the settings that ZooKeeper reads from system properties. JVM-specific
+   * properties are omitted.
+   */
+  {
+    names: ["system_properties", "sysp"],
+    runAlways(_, { context }) {
+      const fields = [...getMachineProperties(), ...getConfiguredProperties(context.config)];
+      return fields.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
+    },
+  },
+];
+
+/** Matches the `envi` entries that are also Java system properties. */
+const javaPropertyPattern = /^(java|os|user)\.(?!memory\.)/;
+
+function getMachineProperties(): JsonField[] {
+  return [
+    ...listEnvironment().filter(([name]) => javaPropertyPattern.test(name)),
+    ["file.encoding", "UTF-8"],
+    ["file.separator", sep],
+    ["line.separator", EOL],
+    ["path.separator", delimiter],
+    ["sun.arch.data.model", /64|s390x/.test(arch()) ? "64" : "32"],
+    ["sun.cpu.endian", endianness() === "LE" ? "little" : "big"],
+    ["user.timezone", new Intl.DateTimeFormat("en-US").resolvedOptions().timeZone],
+  ];
+}
+
+/**
+ * Returns the explicitly configured settings, from zoo.cfg or any other source, under their Java property
+ * names.
+ */
+function getConfiguredProperties({ source }: ServerConfig): JsonField[] {
+  const fields: JsonField[] = [];
+  for (const [name, { value, origin }] of source.effective) {
+    const spec = findSettingSpec(name);
+    if (origin === "default" || spec === undefined || spec.kind === "cfg") continue;
+    fields.push([getPropertyName(spec, name), redactValue(name, value)]);
+  }
+  return fields;
+}

@@ -1,0 +1,62 @@
+import type { IncomingMessage } from "node:http";
+import { isLoopbackAddress } from "../../util/loopback.ts";
+import { formatJavaAddress } from "../net/addresses.ts";
+
+/** Maximum length of `Caller.forwardedFor`, in characters. Longer values are truncated. */
+const maxForwardedForLength = 200;
+
+/** The source of a request. */
+export interface Caller {
+  /** The address used by the `ip` authentication scheme. */
+  readonly address: string;
+  /** The client's address for log messages, or `proxy at <address>` if only the proxy's address is known. */
+  readonly name: string;
+  /** Client addresses reported by a proxy, exactly as sent, or null if there are none. */
+  readonly forwardedFor: string | null;
+  /** Whether the connection comes from this machine, possibly from a local proxy. */
+  readonly isLoopbackConnection: boolean;
+  /** Whether the request originated on this machine. */
+  readonly isLocal: boolean;
+}
+
+/**
+ * Identifies the sender of a request. With `useXForwardedFor`, the address is the last X-Forwarded-For entry,
+ * which the proxy appended. Earlier entries may be forged.
+ *
+ * A local proxy connects over loopback even for remote clients. A request whose forwarding headers name a
+ * remote client is therefore not local, even if `useXForwardedFor` is off.
+ */
+export function identifyCaller(
+  { headers, socket }: Pick<IncomingMessage, "headers" | "socket">,
+  useXForwardedFor: boolean,
+): Caller {
+  const socketAddress = formatJavaAddress(socket.remoteAddress) ?? "";
+  const forwardedChain = splitHeader(headers["x-forwarded-for"]);
+  const lastForwardedAddress = forwardedChain.at(-1) ?? "";
+  const address =
+    useXForwardedFor && lastForwardedAddress !== ""
+      ? (formatJavaAddress(lastForwardedAddress) ?? socketAddress)
+      : socketAddress;
+  const reportedAddresses = [...forwardedChain, ...splitHeader(headers["x-real-ip"])].filter(
+    (part) => part !== "",
+  );
+  const isLoopbackConnection = isLoopbackAddress(socketAddress);
+  const isForwardedLocally = reportedAddresses.every((part) =>
+    isLoopbackAddress(formatJavaAddress(part) ?? ""),
+  );
+  const isLocal = isLoopbackConnection && headers["forwarded"] === undefined && isForwardedLocally;
+  const isProxy = isLoopbackConnection && !isLocal && address === socketAddress;
+  return {
+    address,
+    name: isProxy ? `proxy at ${socketAddress}` : address,
+    forwardedFor:
+      reportedAddresses.length === 0 ? null : reportedAddresses.join(", ").slice(0, maxForwardedForLength),
+    isLoopbackConnection,
+    isLocal,
+  };
+}
+
+function splitHeader(header: string | readonly string[] | undefined): string[] {
+  const text = [header ?? []].flat().join(",");
+  return text.split(",").map((part) => part.trim());
+}

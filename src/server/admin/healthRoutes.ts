@@ -1,0 +1,143 @@
+import {
+  certificateAudiences,
+  checkLiveness,
+  getHealthReasons,
+  isReady,
+  type HealthCode,
+  type HealthInputs,
+  type HealthReason,
+} from "../../core/metrics/healthChecks.ts";
+import { getRoleName } from "../../core/metrics/serverView.ts";
+import { wallMs } from "../../node/realTime.ts";
+import type { AdminContext, HealthSources } from "./http/context.ts";
+import type { HttpExchange, HttpRouter } from "./http/router.ts";
+
+/**
+ * Identifies the responding server, so that `zabra healthcheck` can verify that it reached the intended
+ * server.
+ */
+export interface HealthIdentity {
+  /** The ID from `myid`, or 0 on a standalone server. */
+  readonly serverId: number;
+  /** The client ports as reported by the `conf` command, or -1 if not configured. */
+  readonly clientPort: number;
+  readonly secureClientPort: number;
+  /** `standalone`, `leader`, `follower`, `observer`, `read-only` or `looking`. */
+  readonly role: string;
+}
+
+/**
+ * The JSON response of /livez and /readyz. `codes` and `reasons` are parallel arrays with one element per
+ * reason. The codes are stable, and the reasons are human-readable.
+ */
+export type HealthResponse = HealthIdentity & {
+  readonly reasons: readonly string[];
+  readonly codes: readonly HealthCode[];
+} & ({ readonly live: boolean } | { readonly ready: boolean });
+
+/**
+ * Reports whether the process is alive. Liveness does not depend on having a leader. Any response proves that
+ * the event loop is running.
+ */
+export function getLiveness(sources: HealthSources): HealthResponse {
+  const reason = checkLiveness(sources.context.lifecycle.state);
+  return {
+    live: reason === null,
+    ...toReasonFields(reason === null ? [] : [reason]),
+    ...getIdentity(sources),
+  };
+}
+
+/**
+ * Reports whether clients should be routed to this server. Load balancers and Kubernetes stop sending traffic
+ * to a server that is not ready, so the server reports ready unless another server would serve clients
+ * better. The response lists all active health conditions, even if the server is ready.
+ */
+export function getReadiness(sources: HealthSources): HealthResponse {
+  // Refresh the cached clock, which otherwise holds the time of the last processed event.
+  sources.context.clock.update();
+  let conditions = getHealthReasons(collectHealthInputs(sources));
+  const waitingReason = sources.unlistedObserver?.waitingReason;
+  if (waitingReason)
+    conditions = [
+      { code: "synchronising", text: waitingReason },
+      ...conditions.filter(({ code }) => code !== "synchronising"),
+    ];
+  const reasonFields = toReasonFields(conditions);
+  return { ready: isReady(reasonFields.codes), ...reasonFields, ...getIdentity(sources) };
+}
+
+/** Returns the HTTP status for a health response: 200 or 503. */
+export function getHealthStatusCode(response: HealthResponse): 200 | 503 {
+  return isHealthy(response) ? 200 : 503;
+}
+
+/**
+ * Formats a health response as plain text: `ready`, `live`, `not ready` or `not live`, followed by one line
+ * per reason.
+ */
+export function formatHealth(response: HealthResponse): string {
+  const label = "ready" in response ? "ready" : "live";
+  return [isHealthy(response) ? label : `not ${label}`, ...response.reasons, ""].join("\n");
+}
+
+function isHealthy(response: HealthResponse): boolean {
+  return "ready" in response ? response.ready : response.live;
+}
+
+function toReasonFields(conditions: readonly HealthReason[]): Pick<HealthResponse, "reasons" | "codes"> {
+  return { reasons: conditions.map(({ text }) => text), codes: conditions.map(({ code }) => code) };
+}
+
+function getIdentity({ context, clients }: HealthSources): HealthIdentity {
+  const { port, securePort } = clients.address;
+  return {
+    serverId: Number(context.config.ensemble?.sid ?? 0n),
+    clientPort: port,
+    secureClientPort: securePort,
+    role: getRoleName(context.stateMachines, context.config.ensemble !== null),
+  };
+}
+
+function collectHealthInputs(sources: HealthSources): HealthInputs {
+  const { context, disk, memoryMonitor } = sources;
+  const expiries = sources.getCertificateExpiries();
+  const { config, lifecycle, stateMachines } = context;
+  const { core, peer } = stateMachines;
+  const isLeader = core?.role.kind === "leader";
+  return {
+    lifecycleState: lifecycle.state,
+    tickTimeMs: config.sessions.tickTimeMs,
+    loadProgress: sources.getLoadProgress(),
+    connectivity: peer?.getConnectivity() ?? null,
+    uncommittedMs: core?.uncommittedMs ?? 0,
+    pendingFsyncMs: disk.pendingSyncMs,
+    memoryLevel: memoryMonitor.state.level,
+    isReadOnly: core?.role.kind === "readOnly",
+    isServingClients: !isLeader || config.ensemble?.leaderServes !== false,
+    expiredCertificates: certificateAudiences.filter((audience) => expiries[audience] <= wallMs()),
+  };
+}
+
+/**
+ * Serves `/livez` and `/readyz`, which respond with status 200 or 503 and the reasons. The body is JSON for
+ * `?format=json` or `Accept: application/json`, and plain text otherwise.
+ */
+export function addHealthRoutes(router: HttpRouter, context: AdminContext): void {
+  router.addHealthCheck("/livez", (exchange) =>
+    sendHealth(exchange, getLiveness(context.getHealthSources())),
+  );
+  router.addHealthCheck("/readyz", (exchange) =>
+    sendHealth(exchange, getReadiness(context.getHealthSources())),
+  );
+}
+
+function sendHealth({ request, response, query }: HttpExchange, health: HealthResponse): void {
+  const isJson =
+    query.get("format") === "json" || request.headers.accept?.includes("application/json") === true;
+  response.statusCode = getHealthStatusCode(health);
+  response.setHeader("Content-Type", isJson ? "application/json" : "text/plain; charset=utf-8");
+  response.setHeader("Cache-Control", "no-store");
+  response.setHeader("X-Content-Type-Options", "nosniff");
+  response.end(isJson ? `${JSON.stringify(health, null, 2)}\n` : formatHealth(health));
+}

@@ -1,0 +1,569 @@
+import { basename, dirname, join } from "node:path";
+import { readTextFile } from "../../node/textFile.ts";
+import { bytesPerMebibyte, toMebibytes } from "../../util/byteSizes.ts";
+import { getErrorCode } from "../../util/errorInspection.ts";
+import { ZabraError } from "../../util/zabraError.ts";
+import { getTotalMemoryBytes, type MemoryLimit } from "../runtime/limits/memoryMonitor.ts";
+import type { ConfigInput } from "./defaultsAndOverrides.ts";
+import {
+  readAssignments,
+  restoreOriginalText,
+  unevaluatedMarker,
+  type Assignment,
+  type ParsedScript,
+} from "./envFileParser.ts";
+import type { ConfigNotices, Settings, SourcedValue } from "./settingsStore.ts";
+import {
+  findSettingSpec,
+  getPropertyName,
+  getServerSettingNames,
+  isNonServerSetting,
+} from "./settingsTable.ts";
+import { isSecuritySetting } from "./settingValidation.ts";
+import { normalizeName } from "./spellingSuggestions.ts";
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/**
+ * Environment variables shared with other Java programs: Kafka's heap options, and three that the JVM itself
+ * reads.
+ */
+const JVM_VARIABLES = ["KAFKA_HEAP_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
+/** Variables that zkServer.sh passes to the server, in this order. */
+const SERVER_VARIABLES = ["SERVER_JVMFLAGS", "JVMFLAGS"];
+/** Variables that the start scripts convert to -Xmx, in MB. */
+const HEAP_VARIABLES = ["ZK_SERVER_HEAP", "ZOO_HEAP_SIZE"];
+/** Files next to zoo.cfg that zkEnv.sh sources, in this order. */
+const SHELL_FILES = ["zookeeper-env.sh", "java.env"];
+/** Variables that apply only to clients. */
+const CLIENT_VARIABLES = new Set(["CLIENT_JVMFLAGS", "ZK_CLIENT_HEAP", "NODE_OPTIONS"]);
+
+/**
+ * Returns all sources of -D options, from lowest to highest precedence:
+ *
+ * - variables read by every JVM
+ * - the variables that the start scripts convert to -Xmx
+ * - the files that zkServer.sh sources (if it has already sourced them, their variables are in the
+ *   environment)
+ * - the zkServer.sh variables
+ * - the command-line arguments
+ *
+ * Warns about options in variables that no script passes to the server, and suggests where to put them.
+ */
+export function collectOptionSources(
+  { file, env = {}, defines = [] }: ConfigInput,
+  notices: ConfigNotices,
+): JvmOptionSource[] {
+  const sharedSources = getSharedVariables(file).map((name) => {
+    const { args } = createOptionSource(name, env[name]);
+    // Drop memory options meant for other programs, as ZooKeeper's scripts would override them with their own
+    // -Xmx.
+    const isForServer = name.startsWith("KAFKA_") && isKafkaConfig(file);
+    const retainedArgs = isForServer ? args : args.filter((arg) => !isMemoryOption(arg));
+    return { origin: name, args: retainedArgs, isShared: true };
+  });
+  const sources = [
+    ...sharedSources,
+    ...HEAP_VARIABLES.flatMap((name) => getHeapSources(env[name], name)),
+    ...(file === undefined || env["ZABRA_ENV_FILES"] !== undefined
+      ? []
+      : SHELL_FILES.flatMap((name) => readShellFileSources(join(dirname(file), name), env, notices))),
+    ...getAutocreateSources(env["ZOO_DATADIR_AUTOCREATE_DISABLE"], "ZOO_DATADIR_AUTOCREATE_DISABLE"),
+    ...SERVER_VARIABLES.map((name) => createOptionSource(name, env[name])),
+    { origin: "the arguments", args: defines },
+  ].map((source: JvmOptionSource) => expandSourceArgumentFiles(source, notices));
+  warnAboutIgnoredVariables(env, sources, notices);
+  return sources.map((source) =>
+    isNodeHeapSizeSet(env) ? { ...source, args: source.args.filter((arg) => !isMemoryOption(arg)) } : source,
+  );
+}
+
+/**
+ * Expands `@file` arguments. An unreadable file aborts startup, or only causes a warning if the source is
+ * shared with other Java programs.
+ */
+function expandSourceArgumentFiles(source: JvmOptionSource, notices: ConfigNotices): JvmOptionSource {
+  const args = expandArgumentFiles(source.args, (file) => {
+    try {
+      return readTextFile(file);
+    } catch (error) {
+      if (!(error instanceof ZabraError)) throw error;
+      const prefixedError = error.withPrefix(`${source.origin}: the argument file ${file} `);
+      if (source.isShared !== true) throw prefixedError;
+      notices.warn(prefixedError.message);
+      return "";
+    }
+  });
+  const isForOtherProgram = (arg: string): boolean =>
+    source.isShared === true && isMemoryOption(arg) && !source.args.includes(arg);
+  return { ...source, args: args.filter((arg) => !isForOtherProgram(arg)) };
+}
+
+/**
+ * Returns the variables shared by Java programs. Kafka's start script also passes KAFKA_OPTS to the ZooKeeper
+ * server that it starts with zookeeper.properties.
+ */
+export function getSharedVariables(file: string | undefined): readonly string[] {
+  return isKafkaConfig(file) ? [...JVM_VARIABLES, "KAFKA_OPTS"] : JVM_VARIABLES;
+}
+
+function isKafkaConfig(file: string | undefined): boolean {
+  return file !== undefined && basename(file) === "zookeeper.properties";
+}
+
+/** Returns true if NODE_OPTIONS sets the heap size, in which case Java heap options have no effect. */
+function isNodeHeapSizeSet(env: Environment): boolean {
+  return /max[-_](old[-_]space|heap)[-_]size/.test(env["NODE_OPTIONS"] ?? "");
+}
+
+function createOptionSource(origin: string, text: string | undefined): JvmOptionSource {
+  return { origin, args: splitOptions(text ?? "") };
+}
+
+/** Converts ZOO_DATADIR_AUTOCREATE_DISABLE to a system property, as ZooKeeper's start script does. */
+function getAutocreateSources(value: string | undefined, origin: string): JvmOptionSource[] {
+  return value ? [{ origin, args: ["-Dzookeeper.datadir.autocreate=false"] }] : [];
+}
+
+/**
+ * Returns the -Xmx option that the start script derives from a size in MB. A size with an explicit unit is
+ * also accepted.
+ */
+function getHeapSources(value: string | undefined, origin: string): JvmOptionSource[] {
+  if (!value) return [];
+  const size = value.trim().replace(/^-Xmx/, "");
+  return [{ origin, args: [/^\d+$/.test(size) && size === value.trim() ? `-Xmx${size}m` : `-Xmx${size}`] }];
+}
+
+/**
+ * Reads the JVM options that a shell script sets. Variables such as `$JVMFLAGS` are not expanded from the
+ * environment, because those options are collected separately.
+ */
+function readShellFileSources(file: string, env: Environment, notices: ConfigNotices): JvmOptionSource[] {
+  const text = readShellFile(file, notices);
+  if (text === null) return [];
+  const optionVariables = new Set([...JVM_VARIABLES, ...SERVER_VARIABLES]);
+  const { variables, skippedCommands } = readFileAssignments(file, text, (name) =>
+    optionVariables.has(name) ? undefined : (env[name] ?? (name === "ZOOCFGDIR" ? dirname(file) : undefined)),
+  );
+  if (skippedCommands.length > 0) {
+    const lines = skippedCommands.map(({ line, text: command }) => `line ${line}: ${command}`).join("; ");
+    notices.warn(
+      `${file}: Zabra does not run this file in a shell, so only plain assignments are applied`,
+      `skipped: ${lines}`,
+    );
+  }
+  const autocreateAssignment = variables.get("ZOO_DATADIR_AUTOCREATE_DISABLE");
+  const heapSources = HEAP_VARIABLES.flatMap((name) => {
+    const heapAssignment = variables.get(name);
+    return getHeapSources(heapAssignment?.value, `${file} line ${heapAssignment?.line}`);
+  });
+  const sources = [...optionVariables].flatMap((name) => {
+    const assignment = variables.get(name);
+    return assignment === undefined
+      ? []
+      : [dropUnevaluatedOptions(`${file} line ${assignment.line}`, assignment, notices)];
+  });
+  return [
+    ...heapSources,
+    ...getAutocreateSources(autocreateAssignment?.value, `${file} line ${autocreateAssignment?.line}`),
+    ...sources,
+  ];
+}
+
+function readFileAssignments(file: string, ...args: Parameters<typeof readAssignments>): ParsedScript {
+  try {
+    return readAssignments(...args);
+  } catch (error) {
+    throw error instanceof ZabraError ? error.withPrefix(`${file} `) : error;
+  }
+}
+
+function readShellFile(file: string, notices: ConfigNotices): string | null {
+  try {
+    return readTextFile(file);
+  } catch (error) {
+    if (!(error instanceof ZabraError)) throw error;
+    const isMissing = getErrorCode(error.cause) === "ENOENT";
+    if (!isMissing) notices.warn(`${file}: ${error.message}`, "ignoring the options in this file");
+    return null;
+  }
+}
+
+/** Drops options that only a real shell could evaluate, with a warning. */
+function dropUnevaluatedOptions(
+  origin: string,
+  { value }: Assignment,
+  notices: ConfigNotices,
+): JvmOptionSource {
+  const args = splitOptions(value);
+  for (const arg of args.filter((candidate) => candidate.includes(unevaluatedMarker)))
+    notices.warn(
+      `${origin}: ${restoreOriginalText(arg)} has no effect because only a shell can evaluate it`,
+      "use a literal value",
+    );
+  return { origin, args: args.filter((arg) => !arg.includes(unevaluatedMarker)) };
+}
+
+/**
+ * Warns about server options in variables that belong to other products and container images, such as
+ * SOLR_OPTS. ZooKeeper's scripts do not read those variables, but the options may be intended for this
+ * server.
+ */
+function warnAboutIgnoredVariables(
+  env: Environment,
+  sources: readonly JvmOptionSource[],
+  notices: ConfigNotices,
+): void {
+  const usedVariables = new Set(sources.map(({ origin }) => origin));
+  const definedProperties = new Set(sources.flatMap(({ args }) => args.map(parsePropertyName)));
+  for (const [variable, text = ""] of Object.entries(env)) {
+    if (!/OPT|FLAGS|ARGS/.test(variable) || usedVariables.has(variable) || CLIENT_VARIABLES.has(variable))
+      continue;
+    const names = splitShellArgs(text)
+      .map(parsePropertyName)
+      .filter((name) => name !== "" && isServerProperty(name) && !definedProperties.has(name));
+    if (names.length === 0) continue;
+    notices.warn(
+      `the server does not read ${variable}, so ${names.map((name) => `-D${name}`).join(" ")} has no effect`,
+      "if the option is intended for this server, move it to SERVER_JVMFLAGS",
+    );
+  }
+}
+
+/** System properties from `-Dname=value` options, keyed by full name. The last option for a name wins. */
+type SystemProperties = Map<string, SourcedValue>;
+
+/** Options from a single source, such as the command line or SERVER_JVMFLAGS. */
+export interface JvmOptionSource {
+  readonly origin: string;
+  readonly args: readonly string[];
+  /**
+   * True if other Java programs also read this source, in which case options unrelated to ZooKeeper are
+   * ignored.
+   */
+  readonly isShared?: boolean;
+}
+
+/**
+ * Splits text into arguments as a shell does: whitespace separates arguments, except inside quotes. A
+ * backslash escapes whitespace, a quote or another backslash. Otherwise it is literal, as in an unquoted
+ * variable expansion.
+ */
+export function splitShellArgs(text: string): string[] {
+  const args: string[] = [];
+  for (const [rawArg] of text.matchAll(/(?:\\[\s\S]|'[^']*'|"(?:\\[\s\S]|[^"\\])*"|[^\s])+/g)) {
+    const arg = rawArg.replace(
+      /\\([\s'"\\])|'([^']*)'|"((?:\\[\s\S]|[^"\\])*)"/g,
+      (_, escaped, singleQuoted, doubleQuoted) => {
+        if (typeof escaped === "string") return escaped;
+        if (typeof singleQuoted === "string") return singleQuoted;
+        return String(doubleQuoted).replace(/\\(["\\])/g, "$1");
+      },
+    );
+    args.push(arg);
+  }
+  return args;
+}
+
+/**
+ * Splits a variable into JVM options. A quoted group of options is also split, because Docker Compose and
+ * other tools that bypass the shell leave the quotes in place.
+ */
+export function splitOptions(text: string): string[] {
+  return splitShellArgs(text).flatMap((arg) => (/^-\S+\s+-[DX]/.test(arg) ? splitShellArgs(arg) : [arg]));
+}
+
+/**
+ * Collects the -D options from all sources, with later sources taking precedence. Warns about options that
+ * have no effect.
+ */
+export function collectSystemProperties(
+  sources: readonly JvmOptionSource[],
+  notices: ConfigNotices,
+): SystemProperties {
+  const properties: SystemProperties = new Map();
+  for (const { origin, args, isShared = false } of sources) {
+    const otherOptions: string[] = [];
+    const appliedOptions: string[] = [];
+    for (const arg of args) {
+      const match = /^-D([^=]+)(?:=([\s\S]*))?$/.exec(arg);
+      if (match === null) otherOptions.push(arg);
+      else if (!isShared || isServerProperty(match[1]) || match[1] === "file.encoding") {
+        properties.set(match[1], { value: match[2] ?? "", origin: `-D${match[1]} in ${origin}` });
+        appliedOptions.push(`-D${match[1]}`);
+      } else if (
+        match[1].startsWith("zookeeper.") &&
+        !isNonServerSetting(match[1].slice(10)) &&
+        isSecuritySetting(match[1])
+      )
+        notices.warn(`${origin}: -D${match[1]} is not a server setting and has no effect`);
+    }
+    if (isShared && appliedOptions.length > 0)
+      notices.info(`${origin}: applying ${appliedOptions.join(" ")} to this server, as a JVM would`);
+    for (const arg of otherOptions.filter(isMetricsAgent))
+      notices.warn(
+        `${origin}: ${redactOptionValue(arg)} has no effect because Zabra does not run on a JVM`,
+        getMetricsHint(arg),
+      );
+    const ignoredOptions = otherOptions.filter((arg) => !isMemoryOption(arg) && !isMetricsAgent(arg));
+    if (!isShared && ignoredOptions.length > 0)
+      notices.warn(`${origin}: ignoring JVM options ${ignoredOptions.map(redactOptionValue).join(" ")}`);
+  }
+  if ([...properties.keys()].some((name) => name.startsWith("com.sun.management.jmxremote"))) {
+    notices.warn("JMX properties have no effect because Zabra does not run on a JVM", getMetricsHint(""));
+  }
+  return properties;
+}
+
+/** Returns true if the option loads a Java agent that exports JMX metrics, such as jmx_exporter. */
+function isMetricsAgent(arg: string): boolean {
+  return /^-javaagent:.*(jmx|prometheus|jolokia)/i.test(arg);
+}
+
+/**
+ * Returns advice on exporting metrics from Zabra, reusing the port from a jmx_exporter option of the form
+ * `=[host:]port:rules.yaml`.
+ */
+export function getMetricsHint(agentOption: string): string {
+  const [, port = "7000"] = /=(?:[^=]*:)?(\d{1,5}):[^:]*$/.exec(agentOption) ?? [];
+  return (
+    "for Prometheus, set " +
+    "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider and " +
+    `metricsProvider.httpPort=${port} in zoo.cfg`
+  );
+}
+
+/**
+ * Redacts everything after `=`, which may contain a password if the option is a Java agent or a property that
+ * is missing its `-D`.
+ */
+function redactOptionValue(arg: string): string {
+  return arg.startsWith("-XX:") ? arg : arg.replace(/=[\s\S]*$/, "=…");
+}
+
+/** Returns true if a ZooKeeper server reads the property with this full name. */
+export function isServerProperty(property: string): boolean {
+  const name = property.replace(/^zookeeper\./, "");
+  const spec = findSettingSpec(name);
+  return spec !== undefined && spec.kind !== "cfg" && getPropertyName(spec, name) === property;
+}
+
+/** Returns true if the JVM option sets a memory size. */
+export function isMemoryOption(arg: string): boolean {
+  return /^-X(m[sxn]|ss|X:(Max|Min|Initial)(RAM|Heap))/.test(arg);
+}
+
+const ESCAPES: Readonly<Record<string, string | undefined>> = { n: "\n", r: "\r", t: "\t", f: "\f" };
+
+/**
+ * Splits a `java` launcher argument file into options. Quotes preserve whitespace and are implicitly closed
+ * at the end of the line. A backslash is an escape character only inside quotes, where it can also continue a
+ * line.
+ */
+export function parseArgumentFile(text: string): string[] {
+  const options = [""];
+  let quote = "";
+  for (let index = 0; index < text.length; index++) {
+    let char = text[index];
+    if ((quote === "" ? " \t\f\r\n#" : "\r\n").includes(char)) {
+      if (char === "#") while (index < text.length && !"\r\n".includes(text[index])) index++;
+      quote = "";
+      options.push("");
+    } else if (char === quote) quote = "";
+    else if (quote === "" && "\"'".includes(char)) quote = char;
+    else if (quote !== "" && char === "\\" && /[\r\n]/.test(text.charAt(index + 1))) {
+      while (/\s/.test(text.charAt(index + 1))) index++;
+    } else {
+      if (quote !== "" && char === "\\") char = ESCAPES[text.charAt(++index)] ?? text.charAt(index);
+      options[options.length - 1] += char;
+    }
+  }
+  return options.filter((option) => option !== "");
+}
+
+/** Replaces `@file` and `-XX:VMOptionsFile=file` with the options in those files, as the JVM does. */
+export function expandArgumentFiles(args: readonly string[], readFile: (file: string) => string): string[] {
+  const expand = (options: readonly string[], referencePattern: RegExp): string[] =>
+    options.flatMap((arg) => {
+      const file = referencePattern.exec(arg)?.[1];
+      return file === undefined ? [arg] : parseArgumentFile(readFile(file));
+    });
+  return expand(expand(args, /^@([^@].*)/), /^-XX:VMOptionsFile=(.+)/);
+}
+
+export function parsePropertyName(arg: string): string {
+  return /^-D([^=]+)/.exec(arg)?.[1] ?? "";
+}
+
+/**
+ * Minimum memory limit. With a lower limit, an idle server would already use much of its budget and reject
+ * all requests.
+ */
+const minMemoryLimitBytes = 64 * bytesPerMebibyte;
+
+const BYTES_BY_UNIT: Readonly<Record<string, number>> = {
+  "": 1,
+  k: 1024,
+  m: bytesPerMebibyte,
+  g: 1024 * bytesPerMebibyte,
+  t: 1024 * 1024 * bytesPerMebibyte,
+};
+
+/**
+ * Returns the heap limit set by the JVM options: the last -Xmx or -XX:MaxHeapSize, or else the last
+ * -XX:MaxRAMPercentage. Returns null if none is set. Later sources take precedence.
+ */
+export function parseHeapLimit(
+  sources: readonly JvmOptionSource[],
+  notices: ConfigNotices,
+): MemoryLimit | null {
+  const options = sources.flatMap(({ origin, args }) => args.map((arg) => ({ origin, arg })));
+  const findLimit = (parseSize: (arg: string) => number | null): MemoryLimit | null => {
+    for (const { origin, arg } of options.toReversed()) {
+      const limitBytes = parseSize(arg);
+      if (limitBytes !== null) return { bytes: limitBytes, origin: `${arg} in ${origin}` };
+    }
+    return null;
+  };
+  for (const { origin, arg } of options)
+    if (
+      /^-(Xmx|XX:Max(HeapSize|RAMPercentage))/.test(arg) &&
+      (parseHeapSize(arg) ?? parseRamPercentage(arg)) === null
+    )
+      notices.warn(
+        `${origin}: ignoring ${arg}, which is not a valid size`,
+        "for example, use -Xmx1000m for 1000 MB",
+      );
+  const limit = findLimit(parseHeapSize) ?? findLimit(parseRamPercentage);
+  if (limit === null) return null;
+  const limitBytes = Math.max(limit.bytes, minMemoryLimitBytes);
+  if (limitBytes > limit.bytes)
+    notices.warn(`${limit.origin}: the memory limit is too low; using ${toMebibytes(limitBytes)} MB instead`);
+  else
+    notices.info(
+      `${limit.origin}: limiting the combined size of the heap and znodes to ${toMebibytes(limitBytes)} MB`,
+    );
+  return { ...limit, bytes: limitBytes };
+}
+
+function parseHeapSize(arg: string): number | null {
+  const match = /^-(?:Xmx=?|XX:MaxHeapSize=)(\d+(?:\.\d+)?)(?:([kmgt])i?b?)?$/i.exec(arg);
+  return match === null ? null : Number(match[1]) * BYTES_BY_UNIT[(match[2] ?? "").toLowerCase()];
+}
+
+function parseRamPercentage(arg: string): number | null {
+  const match = /^-XX:MaxRAMPercentage=(\d+(?:\.\d+)?)$/.exec(arg);
+  return match === null ? null : Math.trunc((getTotalMemoryBytes() * Number(match[1])) / 100);
+}
+
+/** Variable prefix used by the zookeeper, bitnami/zookeeper and confluentinc/cp-zookeeper images. */
+const IMAGE_VARIABLE_PREFIX = /^(ZOO|ZOOKEEPER)_/;
+
+/**
+ * Maps image variables to settings where the names differ. Keys omit the prefix and are normalized with
+ * {@link normalizeName}.
+ */
+const SETTING_BY_VARIABLE: ReadonlyMap<string, string> = new Map([
+  ["port", "clientPort"],
+  ["portnumber", "clientPort"],
+  ["adminserverenabled", "admin.enableServer"],
+  ["listenallipsenabled", "quorumListenOnAllIPs"],
+]);
+
+/** Equivalent zoo.cfg lines for image flags that expand to multiple settings. */
+const LINES_BY_FLAG: ReadonlyMap<string, readonly string[]> = new Map([
+  ["enableauth", ["sessionRequireClientSASLAuth=true", "sasl.user.<name>=<password>"]],
+  [
+    "enableprometheusmetrics",
+    ["metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"],
+  ],
+]);
+
+/**
+ * Warns about container image variables (`ZOO_*`, `ZOOKEEPER_*`) that have no effect because no entrypoint
+ * script copied them into zoo.cfg. Skips Kubernetes service variables such as `ZOOKEEPER_PORT=tcp://...`.
+ *
+ * @param sid This member's server ID, or null for a standalone server.
+ */
+export function warnAboutImageVariables(settings: Settings, env: Environment, sid: bigint | null): void {
+  const ignoredVariables: string[] = [];
+  const suggestions: string[] = [];
+  for (const [variable, value = ""] of Object.entries(env)) {
+    if (!IMAGE_VARIABLE_PREFIX.test(variable) || value === "" || /^(tcp|udp|sctp):\/\//.test(value)) continue;
+    const name = normalizeName(variable.replace(IMAGE_VARIABLE_PREFIX, ""));
+    if (sid !== null && (name === "myid" || name === "serverid") && value.trim() !== String(sid))
+      settings.notices.warn(
+        `${variable}=${value} has no effect because the myid file in dataDir contains ${sid}`,
+        "use the same server ID in both places",
+      );
+    const suggestion = suggestConfigLines(settings, name, value);
+    if (suggestion === null) continue;
+    ignoredVariables.push(variable);
+    suggestions.push(suggestion);
+  }
+  if (ignoredVariables.length === 0) return;
+  settings.notices.warn(
+    `ignoring ${ignoredVariables.join(", ")}: only container image entrypoints read these variables`,
+    `add the following to zoo.cfg: ${suggestions.join(", ")}`,
+  );
+}
+
+/** Returns the lines to add to zoo.cfg, or null if they are already present or would have no effect. */
+function suggestConfigLines(settings: Settings, name: string, value: string): string | null {
+  if (name === "servers") {
+    const hasServers = [...settings.byName.keys()].some((key) => /^(server\.|dynamicConfigFile$)/.test(key));
+    return hasServers ? null : "server.N lines";
+  }
+  if (name === "cfgextra") return findMissingLines(settings, value);
+  const lines = LINES_BY_FLAG.get(name);
+  if (lines !== undefined) {
+    const isAlreadySet = settings.find(lines[0].split("=")[0]) !== undefined;
+    return isAlreadySet || !/^(yes|true|1)$/i.test(value) ? null : lines.join(", ");
+  }
+  const key =
+    SETTING_BY_VARIABLE.get(name) ??
+    [...getServerSettingNames()].find((candidate) => normalizeName(candidate) === name);
+  const spec = key === undefined ? undefined : findSettingSpec(key);
+  if (key === undefined || spec?.settingClass !== "H") return null;
+  // Skip settings that this server does not read, such as initLimit on a standalone server.
+  const effectiveValue = settings.getEffectiveValues().get(key)?.value;
+  const intendedValue =
+    spec.valueKind === "boolean" ? value.replace(/^yes$/i, "true").replace(/^no$/i, "false") : value;
+  const isConfigured = settings.find(key)?.value === value;
+  if (
+    effectiveValue === undefined ||
+    isConfigured ||
+    effectiveValue.toLowerCase() === intendedValue.toLowerCase()
+  )
+    return null;
+  return `${key}=${spec.isSecret ? "…" : intendedValue}`;
+}
+
+/**
+ * Returns the `key=value` pairs in `text` that are missing from the configuration, or null if there are none.
+ */
+function findMissingLines(settings: Settings, text: string): string | null {
+  const missingLines = text.split(/\s+/).flatMap((line) => {
+    const key = line.split("=")[0];
+    const spec = findSettingSpec(key);
+    if (spec === undefined || settings.find(key) !== undefined) return [];
+    return [spec.isSecret ? `${key}=…` : line];
+  });
+  return missingLines.length === 0 ? null : missingLines.join(", ");
+}
+
+const JMX_VARIABLES = ["JMXPORT", "JMXAUTH", "JMXSSL", "JMXLOG4J", "JMXHOSTNAME", "JMXLOCALONLY"];
+
+/** Warns that the JMX variables of ZooKeeper's start scripts, such as JMXPORT, have no effect in Zabra. */
+export function warnAboutJmxVariables(
+  env: Readonly<Record<string, string | undefined>>,
+  notices: ConfigNotices,
+): void {
+  const presentVariables = JMX_VARIABLES.filter((name) => env[name]);
+  if (presentVariables.length > 0)
+    notices.warn(
+      `${presentVariables.join(", ")}: JMX requires a JVM`,
+      `these variables have no effect; ${getMetricsHint("")}`,
+    );
+}

@@ -1,0 +1,78 @@
+import { join } from "node:path";
+import { DiskStorage, type StorageListener } from "../../core/storage/diskStorage.ts";
+import type { FileSystem } from "../../core/storage/fileSystem.ts";
+import type { DiskConfig, ServerConfig } from "../config/serverConfig.ts";
+import { DirectoryLock } from "./directoryLock.ts";
+import { createTimedFileSystem, type OpenLogs } from "./fsyncTiming.ts";
+import { createGzipDeflater, createGzipInflater } from "./gzip.ts";
+import { createBlockingFileSystem, nodeFileSystem } from "./nodeFileSystem.ts";
+import { createSlicePacer } from "./snapshotPacing.ts";
+
+/* Modules needed only by a server with data directories. `runServer` loads them on demand. */
+
+export { nodeFileSystem as fileSystem } from "./nodeFileSystem.ts";
+export { Autopurge } from "./autopurge.ts";
+export { getFreeBytes, getDiskFullHint, describeFullVolume } from "./diskFullHints.ts";
+export { OpenLogs, recordSyncDuration } from "./fsyncTiming.ts";
+
+/** A lock on the data directories, held until `release` is called. */
+export type LockHandle = Pick<DirectoryLock, "release">;
+
+/** Locks the data directories against other servers. Rejects if another server is using them. */
+export async function lockDataDirs(
+  { dataDir, dataLogDir, datadirAutocreate }: DiskConfig,
+  warn: (message: string) => void,
+): Promise<LockHandle> {
+  const dirs = [dataDir, dataLogDir];
+  // Ignore mkdir errors here; they are reported when the directory is read.
+  if (datadirAutocreate)
+    for (const dir of dirs) await nodeFileSystem.makeDirectory(dir).catch(() => undefined);
+  return DirectoryLock.acquire(dirs, warn);
+}
+
+/**
+ * Creates the storage for `dataDir` and `dataLogDir`, with the same layout as ZooKeeper. Does not read or
+ * create any files yet.
+ * @param onSync Called with the duration of each log sync.
+ * @param canBlock Returns whether the main thread may block on a sync.
+ * @param openLogs Tracks the open log files.
+ * @param fileSystem The file system that contains the directories. Defaults to the real one.
+ */
+export function createStorage(
+  { disk, limits, tree, ensemble }: ServerConfig,
+  listener: StorageListener,
+  onSync: (elapsedMs: number) => void,
+  canBlock: () => boolean,
+  openLogs?: OpenLogs,
+  fileSystem: FileSystem = createBlockingFileSystem(canBlock, (message) => listener.warn(message)),
+): DiskStorage {
+  return new DiskStorage(
+    {
+      dirs: { snapshots: join(disk.dataDir, "version-2"), logs: join(disk.dataLogDir, "version-2") },
+      maxJuteLength: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
+      trustEmptySnapshot: disk.snapshotTrustEmpty,
+      datadirAutocreate: disk.datadirAutocreate,
+      dbAutocreate: disk.dbAutocreate,
+      canSyncFromLeader: ensemble !== null,
+      isEmptyStartExpected: disk.isAutoScaled === true,
+      preAllocBytes: disk.preAllocSizeBytes,
+      forceSync: disk.forceSync,
+      txnLogSizeLimitBytes: disk.txnLogSizeLimitBytes,
+      snapCount: disk.snapCount,
+      snapSizeLimitBytes: disk.snapSizeLimitBytes,
+      snapshot: {
+        compression: disk.snapshotCompression,
+        includeDigest: tree.digestEnabled,
+        includeLastZxid: disk.serializeLastProcessedZxid,
+      },
+    },
+    {
+      fileSystem: createTimedFileSystem(fileSystem, onSync, openLogs),
+      random: Math.random,
+      waitForNextSlice: createSlicePacer(),
+      createDeflater: createGzipDeflater,
+      createInflater: createGzipInflater,
+    },
+    listener,
+  );
+}
