@@ -211,7 +211,7 @@ export const gatewayRoutes: RouteDescriptions = {
   ],
   "word.json": [
     "GET",
-    "Runs the four-letter command in the `word` query parameter on the member whose `host:port` is in `server`. Returns JSON with the output in `text`.",
+    "Runs the four-letter command in the `word` query parameter (`mntr`, `conf`, `cons`, `wchs`, `dirs` or `envi`) on the member whose `host:port` is in `server`. Returns JSON with the output in `text`.",
   ],
   zk: ["WebSocket", "The ZooKeeper client protocol, relayed to the ensemble."],
 };

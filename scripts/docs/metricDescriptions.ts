@@ -193,7 +193,8 @@ export const sharedSections: readonly MetricSection[] = [
       "These metrics are named after ZooKeeper's request processors. Zabra reports the equivalent step of its own\n" +
       "pipeline. A standalone server has no commit step, so its commit and session queue metrics stay at zero.",
     metrics: {
-      prep_processor_request_queued: "Requests that entered the prep step, which validates writes.",
+      prep_processor_request_queued:
+        "Requests that entered the prep step, which validates writes. Includes reads.",
       prep_processor_queue_size: "Requests waiting for the prep step.",
       prep_processor_queue_time_ms: "Time spent waiting for the prep step, in ms.",
       prep_process_time: "Duration of the prep step, in ms.",
@@ -201,7 +202,8 @@ export const sharedSections: readonly MetricSection[] = [
       outstanding_changes_queued: "Znode changes that were prepared.",
       outstanding_changes_removed: "Prepared changes that were released after their transaction was applied.",
       proposal_process_time: "Time to hand a request to the step after prep, in ms.",
-      sync_processor_request_queued: "Requests that entered the sync step, which writes the transaction log.",
+      sync_processor_request_queued:
+        "Requests that entered the sync step, which writes the transaction log. Includes reads on a standalone server.",
       sync_processor_queue_size: "Requests waiting for the sync step.",
       sync_processor_queue_time_ms: "Time spent waiting for the sync step, in ms.",
       sync_processor_queue_and_flush_time_ms:

@@ -71,7 +71,7 @@ ${formatTable(
     ],
     [
       "Last line, after a signal or `--for`",
-      '`"end":"stopped"`, and the fields of a status line except `zxid`',
+      '`"end":"stopped"`, and the fields of a status line except `zxid`. Here, `differ` is 0 in any state if something was compared and no difference is unresolved.',
     ],
   ],
 )}

@@ -12,6 +12,12 @@ export interface SettingTopic {
 
 const SAME_ON_ALL_MEMBERS = "Use the same value on all members.";
 
+function describeRevocation(prefix: string): string {
+  const text =
+    "Skips certificates in the trust store. A certificate whose status cannot be determined is rejected.";
+  return prefix === "ssl." ? `${text} Startup fails without a TLS client port.` : text;
+}
+
 /** Describes the four settings of a key store or trust store. */
 function describeStore(prefix: string, location: string): SettingTopic["settings"] {
   return {
@@ -27,10 +33,8 @@ function describeHandshake(prefix: string): SettingTopic["settings"] {
   return {
     [`${prefix}enabledProtocols`]: `TLS versions to enable: \`TLSv1.3\`, \`TLSv1.2\` or both, without spaces. Overrides \`${prefix}protocol\`.`,
     [`${prefix}ciphersuites`]: "Cipher suites to enable, by their Java names. An unknown name is an error.",
-    [`${prefix}crl`]:
-      "Checks certificates against the revocation lists that they name. A certificate whose status cannot be determined is rejected.",
-    [`${prefix}ocsp`]:
-      "Checks certificates with the OCSP responders that they name, and falls back to revocation lists. A certificate whose status cannot be determined is rejected.",
+    [`${prefix}crl`]: `Checks certificates against the revocation lists that they name. ${describeRevocation(prefix)}`,
+    [`${prefix}ocsp`]: `Checks certificates with the OCSP responders that they name, and falls back to revocation lists. ${describeRevocation(prefix)}`,
     [`${prefix}handshakeDetectionTimeoutMillis`]: [
       "ms",
       "With port unification, how long to wait for the first byte of a connection, which shows whether it uses TLS.",
@@ -125,7 +129,7 @@ export const settingTopics: readonly SettingTopic[] = [
       extendedTypesEnabled: `Enables TTL znodes. ${SAME_ON_ALL_MEMBERS}`,
       emulate353TTLNodes: `With \`extendedTypesEnabled\`, also recognizes TTL znodes that ZooKeeper 3.5.3 created. ${SAME_ON_ALL_MEMBERS}`,
       enforceQuota:
-        "Checks quotas on each write. Exceeding a hard limit fails the write, and exceeding a soft limit is logged.",
+        "Checks quotas on each write. Exceeding a hard limit fails the write. Exceeding a soft limit is logged if there is no hard limit of the same kind.",
       "digest.enabled": `Maintains a digest of the data tree and logs it with transactions, to detect diverged or corrupt data. Unrelated to the \`digest\` authentication scheme. ${SAME_ON_ALL_MEMBERS}`,
       "znode.container.checkIntervalMs": [
         "ms",
@@ -135,7 +139,7 @@ export const settingTopics: readonly SettingTopic[] = [
         "Maximum number of container and TTL znodes deleted per minute. `0` disables deletion, and a negative value means no limit.",
       "znode.container.maxNeverUsedIntervalMs": [
         "ms",
-        "Age at which a container that never had a child is deleted. `0` means never.",
+        "Time since its `mtime` after which a container that never had a child is deleted. `0` means never.",
       ],
     },
   },
@@ -149,10 +153,10 @@ export const settingTopics: readonly SettingTopic[] = [
       ],
       "jute.maxbuffer.extrasize": [
         "bytes",
-        "Amount by which a log or snapshot record may exceed `jute.maxbuffer`. At least 1024.",
+        "Amount by which a log or snapshot record may exceed `jute.maxbuffer`. At least 1024. Records of up to 64 MiB are always readable.",
       ],
       globalOutstandingLimit:
-        "Number of in-flight requests above which the server applies backpressure to clients. With three or more voters, each member uses this value divided by the number of voters minus one.",
+        "Number of in-flight requests above which the server applies backpressure to clients. With three or more voters, each member uses this value divided by `voters - 1`.",
       largeRequestThreshold: [
         "bytes",
         "Size above which a request counts toward `largeRequestMaxBytes`. `-1` disables that limit.",
@@ -183,7 +187,7 @@ export const settingTopics: readonly SettingTopic[] = [
       request_stale_latency_check: "Treats a request as stale if it is older than its session timeout.",
       throttled_op_wait_time: [
         "ms",
-        "Time in the queue after which a request fails with `THROTTLEDOP`. `0` means no limit.",
+        "Time in the queue after which a request fails with `THROTTLEDOP`. `0` means no limit. Requires `request_throttle_max_requests`.",
       ],
       connection_throttle_tokens: "Size of the token bucket. `0` disables the connection throttle.",
       connection_throttle_fill_time: ["ms", "Interval for adding tokens. Values below 1 count as 1."],
@@ -455,7 +459,7 @@ export const settingTopics: readonly SettingTopic[] = [
       "admin.forceHttps": "Serves only HTTPS, with the [quorum TLS](#quorum-tls) stores.",
       "admin.portUnification": "Serves both HTTP and HTTPS on the same port.",
       "admin.needClientAuth":
-        "Requires HTTPS clients to present a certificate that the quorum trust store accepts. **Without `admin.forceHttps`, clients can still use plain HTTP without a certificate.**",
+        "Requires HTTPS clients to present a certificate that the quorum trust store accepts. Has no effect without HTTPS. **Without `admin.forceHttps`, clients can still use plain HTTP without a certificate.**",
       "admin.httpVersion": "Only `11` (HTTP/1.1) is supported. Any other value causes a warning.",
       "admin.snapshot.enabled": "Enables the `snapshot` command.",
       "admin.restore.enabled": "Enables the `restore` command.",

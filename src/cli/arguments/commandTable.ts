@@ -354,12 +354,15 @@ export const commands = {
         "run until stopped",
       ),
       maxSnapshot: {
-        ...createStringOption("<size>", "exit if the leader's snapshot exceeds this size"),
+        ...createStringOption(
+          "<size>",
+          "exit if the leader's snapshot or the spooled backlog exceeds this size",
+        ),
         default: "1g",
       },
       id: withDefaultText(
         createStringOption("<n>", "server ID of the observer; must be higher than all voter IDs"),
-        "the highest unused ID up to 254",
+        "the highest usable ID up to 254, or else the highest member ID plus 1",
       ),
       config: createStringOption(
         "<file>",
@@ -421,7 +424,7 @@ export const commands = {
       gzip: createFlagOption("compress the snapshots"),
       keep: withDefaultText(
         createIntegerOption(
-          "keep the n most recent backups of the current ensemble history, and delete older ones",
+          "keep the n most recent valid backups of the current ensemble history, and delete older ones",
           1,
         ),
         "keep all backups, unless --keep-days is set",
