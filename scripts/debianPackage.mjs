@@ -26,7 +26,7 @@ function readWithReplacements(file, replacements) {
   let text = readFileSync(file, "utf8");
   for (const [pattern, replacement] of replacements) {
     if (!pattern.test(text))
-      throw new Error(`${file} does not match ${pattern}, which the Debian package needs to replace`);
+      throw new Error(`cannot patch ${file} for the Debian package: ${pattern} not found`);
     text = text.replace(pattern, replacement);
   }
   return text;

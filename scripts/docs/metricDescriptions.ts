@@ -34,7 +34,8 @@ export const sharedSections: readonly MetricSection[] = [
       write_per_namespace: "Size of writes, in bytes. The key is the top-level znode.",
       connection_request_count: "Session handshakes that passed the connection throttle.",
       connection_revalidate_count: "Attempts to reconnect to an existing session.",
-      connection_rejected: "Connections rejected by a connection limit, the throttle or a memory shortage.",
+      connection_rejected:
+        "Connections rejected by a connection limit, the throttle, a shutdown or a memory shortage. Excludes accepted connections that are then denied a session for lack of memory.",
       connection_drop_count: "Connections that failed or were closed by the client.",
       connection_drop_probability: "Probability that the connection throttle rejects a new connection.",
       connection_token_deficit: "Tokens missing from the connection throttle's bucket.",
@@ -159,7 +160,8 @@ export const sharedSections: readonly MetricSection[] = [
       learner_commit_received_count: "Commits received from the leader.",
       proposal_latency: "Time from the creation of a transaction to the arrival of its proposal, in ms.",
       proposal_ack_creation_latency: "Time from the creation of a transaction to its acknowledgment, in ms.",
-      commit_propagation_latency: "Time from the creation of a transaction to its commit's arrival, in ms.",
+      commit_propagation_latency:
+        "Time from the creation of a transaction until a follower or observer commits it, in ms.",
       propagation_latency: "Time from the creation of a transaction until this server applies it, in ms.",
       learners: "Connected followers and observers. Leader only.",
       synced_followers: "Followers that are in sync. Leader only.",

@@ -28,7 +28,7 @@ const commandConverters: {
   }),
   dev: ({ explicitValues }, defines) => ({
     kind: "dev",
-    options: { ...explicitValues, config: definesToSettings(defines) },
+    options: { ...explicitValues, config: parseSystemProperties(defines) },
   }),
   bench: ({ values: { server, connections, outstanding, seconds, warmUp, bytes, json }, positionals }) => ({
     kind: "bench",
@@ -159,7 +159,7 @@ function parseAdminAddress(host = "", port?: number): { host: string | null; por
 }
 
 /** Converts options such as -Dzookeeper.tickTime=100 to settings. */
-function definesToSettings(defines: readonly string[]): Record<string, string> {
+function parseSystemProperties(defines: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     defines.map((define) => {
       const [name, ...valueParts] = define.slice(2).split("=");

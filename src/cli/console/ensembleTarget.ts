@@ -150,7 +150,10 @@ export class EnsembleTarget implements RelayTarget {
       oneRound: true,
     });
     // Without a deadline, a read would block for the duration of an outage.
-    const timeoutError = new ConnectionLossError("", "the session was lost");
+    const timeoutError = new ConnectionLossError(
+      "",
+      `the ensemble did not respond within ${checkTimeoutMs} ms`,
+    );
     const timer = setTimeout(() => getSession(zk).abandon(timeoutError), checkTimeoutMs);
     try {
       this.#lastConfigReadMs = monotonicMs();

@@ -288,12 +288,12 @@ export class DynamicConfigFiles implements ConfigFiles {
     this.#save(write, write);
   }
 
-  saveCommitted(config: QuorumConfig, isLastSeen: boolean): void {
+  saveCommitted(config: QuorumConfig, supersedesProposed: boolean): void {
     const localServer = config.servers.get(this.#sid);
     const write = (basePath: string, header = ""): string => {
       const file = getDynamicFilePath(basePath, config.version);
       this.#replaceFile(file, `${header}${config.fileText}`);
-      if (isLastSeen) rmSync(getProposedConfigPath(basePath), { force: true });
+      if (supersedesProposed) rmSync(getProposedConfigPath(basePath), { force: true });
       return file;
     };
     this.#save(

@@ -100,8 +100,8 @@ function expandSourceArgumentFiles(source: JvmOptionSource, notices: ConfigNotic
 }
 
 /**
- * Returns the variables shared by Java programs. Kafka's start script also passes KAFKA_OPTS to the ZooKeeper
- * server that it starts with zookeeper.properties.
+ * Returns the names of the environment variables that hold generic JVM options. Kafka's start script also
+ * passes KAFKA_OPTS to the ZooKeeper server that it starts with zookeeper.properties.
  */
 export function getSharedVariables(file: string | undefined): readonly string[] {
   return isKafkaConfig(file) ? [...JVM_VARIABLES, "KAFKA_OPTS"] : JVM_VARIABLES;
@@ -442,7 +442,7 @@ export function parseHeapLimit(
     notices.warn(`${limit.origin}: the memory limit is too low; using ${toMebibytes(limitBytes)} MB instead`);
   else
     notices.info(
-      `${limit.origin}: limiting the combined size of the heap and znodes to ${toMebibytes(limitBytes)} MB`,
+      `${limit.origin}: setting the memory limit (heap plus znode storage) to ${toMebibytes(limitBytes)} MB`,
     );
   return { ...limit, bytes: limitBytes };
 }

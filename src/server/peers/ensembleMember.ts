@@ -272,7 +272,8 @@ function createConfigFiles({ ensemble, dir }: MemberOptions, deps: MemberDeps): 
   };
   return {
     saveProposed: (config) => saveOrFail(() => dynamicFiles.saveProposed(config)),
-    saveCommitted: (config, isLastSeen) => saveOrFail(() => dynamicFiles.saveCommitted(config, isLastSeen)),
+    saveCommitted: (config, supersedesProposed) =>
+      saveOrFail(() => dynamicFiles.saveCommitted(config, supersedesProposed)),
   };
 }
 

@@ -18,9 +18,9 @@ export class SimulatedConfigFiles implements ConfigFiles {
     this.lastSeen = config;
   }
 
-  saveCommitted(config: QuorumConfig, isLastSeen: boolean): void {
+  saveCommitted(config: QuorumConfig, supersedesProposed: boolean): void {
     this.committed = config;
-    if (isLastSeen) this.lastSeen = null;
+    if (supersedesProposed) this.lastSeen = null;
     this.onCommitted?.();
   }
 }

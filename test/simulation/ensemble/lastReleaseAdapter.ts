@@ -151,7 +151,8 @@ function adaptConfigStore(
       return store.lastSeen === null ? null : parseLegacy(store.lastSeen.text);
     },
     saveProposed: (config) => store.saveProposed(toCurrentConfig(config)),
-    saveCommitted: (config, isLastSeen) => store.saveCommitted(toCurrentConfig(config), isLastSeen),
+    saveCommitted: (config, supersedesProposed) =>
+      store.saveCommitted(toCurrentConfig(config), supersedesProposed),
   };
 }
 

@@ -26,8 +26,8 @@ export interface PrepOptions {
 }
 
 /**
- * Metadata for a write, such as its session, zxid and time. `Prep` never retains a submission, so the caller
- * can reuse a single instance.
+ * Metadata for a write, such as its session, zxid and time. Preparing the write does not retain this object,
+ * so the caller can reuse a single instance.
  */
 export class Submission {
   type = 0;

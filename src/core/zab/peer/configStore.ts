@@ -8,11 +8,8 @@ import type { QuorumConfig } from "../quorum/quorumConfig.ts";
  */
 export interface ConfigFiles {
   saveProposed(config: QuorumConfig): void;
-  /**
-   * @param isLastSeen Whether `config` supersedes the stored proposed configuration, which can then be
-   * deleted.
-   */
-  saveCommitted(config: QuorumConfig, isLastSeen: boolean): void;
+  /** @param supersedesProposed If true, the stored proposed configuration can be deleted. */
+  saveCommitted(config: QuorumConfig, supersedesProposed: boolean): void;
 }
 
 /**

@@ -121,6 +121,7 @@ function listEndpoints({ addresses, clientAddress, secureClientAddress }: Quorum
     .map(({ host, port }) => `${formatHost(host)}:${port}`);
 }
 
+/** Unlike `isLoopbackHost`, which guards access, this also accepts spellings such as 127.1 and LOCALHOST. */
 function isLoopbackOrWildcard(host: string): boolean {
   return /^(localhost|127\.[\d.]+|0\.0\.0\.0|::1?|0:0:0:0:0:0:0:[01])$/i.test(host);
 }

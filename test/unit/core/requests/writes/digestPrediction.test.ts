@@ -222,7 +222,7 @@ describe("digest prediction", () => {
       expect(readTxn(new JuteReader(new Uint8Array(body))).digest).to.equal(null);
   });
 
-  it("uses the stored owner for createContainer and for create with a container flag", () => {
+  it("derives ephemeralOwner from the opcode, not from the create flags", () => {
     const harness = new CoreHarness();
     const client = harness.createSession();
     client.callOk(OpCode.createContainer, { path: "/container", data: null, acl: openAcl, flags: 0 });
