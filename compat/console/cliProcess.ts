@@ -9,7 +9,10 @@ const cliPath = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url
 const singleExecutable = process.env["SINGLE_FILE"];
 const zabraCommand = singleExecutable === undefined ? [process.execPath, cliPath] : [singleExecutable];
 
-/** A child process and its output. */
+/**
+ * A child process and its output.
+ * Unlike `SpawnedServer`, this class keeps stdin open and keeps stdout separate from stderr.
+ */
 export class CliProcess {
   /** Resolves with the first line of stdout, or with "" if the process exits without printing one. */
   readonly firstLine: Promise<string>;

@@ -4,9 +4,9 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { poll } from "../../test/harness/poll.ts";
 import { check, finishAndExit } from "../../test/harness/results.ts";
 import { ServerProcess } from "../binary/serverProcess.ts";
-import { sleep } from "../ensemble/members.ts";
 import { buildContainerCommand, createImage, deployDir, ensureKubernetesTools, repoRoot } from "./image.ts";
 
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-deploy-"));
@@ -109,10 +109,9 @@ await checkWithTools(
     await server.write("/a", "data");
     await server.stop();
     // strace writes its summary table after the program exits.
-    while (!existsSync(summaryFile) || !readFileSync(summaryFile, "utf8").includes("total")) await sleep(20);
-    const usedSyscalls = [...readFileSync(summaryFile, "utf8").matchAll(/^ *[\d.]+ .* (\w+)$/gm)].map(
-      ([, syscall]) => syscall,
-    );
+    const readSummary = (): string => (existsSync(summaryFile) ? readFileSync(summaryFile, "utf8") : "");
+    await poll(() => readSummary().includes("total"), { timeoutMs: Infinity, intervalMs: 20 });
+    const usedSyscalls = [...readSummary().matchAll(/^ *[\d.]+ .* (\w+)$/gm)].map(([, syscall]) => syscall);
     const blockedSyscalls = usedSyscalls.filter(
       (syscall) => syscall !== "total" && (!allowedSyscalls.has(syscall) || deniedSyscalls.has(syscall)),
     );

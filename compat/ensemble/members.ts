@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { sendFourLetterCommand } from "../../test/harness/fourLetterClient.ts";
 import { findFreePort } from "../../test/harness/freePorts.ts";
+import { poll } from "../../test/harness/poll.ts";
 import { encodeCreateBody, encodeString, RawClient } from "../../test/harness/rawClient.ts";
 import { assertNoDigestMismatch, getMismatchCount } from "../data-directories/digestCheck.ts";
 import { dumpTree } from "../data-directories/dumpTree.ts";
@@ -234,6 +235,7 @@ export class LoadedEnsemble {
   /** Waits until all members have converged on the same zxid and it stops changing. */
   async #waitForQuiescence(): Promise<void> {
     let previousZxids = "";
+    // Unlike `poll`, this loop limits attempts rather than time, so slow responses do not cause a timeout.
     for (let i = 0; i < 100; i++) {
       const zxids = await Promise.all(
         this.members.map(
@@ -295,7 +297,7 @@ export class LoadedEnsemble {
     const targetCount = writer.ackedCount + extraWriteCount;
     let isDone = false;
     const writePromise = writer.write(this.#maxInFlightRequests).finally(() => (isDone = true));
-    while (!isDone && writer.ackedCount < targetCount) await sleep(20);
+    await poll(() => isDone || writer.ackedCount >= targetCount, { timeoutMs: Infinity, intervalMs: 20 });
     writer.disconnect();
     await writePromise;
     if (writer.ackedCount < targetCount)

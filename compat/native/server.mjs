@@ -39,7 +39,10 @@ function sendFourLetterCommand(port, command) {
   });
 }
 
-/** A server started by $ZK_LAUNCH, with a data directory that persists across restarts. */
+/**
+ * A server started by $ZK_LAUNCH, with a data directory that persists across restarts.
+ * This suite runs without tsx, so it cannot import the TypeScript helpers in test/harness.
+ */
 export class Server {
   static async start() {
     const server = new Server();

@@ -20,6 +20,7 @@ export async function proxyDefaultPorts({ members }: ProductionEnsemble): Promis
  * A TCP proxy between an observer and an ensemble. The relay listens on the members' ports at `relayHost`,
  * and the members' hostname resolves to `relayHost` while the relay is open. Backpressure and connection
  * closes propagate in both directions.
+ * Unlike `TcpProxy`, the relay inspects and corrupts data, and drops packets without closing connections.
  */
 export class Relay {
   /** Number of bytes that leaders have sent to the observer. */

@@ -21,6 +21,7 @@ const directory = mkdtempSync(join(tmpdir(), "zabra smoke-"));
 const timeoutMs = 600_000;
 const runningProcesses = new Set<ZabraProcess>();
 
+/** Runs any subcommand. `SpawnedServer` has no stdin pipe to close and no limit on the total run time. */
 class ZabraProcess {
   readonly child: ChildProcessWithoutNullStreams;
   readonly closed: Promise<unknown>;

@@ -29,6 +29,7 @@ describe("the client library during a long outage", () => {
   let machine: ClientMachine;
 
   const connectOtherClient = (): Promise<ZooKeeper> => new ClientMachine(ensemble, random).connect();
+  // These tests run in virtual time, so their polling loops cannot use `poll`, which waits in real time.
   const sleep = (ms: number): Promise<void> => ensemble.time.sleep(ms);
   const createEmptyDisks = (): SimulatedDisk[] => ensemble.backUp().map(() => new SimulatedDisk());
   const expireSession = (zk: ZooKeeper): Promise<unknown> => {

@@ -21,7 +21,10 @@ export interface ControlResponse {
   readonly body: unknown;
 }
 
-/** Runs the built `zabra dev` command as a child process and calls its control API over HTTP. */
+/**
+ * Runs the built `zabra dev` command as a child process and calls its control API over HTTP.
+ * Unlike `SpawnedServer`, this class controls stdin and keeps stdout separate from stderr.
+ */
 export class DevProcess {
   readonly process: ChildProcess;
   readonly addresses: DevAddresses;

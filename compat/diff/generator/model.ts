@@ -1,3 +1,4 @@
+import { getParentPath } from "../../../src/util/znodePaths.ts";
 import type { AclEntry, AclSpec, CreateFields, MultiOp, PlainRequest } from "../steps.ts";
 
 /** The generator's model of a znode. */
@@ -21,10 +22,6 @@ export interface Caller {
 export const Perm = { READ: 1, WRITE: 2, CREATE: 4, DELETE: 8, ADMIN: 16 } as const;
 
 export const openAcl: readonly AclEntry[] = [{ perms: 31, scheme: "world", id: "anyone" }];
-
-export function getParentPath(path: string): string {
-  return path.slice(0, path.lastIndexOf("/")) || "/";
-}
 
 /**
  * The generator's model of the tree. The model only steers generation toward meaningful requests. It is not a

@@ -11,7 +11,10 @@ export const relayHost = "10.0.0.254";
  */
 const maxConnectAttempts = 10;
 
-/** A TCP proxy between members that can delay or modify their traffic. */
+/**
+ * A TCP proxy between members that can delay or modify their traffic.
+ * `TcpProxy` only pipes data unchanged, and does not retry the upstream connection.
+ */
 export class PeerRelay {
   /** Returns the delay for the next chunk. Chunks are never reordered. */
   getDelayMs: () => number = () => 0;

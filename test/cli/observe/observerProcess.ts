@@ -5,7 +5,10 @@ import { zabraArgs } from "../../harness/zabraCommand.ts";
 
 export type OutputLine = Readonly<Record<string, string | number | undefined>>;
 
-/** Runs `zabra observe` as a child process. */
+/**
+ * Runs `zabra observe` as a child process.
+ * Unlike `SpawnedServer`, this class requires every stdout line to be JSON and collects stderr separately.
+ */
 export class ObserverProcess {
   readonly lines: OutputLine[] = [];
   readonly exited: Promise<{ code: number | null; stderr: string }>;

@@ -166,6 +166,7 @@ export function createZnode(
   return { kind, data, acl, owner, czxid: zxid, mzxid: zxid, pzxid: zxid, ...counters };
 }
 
+/** Duplicates the function in src/util/znodePaths.ts, so that the oracle cannot inherit a server bug. */
 export function getParentPath(path: string): string {
   return path.slice(0, Math.max(1, path.lastIndexOf("/")));
 }
