@@ -222,26 +222,40 @@ async function captureFromDataDir(
         "use --logs to specify the dataLogDir from zoo.cfg",
       `If the server has no dataLogDir, pass --logs ${quoteShellArg(source)} to continue`,
     );
-  await copyDataDir(
-    { snapshots: snapshotDir, logs: logs === undefined ? snapshotDir : await resolveDataDir(logs) },
-    dataDir,
-    {
-      gzip,
-      signal,
-    },
-  );
-  const state = await loadDataDir({ snapshots: dataDir, logs: dataDir }, undefined, {
-    ...strictListener,
-    onWarning(_message, details) {
-      // The message names the temporary copy, which the user cannot inspect.
-      if (details?.code === "DAMAGED_SNAPSHOT")
-        onWarning(
-          `a snapshot in ${snapshotDir} is corrupt or still being written, so the backup needs an older ` +
-            "snapshot and the transaction logs; if this warning recurs, run zabra doctor on the server",
-        );
-    },
-  });
+  const sourceDirs = {
+    snapshots: snapshotDir,
+    logs: logs === undefined ? snapshotDir : await resolveDataDir(logs),
+  };
+  await copyDataDir(sourceDirs, dataDir, { gzip, signal });
+  const state = await loadCopy(dataDir, sourceDirs, onWarning);
   return { state, completeZxid: state.zxid };
+}
+
+/** Loads the temporary copy of a server's data. Errors and warnings name the server's directories. */
+async function loadCopy(
+  copyDir: string,
+  sourceDirs: StorageDirs,
+  onWarning: (message: string) => void,
+): Promise<StoredState> {
+  try {
+    return await loadDataDir({ snapshots: copyDir, logs: copyDir }, undefined, {
+      ...strictListener,
+      onWarning(_message, details) {
+        if (details?.code !== "DAMAGED_SNAPSHOT" || details.file === undefined) return;
+        onWarning(
+          `${basename(details.file, ".gz")} in ${sourceDirs.snapshots} is corrupt or still being written, so ` +
+            "the backup needs an older snapshot; if this warning recurs, run zabra doctor on the server",
+        );
+      },
+    });
+  } catch (error) {
+    if (!(error instanceof ZabraError)) throw error;
+    const source = [...new Set([sourceDirs.snapshots, sourceDirs.logs])].join(" and ");
+    throw new ZabraError(`cannot load the temporary copy of ${source}: ${error.message}`, "", {
+      code: "FAILED",
+      cause: error,
+    });
+  }
 }
 
 async function captureFromAdminServer(

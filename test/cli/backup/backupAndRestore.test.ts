@@ -195,8 +195,16 @@ describe("the backup and restore tooling", function () {
     writeFileSync(join(snapshotDir, "snapshot.1"), snapshot);
     const { code, stderr } = await runCli("backup", backupsDir, "--from", join(tempDir, "data"));
     expect(code, stderr).to.equal(0);
-    expect(stderr).to.include(`a snapshot in ${snapshotDir} is corrupt`);
+    expect(stderr).to.include(`snapshot.1 in ${snapshotDir} is corrupt`);
     expect((await runCli("export", backupsDir)).stdout).to.include('"/app"');
+  });
+
+  it("names the server's directory if no snapshot is usable", async () => {
+    const snapshotDir = join(tempDir, "data", "version-2");
+    writeFileSync(join(snapshotDir, "snapshot.0"), "not a snapshot");
+    const { code, stderr } = await runCli("backup", backupsDir, "--from", join(tempDir, "data"));
+    expect(code).to.equal(1);
+    expect(stderr).to.include(`cannot load the temporary copy of ${snapshotDir}`);
   });
 
   it("prunes a future-dated backup before backups that were taken after it", async () => {
