@@ -13,7 +13,7 @@ import { CoreHarness } from "../harness/coreHarness.ts";
  * shell) is not covered here.
  *
  * AdminServer vulnerabilities are tested in `test/unit/server/admin`: CVE-2024-51504 in
- * `clientAddress.test.ts` and CVE-2025-58457 in `commandAuthorization.test.ts`.
+ * `clientAddress.test.ts` and CVE-2025-58457 in `auth.test.ts`.
  *
  * Server-to-server vulnerabilities (CVE-2018-8012, CVE-2023-44981 and CVE-2026-24281) are tested in
  * `test/ensemble/quorumSecurity.test.ts` and `test/unit/server/peers/quorumDigestMd5.test.ts`.

@@ -1,8 +1,8 @@
+import { splitShellArgs } from "../../node/shellQuote.ts";
 import type { ConfigInput } from "../../server/config/defaultsAndOverrides.ts";
 import {
   getSharedVariables,
   isServerProperty,
-  splitShellArgs,
   type Environment,
 } from "../../server/config/jvmOptionsAndEnv.ts";
 import { loadConfig, type LoadedConfig } from "../../server/config/loadConfig.ts";

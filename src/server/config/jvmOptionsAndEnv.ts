@@ -1,4 +1,5 @@
 import { basename, dirname, join } from "node:path";
+import { splitShellArgs } from "../../node/shellQuote.ts";
 import { readTextFile } from "../../node/textFile.ts";
 import { bytesPerMebibyte, toMebibytes } from "../../util/byteSizes.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
@@ -243,27 +244,6 @@ export interface JvmOptionSource {
    * ignored.
    */
   readonly isShared?: boolean;
-}
-
-/**
- * Splits text into arguments as a shell does: whitespace separates arguments, except inside quotes. A
- * backslash escapes whitespace, a quote or another backslash. Otherwise it is literal, as in an unquoted
- * variable expansion.
- */
-export function splitShellArgs(text: string): string[] {
-  const args: string[] = [];
-  for (const [rawArg] of text.matchAll(/(?:\\[\s\S]|'[^']*'|"(?:\\[\s\S]|[^"\\])*"|[^\s])+/g)) {
-    const arg = rawArg.replace(
-      /\\([\s'"\\])|'([^']*)'|"((?:\\[\s\S]|[^"\\])*)"/g,
-      (_, escaped, singleQuoted, doubleQuoted) => {
-        if (typeof escaped === "string") return escaped;
-        if (typeof singleQuoted === "string") return singleQuoted;
-        return String(doubleQuoted).replace(/\\(["\\])/g, "$1");
-      },
-    );
-    args.push(arg);
-  }
-  return args;
 }
 
 /**

@@ -22,7 +22,7 @@ import { createGzipInflater } from "./gzip.ts";
 import { nodeFileSystem } from "./nodeFileSystem.ts";
 
 /*
- * The interface through which the `snapshot` and `restore` admin commands access a running server
+ * Takes and restores snapshots of a running server, for the `snapshot` and `restore` admin commands
  * (`Server.liveData`).
  */
 

@@ -139,8 +139,8 @@ class RemoteOperations {
   }
 
   /**
-   * Returns a handle for the server with the given ID. IDs start at 1. If this object came from `space()`, all
-   * of the handle's methods reject.
+   * Returns a handle for the server with the given ID. IDs start at 1. If this object came from `space()`,
+   * all of the handle's methods reject.
    */
   server(
     id: number,

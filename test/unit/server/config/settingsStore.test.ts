@@ -1,11 +1,12 @@
 import { expect } from "chai";
+import { splitShellArgs } from "../../../../src/node/shellQuote.ts";
 import {
   decodeJavaInt,
   parseJavaDouble,
   parseJavaInt,
   parseJavaLong,
 } from "../../../../src/server/config/javaNumberParser.ts";
-import { collectSystemProperties, splitShellArgs } from "../../../../src/server/config/jvmOptionsAndEnv.ts";
+import { collectSystemProperties } from "../../../../src/server/config/jvmOptionsAndEnv.ts";
 import { ConfigNotices } from "../../../../src/server/config/settingsStore.ts";
 
 describe("Java-compatible number parsing", () => {
