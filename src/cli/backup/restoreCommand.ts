@@ -13,6 +13,7 @@ import { formatCount, withProgress } from "../terminal/progress.ts";
 import { reconcile } from "../transfer/applyImportOrRestore.ts";
 import { loadState } from "../transfer/exportOrRestoreSource.ts";
 import {
+  awaitReadOnlyStep,
   createStopSignal,
   parsePathOption,
   parseMaxSequenceSkips,
@@ -39,7 +40,7 @@ export async function runRestore({ values, positionals, tokens }: ArgumentsOf<"r
   // as an error.
   const onSuspect = yes && !force ? rejectSource : undefined;
   const state = await withProgress(`reading ${redactSource(location)}`, () =>
-    loadState({ location, logs, until: target, connectionArgs }, onSuspect),
+    awaitReadOnlyStep(loadState({ location, logs, until: target, connectionArgs }, onSuspect), signal),
   );
   const { tree, zxid, lastChangeMs } = state;
   const sourceLabel = `${redactSource(location)} at ${formatHex(zxid)}`;
@@ -56,7 +57,7 @@ export async function runRestore({ values, positionals, tokens }: ArgumentsOf<"r
     );
   const lastChangeNote = lastChangeMs === 0 ? "" : `, last changed at ${formatLocalTime(lastChangeMs)}`;
   process.stderr.write(`${formatCount(tree.nodeCount)} znodes up to ${formatHex(zxid)}${lastChangeNote}\n`);
-  const zk = await openConnection(connectionArgs);
+  const zk = await awaitReadOnlyStep(openConnection(connectionArgs), signal);
   try {
     return await reconcile(
       zk,

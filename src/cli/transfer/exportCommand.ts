@@ -23,7 +23,7 @@ import { parseRecoveryTarget } from "../storedData/pointInTime.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { nodeCodec } from "./byteCodec.ts";
 import { loadState } from "./exportOrRestoreSource.ts";
-import { createStopSignal, parsePathOption, rejectChroot } from "./options.ts";
+import { awaitReadOnlyStep, createStopSignal, parsePathOption, rejectChroot } from "./options.ts";
 import { createSubtreeFilter, readServerTree } from "./readServerTree.ts";
 
 /** Maximum number of skipped ephemeral znodes to list. */
@@ -48,7 +48,8 @@ export async function runExport({ values, positionals, tokens }: ArgumentsOf<"ex
     const tree =
       location === undefined
         ? await readFromServer(connectionArgs, path, signal)
-        : (await loadState({ location, logs, until: target, connectionArgs })).tree;
+        : (await awaitReadOnlyStep(loadState({ location, logs, until: target, connectionArgs }), signal))
+            .tree;
     if (tree.find(path) === noNode)
       throw new ZabraError(`znode ${path} does not exist`, "", { code: "FAILED" });
     return writeExport(tree, path, outputPath, signal);
@@ -92,7 +93,7 @@ async function readFromServer(
   signal: AbortSignal,
 ): Promise<Tree> {
   rejectChroot(connectionArgs);
-  const zk = await openConnection(connectionArgs);
+  const zk = await awaitReadOnlyStep(openConnection(connectionArgs), signal);
   try {
     return await readServerTree(zk, createSubtreeFilter(withQuotaRoot(path)), signal);
   } finally {

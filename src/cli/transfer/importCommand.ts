@@ -20,7 +20,7 @@ import { createTree } from "../storedData/snapshotLoader.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { reconcile } from "./applyImportOrRestore.ts";
 import { nodeCodec } from "./byteCodec.ts";
-import { createStopSignal, parseMaxSequenceSkips, rejectChroot } from "./options.ts";
+import { awaitReadOnlyStep, createStopSignal, parseMaxSequenceSkips, rejectChroot } from "./options.ts";
 import { readServerTree } from "./readServerTree.ts";
 
 /** Maximum line length. A znode can hold 1 MB of data, and JSON escaping can make it six times as large. */
@@ -179,9 +179,11 @@ export async function runImport({ values, positionals, tokens }: ArgumentsOf<"im
   rejectChroot(connectionArgs, "remove the chroot, and use full paths in the file");
   const maxSequenceSkips = parseMaxSequenceSkips(values.sequenceMax);
   const signal = createStopSignal();
-  const desiredState = await withProgress(`reading ${file}`, () => parseImportFile(file));
+  const desiredState = await withProgress(`reading ${file}`, () =>
+    awaitReadOnlyStep(parseImportFile(file), signal),
+  );
   const { tree } = desiredState;
-  const zk = await openConnection(connectionArgs);
+  const zk = await awaitReadOnlyStep(openConnection(connectionArgs), signal);
   try {
     return await reconcile(zk, desiredState, {
       skipConfirmation: values.yes,

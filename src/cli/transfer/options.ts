@@ -1,3 +1,4 @@
+import { withAbort } from "../../client/abort.ts";
 import { isServerManaged } from "../../client/subtree/systemPaths.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -23,6 +24,13 @@ export function createStopSignal(): AbortSignal {
   const controller = new AbortController();
   for (const signal of stopSignals) process.once(signal, () => controller.abort());
   return controller.signal;
+}
+
+/** Waits for a step that changes nothing, such as connecting, but rejects at once on a stop signal. */
+export function awaitReadOnlyStep<T>(step: Promise<T>, signal: AbortSignal): Promise<T> {
+  return withAbort(step, signal).catch((error: unknown) => {
+    throw signal.aborted ? new ZabraError("interrupted", "nothing was changed", { code: "FAILED" }) : error;
+  });
 }
 
 /** Validates the root path for a restore or an export. Throws a `ZabraError` if it is invalid. */

@@ -1,0 +1,36 @@
+import { once } from "node:events";
+import { createServer, type AddressInfo, type Server } from "node:net";
+import { text } from "node:stream/consumers";
+import { expect } from "chai";
+import { getGoldenDiskPath } from "../harness/goldenDisk.ts";
+import { skipUnless } from "../harness/platform.ts";
+import { spawnCli } from "./cliProcess.ts";
+
+const argsByStep: Record<string, (address: string) => string[]> = {
+  "export connects": (address) => ["export", "--server", address],
+  "export downloads": (address) => ["export", `http://${address}`],
+  "import connects": (address) => ["import", "-", "--yes", "--server", address],
+  "restore connects": (address) => ["restore", getGoldenDiskPath("snap_checked/data"), "--server", address],
+  "restore downloads": (address) => ["restore", `http://${address}`, "--server", address],
+};
+
+describe("a command that waits for an unresponsive server", () => {
+  let server: Server;
+
+  beforeEach(async () => {
+    server = createServer((socket) => socket.resume().on("error", () => {})).listen(0, "127.0.0.1");
+    await once(server, "listening");
+  });
+  afterEach(() => void server.close());
+
+  for (const [step, getArgs] of Object.entries(argsByStep))
+    it(`stops at the first SIGINT while ${step}`, async function () {
+      skipUnless(this, "signals");
+      const child = spawnCli(...getArgs(`127.0.0.1:${(server.address() as AddressInfo).port}`));
+      child.stdin.end('{"path":"/app"}\n');
+      server.once("connection", () => child.kill("SIGINT"));
+      const [stderr] = await Promise.all([text(child.stderr), once(child, "exit")]);
+      expect(stderr).to.include("interrupted").and.not.include("Retrying");
+      expect(child.exitCode).to.equal(1);
+    });
+});
