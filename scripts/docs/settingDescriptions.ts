@@ -60,7 +60,7 @@ export const settingTopics: readonly SettingTopic[] = [
       clientTcpKeepAlive: "Enables TCP keep-alive on client connections.",
       "nio.sessionlessCnxnTimeout": [
         "ms",
-        "How long a new connection may stay open without creating or resuming a session.",
+        "How long a new connection may stay open without creating or resuming a session. The server checks at this interval, so a connection can stay open for up to twice as long.",
       ],
       "4lw.commands.whitelist":
         "Four-letter commands to allow, or `*` for all. `srvr` is always allowed, and so is `isro` with `readonlymode.enabled`.",

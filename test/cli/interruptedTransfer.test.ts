@@ -1,7 +1,8 @@
 import { once } from "node:events";
-import { createServer, type AddressInfo, type Server } from "node:net";
+import { connect, createServer, type AddressInfo, type Server } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
+import { startServer } from "../../src/index.ts";
 import { getGoldenDiskPath } from "../harness/goldenDisk.ts";
 import { skipUnless } from "../harness/platform.ts";
 import { spawnCli } from "./cliProcess.ts";
@@ -31,6 +32,39 @@ describe("a command that waits for an unresponsive server", () => {
       server.once("connection", () => child.kill("SIGINT"));
       const [stderr] = await Promise.all([text(child.stderr), once(child, "exit")]);
       expect(stderr).to.include("interrupted").and.not.include("Retrying");
+      expect(child.exitCode).to.equal(1);
+    });
+});
+
+describe("a command whose server stops responding", () => {
+  for (const [step, args, lastRequestText, message] of [
+    ["export reads", ["export", "--path", "/app"], "/", "the export is incomplete"],
+    ["import reads", ["import", "-", "--yes"], "/", "no changes were made"],
+    ["import writes", ["import", "-", "--yes"], "new value", "stopped before completion"],
+  ] as const)
+    it(`stops at the first SIGINT while ${step}`, async function () {
+      skipUnless(this, "signals");
+      const server = await startServer();
+      let isFrozen = false;
+      // Forwards requests until one contains the given text, and then interrupts the command.
+      const proxy = createServer((socket) => {
+        const upstream = connect(server.port, "127.0.0.1").on("error", () => {});
+        upstream.pipe(socket);
+        socket.on("error", () => {}).on("close", () => upstream.destroy());
+        socket.on("data", (bytes: Buffer) => {
+          if (isFrozen) return;
+          isFrozen = bytes.includes(lastRequestText);
+          if (isFrozen) child.kill("SIGINT");
+          else upstream.write(bytes);
+        });
+      }).listen(0, "127.0.0.1");
+      await once(proxy, "listening");
+      const child = spawnCli(...args, "--server", `127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+      child.stdin.end('{"path":"/app","data":"new value"}\n');
+      const [stderr] = await Promise.all([text(child.stderr), once(child, "exit")]);
+      proxy.close();
+      await server.stop();
+      expect(stderr).to.include(message);
       expect(child.exitCode).to.equal(1);
     });
 });

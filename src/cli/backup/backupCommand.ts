@@ -16,7 +16,7 @@ import {
   observerStateFileName,
 } from "../storedData/observerStaleness.ts";
 import { formatCount, withProgress } from "../terminal/progress.ts";
-import { createStopSignal } from "../transfer/options.ts";
+import { createStopSignal } from "../transfer/interruption.ts";
 import { groupHistories } from "./catalog/histories.ts";
 import { detectClockError, parseBackupTime, printBackups } from "./catalog/listBackups.ts";
 import {

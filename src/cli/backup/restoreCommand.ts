@@ -5,7 +5,6 @@ import { noNode } from "../../core/tree/nodeRef.ts";
 import { ExitCode } from "../../node/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
-import { openConnection } from "../connection/openConnection.ts";
 import { toConnectionArgs } from "../connection/options.ts";
 import { redactSource } from "../storedData/downloadSnapshot.ts";
 import { formatLocalTime, parseRecoveryTarget } from "../storedData/pointInTime.ts";
@@ -15,10 +14,9 @@ import { loadState } from "../transfer/exportOrRestoreSource.ts";
 import {
   awaitReadOnlyStep,
   createStopSignal,
-  parsePathOption,
-  parseMaxSequenceSkips,
-  rejectChroot,
-} from "../transfer/options.ts";
+  openInterruptibleConnection,
+} from "../transfer/interruption.ts";
+import { parseMaxSequenceSkips, parsePathOption, rejectChroot } from "../transfer/options.ts";
 import { createSubtreeFilter, readServerTree } from "../transfer/readServerTree.ts";
 import { isEmptyTree } from "./catalog/histories.ts";
 
@@ -57,7 +55,7 @@ export async function runRestore({ values, positionals, tokens }: ArgumentsOf<"r
     );
   const lastChangeNote = lastChangeMs === 0 ? "" : `, last changed at ${formatLocalTime(lastChangeMs)}`;
   process.stderr.write(`${formatCount(tree.nodeCount)} znodes up to ${formatHex(zxid)}${lastChangeNote}\n`);
-  const zk = await awaitReadOnlyStep(openConnection(connectionArgs), signal);
+  const zk = await openInterruptibleConnection(connectionArgs, signal);
   try {
     return await reconcile(
       zk,

@@ -2,7 +2,7 @@ import { wallMs } from "../../node/realTime.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { findCurrentPod } from "../scaling/kubernetes/kubectlHints.ts";
 import { promptForConfirmation } from "../terminal/confirmationPrompt.ts";
-import { createStopSignal } from "../transfer/options.ts";
+import { createStopSignal } from "../transfer/interruption.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import { getSudoPrefix } from "./directoryChecks.ts";
 import { applyRepair } from "./repair.ts";

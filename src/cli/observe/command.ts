@@ -15,7 +15,7 @@ import { buildConnectOptions } from "../connection/openConnection.ts";
 import { handleHangup } from "../signals.ts";
 import { heartbeatIntervalMs } from "../storedData/observerStaleness.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { createStopSignal } from "../transfer/options.ts";
+import { createStopSignal } from "../transfer/interruption.ts";
 import { AccessPolicy } from "./accessControl.ts";
 import { getDefaultAdminUrls } from "./compareVoters.ts";
 import { ObserverDataDir } from "./dataDirectory.ts";

@@ -17,13 +17,13 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
-import { openConnection } from "../connection/openConnection.ts";
 import { defaultConnectString, toConnectionArgs, type ConnectionArgs } from "../connection/options.ts";
 import { parseRecoveryTarget } from "../storedData/pointInTime.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { nodeCodec } from "./byteCodec.ts";
 import { loadState } from "./exportOrRestoreSource.ts";
-import { awaitReadOnlyStep, createStopSignal, parsePathOption, rejectChroot } from "./options.ts";
+import { awaitReadOnlyStep, createStopSignal, openInterruptibleConnection } from "./interruption.ts";
+import { parsePathOption, rejectChroot } from "./options.ts";
 import { createSubtreeFilter, readServerTree } from "./readServerTree.ts";
 
 /** Maximum number of skipped ephemeral znodes to list. */
@@ -93,7 +93,7 @@ async function readFromServer(
   signal: AbortSignal,
 ): Promise<Tree> {
   rejectChroot(connectionArgs);
-  const zk = await awaitReadOnlyStep(openConnection(connectionArgs), signal);
+  const zk = await openInterruptibleConnection(connectionArgs, signal);
   try {
     return await readServerTree(zk, createSubtreeFilter(withQuotaRoot(path)), signal);
   } finally {

@@ -14,13 +14,13 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
-import { openConnection } from "../connection/openConnection.ts";
 import { toConnectionArgs } from "../connection/options.ts";
 import { createTree } from "../storedData/snapshotLoader.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { reconcile } from "./applyImportOrRestore.ts";
 import { nodeCodec } from "./byteCodec.ts";
-import { awaitReadOnlyStep, createStopSignal, parseMaxSequenceSkips, rejectChroot } from "./options.ts";
+import { awaitReadOnlyStep, createStopSignal, openInterruptibleConnection } from "./interruption.ts";
+import { parseMaxSequenceSkips, rejectChroot } from "./options.ts";
 import { readServerTree } from "./readServerTree.ts";
 
 /** Maximum line length. A znode can hold 1 MB of data, and JSON escaping can make it six times as large. */
@@ -183,7 +183,7 @@ export async function runImport({ values, positionals, tokens }: ArgumentsOf<"im
     awaitReadOnlyStep(parseImportFile(file), signal),
   );
   const { tree } = desiredState;
-  const zk = await awaitReadOnlyStep(openConnection(connectionArgs), signal);
+  const zk = await openInterruptibleConnection(connectionArgs, signal);
   try {
     return await reconcile(zk, desiredState, {
       skipConfirmation: values.yes,

@@ -1,0 +1,42 @@
+import { onAbort, withAbort } from "../../client/abort.ts";
+import { ConnectionLossError } from "../../client/errors.ts";
+import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
+import { setTimeout } from "../../node/realTime.ts";
+import { ZabraError } from "../../util/zabraError.ts";
+import { openConnection } from "../connection/openConnection.ts";
+import type { ConnectionArgs } from "../connection/options.ts";
+import { stopSignals } from "../signals.ts";
+
+/** How long in-flight requests may take to finish after a stop signal. */
+const gracePeriodMs = 2000;
+
+/**
+ * Opens a session that ends soon after a stop signal. Otherwise, requests to an unavailable server would be
+ * retried indefinitely, and the command could not stop.
+ */
+export async function openInterruptibleConnection(
+  connectionArgs: ConnectionArgs,
+  signal: AbortSignal,
+): Promise<ZooKeeper> {
+  const zk = await awaitReadOnlyStep(openConnection(connectionArgs), signal);
+  const abandon = (): void => getSession(zk).abandon(new ConnectionLossError("", "interrupted"));
+  onAbort(signal, () => void setTimeout(abandon, gracePeriodMs).unref());
+  return zk;
+}
+
+/**
+ * Returns an `AbortSignal` that is aborted when the process receives a stop signal. Repeating the signal
+ * terminates the process immediately.
+ */
+export function createStopSignal(): AbortSignal {
+  const controller = new AbortController();
+  for (const signal of stopSignals) process.once(signal, () => controller.abort());
+  return controller.signal;
+}
+
+/** Waits for a step that changes nothing, such as connecting, but rejects at once on a stop signal. */
+export function awaitReadOnlyStep<T>(step: Promise<T>, signal: AbortSignal): Promise<T> {
+  return withAbort(step, signal).catch((error: unknown) => {
+    throw signal.aborted ? new ZabraError("interrupted", "no changes were made", { code: "FAILED" }) : error;
+  });
+}
