@@ -132,13 +132,17 @@ describe("HttpPort", () => {
 
   it("does not apply the idle timeout while a handler is running", async () => {
     const handleLongRequest: HttpHandler = async ({ request, response }) => {
-      // Wait for two socket timeouts. The connection must survive both while this handler is running.
-      await once(request.socket, "timeout");
-      await once(request.socket, "timeout");
-      sendText(response, 200, "worked");
+      // Shorten the timeout only now, because on a slow machine it could fire before the request arrives.
+      await once(request.socket.setTimeout(20), "timeout");
+      await once(request.socket.setTimeout(20), "timeout");
+      sendText(response, 200, `restarted the timeout of ${request.socket.timeout} ms`);
     };
-    const portNumber = await openPort(createRouter({ "/work": handleLongRequest }), { idleTimeoutMs: 20 });
-    expect((await sendHttpRequest(portNumber, "/work")).body).to.equal("worked\n");
+    const portNumber = await openPort(createRouter({ "/work": handleLongRequest }));
+    expect((await sendHttpRequest(portNumber, "/work")).body).to.equal("restarted the timeout of 30000 ms\n");
+  });
+
+  it("closes an idle connection after the idle timeout", async () => {
+    const portNumber = await openPort(createRouter({}), { idleTimeoutMs: 20, headersTimeoutMs: 3_600_000 });
     const idleSocket = await openSocket(portNumber);
     idleSocket.resume();
     await once(idleSocket, "close");
