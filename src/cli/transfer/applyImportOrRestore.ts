@@ -37,12 +37,14 @@ const maxConcurrentAclWrites = 256;
  * because they could otherwise block the remaining writes.
  *
  * @param interimAcls ACLs to set before anything else is written.
+ * @param onAclRestricted Called with the final ACL of each znode that is created with a read-only ACL.
  */
 export async function writeChanges(
   zk: ZooKeeper,
   changes: Iterable<Change>,
   signal?: AbortSignal,
   interimAcls: readonly AclChange[] = [],
+  onAclRestricted?: (change: AclChange) => void,
 ): Promise<void> {
   const send = createRequestSender(zk);
   const aclVersions = new Map<string, number>();
@@ -59,8 +61,11 @@ export async function writeChanges(
       else yield change;
   }
   const hasSuperuserAccess = await isSuperUser(zk);
-  const onRestrictiveAcl: LockCallback = (path, acl) =>
-    void deferredAcls.push({ kind: "acl", path, acl, version: -1 });
+  const onRestrictiveAcl: LockCallback = (path, acl) => {
+    const change: AclChange = { kind: "acl", path, acl, version: -1 };
+    deferredAcls.push(change);
+    onAclRestricted?.(change);
+  };
   const batches = batchOps(
     changesToOps(deferAclChanges(), hasSuperuserAccess ? onRestrictiveAcl : null),
     maxRequestBytes,
@@ -159,7 +164,8 @@ export async function reconcile(
   if (!skipConfirmation && !(await confirm("no changes were made"))) return ExitCode.UNEXPECTED_ERROR;
   const confirmedChanges = new ConfirmedChanges();
   let quotaHeadroomState: "enough" | "needed" | "made" = "enough";
-  let restrictedAcls: readonly AclChange[] = [];
+  const restrictedAcls = new Map<string, AclChange>();
+  const onAclRestricted = (change: AclChange): void => void restrictedAcls.set(change.path, change);
   try {
     for (let attempt = 1; !summary.isEmpty; attempt++) {
       const changesToApply =
@@ -168,8 +174,10 @@ export async function reconcile(
           : (summary.cachedChanges ?? computeChanges());
       try {
         const interimAcls = await planInterimAcls(zk, summary.aclsToRestrict, currentZnodes);
-        if (interimAcls.length > 0) restrictedAcls = interimAcls;
-        await withProgress("writing", () => writeChanges(zk, changesToApply, signal, interimAcls));
+        for (const change of interimAcls) onAclRestricted(change);
+        await withProgress("writing", () =>
+          writeChanges(zk, changesToApply, signal, interimAcls, onAclRestricted),
+        );
         if (quotaHeadroomState !== "needed") break;
         quotaHeadroomState = "made";
       } catch (error) {
@@ -193,9 +201,9 @@ export async function reconcile(
       if (!skipConfirmation && !unconfirmedChanges.isEmpty && !(await confirm(interruptedMessage)))
         return ExitCode.UNEXPECTED_ERROR;
     }
-    restrictedAcls = [];
+    restrictedAcls.clear();
   } finally {
-    if (restrictedAcls.length > 0) print(formatRestrictedAclWarning(restrictedAcls));
+    if (restrictedAcls.size > 0) print(formatRestrictedAclWarning([...restrictedAcls.values()]));
   }
   print("done");
   return ExitCode.EXECUTION_FINISHED;

@@ -82,7 +82,7 @@ describe("an interrupted restore", () => {
 
   it("keeps a new znode protected even if advancing its sequence counter takes several transactions", async () => {
     const restore = await backUpAndDeleteVault(createUserAcl("app"), 2100);
-    await restore(adminClient, { isInterrupted: true });
+    expect(await restore(adminClient, { isInterrupted: true })).to.include("may have a restricted ACL");
     const appClient = await connectAs("app");
     expect([await readVault(anonymousClient), await readVault(appClient)]).to.deep.equal([
       "NoAuthError",
