@@ -2,7 +2,10 @@ import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Server } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
+import { closeConnection } from "../../src/cli/transfer/interruption.ts";
+import { connect as connectClient } from "../../src/client/node/nodeClient.ts";
 import { startServer } from "../../src/index.ts";
+import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { getGoldenDiskPath } from "../harness/goldenDisk.ts";
 import { skipUnless } from "../harness/platform.ts";
 import { spawnCli } from "./cliProcess.ts";
@@ -67,4 +70,16 @@ describe("a command whose server stops responding", () => {
       expect(stderr).to.include(message);
       expect(child.exitCode).to.equal(1);
     });
+});
+
+describe("closeConnection", () => {
+  it("does not wait for the session timeout if the server is unresponsive", async () => {
+    const server = await startTestServer({ config: { maxSessionTimeout: 3_600_000 } });
+    const zk = await connectClient(server.connectString, { sessionTimeoutMs: 3_600_000 });
+    await server.fault({ do: "silence" });
+    await closeConnection(zk);
+    const sessions = await server.sessions();
+    await server.stop();
+    expect(sessions, "the close request did not reach the server").to.have.length(1);
+  });
 });

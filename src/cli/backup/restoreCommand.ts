@@ -13,6 +13,7 @@ import { reconcile } from "../transfer/applyImportOrRestore.ts";
 import { loadState } from "../transfer/exportOrRestoreSource.ts";
 import {
   awaitReadOnlyStep,
+  closeConnection,
   createStopSignal,
   openInterruptibleConnection,
 } from "../transfer/interruption.ts";
@@ -71,6 +72,6 @@ export async function runRestore({ values, positionals, tokens }: ArgumentsOf<"r
       },
     );
   } finally {
-    await zk.close();
+    await closeConnection(zk);
   }
 }

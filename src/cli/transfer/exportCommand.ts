@@ -22,7 +22,12 @@ import { parseRecoveryTarget } from "../storedData/pointInTime.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { nodeCodec } from "./byteCodec.ts";
 import { loadState } from "./exportOrRestoreSource.ts";
-import { awaitReadOnlyStep, createStopSignal, openInterruptibleConnection } from "./interruption.ts";
+import {
+  awaitReadOnlyStep,
+  closeConnection,
+  createStopSignal,
+  openInterruptibleConnection,
+} from "./interruption.ts";
 import { parsePathOption, rejectChroot } from "./options.ts";
 import { createSubtreeFilter, readServerTree } from "./readServerTree.ts";
 
@@ -97,7 +102,7 @@ async function readFromServer(
   try {
     return await readServerTree(zk, createSubtreeFilter(withQuotaRoot(path)), signal);
   } finally {
-    await zk.close();
+    await closeConnection(zk);
   }
 }
 

@@ -19,7 +19,12 @@ import { createTree } from "../storedData/snapshotLoader.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { reconcile } from "./applyImportOrRestore.ts";
 import { nodeCodec } from "./byteCodec.ts";
-import { awaitReadOnlyStep, createStopSignal, openInterruptibleConnection } from "./interruption.ts";
+import {
+  awaitReadOnlyStep,
+  closeConnection,
+  createStopSignal,
+  openInterruptibleConnection,
+} from "./interruption.ts";
 import { parseMaxSequenceSkips, rejectChroot } from "./options.ts";
 import { readServerTree } from "./readServerTree.ts";
 
@@ -195,6 +200,6 @@ export async function runImport({ values, positionals, tokens }: ArgumentsOf<"im
         ),
     });
   } finally {
-    await zk.close();
+    await closeConnection(zk);
   }
 }

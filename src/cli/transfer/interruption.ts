@@ -7,7 +7,7 @@ import { openConnection } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 import { stopSignals } from "../signals.ts";
 
-/** How long in-flight requests may take to finish after a stop signal. */
+/** How long in-flight requests may take to finish after a stop signal, or when the session is closed. */
 const gracePeriodMs = 2000;
 
 /**
@@ -19,9 +19,18 @@ export async function openInterruptibleConnection(
   signal: AbortSignal,
 ): Promise<ZooKeeper> {
   const zk = await awaitReadOnlyStep(openConnection(connectionArgs), signal);
-  const abandon = (): void => getSession(zk).abandon(new ConnectionLossError("", "interrupted"));
-  onAbort(signal, () => void setTimeout(abandon, gracePeriodMs).unref());
+  onAbort(signal, () => abandonAfterGracePeriod(zk));
   return zk;
+}
+
+/** Closes a session without waiting long for an unresponsive server, where the session then expires. */
+export function closeConnection(zk: ZooKeeper): Promise<void> {
+  abandonAfterGracePeriod(zk);
+  return zk.close();
+}
+
+function abandonAfterGracePeriod(zk: ZooKeeper): void {
+  setTimeout(() => getSession(zk).abandon(new ConnectionLossError("", "interrupted")), gracePeriodMs).unref();
 }
 
 /**
