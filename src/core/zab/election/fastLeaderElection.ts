@@ -13,6 +13,7 @@ import { EmptyVoterGuard } from "./emptyVoterGuard.ts";
 import {
   defaultElectionOptions,
   getVoters,
+  isQuorum,
   type ElectionConfigs,
   type ElectionListener,
   type ElectionOptions,
@@ -129,6 +130,11 @@ export class FastLeaderElection {
   #currentVote: Vote;
   readonly #roundVotes = new VoteTracker();
   readonly #outOfElectionVotes = new VoteTracker();
+  /**
+   * This server and the voters whose latest notification names it as the leader. Unlike the vote trackers,
+   * this set also reflects notifications that arrive during the finalize wait or after the election.
+   */
+  #supporterSids = new Set<bigint>();
   readonly #backoff: ResendBackoff;
   #isFinalizing = false;
   /** True if a vote has been counted in this round. */
@@ -198,6 +204,11 @@ export class FastLeaderElection {
     return this.#hasAbstained;
   }
 
+  /** True if the voters that still vote for this server form a quorum. */
+  get hasQuorumSupport(): boolean {
+    return isQuorum(this.#supporterSids, this.#configs);
+  }
+
   /** Starts a new election round with this server's latest epoch and zxid. */
   startElection(electionState: ElectionState, configs: ElectionConfigs, nowMs: number): void {
     this.#electionState = electionState;
@@ -206,6 +217,7 @@ export class FastLeaderElection {
     this.#isRunning = true;
     this.#roundVotes.clear();
     this.#outOfElectionVotes.clear();
+    this.#supporterSids = new Set([electionState.sid]);
     this.#hasCountedVote = false;
     // A notification may have advanced the round to the maximum long value, in which case the increment wraps
     // around, as in Java. This server then catches up again with the servers that are still in the maximum
@@ -239,6 +251,8 @@ export class FastLeaderElection {
   /** Adopts the leader designated by a reconfiguration, without an election (QuorumPeer.updateVote). */
   setDesignatedLeader(leader: bigint, zxid: bigint, isParticipant: boolean): void {
     this.#electionState = { ...this.#electionState, isParticipant };
+    // There are no votes, so assume that every voter accepts the designated leader until it votes otherwise.
+    this.#supporterSids = new Set(leader === this.#electionState.sid ? getVoters(this.#configs) : []);
     if (leader !== this.#currentVote.leader)
       this.#currentVote = { ...this.#toVote({ leader, zxid, peerEpoch: -1n }), electionEpoch: -1n };
     const learnerState = isParticipant ? PeerState.FOLLOWING : PeerState.OBSERVING;
@@ -261,6 +275,8 @@ export class FastLeaderElection {
     if (this.#adoptNewerConfig(notification)) return;
     if (this.#reply(sid, notification)) return;
     if (!isPeerState(notification.state)) return;
+    if (notification.leader === this.#electionState.sid) this.#supporterSids.add(sid);
+    else this.#supporterSids.delete(sid);
     if (!this.#isLooking()) {
       if (notification.state === PeerState.LOOKING) this.#earlyVotes.put(sid, notification, nowMs);
       return;
@@ -562,8 +578,7 @@ function isPeerState(state: number): boolean {
  * configuration would know about it.
  *
  * @param isCurrentRound Whether this server is allowed to lead and the vote is from its current round. A
- * server
- *   receives no LEADING notification from itself, so only the round shows whether the votes for it are
+ *   server receives no LEADING notification from itself, so only the round shows whether the votes for it are
  *   current.
  */
 export function canJoinLeader(

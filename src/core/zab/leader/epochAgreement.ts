@@ -196,21 +196,45 @@ export class EpochAgreement {
    * (ZOOKEEPER-3109). If the leader already has a quorum, the LOOKING voters can join it.
    */
   onVoterLooking(sid: bigint, nowMs: number): void {
-    if (timeoutMessageByPhase[this.#phase] === undefined || nowMs < this.#startMs + this.#minConnectWaitMs)
-      return;
+    if (!this.#canStepDownEarly(nowMs)) return;
     this.#lookingSids.add(sid);
-    const connectedSids = new Set([this.#localSid]);
-    for (const [learnerSid, { isParticipant }] of this.#learners)
-      if (isParticipant) connectedSids.add(learnerSid);
-    if (this.#quorumView.isQuorum(connectedSids)) return;
-    if (!this.#quorumView.isQuorum(new Set([...connectedSids, ...this.#lookingSids]))) return;
+    const participantSids = this.#getParticipantSids();
+    if (this.#quorumView.isQuorum(participantSids)) return;
+    if (this.#quorumView.isQuorum(new Set([...participantSids, ...this.#lookingSids]))) this.#abandon(nowMs);
+  }
+
+  /**
+   * Called on every tick while too few voters still vote for this leader. The leader steps down after the
+   * grace period unless a quorum is connected. `onVoterLooking` does not cover this case, because voters that
+   * elect another leader during the grace period send no notifications afterward.
+   */
+  onSupportLost(nowMs: number): void {
+    if (this.#canStepDownEarly(nowMs) && !this.#quorumView.isQuorum(this.#getParticipantSids()))
+      this.#abandon(nowMs);
+  }
+
+  /** Returns whether the leader is waiting for other servers and the grace period has passed. */
+  #canStepDownEarly(nowMs: number): boolean {
+    return (
+      timeoutMessageByPhase[this.#phase] !== undefined && nowMs >= this.#startMs + this.#minConnectWaitMs
+    );
+  }
+
+  /** Returns the IDs of this server and of the participants that are currently connected. */
+  #getParticipantSids(): ReadonlySet<bigint> {
+    const sids = new Set([this.#localSid]);
+    for (const [sid, { isParticipant }] of this.#learners) if (isParticipant) sids.add(sid);
+    return sids;
+  }
+
+  #abandon(nowMs: number): void {
     this.#isAbandoned = true;
     this.#deadlineMs = nowMs;
   }
 
   /**
    * Whether the leader is stepping down because voters that it needs for a quorum have started another
-   * election.
+   * election or voted for another server.
    */
   get isAbandoned(): boolean {
     return this.#isAbandoned;

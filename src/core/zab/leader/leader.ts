@@ -233,6 +233,11 @@ export class Leader {
     this.#epochAgreement.onVoterLooking(sid, this.#nowMs());
   }
 
+  /** See `EpochAgreement.onSupportLost`. */
+  onSupportLost(): void {
+    this.#epochAgreement.onSupportLost(this.#nowMs());
+  }
+
   tick(): void {
     const nowMs = this.#nowMs();
     this.#epochAgreement.tick(nowMs);

@@ -321,6 +321,8 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
     if (this.#isStopped) return;
     this.#lookingState.tick();
     this.#commitTracker.tick(this.#clock.monotonicMs);
+    if (this.#leader?.server === null && !this.#lookingState.election.hasQuorumSupport)
+      this.#leader.onSupportLost();
     this.#leader?.tick();
     this.#learnerManager.learner?.tick();
     this.#learnerManager.observerMaster?.tick();

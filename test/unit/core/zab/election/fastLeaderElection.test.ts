@@ -138,6 +138,36 @@ describe("FastLeaderElection", () => {
     }
   });
 
+  it("loses quorum support only if a voter that it needs changes its vote", () => {
+    const peer = new TestPeer().startElection();
+    peer.receive(1n, { leader: 2n });
+    peer.election.tick(200);
+    peer.receive(3n, { leader: 3n }, 201);
+    expect(peer.election.hasQuorumSupport).to.equal(true);
+    peer.receive(1n, { leader: 3n }, 202);
+    expect(peer.election.hasQuorumSupport).to.equal(false);
+  });
+
+  it("loses quorum support if a voter starts a new round during the finalize wait", () => {
+    const peer = new TestPeer().startElection();
+    peer.receive(1n, { leader: 2n });
+    peer.receive(1n, { leader: 3n, zxid: 4n, electionEpoch: 2n });
+    peer.election.tick(200);
+    expect([peer.decisions, peer.election.hasQuorumSupport]).to.deep.equal([
+      [[PeerState.LEADING, 2n]],
+      false,
+    ]);
+  });
+
+  it("has quorum support as a designated leader until the other voters vote for another server", () => {
+    const peer = new TestPeer();
+    peer.election.setDesignatedLeader(2n, 5n, true);
+    peer.receive(1n, { leader: 3n });
+    expect(peer.election.hasQuorumSupport).to.equal(true);
+    peer.receive(3n, { leader: 3n });
+    expect(peer.election.hasQuorumSupport).to.equal(false);
+  });
+
   it("sends its initial vote to all other voters", () => {
     const peer = new TestPeer().startElection();
     expect(peer.sent.map(([, { state, config }]) => [state, config])).to.deep.equal([

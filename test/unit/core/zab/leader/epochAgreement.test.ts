@@ -141,6 +141,26 @@ describe("EpochAgreement", () => {
     expect(actions).to.deep.equal(["timed out waiting for a quorum to sync"]);
   });
 
+  it("steps down after the grace period if its voters have voted for another server", () => {
+    const { agreement, actions } = createAgreement();
+    agreement.onSupportLost(connectGraceMs - 1);
+    expect(agreement.deadlineMs).to.equal(timeoutMs);
+    agreement.onSupportLost(connectGraceMs);
+    agreement.tick(connectGraceMs);
+    expect([agreement.isAbandoned, actions]).to.deep.equal([
+      true,
+      ["timed out waiting for a quorum to connect"],
+    ]);
+  });
+
+  it("ignores changed votes while a quorum is connected", () => {
+    const { agreement } = createAgreement();
+    agreement.handleLearnerInfo(1n, 3, true);
+    agreement.onAcceptedEpochWritten(10);
+    agreement.onSupportLost(connectGraceMs);
+    expect(agreement.deadlineMs).to.equal(timeoutMs + 10);
+  });
+
   it("ignores LOOKING votes if a quorum has just connected", () => {
     const { agreement, actions } = createAgreement();
     agreement.onVoterLooking(1n, connectGraceMs);
