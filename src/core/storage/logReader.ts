@@ -231,20 +231,24 @@ const chunkBytes = 1024 * 1024;
 /** Maximum number of bytes after the corruption that are searched for valid records. */
 const maxTailBytes = 64 * 1024 * 1024;
 /**
- * Number of bytes after the last record that must be zero for the log to end cleanly. This exceeds the file
- * system block size, so a lost block is not mistaken for padding.
+ * Number of bytes after the last record that must be zero for the log to end cleanly. This exceeds 1 MiB, so
+ * that a lost file system block or RAID chunk of that size is not mistaken for padding. Checking all 64 MiB
+ * of padding would add about 80 ms to every restart.
  */
-const paddingCheckBytes = 8 * 1024;
+const defaultPaddingCheckBytes = (1024 + 8) * 1024;
 
 /**
  * Reads a log one record at a time. `onRecord` receives each body as bytes[start, end), which is only valid
  * during the call, and the record's offset in the file. Only one chunk is held in memory, or one record if
  * that is larger.
+ *
+ * @param paddingCheckBytes How far to look for data after a zeroed record header.
  */
 export async function readLog(
   file: ReadableFile,
   maxBodyBytes: number,
   onRecord: (bytes: Uint8Array, start: number, end: number, offset: number) => void,
+  paddingCheckBytes = defaultPaddingCheckBytes,
 ): Promise<LogScan> {
   const fileBytes = await file.size();
   const headerProblem = await checkHeader(file, fileBytes);
@@ -274,7 +278,9 @@ export async function readLog(
       const validEndOffset = readWindow.position;
       const hasHole =
         view.kind === "end" &&
-        !(await readWindow.startsWithZeros(Math.min(remainingBytes, paddingCheckBytes)));
+        !(await readWindow.startsWithZeros(Math.min(remainingBytes, paddingCheckBytes))) &&
+        // Reread the header, because a running server may have appended records since it was buffered.
+        (await new ReadWindow(file, validEndOffset, recordHeaderBytes).startsWithZeros(recordHeaderBytes));
       const end: LogEnd = hasHole ? { kind: "zeroHead", length: 0 } : view;
       const tail =
         end.kind === "end" ? emptyTail : await readTail(file, validEndOffset, fileBytes, maxBodyBytes);

@@ -33,6 +33,12 @@ import type { RecoveryListener, RecoveryOptions, SnapshotSink, TxnSink } from ".
 /** Replay progress is logged for logs larger than this many bytes. */
 const largeLogBytes = 64 * 1024 * 1024;
 
+/**
+ * Number of zero bytes that end a log other than the newest. Stale records may follow them, because ZooKeeper
+ * and earlier releases stop reading at the zeros and continue in a new log. That log reveals any gap.
+ */
+const olderLogPaddingBytes = 8 * 1024;
+
 interface ReplayOptions {
   readonly maxJuteLength: number;
   /** True for an ensemble member, which can fetch its data from a leader. */
@@ -73,9 +79,10 @@ async function replayLogs(
         throw createLogGapError(path, log, previousZxid, orderChecker.lastZxid);
       if (isAfterTornLog && previousZxid === null && log.zxid > orderChecker.lastZxid + 1n)
         sink.onPossibleGap?.();
-      scan = await readLog(file, maxJuteLength, (bytes, start, end, offset) => {
+      const onRecord = (bytes: Uint8Array, start: number, end: number, offset: number): void => {
         if (orderChecker.accept(bytes, start, end, path, offset)) sink.applyTxn(bytes, start, end);
-      });
+      };
+      scan = await readLog(file, maxJuteLength, onRecord, isNewestLog ? undefined : olderLogPaddingBytes);
       if (scan.tail.hasWrongLength && (canSyncFromLeader || !isNewestLog))
         throw createCorruptLogError(path, scan, orderChecker.lastZxid);
       checkLogTail(scan, path, isNewestLog, orderChecker.lastZxid, listener);

@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import type { ReadableFile } from "../../../../src/core/storage/fileSystem.ts";
 import { classifyTail, readLog } from "../../../../src/core/storage/logReader.ts";
 import { LogWriter } from "../../../../src/core/storage/logWriter.ts";
 import { appendTxn } from "../../../harness/appendTxn.ts";
@@ -9,14 +10,8 @@ const directory = "/log/version-2";
 const bodyBytes = 33 + 107;
 const recordBytes = 12 + bodyBytes + 1;
 
-/**
- * Writes a log of `recordCount` 153-byte records, applies `corrupt` to the bytes, and returns a summary of
- * the scan result.
- */
-async function scanCorruptLog(
-  recordCount: number,
-  corrupt: (bytes: Uint8Array) => Uint8Array | void,
-): Promise<string> {
+/** Returns the bytes of a log with `recordCount` 153-byte records and no padding. */
+async function createLog(recordCount: number): Promise<Uint8Array> {
   const disk = new SimulatedDisk();
   await disk.makeDirectory(directory);
   const options = { directory, preAllocBytes: 0, forceSync: true, sizeLimitBytes: 0 };
@@ -27,14 +22,31 @@ async function scanCorruptLog(
   const file = await disk.open(`${directory}/log.1`, "r");
   const bytes = new Uint8Array(await file.size());
   await file.read(bytes, bytes.length, 0);
-  const corruptBytes = corrupt(bytes) ?? bytes;
-  const corruptFile = await disk.open(`${directory}/log.1`, "w");
-  await new Promise<void>((resolve) => corruptFile.write(corruptBytes, 0, () => resolve()));
+  return bytes;
+}
+
+/** Applies `corrupt` to a log of `recordCount` records, and returns a summary of the scan result. */
+async function scanCorruptLog(
+  recordCount: number,
+  corrupt: (bytes: Uint8Array) => Uint8Array | void,
+): Promise<string> {
+  const bytes = await createLog(recordCount);
+  const corruptFile = toReadableFile(corrupt(bytes) ?? bytes);
   const scan = await readLog(corruptFile, 1 << 20, () => undefined);
   return (
     `${scan.recordCount} records, ${scan.end.kind}, ${classifyTail(scan.end, scan.tail)}, ` +
     `${scan.tail.trailingRecords} after`
   );
+}
+
+function toReadableFile(bytes: Uint8Array): ReadableFile {
+  return {
+    size: async () => bytes.length,
+    read: async (target, length, offset) => {
+      target.set(bytes.subarray(offset, offset + length));
+      return Math.min(length, bytes.length - offset);
+    },
+  };
 }
 
 const getRecordOffset = (index: number): number => 16 + index * recordBytes;
@@ -52,23 +64,29 @@ describe("log tail classification", () => {
     const file = await disk.open(`${directory}/log.1`, "r");
     const bytes = new Uint8Array(await file.size());
     await file.read(bytes, bytes.length, 0);
-    const read = async (target: Uint8Array, length: number, offset: number): Promise<number> => {
-      target.set(bytes.subarray(offset, offset + length));
-      return Math.min(length, bytes.length - offset);
-    };
     const misclassifiedFlips: string[] = [];
     for (let offset = 16; offset <= 16 + 12 + body.length; offset += offset < 70 || offset > 1110 ? 1 : 104)
       for (let bit = 1; bit < 256; bit *= 2) {
         bytes[offset] ^= bit;
-        const { end, tail } = await readLog(
-          { read, size: async () => bytes.length },
-          1 << 20,
-          () => undefined,
-        );
+        const { end, tail } = await readLog(toReadableFile(bytes), 1 << 20, () => undefined);
         if (classifyTail(end, tail) !== "damaged") misclassifiedFlips.push(`bit ${bit} at offset ${offset}`);
         bytes[offset] ^= bit;
       }
     expect(misclassifiedFlips).to.deep.equal([]);
+  });
+
+  it("does not report records that a running server appends during the scan as corruption", async () => {
+    const laterBytes = await createLog(7000);
+    // The log ends shortly before the end of the reader's first chunk.
+    const bytes = laterBytes.slice().fill(0, getRecordOffset(6850));
+    const { recordCount, end, tail } = await readLog(
+      toReadableFile(bytes),
+      1 << 20,
+      (_bytes, _start, _end, offset) => {
+        if (offset === getRecordOffset(0)) bytes.set(laterBytes);
+      },
+    );
+    expect([recordCount, classifyTail(end, tail)]).to.deep.equal([6850, "clean"]);
   });
 
   const cases: [
@@ -149,6 +167,18 @@ describe("log tail classification", () => {
       1200,
       (bytes) => void bytes.fill(0, 0, 512),
       "0 records, lostHeader, damaged, 1001 after",
+    ],
+    [
+      "a long zeroed range at a record boundary followed by at most one batch of records",
+      200,
+      (bytes) => void bytes.fill(0, getRecordOffset(3), getRecordOffset(100)),
+      "3 records, zeroHead, torn, 100 after",
+    ],
+    [
+      "1 MiB of zeros at a record boundary followed by more than one batch of records",
+      8000,
+      (bytes) => void bytes.fill(0, getRecordOffset(3), getRecordOffset(3) + 1024 * 1024),
+      "3 records, zeroHead, damaged, 1001 after",
     ],
     ["an all-zero file", 3, (bytes) => void bytes.fill(0), "0 records, empty, torn, 0 after"],
     ["a wrong magic number", 3, (bytes) => void (bytes[0] = 1), "0 records, badMagic, damaged, 0 after"],

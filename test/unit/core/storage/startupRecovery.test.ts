@@ -1,4 +1,5 @@
 import {
+  appendFileSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -463,6 +464,20 @@ describe("data directory handling during recovery", () => {
       const { lastZxid, warnings } = await runRecovery(dir);
       expect([lastZxid, warnings.length]).to.deep.equal(["0x0", 1]);
       expect(warnings[0]).to.match(/unnamed\/backup looks like a snapshot, but is not read/);
+    }));
+
+  it("checks a long zeroed range for later records only in the newest log", () =>
+    withGoldenCopy("damaged_no_padding/data/version-2", async (dir) => {
+      await writeErrorLog(dir, 8n);
+      const record = readFileSync(join(dir, "log.8")).subarray(16);
+      appendFileSync(
+        join(dir, "log.8"),
+        Buffer.concat([Buffer.alloc(128 * 1024), ...Array(1001).fill(record)]),
+      );
+      expect((await runRecovery(dir)).error).to.include({ code: "DAMAGED_LOG" });
+      // ZooKeeper and earlier releases take the zeros for the end of the log, and continue in a new log.
+      await writeErrorLog(dir, 9n);
+      expect(await runRecovery(dir)).to.include({ lastZxid: "0x9", error: null });
     }));
 
   it("removes temporary files left by unfinished snapshots", () =>
