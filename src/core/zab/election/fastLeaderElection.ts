@@ -131,10 +131,10 @@ export class FastLeaderElection {
   readonly #roundVotes = new VoteTracker();
   readonly #outOfElectionVotes = new VoteTracker();
   /**
-   * This server and the voters whose latest notification names it as the leader. Unlike the vote trackers,
-   * this set also reflects notifications that arrive during the finalize wait or after the election.
+   * The leader that each voter last voted for, since the election started or the epoch was established.
+   * Unlike the vote trackers, this map includes votes that arrive during or after the finalize wait.
    */
-  #supporterSids = new Set<bigint>();
+  readonly #latestLeaderBySid = new Map<bigint, bigint>();
   readonly #backoff: ResendBackoff;
   #isFinalizing = false;
   /** True if a vote has been counted in this round. */
@@ -206,7 +206,10 @@ export class FastLeaderElection {
 
   /** True if the voters that still vote for this server form a quorum. */
   get hasQuorumSupport(): boolean {
-    return isQuorum(this.#supporterSids, this.#configs);
+    const { sid: localSid } = this.#electionState;
+    const supporterSids = new Set([localSid]);
+    for (const [sid, leader] of this.#latestLeaderBySid) if (leader === localSid) supporterSids.add(sid);
+    return isQuorum(supporterSids, this.#configs);
   }
 
   /** Starts a new election round with this server's latest epoch and zxid. */
@@ -217,7 +220,7 @@ export class FastLeaderElection {
     this.#isRunning = true;
     this.#roundVotes.clear();
     this.#outOfElectionVotes.clear();
-    this.#supporterSids = new Set([electionState.sid]);
+    this.#latestLeaderBySid.clear();
     this.#hasCountedVote = false;
     // A notification may have advanced the round to the maximum long value, in which case the increment wraps
     // around, as in Java. This server then catches up again with the servers that are still in the maximum
@@ -251,8 +254,9 @@ export class FastLeaderElection {
   /** Adopts the leader designated by a reconfiguration, without an election (QuorumPeer.updateVote). */
   setDesignatedLeader(leader: bigint, zxid: bigint, isParticipant: boolean): void {
     this.#electionState = { ...this.#electionState, isParticipant };
-    // There are no votes, so assume that every voter accepts the designated leader until it votes otherwise.
-    this.#supporterSids = new Set(leader === this.#electionState.sid ? getVoters(this.#configs) : []);
+    // Assume that a voter accepts the designated leader unless it has voted for another server.
+    for (const sid of getVoters(this.#configs))
+      if (!this.#latestLeaderBySid.has(sid)) this.#latestLeaderBySid.set(sid, leader);
     if (leader !== this.#currentVote.leader)
       this.#currentVote = { ...this.#toVote({ leader, zxid, peerEpoch: -1n }), electionEpoch: -1n };
     const learnerState = isParticipant ? PeerState.FOLLOWING : PeerState.OBSERVING;
@@ -264,6 +268,7 @@ export class FastLeaderElection {
   onEstablished(epoch: bigint): void {
     assert(this.#state !== PeerState.LOOKING, "cannot establish an epoch in the LOOKING state");
     this.#currentVote = { ...this.#currentVote, peerEpoch: epoch };
+    this.#latestLeaderBySid.clear();
   }
 
   /**
@@ -275,8 +280,7 @@ export class FastLeaderElection {
     if (this.#adoptNewerConfig(notification)) return;
     if (this.#reply(sid, notification)) return;
     if (!isPeerState(notification.state)) return;
-    if (notification.leader === this.#electionState.sid) this.#supporterSids.add(sid);
-    else this.#supporterSids.delete(sid);
+    this.#latestLeaderBySid.set(sid, notification.leader);
     if (!this.#isLooking()) {
       if (notification.state === PeerState.LOOKING) this.#earlyVotes.put(sid, notification, nowMs);
       return;

@@ -359,6 +359,8 @@ export class EpochAgreement {
         "the epoch range is exhausted; stop all servers and, on each one, copy the value in " +
           "currentEpoch to acceptedEpoch",
       );
+    if (this.#isAbandoned)
+      return this.#stepDown("voters that this server needs are electing or have elected another leader");
     this.#stepDown(timeoutMessageByPhase[this.#phase] ?? "timed out writing the epoch to disk");
   }
 
@@ -366,6 +368,7 @@ export class EpochAgreement {
     if (this.#epoch > maxEpoch || !this.#quorumView.isQuorum(this.#connectedSids)) return;
     assert(this.#epoch > this.#localState.currentEpoch, "new epoch must be greater than the current epoch");
     this.#phase = "acceptedOnDisk";
+    this.#isAbandoned = false;
     this.#deadlineMs = this.#startMs + this.#phaseTimeoutMs;
     this.#deps.writeAcceptedEpoch(this.#epoch);
   }
@@ -400,6 +403,7 @@ export class EpochAgreement {
 
   #enterPhase(phase: AgreementPhase, nowMs: number): void {
     this.#phase = phase;
+    this.#isAbandoned = false;
     this.#deadlineMs = nowMs + this.#phaseTimeoutMs;
   }
 

@@ -168,6 +168,13 @@ describe("FastLeaderElection", () => {
     expect(peer.election.hasQuorumSupport).to.equal(false);
   });
 
+  it("lacks quorum support if the voters chose another server before it became the designated leader", () => {
+    const peer = new TestPeer();
+    for (const sid of [1n, 3n]) peer.receive(sid, { leader: 3n });
+    peer.election.setDesignatedLeader(2n, 5n, true);
+    expect(peer.election.hasQuorumSupport).to.equal(false);
+  });
+
   it("sends its initial vote to all other voters", () => {
     const peer = new TestPeer().startElection();
     expect(peer.sent.map(([, { state, config }]) => [state, config])).to.deep.equal([

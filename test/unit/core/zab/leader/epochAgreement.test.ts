@@ -6,6 +6,7 @@ import { MajorityQuorum } from "../../../../../src/core/zab/quorum/quorumConfig.
 const timeoutMs = 1000;
 const observerSid = 9n;
 const connectGraceMs = 100;
+const abandonedReason = "voters that this server needs are electing or have elected another leader";
 const leaderSummary = { currentEpoch: 3, lastZxid: makeZxid(3, 7) };
 
 /**
@@ -121,7 +122,7 @@ describe("EpochAgreement", () => {
     agreement.onVoterLooking(2n, connectGraceMs + 5);
     expect(agreement.deadlineMs).to.equal(connectGraceMs + 5);
     agreement.tick(connectGraceMs + 5);
-    expect(actions).to.deep.equal(["timed out waiting for a quorum to connect"]);
+    expect(actions).to.deep.equal([abandonedReason]);
   });
 
   it("gives up early during sync if too few voters remain connected to reach a quorum", () => {
@@ -138,7 +139,7 @@ describe("EpochAgreement", () => {
     agreement.onVoterLooking(2n, connectGraceMs);
     agreement.onSyncProgress(connectGraceMs);
     agreement.tick(connectGraceMs);
-    expect(actions).to.deep.equal(["timed out waiting for a quorum to sync"]);
+    expect(actions).to.deep.equal([abandonedReason]);
   });
 
   it("steps down after the grace period if its voters have voted for another server", () => {
@@ -147,10 +148,7 @@ describe("EpochAgreement", () => {
     expect(agreement.deadlineMs).to.equal(timeoutMs);
     agreement.onSupportLost(connectGraceMs);
     agreement.tick(connectGraceMs);
-    expect([agreement.isAbandoned, actions]).to.deep.equal([
-      true,
-      ["timed out waiting for a quorum to connect"],
-    ]);
+    expect([agreement.isAbandoned, actions]).to.deep.equal([true, [abandonedReason]]);
   });
 
   it("ignores changed votes while a quorum is connected", () => {
