@@ -503,22 +503,22 @@ async function copyDataFiles(dirs: StorageDirs, targetDir: string, options: Copy
   for (const { name, path } of logs) {
     signal.throwIfAborted();
     setProgress(`copying ${name}`);
-    await copyLog(path, join(targetDir, name));
+    await copyLog(path, join(targetDir, name), name === logs.at(-1)?.name);
   }
 }
 
 /** Copies a log up to its last complete transaction, omitting any record that the server is still writing. */
-async function copyLog(sourcePath: string, targetPath: string): Promise<void> {
-  const endOffset = await findValidEndOffset(sourcePath);
+async function copyLog(sourcePath: string, targetPath: string, isNewestLog: boolean): Promise<void> {
+  const endOffset = await findValidEndOffset(sourcePath, isNewestLog);
   if (endOffset === 0) return;
   await pipeline(createReadStream(sourcePath, { end: endOffset - 1 }), createWriteStream(targetPath));
   await syncFile(targetPath);
 }
 
 /** Returns the end offset of the last complete transaction in a log, or 0 if there is none. */
-async function findValidEndOffset(path: string): Promise<number> {
+async function findValidEndOffset(path: string, isNewestLog: boolean): Promise<number> {
   for (let previousOffset = -1; ;) {
-    const scan = await scanLog(path, maxRecordBytes, () => undefined);
+    const scan = await scanLog(path, maxRecordBytes, () => undefined, isNewestLog);
     if (classifyTailStrictly(scan.end, scan.tail) !== "damaged") return scan.validEndOffset;
     // A record that the server is still writing can look corrupt, so fail only if two scans stop at the same
     // offset.

@@ -44,9 +44,11 @@ export interface LogSummary {
 /** Reads all logs, oldest first, including those that are not needed at startup. */
 export async function summarizeLogs({ dirs, maxJuteLength }: DataLocation): Promise<LogSummary[]> {
   const summaries: LogSummary[] = [];
-  for (const { path, zxid } of await listLogs(dirs.logs)) {
+  const logs = await listLogs(dirs.logs);
+  for (const { path, zxid } of logs) {
     setProgress(`reading ${path}`);
-    summaries.push(await summarizeLog(path, zxid, maxJuteLength, summaries.at(-1)?.lastTimeMs ?? 0));
+    const previousTimeMs = summaries.at(-1)?.lastTimeMs ?? 0;
+    summaries.push(await summarizeLog(path, zxid, maxJuteLength, previousTimeMs, path === logs.at(-1)?.path));
   }
   return summaries;
 }
@@ -56,12 +58,13 @@ async function summarizeLog(
   fileZxid: bigint,
   maxJuteLength: number,
   previousTimeMs: number,
+  isNewestLog: boolean,
 ): Promise<LogSummary> {
   let firstZxid: bigint | null = null;
   let lastZxid: bigint | null = null;
   let lastTimeMs = previousTimeMs;
   let clockJump: ClockJump | null = null;
-  const scan = await scanLog(path, maxJuteLength, (bytes, start, end) => {
+  const onRecord: RecordCallback = (bytes, start, end) => {
     const zxid = readRecordZxid(bytes, start, end);
     if (zxid < 0n) return;
     firstZxid ??= zxid;
@@ -74,7 +77,8 @@ async function summarizeLog(
     )
       clockJump = { zxid, fromMs: lastTimeMs, toMs };
     lastTimeMs = toMs;
-  });
+  };
+  const scan = await scanLog(path, maxJuteLength, onRecord, isNewestLog);
   const { mtimeMs } = await stat(path);
   const tailStatus = classifyTail(scan.end, scan.tail);
   return {

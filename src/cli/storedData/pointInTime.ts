@@ -74,10 +74,11 @@ export async function scanLog(
   path: string,
   maxBodyBytes: number,
   onTxn: (bytes: Uint8Array, start: number, end: number) => void,
+  isNewestLog = true,
 ): Promise<LogScan> {
   const file = await nodeFileSystem.open(path, "r");
   try {
-    return await readLog(file, maxBodyBytes, onTxn);
+    return await readLog(file, maxBodyBytes, onTxn, isNewestLog);
   } finally {
     await file.close();
   }

@@ -1,4 +1,5 @@
 import { adler32 } from "../../../protocol/checksums.ts";
+import { getEpoch } from "../../../protocol/zxidAndHex.ts";
 import type { ReadableFile } from "./fileSystem.ts";
 import {
   endOfRecordMarker,
@@ -27,13 +28,16 @@ const maxBatchTxns = 1000;
 interface TailAnalysis {
   /** Length of the tail, up to its last nonzero byte. */
   readonly bytes: number;
-  /**
-   * Number of valid records after the corrupt region. Counting stops once the maximum batch size is exceeded.
-   */
+  /** Number of valid records after the corrupt region, within `maxTailBytes`. */
   readonly trailingRecords: number;
   /** Zxids of the first and last valid records after the corrupt region, or 0 if there are none. */
   readonly firstTrailingZxid: bigint;
   readonly lastTrailingZxid: bigint;
+  /**
+   * Number of transactions after the first invalid record. This includes unreadable transactions if the zxids
+   * reveal how many there are.
+   */
+  readonly trailingTxns: number;
   /** Whether the corrupt region includes a zeroed sector, or starts with zeros up to a sector boundary. */
   readonly isSectorMissing: boolean;
   /** Whether the first invalid record can be explained by a single bit flip but not by a lost sector. */
@@ -47,6 +51,7 @@ const emptyTail: TailAnalysis = {
   trailingRecords: 0,
   firstTrailingZxid: 0n,
   lastTrailingZxid: 0n,
+  trailingTxns: 0,
   isSectorMissing: false,
   hasBitFlip: false,
   hasWrongLength: false,
@@ -63,7 +68,7 @@ function inspectTail(bytes: Uint8Array, end: number, fileOffset: number, maxBody
   let firstTrailingZxid = 0n;
   let lastTrailingZxid = 0n;
   let pos = 0;
-  while (pos + recordHeaderBytes + minBodyBytes < end && trailingRecords <= maxBatchTxns) {
+  while (pos + recordHeaderBytes + minBodyBytes < end) {
     const next = findRecordEnd(bytes, view, pos, end, maxBodyBytes);
     if (next < 0) {
       pos++;
@@ -85,7 +90,12 @@ function inspectTail(bytes: Uint8Array, end: number, fileOffset: number, maxBody
   const record = bytes.subarray(0, corruptEndOffset);
   const hasBitFlip = findFlipOffsets(record).some(isInWrittenSector);
   const hasWrongLength = hasValidBody(record) && isInWrittenSector(lengthOffset);
-  const trailingInfo = { trailingRecords, firstTrailingZxid, lastTrailingZxid };
+  const trailingInfo = {
+    trailingRecords,
+    firstTrailingZxid,
+    lastTrailingZxid,
+    trailingTxns: trailingRecords,
+  };
   return { bytes: end, ...trailingInfo, isSectorMissing, hasBitFlip, hasWrongLength };
 }
 
@@ -186,7 +196,7 @@ export type TailStatus = "clean" | "torn" | "damaged";
  */
 export function classifyTail(end: LogEnd, tail: TailAnalysis): TailStatus {
   if (tail.hasBitFlip) return "damaged";
-  const isWithinOneBatch = tail.isSectorMissing && tail.trailingRecords <= maxBatchTxns;
+  const isWithinOneBatch = tail.isSectorMissing && tail.trailingTxns <= maxBatchTxns;
   switch (end.kind) {
     case "end":
       return "clean";
@@ -231,24 +241,30 @@ const chunkBytes = 1024 * 1024;
 /** Maximum number of bytes after the corruption that are searched for valid records. */
 const maxTailBytes = 64 * 1024 * 1024;
 /**
- * Number of bytes after the last record that must be zero for the log to end cleanly. This exceeds 1 MiB, so
- * that a lost file system block or RAID chunk of that size is not mistaken for padding. Checking all 64 MiB
- * of padding would add about 80 ms to every restart.
+ * Number of zero bytes that end the newest log. This exceeds 1 MiB, so that a lost file system block or RAID
+ * chunk of that size is not mistaken for padding. Checking all 64 MiB of padding would add about 80 ms to
+ * every restart.
  */
-const defaultPaddingCheckBytes = (1024 + 8) * 1024;
+const newestLogPaddingBytes = (1024 + 8) * 1024;
+/**
+ * Number of zero bytes that end a log other than the newest. Stale records may follow them, because ZooKeeper
+ * and earlier releases stop reading at the zeros and continue in a new log. That log reveals any gap.
+ */
+const olderLogPaddingBytes = 8 * 1024;
 
 /**
  * Reads a log one record at a time. `onRecord` receives each body as bytes[start, end), which is only valid
  * during the call, and the record's offset in the file. Only one chunk is held in memory, or one record if
  * that is larger.
  *
- * @param paddingCheckBytes How far to look for data after a zeroed record header.
+ * @param isNewestLog The end of the newest log is checked more strictly, because no later log can reveal
+ *   missing transactions.
  */
 export async function readLog(
   file: ReadableFile,
   maxBodyBytes: number,
   onRecord: (bytes: Uint8Array, start: number, end: number, offset: number) => void,
-  paddingCheckBytes = defaultPaddingCheckBytes,
+  isNewestLog = true,
 ): Promise<LogScan> {
   const fileBytes = await file.size();
   const headerProblem = await checkHeader(file, fileBytes);
@@ -259,6 +275,7 @@ export async function readLog(
   }
   const readWindow = new ReadWindow(file, logHeaderBytes, Math.min(chunkBytes, fileBytes));
   let recordCount = 0;
+  let lastRecordOffset = 0;
   for (;;) {
     const remainingBytes = fileBytes - readWindow.position;
     const view = parseRecord(
@@ -273,20 +290,50 @@ export async function readLog(
     } else if (view.kind === "record") {
       onRecord(readWindow.bytes, view.start, view.end, readWindow.position);
       recordCount++;
+      lastRecordOffset = readWindow.position;
       readWindow.advance(view.next);
     } else {
       const validEndOffset = readWindow.position;
+      const paddingBytes = isNewestLog ? newestLogPaddingBytes : olderLogPaddingBytes;
       const hasHole =
-        view.kind === "end" &&
-        !(await readWindow.startsWithZeros(Math.min(remainingBytes, paddingCheckBytes))) &&
-        // Reread the header, because a running server may have appended records since it was buffered.
-        (await new ReadWindow(file, validEndOffset, recordHeaderBytes).startsWithZeros(recordHeaderBytes));
+        view.kind === "end" && !(await readWindow.startsWithZeros(Math.min(remainingBytes, paddingBytes)));
       const end: LogEnd = hasHole ? { kind: "zeroHead", length: 0 } : view;
-      const tail =
-        end.kind === "end" ? emptyTail : await readTail(file, validEndOffset, fileBytes, maxBodyBytes);
-      return { end, validEndOffset, fileBytes, recordCount, tail };
+      const scan = { validEndOffset, fileBytes, recordCount };
+      if (end.kind === "end" || (await wasAppendedDuringScan(file, end, validEndOffset, fileBytes)))
+        return { ...scan, end: { kind: "end", length: 0 }, tail: emptyTail };
+      const tail = await readTail(file, validEndOffset, fileBytes, maxBodyBytes);
+      if (!isNewestLog || recordCount === 0 || tail.trailingRecords === 0) return { ...scan, end, tail };
+      const trailingTxns = await countTrailingTxns(file, lastRecordOffset, tail);
+      return { ...scan, end, tail: { ...tail, trailingTxns } };
     }
   }
+}
+
+/** Returns whether the log only seems to end abnormally, because a running server has appended to it. */
+async function wasAppendedDuringScan(
+  file: ReadableFile,
+  { kind }: LogEnd,
+  validEndOffset: number,
+  fileBytes: number,
+): Promise<boolean> {
+  if (kind === "cutHead" || kind === "cutRecord") return (await file.size()) > fileBytes;
+  if (kind !== "zeroHead") return false;
+  const header = new Uint8Array(recordHeaderBytes);
+  await file.read(header, header.length, validEndOffset);
+  return !isZeroFilled(header, 0, header.length);
+}
+
+/** See `TailAnalysis.trailingTxns`. Zxids are consecutive only within an epoch. */
+async function countTrailingTxns(
+  file: ReadableFile,
+  lastRecordOffset: number,
+  { trailingRecords, lastTrailingZxid }: TailAnalysis,
+): Promise<number> {
+  const bytes = new Uint8Array(8);
+  await file.read(bytes, bytes.length, lastRecordOffset + recordHeaderBytes + bodyZxidOffset);
+  const firstInvalidZxid = new DataView(bytes.buffer).getBigInt64(0) + 1n;
+  if (getEpoch(firstInvalidZxid) !== getEpoch(lastTrailingZxid)) return trailingRecords;
+  return Math.max(trailingRecords, Number(lastTrailingZxid - firstInvalidZxid));
 }
 
 async function checkHeader(

@@ -33,12 +33,6 @@ import type { RecoveryListener, RecoveryOptions, SnapshotSink, TxnSink } from ".
 /** Replay progress is logged for logs larger than this many bytes. */
 const largeLogBytes = 64 * 1024 * 1024;
 
-/**
- * Number of zero bytes that end a log other than the newest. Stale records may follow them, because ZooKeeper
- * and earlier releases stop reading at the zeros and continue in a new log. That log reveals any gap.
- */
-const olderLogPaddingBytes = 8 * 1024;
-
 interface ReplayOptions {
   readonly maxJuteLength: number;
   /** True for an ensemble member, which can fetch its data from a leader. */
@@ -82,7 +76,7 @@ async function replayLogs(
       const onRecord = (bytes: Uint8Array, start: number, end: number, offset: number): void => {
         if (orderChecker.accept(bytes, start, end, path, offset)) sink.applyTxn(bytes, start, end);
       };
-      scan = await readLog(file, maxJuteLength, onRecord, isNewestLog ? undefined : olderLogPaddingBytes);
+      scan = await readLog(file, maxJuteLength, onRecord, isNewestLog);
       if (scan.tail.hasWrongLength && (canSyncFromLeader || !isNewestLog))
         throw createCorruptLogError(path, scan, orderChecker.lastZxid);
       checkLogTail(scan, path, isNewestLog, orderChecker.lastZxid, listener);
@@ -145,7 +139,7 @@ function describeLocation(path: string, { validEndOffset, end }: LogScan): strin
 function createCorruptLogError(path: string, scan: LogScan, lastZxid: bigint): ZabraError {
   const { trailingRecords, firstTrailingZxid, lastTrailingZxid } = scan.tail;
   const trailingSuffix =
-    trailingRecords === 0
+    trailingRecords === 0 || lastTrailingZxid <= lastZxid
       ? ""
       : `, including the intact transactions ${formatHex(firstTrailingZxid)} to ${formatHex(lastTrailingZxid)}`;
   return new ZabraError(

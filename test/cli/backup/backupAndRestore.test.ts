@@ -20,7 +20,7 @@ import { expect } from "chai";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 import { loadValidBackups } from "../../harness/backupFixtures.ts";
-import { getGoldenDiskPath } from "../../harness/goldenDisk.ts";
+import { getGoldenDiskPath, withGoldenCopy } from "../../harness/goldenDisk.ts";
 import { skipUnless } from "../../harness/platform.ts";
 import { zabraArgs } from "../../harness/zabraCommand.ts";
 import { runCli, startCli } from "../cliProcess.ts";
@@ -186,6 +186,18 @@ describe("the backup and restore tooling", function () {
     expect(code).to.equal(1);
     expect(stderr).to.include("is corrupt at offset");
   });
+
+  it("ignores stale records after the padding of an older log, as recovery does", () =>
+    withGoldenCopy("damaged_no_padding/data", async (dataDir) => {
+      const logPath = join(dataDir, "version-2", "log.1");
+      const log = readFileSync(logPath);
+      const restartedServer = await startServer({ port: 0, dataDir });
+      await (await connect(restartedServer.connectString)).close();
+      await restartedServer.stop();
+      writeFileSync(logPath, Buffer.concat([log, Buffer.alloc(16 * 1024), ...Array(200).fill(log)]));
+      const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir);
+      expect(code, stderr).to.equal(0);
+    }));
 
   it("warns if the server's newest snapshot is corrupt, and still backs up all writes", async () => {
     await zk.create("/app", "value");

@@ -89,6 +89,14 @@ describe("log tail classification", () => {
     expect([recordCount, classifyTail(end, tail)]).to.deep.equal([6850, "clean"]);
   });
 
+  it("does not report a torn write if the file grows during the scan", async () => {
+    const bytes = await createLog(3);
+    let fileBytes = getRecordOffset(2) + 60;
+    const file = { ...toReadableFile(bytes), size: async () => fileBytes };
+    const { recordCount, end, tail } = await readLog(file, 1 << 20, () => (fileBytes = bytes.length));
+    expect([recordCount, classifyTail(end, tail)]).to.deep.equal([2, "clean"]);
+  });
+
   const cases: [
     what: string,
     count: number,
@@ -148,7 +156,7 @@ describe("log tail classification", () => {
       "a lost sector followed by more than one batch of records",
       1200,
       (bytes) => void bytes.fill(0, 512, 1024),
-      "3 records, noEndMark, damaged, 1001 after",
+      "3 records, noEndMark, damaged, 1193 after",
     ],
     [
       "a zeroed range smaller than a sector",
@@ -166,7 +174,7 @@ describe("log tail classification", () => {
       "a lost first sector followed by more than one batch of records",
       1200,
       (bytes) => void bytes.fill(0, 0, 512),
-      "0 records, lostHeader, damaged, 1001 after",
+      "0 records, lostHeader, damaged, 1196 after",
     ],
     [
       "a long zeroed range at a record boundary followed by at most one batch of records",
@@ -178,7 +186,19 @@ describe("log tail classification", () => {
       "1 MiB of zeros at a record boundary followed by more than one batch of records",
       8000,
       (bytes) => void bytes.fill(0, getRecordOffset(3), getRecordOffset(3) + 1024 * 1024),
-      "3 records, zeroHead, damaged, 1001 after",
+      "3 records, zeroHead, damaged, 1143 after",
+    ],
+    [
+      "a zeroed range of one batch followed by one record",
+      1004,
+      (bytes) => void bytes.fill(0, 512, getRecordOffset(1003)),
+      "3 records, noEndMark, torn, 1 after",
+    ],
+    [
+      "a zeroed range of more than one batch followed by one record",
+      1005,
+      (bytes) => void bytes.fill(0, 512, getRecordOffset(1004)),
+      "3 records, noEndMark, damaged, 1 after",
     ],
     ["an all-zero file", 3, (bytes) => void bytes.fill(0), "0 records, empty, torn, 0 after"],
     ["a wrong magic number", 3, (bytes) => void (bytes[0] = 1), "0 records, badMagic, damaged, 0 after"],
