@@ -13,7 +13,7 @@ import {
 } from "../../core/storage/fileNames.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
-import { classifyTailStrictly } from "../../core/storage/logReader.ts";
+import { classifyTailStrictly, findLastWrittenLog } from "../../core/storage/logReader.ts";
 import { detectCompression } from "../../core/storage/snapshotFormat.ts";
 import { fsyncDirectory } from "../../node/durableWrites.ts";
 import { delay, monotonicMs, wallMs } from "../../node/realTime.ts";
@@ -500,10 +500,12 @@ async function copyDataFiles(dirs: StorageDirs, targetDir: string, options: Copy
     }
     await syncFile(targetPath);
   }
-  for (const { name, path } of logs) {
+  const logPaths = logs.map(({ path }) => path);
+  const lastWrittenIndex = await findLastWrittenLog(nodeFileSystem, logPaths, maxRecordBytes);
+  for (const [index, { name, path }] of logs.entries()) {
     signal.throwIfAborted();
     setProgress(`copying ${name}`);
-    await copyLog(path, join(targetDir, name), name === logs.at(-1)?.name);
+    await copyLog(path, join(targetDir, name), index >= lastWrittenIndex);
   }
 }
 

@@ -5,7 +5,13 @@ import { getTxnPaths, readTxn } from "../../core/requests/writes/txnOp.ts";
 import type { ReadableFile } from "../../core/storage/fileSystem.ts";
 import { parseRecord } from "../../core/storage/logFormat.ts";
 import { readRecordZxid } from "../../core/storage/logGapsAndDuplicates.ts";
-import { classifyTail, readLog, type LogScan, type TailStatus } from "../../core/storage/logReader.ts";
+import {
+  classifyTail,
+  findLastWrittenLog,
+  readLog,
+  type LogScan,
+  type TailStatus,
+} from "../../core/storage/logReader.ts";
 import { readInt64 } from "../../core/tree/znode/statLayout.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { listLogs, scanLog } from "../storedData/pointInTime.ts";
@@ -45,10 +51,12 @@ export interface LogSummary {
 export async function summarizeLogs({ dirs, maxJuteLength }: DataLocation): Promise<LogSummary[]> {
   const summaries: LogSummary[] = [];
   const logs = await listLogs(dirs.logs);
-  for (const { path, zxid } of logs) {
+  const paths = logs.map(({ path }) => path);
+  const lastWrittenIndex = await findLastWrittenLog(nodeFileSystem, paths, maxJuteLength);
+  for (const [index, { path, zxid }] of logs.entries()) {
     setProgress(`reading ${path}`);
     const previousTimeMs = summaries.at(-1)?.lastTimeMs ?? 0;
-    summaries.push(await summarizeLog(path, zxid, maxJuteLength, previousTimeMs, path === logs.at(-1)?.path));
+    summaries.push(await summarizeLog(path, zxid, maxJuteLength, previousTimeMs, index >= lastWrittenIndex));
   }
   return summaries;
 }

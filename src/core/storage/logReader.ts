@@ -1,6 +1,6 @@
 import { adler32 } from "../../../protocol/checksums.ts";
 import { getEpoch } from "../../../protocol/zxidAndHex.ts";
-import type { ReadableFile } from "./fileSystem.ts";
+import type { FileSystem, ReadableFile } from "./fileSystem.ts";
 import {
   endOfRecordMarker,
   isZeroFilled,
@@ -257,8 +257,8 @@ const olderLogPaddingBytes = 8 * 1024;
  * during the call, and the record's offset in the file. Only one chunk is held in memory, or one record if
  * that is larger.
  *
- * @param isNewestLog The end of the newest log is checked more strictly, because no later log can reveal
- *   missing transactions.
+ * @param isNewestLog Whether no later log has transactions (see `findLastWrittenLog`). If so, the end of this
+ *   log is checked more strictly, because nothing else can reveal missing transactions.
  */
 export async function readLog(
   file: ReadableFile,
@@ -327,13 +327,49 @@ async function wasAppendedDuringScan(
 async function countTrailingTxns(
   file: ReadableFile,
   lastRecordOffset: number,
-  { trailingRecords, lastTrailingZxid }: TailAnalysis,
+  { bytes: tailBytes, trailingRecords, lastTrailingZxid }: TailAnalysis,
 ): Promise<number> {
   const bytes = new Uint8Array(8);
   await file.read(bytes, bytes.length, lastRecordOffset + recordHeaderBytes + bodyZxidOffset);
   const firstInvalidZxid = new DataView(bytes.buffer).getBigInt64(0) + 1n;
   if (getEpoch(firstInvalidZxid) !== getEpoch(lastTrailingZxid)) return trailingRecords;
-  return Math.max(trailingRecords, Number(lastTrailingZxid - firstInvalidZxid));
+  const txnCount = Number(lastTrailingZxid - firstInvalidZxid);
+  // If that many transactions cannot fit, the trailing record is part of another log, stored in a znode.
+  const isPlausible = txnCount * (recordHeaderBytes + minBodyBytes) <= tailBytes;
+  return isPlausible ? Math.max(trailingRecords, txnCount) : trailingRecords;
+}
+
+/**
+ * Returns the index of the newest log that starts with a valid record, or 0 if there is none. A crash can
+ * leave a newer log without any transactions.
+ *
+ * @param paths The logs, oldest first.
+ */
+export async function findLastWrittenLog(
+  fileSystem: FileSystem,
+  paths: readonly string[],
+  maxBodyBytes: number,
+): Promise<number> {
+  for (let index = paths.length - 1; index > 0; index--) {
+    const file = await fileSystem.open(paths[index], "r");
+    try {
+      if (await startsWithRecord(file, maxBodyBytes)) return index;
+    } finally {
+      await file.close();
+    }
+  }
+  return 0;
+}
+
+async function startsWithRecord(file: ReadableFile, maxBodyBytes: number): Promise<boolean> {
+  const fileBytes = await file.size();
+  if ((await checkHeader(file, fileBytes)) !== null) return false;
+  const readWindow = new ReadWindow(file, logHeaderBytes, sectorBytes);
+  for (;;) {
+    const view = parseRecord(readWindow.bytes, 0, readWindow.end, fileBytes - logHeaderBytes, maxBodyBytes);
+    if (view.kind !== "more") return view.kind === "record";
+    await readWindow.fill(view.bytes);
+  }
 }
 
 async function checkHeader(

@@ -25,7 +25,7 @@ import {
   readRecordZxid,
   ZxidOrderChecker,
 } from "./logGapsAndDuplicates.ts";
-import { classifyTail, readLog, type LogScan } from "./logReader.ts";
+import { classifyTail, findLastWrittenLog, readLog, type LogScan } from "./logReader.ts";
 import { inspectSnapshot } from "./snapshotFormat.ts";
 import { readSnapshot, type Inflater } from "./snapshotReader.ts";
 import type { RecoveryListener, RecoveryOptions, SnapshotSink, TxnSink } from "./types.ts";
@@ -57,9 +57,11 @@ async function replayLogs(
   while (firstIndex + 1 < logs.length && logs[firstIndex + 1].zxid <= snapshotZxid + 1n) firstIndex++;
   const neededLogs = logs.slice(firstIndex);
   const orderChecker = new ZxidOrderChecker(snapshotZxid, listener.warn.bind(listener));
+  const paths = neededLogs.map(({ name }) => `${dirs.logs}/${name}`);
+  const lastWrittenIndex = await findLastWrittenLog(fileSystem, paths, maxJuteLength);
   let isAfterTornLog = false;
   for (const [i, log] of neededLogs.entries()) {
-    const path = `${dirs.logs}/${log.name}`;
+    const path = paths[i];
     const isNewestLog = i === neededLogs.length - 1;
     if (neededLogs.length > 1 || log.size > largeLogBytes) listener.onProgress(`replaying log ${log.name}`);
     const file = await fileSystem.open(path, isNewestLog ? "r+" : "r");
@@ -76,7 +78,7 @@ async function replayLogs(
       const onRecord = (bytes: Uint8Array, start: number, end: number, offset: number): void => {
         if (orderChecker.accept(bytes, start, end, path, offset)) sink.applyTxn(bytes, start, end);
       };
-      scan = await readLog(file, maxJuteLength, onRecord, isNewestLog);
+      scan = await readLog(file, maxJuteLength, onRecord, i >= lastWrittenIndex);
       if (scan.tail.hasWrongLength && (canSyncFromLeader || !isNewestLog))
         throw createCorruptLogError(path, scan, orderChecker.lastZxid);
       checkLogTail(scan, path, isNewestLog, orderChecker.lastZxid, listener);

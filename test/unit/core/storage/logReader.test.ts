@@ -200,6 +200,13 @@ describe("log tail classification", () => {
       (bytes) => void bytes.fill(0, 512, getRecordOffset(1004)),
       "3 records, noEndMark, damaged, 1 after",
     ],
+    [
+      "a lost sector followed by a record from another log, which znode data may contain",
+      5000,
+      (bytes) =>
+        Buffer.concat([bytes.fill(0, 512, 1024).subarray(0, 1024), bytes.subarray(getRecordOffset(4999))]),
+      "3 records, noEndMark, torn, 1 after",
+    ],
     ["an all-zero file", 3, (bytes) => void bytes.fill(0), "0 records, empty, torn, 0 after"],
     ["a wrong magic number", 3, (bytes) => void (bytes[0] = 1), "0 records, badMagic, damaged, 0 after"],
     [

@@ -466,7 +466,7 @@ describe("data directory handling during recovery", () => {
       expect(warnings[0]).to.match(/unnamed\/backup looks like a snapshot, but is not read/);
     }));
 
-  it("checks a long zeroed range for later records only in the newest log", () =>
+  it("checks a long zeroed range for later records only in the newest log that has transactions", () =>
     withGoldenCopy("damaged_no_padding/data/version-2", async (dir) => {
       await writeErrorLog(dir, 8n);
       const record = readFileSync(join(dir, "log.8")).subarray(16);
@@ -475,6 +475,12 @@ describe("data directory handling during recovery", () => {
         Buffer.concat([Buffer.alloc(128 * 1024), ...Array(1001).fill(record)]),
       );
       expect((await runRecovery(dir)).error).to.include({ code: "DAMAGED_LOG" });
+      // A later log without transactions cannot reveal the gap.
+      for (const bytes of [readFileSync(join(dir, "log.8")).subarray(0, 16), Buffer.alloc(4096)]) {
+        writeFileSync(join(dir, "log.900"), bytes);
+        expect((await runRecovery(dir)).error).to.include({ code: "DAMAGED_LOG" });
+      }
+      rmSync(join(dir, "log.900"));
       // ZooKeeper and earlier releases take the zeros for the end of the log, and continue in a new log.
       await writeErrorLog(dir, 9n);
       expect(await runRecovery(dir)).to.include({ lastZxid: "0x9", error: null });
