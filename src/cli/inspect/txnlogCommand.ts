@@ -3,6 +3,7 @@ import { JuteError } from "../../../protocol/jute/juteError.ts";
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { readTxn } from "../../core/requests/writes/txnOp.ts";
+import { parseLogName } from "../../core/storage/fileNames.ts";
 import { describeLogEnd } from "../../core/storage/logFormat.ts";
 import { classifyTailStrictly, readLog, type LogScan } from "../../core/storage/logReader.ts";
 import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
@@ -51,7 +52,7 @@ async function printLog(path: string, isJson: boolean, output: LineWriter): Prom
     const reader = new JuteReader(new Uint8Array(0));
     reader.lengthMax = maxBodyBytes;
     let unreadableRecordCount = 0;
-    const scan = await readLog(output.withBackpressure(file), maxBodyBytes, (bytes, start, end, offset) => {
+    const onRecord = (bytes: Uint8Array, start: number, end: number, offset: number): void => {
       if (output.isClosed) return;
       reader.reset(bytes, start, end);
       try {
@@ -66,7 +67,9 @@ async function printLog(path: string, isJson: boolean, output: LineWriter): Prom
             : `unreadable record at offset ${offset}: ${error.message}`,
         );
       }
-    });
+    };
+    const firstZxid = parseLogName(basename(path));
+    const scan = await readLog(output.withBackpressure(file), maxBodyBytes, onRecord, { firstZxid });
     const tailStatus = classifyTailStrictly(scan.end, scan.tail);
     output.writeLine(isJson ? JSON.stringify(toEndRow(scan, tailStatus)) : formatEndLine(scan, tailStatus));
     return tailStatus !== "damaged" && unreadableRecordCount === 0;

@@ -1,3 +1,4 @@
+import { basename } from "node:path";
 import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
@@ -78,7 +79,7 @@ export async function scanLog(
 ): Promise<LogScan> {
   const file = await nodeFileSystem.open(path, "r");
   try {
-    return await readLog(file, maxBodyBytes, onTxn, isNewestLog);
+    return await readLog(file, maxBodyBytes, onTxn, { isNewestLog, firstZxid: parseLogName(basename(path)) });
   } finally {
     await file.close();
   }

@@ -1,5 +1,4 @@
 import { adler32 } from "../../../protocol/checksums.ts";
-import { getEpoch } from "../../../protocol/zxidAndHex.ts";
 import type { FileSystem, ReadableFile } from "./fileSystem.ts";
 import {
   endOfRecordMarker,
@@ -33,11 +32,8 @@ interface TailAnalysis {
   /** Zxids of the first and last valid records after the corrupt region, or 0 if there are none. */
   readonly firstTrailingZxid: bigint;
   readonly lastTrailingZxid: bigint;
-  /**
-   * Number of transactions after the first invalid record. This includes unreadable transactions if the zxids
-   * reveal how many there are.
-   */
-  readonly trailingTxns: number;
+  /** Number of transactions in the corrupt region, or 1 if the zxids do not reveal it. */
+  readonly unreadableTxns: number;
   /** Whether the corrupt region includes a zeroed sector, or starts with zeros up to a sector boundary. */
   readonly isSectorMissing: boolean;
   /** Whether the first invalid record can be explained by a single bit flip but not by a lost sector. */
@@ -51,7 +47,7 @@ const emptyTail: TailAnalysis = {
   trailingRecords: 0,
   firstTrailingZxid: 0n,
   lastTrailingZxid: 0n,
-  trailingTxns: 0,
+  unreadableTxns: 0,
   isSectorMissing: false,
   hasBitFlip: false,
   hasWrongLength: false,
@@ -59,9 +55,15 @@ const emptyTail: TailAnalysis = {
 
 /**
  * Searches for valid records after a corrupt record. `bytes` starts at `fileOffset`, the end of the last
- * valid record. All bytes after `end` are zero.
+ * valid record. All bytes after `end` are zero. `nextZxid` is the zxid expected at `fileOffset`, if known.
  */
-function inspectTail(bytes: Uint8Array, end: number, fileOffset: number, maxBodyBytes: number): TailAnalysis {
+function inspectTail(
+  bytes: Uint8Array,
+  end: number,
+  fileOffset: number,
+  maxBodyBytes: number,
+  nextZxid: bigint | null,
+): TailAnalysis {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let corruptEndOffset = end;
   let trailingRecords = 0;
@@ -90,13 +92,27 @@ function inspectTail(bytes: Uint8Array, end: number, fileOffset: number, maxBody
   const record = bytes.subarray(0, corruptEndOffset);
   const hasBitFlip = findFlipOffsets(record).some(isInWrittenSector);
   const hasWrongLength = hasValidBody(record) && isInWrittenSector(lengthOffset);
+  const unreadableTxns = countUnreadableTxns(nextZxid, firstTrailingZxid, corruptEndOffset);
   const trailingInfo = {
     trailingRecords,
     firstTrailingZxid,
     lastTrailingZxid,
-    trailingTxns: trailingRecords,
+    unreadableTxns,
   };
   return { bytes: end, ...trailingInfo, isSectorMissing, hasBitFlip, hasWrongLength };
+}
+
+/**
+ * See `TailAnalysis.unreadableTxns`. If the zxids imply more transactions than fit in the region, then either
+ * the epoch changed or the trailing record is part of another log, stored in a znode.
+ */
+function countUnreadableTxns(
+  nextZxid: bigint | null,
+  firstTrailingZxid: bigint,
+  regionBytes: number,
+): number {
+  const count = nextZxid === null ? 0 : Number(firstTrailingZxid - nextZxid);
+  return count > 0 && count * (recordHeaderBytes + minBodyBytes) <= regionBytes ? count : 1;
 }
 
 /**
@@ -196,7 +212,8 @@ export type TailStatus = "clean" | "torn" | "damaged";
  */
 export function classifyTail(end: LogEnd, tail: TailAnalysis): TailStatus {
   if (tail.hasBitFlip) return "damaged";
-  const isWithinOneBatch = tail.isSectorMissing && tail.trailingTxns <= maxBatchTxns;
+  const txnsAfterFirstInvalid = tail.unreadableTxns - 1 + tail.trailingRecords;
+  const isWithinOneBatch = tail.isSectorMissing && txnsAfterFirstInvalid <= maxBatchTxns;
   switch (end.kind) {
     case "end":
       return "clean";
@@ -252,25 +269,34 @@ const newestLogPaddingBytes = (1024 + 8) * 1024;
  */
 const olderLogPaddingBytes = 8 * 1024;
 
+interface ReadLogOptions {
+  /**
+   * Whether no later log has transactions (see `findLastWrittenLog`). If so, the end of this log is checked
+   * more strictly, because nothing else can reveal missing transactions. Defaults to true.
+   */
+  readonly isNewestLog?: boolean;
+  /** The zxid in the file name, if any. */
+  readonly firstZxid?: bigint | null;
+}
+
 /**
  * Reads a log one record at a time. `onRecord` receives each body as bytes[start, end), which is only valid
  * during the call, and the record's offset in the file. Only one chunk is held in memory, or one record if
  * that is larger.
- *
- * @param isNewestLog Whether no later log has transactions (see `findLastWrittenLog`). If so, the end of this
- *   log is checked more strictly, because nothing else can reveal missing transactions.
  */
 export async function readLog(
   file: ReadableFile,
   maxBodyBytes: number,
   onRecord: (bytes: Uint8Array, start: number, end: number, offset: number) => void,
-  isNewestLog = true,
+  { isNewestLog = true, firstZxid = null }: ReadLogOptions = {},
 ): Promise<LogScan> {
   const fileBytes = await file.size();
   const headerProblem = await checkHeader(file, fileBytes);
   if (headerProblem !== null) {
     const tail =
-      headerProblem === "lostHeader" ? await readTail(file, 0, fileBytes, maxBodyBytes) : emptyTail;
+      headerProblem === "lostHeader"
+        ? await readTail(file, 0, fileBytes, maxBodyBytes, isNewestLog ? firstZxid : null)
+        : emptyTail;
     return { end: { kind: headerProblem, length: 0 }, validEndOffset: 0, fileBytes, recordCount: 0, tail };
   }
   const readWindow = new ReadWindow(file, logHeaderBytes, Math.min(chunkBytes, fileBytes));
@@ -301,10 +327,15 @@ export async function readLog(
       const scan = { validEndOffset, fileBytes, recordCount };
       if (end.kind === "end" || (await wasAppendedDuringScan(file, end, validEndOffset, fileBytes)))
         return { ...scan, end: { kind: "end", length: 0 }, tail: emptyTail };
-      const tail = await readTail(file, validEndOffset, fileBytes, maxBodyBytes);
-      if (!isNewestLog || recordCount === 0 || tail.trailingRecords === 0) return { ...scan, end, tail };
-      const trailingTxns = await countTrailingTxns(file, lastRecordOffset, tail);
-      return { ...scan, end, tail: { ...tail, trailingTxns } };
+      const nextZxid = recordCount === 0 ? firstZxid : (await readZxidAt(file, lastRecordOffset)) + 1n;
+      const tail = await readTail(
+        file,
+        validEndOffset,
+        fileBytes,
+        maxBodyBytes,
+        isNewestLog ? nextZxid : null,
+      );
+      return { ...scan, end, tail };
     }
   }
 }
@@ -323,20 +354,10 @@ async function wasAppendedDuringScan(
   return !isZeroFilled(header, 0, header.length);
 }
 
-/** See `TailAnalysis.trailingTxns`. Zxids are consecutive only within an epoch. */
-async function countTrailingTxns(
-  file: ReadableFile,
-  lastRecordOffset: number,
-  { bytes: tailBytes, trailingRecords, lastTrailingZxid }: TailAnalysis,
-): Promise<number> {
+async function readZxidAt(file: ReadableFile, recordOffset: number): Promise<bigint> {
   const bytes = new Uint8Array(8);
-  await file.read(bytes, bytes.length, lastRecordOffset + recordHeaderBytes + bodyZxidOffset);
-  const firstInvalidZxid = new DataView(bytes.buffer).getBigInt64(0) + 1n;
-  if (getEpoch(firstInvalidZxid) !== getEpoch(lastTrailingZxid)) return trailingRecords;
-  const txnCount = Number(lastTrailingZxid - firstInvalidZxid);
-  // If that many transactions cannot fit, the trailing record is part of another log, stored in a znode.
-  const isPlausible = txnCount * (recordHeaderBytes + minBodyBytes) <= tailBytes;
-  return isPlausible ? Math.max(trailingRecords, txnCount) : trailingRecords;
+  await file.read(bytes, bytes.length, recordOffset + recordHeaderBytes + bodyZxidOffset);
+  return new DataView(bytes.buffer).getBigInt64(0);
 }
 
 /**
@@ -404,12 +425,13 @@ async function readTail(
   validEndOffset: number,
   fileBytes: number,
   maxBodyBytes: number,
+  nextZxid: bigint | null,
 ): Promise<TailAnalysis> {
   const bytes = new Uint8Array(Math.min(fileBytes - validEndOffset, maxTailBytes));
   const bytesRead = await file.read(bytes, bytes.length, validEndOffset);
   let end = bytesRead;
   while (end > 0 && bytes[end - 1] === 0) end--;
-  return inspectTail(bytes.subarray(0, bytesRead), end, validEndOffset, maxBodyBytes);
+  return inspectTail(bytes.subarray(0, bytesRead), end, validEndOffset, maxBodyBytes, nextZxid);
 }
 
 /** A read buffer over part of a file. bytes[start, end) holds the data starting at file offset `position`. */

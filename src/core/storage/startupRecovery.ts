@@ -55,10 +55,15 @@ async function replayLogs(
   // Start with the log that contains the first transaction after the snapshot, `snapshotZxid + 1`.
   let firstIndex = 0;
   while (firstIndex + 1 < logs.length && logs[firstIndex + 1].zxid <= snapshotZxid + 1n) firstIndex++;
+  const allPaths = logs.map(({ name }) => `${dirs.logs}/${name}`);
+  // The name of a log without transactions does not show where the previous log ends.
+  if (firstIndex > 0 && logs[firstIndex].zxid <= snapshotZxid)
+    firstIndex = await findLastWrittenLog(fileSystem, allPaths.slice(0, firstIndex + 1), maxJuteLength);
   const neededLogs = logs.slice(firstIndex);
   const orderChecker = new ZxidOrderChecker(snapshotZxid, listener.warn.bind(listener));
-  const paths = neededLogs.map(({ name }) => `${dirs.logs}/${name}`);
+  const paths = allPaths.slice(firstIndex);
   const lastWrittenIndex = await findLastWrittenLog(fileSystem, paths, maxJuteLength);
+  const unusedLogPaths: string[] = [];
   let isAfterTornLog = false;
   for (const [i, log] of neededLogs.entries()) {
     const path = paths[i];
@@ -78,7 +83,10 @@ async function replayLogs(
       const onRecord = (bytes: Uint8Array, start: number, end: number, offset: number): void => {
         if (orderChecker.accept(bytes, start, end, path, offset)) sink.applyTxn(bytes, start, end);
       };
-      scan = await readLog(file, maxJuteLength, onRecord, i >= lastWrittenIndex);
+      scan = await readLog(file, maxJuteLength, onRecord, {
+        isNewestLog: i >= lastWrittenIndex,
+        firstZxid: log.zxid,
+      });
       if (scan.tail.hasWrongLength && (canSyncFromLeader || !isNewestLog))
         throw createCorruptLogError(path, scan, orderChecker.lastZxid);
       checkLogTail(scan, path, isNewestLog, orderChecker.lastZxid, listener);
@@ -90,7 +98,11 @@ async function replayLogs(
       await file.close();
     }
     if (isNewestLog && isLogUnwritten(scan)) await fileSystem.remove(path);
+    else if (i >= lastWrittenIndex && scan.recordCount === 0 && log.zxid !== orderChecker.lastZxid + 1n)
+      unusedLogPaths.push(path);
   }
+  // Later transactions could go to a log that sorts before these logs, which a purge would consider obsolete.
+  for (const path of unusedLogPaths) await fileSystem.remove(path);
   orderChecker.reportIgnoredTxns();
   return { lastZxid: orderChecker.lastZxid, txnCount: orderChecker.count };
 }

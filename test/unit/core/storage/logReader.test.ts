@@ -32,7 +32,7 @@ async function scanCorruptLog(
 ): Promise<string> {
   const bytes = await createLog(recordCount);
   const corruptFile = toReadableFile(corrupt(bytes) ?? bytes);
-  const scan = await readLog(corruptFile, 1 << 20, () => undefined);
+  const scan = await readLog(corruptFile, 1 << 20, () => undefined, { firstZxid: 1n });
   return (
     `${scan.recordCount} records, ${scan.end.kind}, ${classifyTail(scan.end, scan.tail)}, ` +
     `${scan.tail.trailingRecords} after`
@@ -201,11 +201,17 @@ describe("log tail classification", () => {
       "3 records, noEndMark, damaged, 1 after",
     ],
     [
-      "a lost sector followed by a record from another log, which znode data may contain",
-      5000,
+      "a lost sector followed by records from another log, which znode data may contain",
+      1400,
       (bytes) =>
-        Buffer.concat([bytes.fill(0, 512, 1024).subarray(0, 1024), bytes.subarray(getRecordOffset(4999))]),
-      "3 records, noEndMark, torn, 1 after",
+        Buffer.concat([bytes.fill(0, 512, 1024).subarray(0, 1024), bytes.subarray(getRecordOffset(1000))]),
+      "3 records, noEndMark, torn, 400 after",
+    ],
+    [
+      "more than one batch of zeros at the start of the file",
+      1200,
+      (bytes) => void bytes.fill(0, 0, getRecordOffset(1100)),
+      "0 records, lostHeader, damaged, 100 after",
     ],
     ["an all-zero file", 3, (bytes) => void bytes.fill(0), "0 records, empty, torn, 0 after"],
     ["a wrong magic number", 3, (bytes) => void (bytes[0] = 1), "0 records, badMagic, damaged, 0 after"],

@@ -486,6 +486,20 @@ describe("data directory handling during recovery", () => {
       expect(await runRecovery(dir)).to.include({ lastZxid: "0x9", error: null });
     }));
 
+  it("removes a trailing log without transactions if the next transaction does not belong in it", () =>
+    withGoldenCopy("damaged_no_padding/data/version-2", async (dir) => {
+      writeFileSync(join(dir, "log.20"), readFileSync(join(dir, "log.1")).subarray(0, 16));
+      expect((await runRecovery(dir)).lastZxid).to.equal("0x7");
+      expect(existsSync(join(dir, "log.20"))).to.equal(false);
+    }));
+
+  it("replays a log that continues past the name of a later log without transactions", () =>
+    withGoldenCopy("damaged_no_padding/data/version-2", async (dir) => {
+      writeFileSync(join(dir, "log.3"), readFileSync(join(dir, "log.1")).subarray(0, 16));
+      renameSync(join(dir, "snapshot.0"), join(dir, "snapshot.4"));
+      expect((await runRecovery(dir)).lastZxid).to.equal("0x7");
+    }));
+
   it("removes temporary files left by unfinished snapshots", () =>
     withSplitDirs(async (dataDir, log) => {
       writeFileSync(join(dataDir, "snapshot.7d.tmp"), "x");
