@@ -42,6 +42,8 @@ export async function consumeInitializeFile(fileSystem: FileSystem, dirs: Storag
   for (const parent of new Set([getParentDir(dirs.snapshots), getParentDir(dirs.logs)])) {
     if ((await fileSystem.list(parent))?.some(({ name }) => name === "initialize") !== true) continue;
     await fileSystem.remove(`${parent}/initialize`);
+    // The file also lets a member vote without its data, so it must not reappear after a power failure.
+    await fileSystem.syncDirectory(parent);
     hasFile = true;
   }
   return hasFile;
