@@ -140,47 +140,45 @@ export class Campaign {
   async #handleDifference(sequence: NamedSequence, firstOutcome: Outcome): Promise<void> {
     const { name } = sequence;
     this.#print(`${name}: the servers differ`);
-    for (let i = 0; i < maxReplayAttempts; i++) {
-      await this.#stopServers();
-      const replayOutcome = await this.#runSequence(sequence);
-      if (!hasDifference(replayOutcome)) continue;
-      if (await this.#reportDifference(sequence, getDifferenceSignature(replayOutcome))) this.failed++;
-      else this.unconfirmed++;
-      await this.#stopServers();
-      return;
-    }
-    this.unconfirmed++;
-    this.#print(`${formatReport(firstOutcome)}\n${name}: not reproduced in ${maxReplayAttempts} replays`);
+    const replayOutcome = await this.#reproduce(sequence);
+    if (replayOutcome === null) {
+      this.unconfirmed++;
+      this.#print(`${formatReport(firstOutcome)}\n${name}: not reproduced in ${maxReplayAttempts} replays`);
+    } else if (await this.#reportDifference(sequence, replayOutcome)) this.failed++;
+    else this.unconfirmed++;
     await this.#stopServers();
   }
 
   /**
-   * Replays the sequence up to `maxReplayAttempts` times, and returns true if the servers differ in any
-   * replay.
+   * Replays the sequence on fresh servers up to `maxReplayAttempts` times. Returns the first outcome in which
+   * the servers differ, or null if there is none.
    */
-  async #isReproducible(sequence: NamedSequence): Promise<boolean> {
+  async #reproduce(sequence: NamedSequence): Promise<Outcome | null> {
     for (let i = 0; i < maxReplayAttempts; i++) {
       await this.#stopServers();
-      if (hasDifference(await this.#runSequence(sequence))) return true;
+      const outcome = await this.#runSequence(sequence);
+      if (hasDifference(outcome)) return outcome;
     }
-    return false;
+    return null;
   }
 
   /**
    * Shrinks, reports and saves a sequence on which the servers differ. Returns false if the difference stops
    * reproducing, which happens when it depends on timing.
    */
-  async #reportDifference(sequence: NamedSequence, signature: string): Promise<boolean> {
+  async #reportDifference(sequence: NamedSequence, replayOutcome: Outcome): Promise<boolean> {
     const { name, family, settings, steps } = sequence;
+    const signature = getDifferenceSignature(replayOutcome);
     const deadlineMs = Date.now() + maxShrinkMs;
     const isStillDifferent = (candidate: readonly Step[]): Promise<boolean> =>
       this.#hasSameDifference({ name, family, settings, steps: candidate }, signature);
     const shrunkSteps = this.#options.shrink ? await shrink(steps, isStillDifferent, deadlineMs) : steps;
     await this.#stopServers();
-    const outcome = await this.#runSequence({ name, family, settings, steps: shrunkSteps });
-    if (!hasDifference(outcome) && !(await this.#isReproducible(sequence))) {
+    const shrunkOutcome = await this.#runSequence({ name, family, settings, steps: shrunkSteps });
+    const outcome = hasDifference(shrunkOutcome) ? shrunkOutcome : await this.#reproduce(sequence);
+    if (outcome === null) {
       this.#print(
-        `${formatReport(outcome)}\n${name}: differed twice, but was not reproduced in ${maxReplayAttempts + 1} ` +
+        `${formatReport(replayOutcome)}\n${name}: differed twice, but was not reproduced in ${maxReplayAttempts + 1} ` +
           "more replays",
       );
       return false;
@@ -192,7 +190,7 @@ export class Campaign {
       why: reason,
       family,
       keys: settings,
-      steps: shrunkSteps,
+      steps: outcome === shrunkOutcome ? shrunkSteps : steps,
     };
     if (this.#options.save && !name.startsWith("case ")) this.#print(`saved as ${saveCase(savedCase)}`);
     else this.#print(JSON.stringify(savedCase));

@@ -159,6 +159,7 @@ export class SequenceRunner implements EncodeContext {
 
   /** Resumes the session with the minimum timeout and waits for it to expire. */
   async #expire(connId: number, session: number, keepOpen: boolean): Promise<void> {
+    const previousZxid = await this.#readLastZxid();
     const conn = await this.#open({
       kind: "open",
       conn: connId,
@@ -171,7 +172,17 @@ export class SequenceRunner implements EncodeContext {
       await conn.client.request(1, 1, encodeString(markerPath), encodeInt(0), openAcl, encodeInt(1));
       this.#removeConnection(conn);
       await this.#waitForDeletion(markerPath);
-    } else await conn.waitForClose();
+      return;
+    }
+    await conn.waitForClose();
+    // Zabra disconnects a session that owns ephemeral znodes before the session expires, so also wait for the
+    // closeSession transaction.
+    const isCommitted = async (): Promise<boolean> => (await this.#readLastZxid()) > previousZxid;
+    await poll(isCommitted, { timeoutMs: expirationTimeoutMs, intervalMs: 10 });
+  }
+
+  async #readLastZxid(): Promise<bigint> {
+    return (await this.#server.admin.request(1, 3, encodeString("/"), Buffer.of(0))).zxid;
   }
 
   async #waitForDeletion(path: string): Promise<void> {
