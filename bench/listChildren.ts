@@ -82,7 +82,7 @@ for (const name of serverNames) {
   await server.client.run({ getRequest: request, outstanding: 100, count: Number(values.children) });
   const readers = await Promise.all(Array.from({ length: 16 }, () => LoadClient.open(server.address)));
   await runReaders(readers, server.client, Number(values["warm-up"]));
-  candidates.push({ name, folder: dir, server, readers });
+  candidates.push({ name, dir, server, readers });
 }
 
 const results = new Comparison(serverNames);
@@ -101,7 +101,7 @@ for (let round = 0; round < Number(values.rounds); round++)
       );
     }
 results.print(`${values.children} children`);
-for (const { server, folder: dir } of candidates) {
+for (const { server, dir } of candidates) {
   await server.stop("SIGKILL");
   dir.remove();
 }

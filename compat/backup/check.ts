@@ -287,7 +287,7 @@ async function checkStartFromBackup(): Promise<void> {
     const backup = (await runZabra("backup", backupDir, "--from", backupSource)).stdout.trim();
     for (const implementation of ["apache", "zabra"]) {
       const targetDir = await createServerDir(
-        `copy-${implementation}-${backupSource === getAdminUrl(source) ? "http" : "folder"}`,
+        `copy-${implementation}-${backupSource === getAdminUrl(source) ? "http" : "directory"}`,
       );
       await rm(join(targetDir, "data"), { recursive: true });
       await cp(backup, join(targetDir, "data"), { recursive: true });

@@ -36,7 +36,7 @@ func allScenarios() []scenario {
 	scenarios = append(scenarios, tlsScenarios...)
 	scenarios = append(scenarios, adminScenarios...)
 	scenarios = append(scenarios, clientScenarios...)
-	scenarios = append(scenarios, useScenarios...)
+	scenarios = append(scenarios, useCaseScenarios...)
 	return scenarios
 }
 

@@ -28,7 +28,10 @@ const exampleAddresses = "zk1:2181,zk2:2181,zk3:2181";
 const apacheLauncher = join(root, "compat/launch/apache");
 const superDigest = `super:${createHash("sha1").update(superUser).digest("base64")}`;
 
-/** Starts ZooKeeper in the background, with the two JVM options that the guide's example finds missing. */
+/**
+ * Starts ZooKeeper in the background with -Djute.maxbuffer and -Dfile.encoding, so that the comparison reports
+ * the two differences shown in the migration guide.
+ */
 const apacheStartScript = `#!/bin/bash
 set -e
 [ "$1" = start ]

@@ -46,7 +46,7 @@ async function install(): Promise<void> {
   cpSync(join(root, "compat/package/project"), projectDir, { recursive: true });
   // TypeScript infers the module format from the extension, so type-check a copy with each extension.
   for (const name of ["module.mts", "commonjs.cts"])
-    copyFileSync(join(projectDir, "types", "use.ts"), join(projectDir, "types", name));
+    copyFileSync(join(projectDir, "types", "usage.ts"), join(projectDir, "types", name));
   writeFileSync(join(projectDir, "server.pem"), createCertificate({ hosts: ["localhost", "127.0.0.1"] }).pem);
   const args = ["pack", "--ignore-scripts", "--pack-destination", dir];
   const packResult = spawnSync("npm", args, { cwd: root, encoding: "utf8" });
@@ -103,10 +103,10 @@ async function runDocumentedExample(runner: string): Promise<void> {
 }
 
 const typeChecks = [
-  ["node16", "node16", ["module.mts", "commonjs.cts", "use.ts"]],
-  ["nodenext", "nodenext", ["module.mts", "commonjs.cts", "use.ts"]],
-  ["esnext", "bundler", ["use.ts"]],
-  ["commonjs", "node10", ["use.ts"]],
+  ["node16", "node16", ["module.mts", "commonjs.cts", "usage.ts"]],
+  ["nodenext", "nodenext", ["module.mts", "commonjs.cts", "usage.ts"]],
+  ["esnext", "bundler", ["usage.ts"]],
+  ["commonjs", "node10", ["usage.ts"]],
 ] as const;
 
 const testRuns: readonly (readonly [name: string, run: () => Promise<void>])[] = [

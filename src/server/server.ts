@@ -155,9 +155,9 @@ export class Server {
   #auditLog: ServerAuditLog | null = null;
   readonly #testHooks: TestHooks | undefined;
   readonly #unlistedObserver: UnlistedObserver | undefined;
-  #liveDataService: Promise<SnapshotRestoreService> | null = null;
+  #snapshotRestoreService: Promise<SnapshotRestoreService> | null = null;
   /** Snapshot and restore operations on the running server. */
-  readonly liveData: SnapshotRestoreApi = {
+  readonly snapshotRestore: SnapshotRestoreApi = {
     waitForRole: async () => (await this.#loadSnapshotRestoreService()).waitForRole(),
     takeSnapshot: async () => (await this.#loadSnapshotRestoreService()).takeSnapshot(),
     restore: async (chunks, sizeBytes) =>
@@ -212,7 +212,7 @@ export class Server {
       getHealthSources: () => ({ ...this.healthSources, unlistedObserver }),
       clients: this.#clientListener,
       ...this.#consoleSources,
-      liveData: this.liveData,
+      snapshotRestore: this.snapshotRestore,
       getFaultControllerUrl: testHooks?.getFaultControllerUrl,
       unlistedObserver,
     });
@@ -261,7 +261,7 @@ export class Server {
 
   /** Loads the code for snapshot and restore on first use, because few servers need it. */
   #loadSnapshotRestoreService(): Promise<SnapshotRestoreService> {
-    return (this.#liveDataService ??= import("./disk/snapshotAndRestore.ts").then(
+    return (this.#snapshotRestoreService ??= import("./disk/snapshotAndRestore.ts").then(
       ({ SnapshotRestoreService }) =>
         new SnapshotRestoreService({
           context: this.#context,

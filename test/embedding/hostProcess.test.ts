@@ -30,17 +30,17 @@ describe("a program that embeds servers", () => {
     [
       "exits on its own after stopping its servers",
       "usedAndStopped",
-      ["used true", "used true", "used true", "TLS true", "closed 0", "closed 0", "closed 0", "done"],
+      ["served true", "served true", "served true", "TLS true", "closed 0", "closed 0", "closed 0", "done"],
     ],
     [
       "is not kept alive by servers that failed to start",
       "refused",
-      ["refused true", "refused true", "refused true", "used true", "done"],
+      ["rejected true", "rejected true", "rejected true", "served true", "done"],
     ],
     [
       "keeps a second server running when the first server's disk fails",
       "diskFailed",
-      ["connected false", "closed 20", "used true", "done"],
+      ["connected false", "closed 20", "served true", "done"],
     ],
   ];
   for (const [title, scenario, lines] of testCases) {

@@ -36,7 +36,7 @@ async function runCleanShutdown(tempDir: string): Promise<void> {
     await startServer({ dataDir: tempDir }),
     await startServer({ config }),
   ];
-  for (const server of servers) print(`used ${await checkServer(server)}`);
+  for (const server of servers) print(`served ${await checkServer(server)}`);
   print(`TLS ${servers[2].securePort > 0}`);
   // Leave these connections open to verify that they do not keep the process alive after stop().
   const idleClients = await Promise.all(servers.map((server) => RawClient.open(server.port)));
@@ -51,9 +51,9 @@ async function runStartupFailures(tempDir: string): Promise<void> {
   await writeFile(file, "");
   for (const options of [{ port: server.port }, { port: server.port, dataDir: tempDir }, { dataDir: file }]) {
     const error: unknown = await startServer(options).catch((reason: unknown) => reason);
-    print(`refused ${error instanceof Error}`);
+    print(`rejected ${error instanceof Error}`);
   }
-  print(`used ${await checkServer(server)}`);
+  print(`served ${await checkServer(server)}`);
   await server.stop();
 }
 
@@ -68,7 +68,7 @@ async function runDiskFailure(tempDir: string): Promise<void> {
   const client = await RawClient.open(failingServer.port);
   print(`connected ${await client.connect()}`);
   print(`closed ${(await failingServer.closed).exitCode}`);
-  print(`used ${await checkServer(otherServer)}`);
+  print(`served ${await checkServer(otherServer)}`);
   await otherServer.stop();
 }
 

@@ -57,7 +57,7 @@ std::string sendFourLetterWord(int port, const std::string &command) {
 }
 
 std::string makeTempDir(const std::string &prefix) {
-  std::string dir = std::string(getenv("SUITE_FOLDER")) + "/" + prefix + "XXXXXX";
+  std::string dir = std::string(getenv("SUITE_DIR")) + "/" + prefix + "XXXXXX";
   check(mkdtemp(&dir[0]) != nullptr, "cannot create " + dir);
   return dir;
 }

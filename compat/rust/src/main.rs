@@ -11,7 +11,7 @@ mod restart;
 mod server;
 mod sessions;
 mod tls;
-mod uses;
+mod use_cases;
 mod watches;
 mod znodes;
 
@@ -107,7 +107,7 @@ fn all_scenarios() -> impl Iterator<Item = &'static Scenario> {
         tls::SCENARIOS,
         admin::SCENARIOS,
         clients::SCENARIOS,
-        uses::SCENARIOS,
+        use_cases::SCENARIOS,
     ];
     tables.into_iter().flatten()
 }

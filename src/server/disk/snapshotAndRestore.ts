@@ -23,7 +23,7 @@ import { nodeFileSystem } from "./nodeFileSystem.ts";
 
 /*
  * Takes and restores snapshots of a running server, for the `snapshot` and `restore` admin commands
- * (`Server.liveData`).
+ * (`Server.snapshotRestore`).
  */
 
 /**

@@ -1,13 +1,13 @@
 const { connect } = require("node:net");
 const { startServer } = require("zabra");
 const { ErrorCode } = require("zabra/protocol");
-const { usesOf } = require("../uses.cjs");
+const { createTestCases } = require("../testCases.cjs");
 
 const timers = {
-  fake: () => void jest.useFakeTimers({ doNotFake: ["nextTick", "queueMicrotask"] }),
-  unfake: () => void jest.useRealTimers(),
+  useFakeTimers: () => void jest.useFakeTimers({ doNotFake: ["nextTick", "queueMicrotask"] }),
+  useRealTimers: () => void jest.useRealTimers(),
 };
-for (const [title, testCase] of Object.entries(usesOf(startServer, timers))) test(title, testCase);
+for (const [title, testCase] of Object.entries(createTestCases(startServer, timers))) test(title, testCase);
 test("exports the protocol constants", () => expect(ErrorCode.NONODE).toBe(-101));
 
 test("starts and responds with all timers faked", async () => {

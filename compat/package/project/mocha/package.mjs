@@ -1,11 +1,11 @@
 import fakeTimers from "@sinonjs/fake-timers";
 import { startServer } from "zabra";
-import { usesOf } from "../uses.cjs";
+import { createTestCases } from "../testCases.cjs";
 
 let clock;
 const timers = {
   // Do not fake process.nextTick. All Node sockets depend on it, including those of clients.
-  fake: () => void (clock = fakeTimers.install({ toNotFake: ["nextTick", "queueMicrotask"] })),
-  unfake: () => clock.uninstall(),
+  useFakeTimers: () => void (clock = fakeTimers.install({ toNotFake: ["nextTick", "queueMicrotask"] })),
+  useRealTimers: () => clock.uninstall(),
 };
-for (const [title, use] of Object.entries(usesOf(startServer, timers))) it(title, use);
+for (const [title, testCase] of Object.entries(createTestCases(startServer, timers))) it(title, testCase);

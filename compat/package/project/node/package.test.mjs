@@ -1,9 +1,10 @@
 import { mock, test } from "node:test";
 import { startServer } from "zabra";
-import { usesOf } from "../uses.cjs";
+import { createTestCases } from "../testCases.cjs";
 
 const timers = {
-  fake: () => mock.timers.enable({ apis: ["setTimeout", "setInterval", "setImmediate", "Date"] }),
-  unfake: () => mock.timers.reset(),
+  useFakeTimers: () => mock.timers.enable({ apis: ["setTimeout", "setInterval", "setImmediate", "Date"] }),
+  useRealTimers: () => mock.timers.reset(),
 };
-for (const [title, use] of Object.entries(usesOf(startServer, timers))) await test(title, use);
+for (const [title, testCase] of Object.entries(createTestCases(startServer, timers)))
+  await test(title, testCase);

@@ -1,12 +1,12 @@
 import { startServer, type StartedServer } from "zabra";
 import { ErrorCode } from "zabra/protocol";
-import { usesOf } from "../uses.cjs";
+import { createTestCases } from "../testCases.cjs";
 
 const timers = {
-  fake: () => void jest.useFakeTimers({ doNotFake: ["nextTick", "queueMicrotask"] }),
-  unfake: () => void jest.useRealTimers(),
+  useFakeTimers: () => void jest.useFakeTimers({ doNotFake: ["nextTick", "queueMicrotask"] }),
+  useRealTimers: () => void jest.useRealTimers(),
 };
-for (const [title, use] of Object.entries(usesOf(startServer, timers))) test(title, use);
+for (const [title, testCase] of Object.entries(createTestCases(startServer, timers))) test(title, testCase);
 test("provides TypeScript type declarations", async () => {
   const server: StartedServer = await startServer();
   await server.stop();

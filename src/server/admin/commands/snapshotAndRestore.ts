@@ -37,7 +37,7 @@ export const snapshotCommands: readonly Command[] = [
       // ready.
       response.setTimeout(0);
       try {
-        const snapshot = await context.liveData.takeSnapshot();
+        const snapshot = await context.snapshotRestore.takeSnapshot();
         response.setHeader("last_zxid", formatHex(snapshot.zxid));
         response.setHeader("snapshot_size", snapshot.sizeBytes);
         response.setTimeout(context.config.admin.idleTimeoutMs);
@@ -175,7 +175,7 @@ export const restoreCommand: Command = {
         for await (const chunk of body) void chunk;
         return rejectCommand(response, 202, formatNotLeaderMessage(context));
       }
-      const { zxid, isRepeated = false } = await context.liveData.restore(body, sizeBytes);
+      const { zxid, isRepeated = false } = await context.snapshotRestore.restore(body, sizeBytes);
       return isRepeated
         ? [
             ["last_zxid", zxid],
@@ -211,7 +211,7 @@ export async function waitForRole({
   serversWithPendingRestore.add(context);
   response.setTimeout(0);
   try {
-    await context.liveData.waitForRole();
+    await context.snapshotRestore.waitForRole();
   } finally {
     serversWithPendingRestore.delete(context);
     response.setTimeout(context.config.admin?.idleTimeoutMs ?? 0);
@@ -235,8 +235,8 @@ function validateRestoreQuery(query: URLSearchParams): string | null {
  * Returns true if this server is a follower or observer. First waits for any election to finish, because a
  * restore on another member may have just triggered an election.
  */
-async function isLearner({ liveData, stateMachines }: CommandRequest["context"]): Promise<boolean> {
-  await liveData.waitForRole();
+async function isLearner({ snapshotRestore, stateMachines }: CommandRequest["context"]): Promise<boolean> {
+  await snapshotRestore.waitForRole();
   return stateMachines.core?.role.kind === "learner";
 }
 

@@ -43,7 +43,7 @@ export interface AdminContext extends ServerContext {
   /** The member's history of votes and roles. Empty on a standalone server. */
   readonly electionHistory: ElectionHistory;
   /** Takes and restores snapshots while the server is running. */
-  readonly liveData: SnapshotRestoreApi;
+  readonly snapshotRestore: SnapshotRestoreApi;
   /**
    * Returns the fault controller's URL. Set only by a test hook, so zoo.cfg cannot enable fault injection.
    */

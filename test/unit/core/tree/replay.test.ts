@@ -108,7 +108,7 @@ describe("replay", () => {
     );
   });
 
-  it("is not needed to restore a snapshot's exact state, despite concurrent changes", () => {
+  it("restores the exact state from a snapshot taken during concurrent writes", () => {
     fc.assert(
       fc.property(fc.integer(), fc.boolean(), (seed, shouldDeferDigests) => {
         const { snapshot, treeAtSnapshot } = generateHistory(seed);
@@ -122,7 +122,7 @@ describe("replay", () => {
     );
   });
 
-  it("on top of a snapshot yields the same tree, starting from its zxid or any earlier one", () => {
+  it("yields the same tree when it starts at or before a snapshot's zxid", () => {
     fc.assert(
       fc.property(fc.integer(), fc.nat(30), fc.boolean(), (seed, overlapCount, shouldDeferDigests) => {
         const { clients: workload, snapshot } = generateHistory(seed);

@@ -40,7 +40,7 @@ describe("JVM options", () => {
     expect(loadResult.warnings).to.deep.equal([]);
   });
 
-  it("from the environment take precedence over java.env", () => {
+  it("prefers options from the environment to those in java.env", () => {
     const text = `export JVMFLAGS="-Djute.maxbuffer=1 -Dzookeeper.snapCount=5"`;
     const loadResult = load(text, { JVMFLAGS: "-Djute.maxbuffer=2000" });
     expect([getMaxBufferBytes(loadResult), loadResult.config.disk.snapCount]).to.deep.equal([2000, 5]);

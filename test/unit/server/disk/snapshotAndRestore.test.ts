@@ -48,7 +48,7 @@ async function* toStream(bytes: Uint8Array, chunkBytes = 100): AsyncGenerator<Ui
 }
 
 async function takeSnapshot(server: Server): Promise<{ zxid: bigint; content: Buffer<ArrayBuffer> }> {
-  const { zxid, sizeBytes, chunks } = await server.liveData.takeSnapshot();
+  const { zxid, sizeBytes, chunks } = await server.snapshotRestore.takeSnapshot();
   const collectedChunks: Uint8Array[] = [];
   for await (const chunk of chunks) collectedChunks.push(chunk);
   const content = Buffer.concat(collectedChunks);
@@ -94,7 +94,7 @@ describe("snapshot and restore of a running server", () => {
       encodeInt(-1),
     );
 
-    const restoreResult = await server.liveData.restore(toStream(content), content.length);
+    const restoreResult = await server.snapshotRestore.restore(toStream(content), content.length);
     expect(restoreResult.zxid > setDataReply.zxid && setDataReply.zxid > zxid).to.equal(true);
     // The client's session expires, which forces the client to discard its cached state.
     expect(await originalClient.next()).to.equal(null);
@@ -129,7 +129,7 @@ describe("snapshot and restore of a running server", () => {
     let lastZxid = 0n;
     for (let round = 0; round < 3; round++) {
       const client = await connectClient(server);
-      const restorePromise = server.liveData.restore(toStream(content));
+      const restorePromise = server.snapshotRestore.restore(toStream(content));
       // The client writes until it is disconnected. Each reply confirms a write that reached the disk.
       let count = 0;
       for (; ; count++) {
@@ -155,7 +155,7 @@ describe("snapshot and restore of a running server", () => {
       blocks.push(encodeInt(block.length), block);
     }
     for (const stream of [gzipSync(content), Buffer.concat(blocks)])
-      expect((await server.liveData.restore(toStream(stream))).nodeCount).to.equal(6);
+      expect((await server.snapshotRestore.restore(toStream(stream))).nodeCount).to.equal(6);
     await server.stop();
     server = await startServerIn(join(dir, "a"), { "snapshot.compression.method": "gz" });
     expect(
@@ -181,7 +181,7 @@ describe("snapshot and restore of a running server", () => {
     ];
     for (let length = 1; length < content.length; length += 97) streams.push(content.subarray(0, length));
     for (const stream of streams) {
-      const { code, message } = await expectRejection(server.liveData.restore(toStream(stream)));
+      const { code, message } = await expectRejection(server.snapshotRestore.restore(toStream(stream)));
       expect(code, message).to.equal("BAD_SNAPSHOT");
     }
     expect(await exists(client, "/b")).to.equal(true);
@@ -191,12 +191,12 @@ describe("snapshot and restore of a running server", () => {
 
   it("reports the specific reason why a file is not a valid snapshot", async () => {
     for (const { description, bytes, expectedError } of createInvalidBackups()) {
-      const { code, message } = await expectRejection(server.liveData.restore(toStream(bytes, 3000)));
+      const { code, message } = await expectRejection(server.snapshotRestore.restore(toStream(bytes, 3000)));
       expect([description, code]).to.deep.equal([description, "BAD_SNAPSHOT"]);
       expect(message, description).to.match(expectedError);
     }
     for (const bytes of Object.values(loadValidBackups()))
-      expect((await server.liveData.restore(toStream(bytes, 3000))).nodeCount).to.be.greaterThan(5);
+      expect((await server.snapshotRestore.restore(toStream(bytes, 3000))).nodeCount).to.be.greaterThan(5);
   });
 
   it("aborts a restore if the stream is interrupted or memory is low", async () => {
@@ -205,7 +205,7 @@ describe("snapshot and restore of a running server", () => {
       yield content.subarray(0, 200);
       throw new Error("aborted");
     }
-    const { code, message } = await expectRejection(server.liveData.restore(createBrokenStream()));
+    const { code, message } = await expectRejection(server.snapshotRestore.restore(createBrokenStream()));
     expect([code, message]).to.deep.equal([
       "BAD_SNAPSHOT",
       "the snapshot stream was interrupted: aborted. No data was changed",
@@ -244,13 +244,15 @@ describe("snapshot and restore of a running server", () => {
 
   it("rejects a restore while another restore is in progress", async () => {
     const { content } = await takeSnapshot(server);
-    const firstRestore = server.liveData.restore(toStream(content));
-    expect((await expectRejection(server.liveData.restore(toStream(content)))).code).to.equal("NOT_NOW");
+    const firstRestore = server.snapshotRestore.restore(toStream(content));
+    expect((await expectRejection(server.snapshotRestore.restore(toStream(content)))).code).to.equal(
+      "NOT_NOW",
+    );
     await firstRestore;
   });
 
   it("allows closing a snapshot that was never read", async () => {
-    const snapshot = await server.liveData.takeSnapshot();
+    const snapshot = await server.snapshotRestore.takeSnapshot();
     await snapshot.close();
     await snapshot.close();
     const chunks = [];

@@ -135,24 +135,24 @@ async function testBundledClient(startServer) {
  * `timers` installs and removes the runner's fake timers and clocks. It must not fake process.nextTick, which
  * clients need.
  */
-exports.usesOf = (startServer, timers) => ({
+exports.createTestCases = (startServer, timers) => ({
   "serves from memory": () => testInMemory(startServer),
   "persists data across a restart": () => testPersistence(startServer),
   "accepts TLS connections": () => testTls(startServer),
   "includes a client": () => testBundledClient(startServer),
   "supports fault injection": testFaultInjection,
   "starts and serves while timers are faked": async () => {
-    timers.fake();
+    timers.useFakeTimers();
     const server = await startServer({ config: { tickTime: 100 } });
     await exerciseWithFakeTimers(server);
     await server.stop();
-    timers.unfake();
+    timers.useRealTimers();
   },
   "keeps serving when timers are faked after startup": async () => {
     const server = await startServer({ config: { tickTime: 100 } });
-    timers.fake();
+    timers.useFakeTimers();
     await exerciseWithFakeTimers(server);
-    timers.unfake();
+    timers.useRealTimers();
     await server.stop();
   },
 });

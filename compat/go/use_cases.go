@@ -11,7 +11,7 @@ import (
 	"github.com/go-zookeeper/zk"
 )
 
-var useScenarios = []scenario{
+var useCaseScenarios = []scenario{
 	{name: "use.lock", run: useLock},
 	{name: "use.lock-lost", run: useLockLost},
 	{name: "use.config", run: useConfig},
