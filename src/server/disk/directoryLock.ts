@@ -395,9 +395,11 @@ export class DirectoryLock {
       socketLock = await SocketFileLock.acquire(dir);
     } catch (error) {
       const reason = getErrorMessage(error);
+      // On Linux, the abstract sockets still exclude servers in the same network namespace.
+      const otherServer = process.platform === "linux" ? "a server in another container" : "another server";
       warn(
-        `cannot create a lock file in data directory ${dir.path} (${reason}), so nothing prevents a ` +
-          "server in another container from using the same directory and corrupting the data",
+        `cannot create a lock file in data directory ${dir.path} (${reason}), so nothing prevents ` +
+          `${otherServer} from using the same directory and corrupting the data`,
       );
       return;
     }
