@@ -25,14 +25,12 @@ const maxBatchTxns = 1000;
 
 /** Describes the data after the last valid record of a log. */
 interface TailAnalysis {
-  /** Length of the tail, up to its last nonzero byte. */
-  readonly bytes: number;
-  /** Number of valid records after the corrupt region, within `maxTailBytes`. */
+  /** Number of valid records after the corrupt region. */
   readonly trailingRecords: number;
   /** Zxids of the first and last valid records after the corrupt region, or 0 if there are none. */
   readonly firstTrailingZxid: bigint;
   readonly lastTrailingZxid: bigint;
-  /** Number of transactions in the corrupt region, or 1 if the zxids do not reveal it. */
+  /** Number of transactions in all corrupt regions, or 1 if the zxids do not reveal it. */
   readonly unreadableTxns: number;
   /** Whether the corrupt region includes a zeroed sector, or starts with zeros up to a sector boundary. */
   readonly isSectorMissing: boolean;
@@ -43,7 +41,6 @@ interface TailAnalysis {
 }
 
 const emptyTail: TailAnalysis = {
-  bytes: 0,
   trailingRecords: 0,
   firstTrailingZxid: 0n,
   lastTrailingZxid: 0n,
@@ -53,37 +50,76 @@ const emptyTail: TailAnalysis = {
   hasWrongLength: false,
 };
 
-/**
- * Searches for valid records after a corrupt record. `bytes` starts at `fileOffset`, the end of the last
- * valid record. All bytes after `end` are zero. `nextZxid` is the zxid expected at `fileOffset`, if known.
- */
-function inspectTail(
-  bytes: Uint8Array,
-  end: number,
-  fileOffset: number,
-  maxBodyBytes: number,
-  nextZxid: bigint | null,
-): TailAnalysis {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  let corruptEndOffset = end;
-  let trailingRecords = 0;
-  let firstTrailingZxid = 0n;
-  let lastTrailingZxid = 0n;
-  let pos = 0;
-  while (pos + recordHeaderBytes + minBodyBytes < end) {
-    const next = findRecordEnd(bytes, view, pos, end, maxBodyBytes);
-    if (next < 0) {
-      pos++;
-      continue;
-    }
-    lastTrailingZxid = view.getBigInt64(pos + recordHeaderBytes + bodyZxidOffset);
-    if (trailingRecords === 0) {
-      corruptEndOffset = pos;
-      firstTrailingZxid = lastTrailingZxid;
-    }
-    trailingRecords++;
-    pos = next;
+/** Searches for valid records in the tail of a log. Offsets are relative to the start of the tail. */
+class TrailingRecordSearch {
+  count = 0;
+  firstOffset = 0;
+  firstZxid = 0n;
+  lastZxid = 0n;
+  /** See `TailAnalysis.unreadableTxns`. */
+  unreadableTxns = 1;
+  /** Total size of the records found so far. */
+  #validBytes = 0;
+  readonly #maxBodyBytes: number;
+  readonly #nextZxid: bigint | null;
+
+  /** @param nextZxid The zxid expected at the start of the tail, if known. */
+  constructor(maxBodyBytes: number, nextZxid: bigint | null) {
+    this.#maxBodyBytes = maxBodyBytes;
+    this.#nextZxid = nextZxid;
   }
+
+  /**
+   * Finds the records that start in the first `limit` bytes of a window. Returns the offset at which the
+   * search can continue.
+   */
+  scan({ bytes, offset, end }: TailWindow, limit: number): number {
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    let pos = 0;
+    while (pos < limit && pos + recordHeaderBytes + minBodyBytes < end) {
+      const next = findRecordEnd(bytes, view, pos, end, this.#maxBodyBytes);
+      if (next < 0) {
+        pos++;
+        continue;
+      }
+      this.#add(view.getBigInt64(pos + recordHeaderBytes + bodyZxidOffset), offset + pos, next - pos);
+      pos = next;
+    }
+    return offset + Math.max(pos, limit);
+  }
+
+  #add(zxid: bigint, offset: number, recordBytes: number): void {
+    // If the zxid implies more transactions than fit in the corrupt regions before the record, then either
+    // the epoch changed or the record is part of another log, stored in a znode.
+    const missingTxns = this.#nextZxid === null ? 0 : Number(zxid - this.#nextZxid) - this.count;
+    if (missingTxns * (recordHeaderBytes + minBodyBytes) <= offset - this.#validBytes)
+      this.unreadableTxns = Math.max(this.unreadableTxns, missingTxns);
+    this.#validBytes += recordBytes;
+    if (this.count++ === 0) {
+      this.firstOffset = offset;
+      this.firstZxid = zxid;
+    }
+    this.lastZxid = zxid;
+  }
+}
+
+/** Part of the tail of a log. */
+interface TailWindow {
+  readonly bytes: Uint8Array;
+  /** Offset of `bytes` from the start of the tail. */
+  readonly offset: number;
+  /** All bytes from this index on are zero. */
+  readonly end: number;
+}
+
+/** Analyzes a tail that starts at `fileOffset`, given its first window and the records found in it. */
+function inspectTail(
+  { bytes, end }: TailWindow,
+  fileOffset: number,
+  search: TrailingRecordSearch,
+): TailAnalysis {
+  const { count: trailingRecords, unreadableTxns } = search;
+  const corruptEndOffset = trailingRecords === 0 ? end : Math.min(search.firstOffset, bytes.length);
   const isSectorMissing = hasMissingSector(bytes, corruptEndOffset, fileOffset);
   const isInWrittenSector = (offset: number): boolean => {
     const start = offset - ((fileOffset + offset) % sectorBytes);
@@ -92,27 +128,15 @@ function inspectTail(
   const record = bytes.subarray(0, corruptEndOffset);
   const hasBitFlip = findFlipOffsets(record).some(isInWrittenSector);
   const hasWrongLength = hasValidBody(record) && isInWrittenSector(lengthOffset);
-  const unreadableTxns = countUnreadableTxns(nextZxid, firstTrailingZxid, corruptEndOffset);
-  const trailingInfo = {
+  return {
     trailingRecords,
-    firstTrailingZxid,
-    lastTrailingZxid,
+    firstTrailingZxid: search.firstZxid,
+    lastTrailingZxid: search.lastZxid,
     unreadableTxns,
+    isSectorMissing,
+    hasBitFlip,
+    hasWrongLength,
   };
-  return { bytes: end, ...trailingInfo, isSectorMissing, hasBitFlip, hasWrongLength };
-}
-
-/**
- * See `TailAnalysis.unreadableTxns`. If the zxids imply more transactions than fit in the region, then either
- * the epoch changed or the trailing record is part of another log, stored in a znode.
- */
-function countUnreadableTxns(
-  nextZxid: bigint | null,
-  firstTrailingZxid: bigint,
-  regionBytes: number,
-): number {
-  const count = nextZxid === null ? 0 : Number(firstTrailingZxid - nextZxid);
-  return count > 0 && count * (recordHeaderBytes + minBodyBytes) <= regionBytes ? count : 1;
 }
 
 /**
@@ -255,8 +279,8 @@ export interface LogScan {
 }
 
 const chunkBytes = 1024 * 1024;
-/** Maximum number of bytes after the corruption that are searched for valid records. */
-const maxTailBytes = 64 * 1024 * 1024;
+/** Number of bytes after the corruption that are searched for valid records at a time. */
+const tailWindowBytes = 64 * 1024 * 1024;
 /**
  * Number of zero bytes that end the newest log. This exceeds 1 MiB, so that a lost file system block or RAID
  * chunk of that size is not mistaken for padding. Checking all 64 MiB of padding would add about 80 ms to
@@ -295,7 +319,7 @@ export async function readLog(
   if (headerProblem !== null) {
     const tail =
       headerProblem === "lostHeader"
-        ? await readTail(file, 0, fileBytes, maxBodyBytes, isNewestLog ? firstZxid : null)
+        ? await readTail(file, { validEndOffset: 0, fileBytes }, maxBodyBytes, firstZxid, isNewestLog)
         : emptyTail;
     return { end: { kind: headerProblem, length: 0 }, validEndOffset: 0, fileBytes, recordCount: 0, tail };
   }
@@ -328,14 +352,7 @@ export async function readLog(
       if (end.kind === "end" || (await wasAppendedDuringScan(file, end, validEndOffset, fileBytes)))
         return { ...scan, end: { kind: "end", length: 0 }, tail: emptyTail };
       const nextZxid = recordCount === 0 ? firstZxid : (await readZxidAt(file, lastRecordOffset)) + 1n;
-      const tail = await readTail(
-        file,
-        validEndOffset,
-        fileBytes,
-        maxBodyBytes,
-        isNewestLog ? nextZxid : null,
-      );
-      return { ...scan, end, tail };
+      return { ...scan, end, tail: await readTail(file, scan, maxBodyBytes, nextZxid, isNewestLog) };
     }
   }
 }
@@ -420,18 +437,37 @@ async function isAllZeros(file: ReadableFile, fileBytes: number): Promise<boolea
   return true;
 }
 
+/**
+ * Analyzes the data after the last valid record. The newest log is searched up to its end. In an older log,
+ * the first window is enough, because the next log reveals missing transactions.
+ *
+ * @param nextZxid The zxid expected at `validEndOffset`, if known.
+ */
 async function readTail(
   file: ReadableFile,
-  validEndOffset: number,
-  fileBytes: number,
+  { validEndOffset, fileBytes }: Pick<LogScan, "validEndOffset" | "fileBytes">,
   maxBodyBytes: number,
   nextZxid: bigint | null,
+  isNewestLog: boolean,
 ): Promise<TailAnalysis> {
-  const bytes = new Uint8Array(Math.min(fileBytes - validEndOffset, maxTailBytes));
-  const bytesRead = await file.read(bytes, bytes.length, validEndOffset);
-  let end = bytesRead;
-  while (end > 0 && bytes[end - 1] === 0) end--;
-  return inspectTail(bytes.subarray(0, bytesRead), end, validEndOffset, maxBodyBytes, nextZxid);
+  const tailBytes = fileBytes - validEndOffset;
+  const readWindowAt = async (offset: number): Promise<TailWindow> => {
+    const bytes = new Uint8Array(Math.min(tailBytes - offset, tailWindowBytes));
+    const bytesRead = await file.read(bytes, bytes.length, validEndOffset + offset);
+    let end = bytesRead;
+    while (end > 0 && bytes[end - 1] === 0) end--;
+    return { bytes: bytes.subarray(0, bytesRead), offset, end };
+  };
+  const isLast = ({ bytes, offset }: TailWindow): boolean =>
+    !isNewestLog || bytes.length < tailWindowBytes || offset + bytes.length === tailBytes;
+  // Windows overlap, so that a record that crosses the end of one window is complete in the next.
+  const overlapBytes = Math.min(recordHeaderBytes + maxBodyBytes + 1, tailWindowBytes / 2);
+  const search = new TrailingRecordSearch(maxBodyBytes, isNewestLog ? nextZxid : null);
+  const firstWindow = await readWindowAt(0);
+  let window = firstWindow;
+  while (!isLast(window)) window = await readWindowAt(search.scan(window, tailWindowBytes - overlapBytes));
+  search.scan(window, window.end);
+  return inspectTail(firstWindow, validEndOffset, search);
 }
 
 /** A read buffer over part of a file. bytes[start, end) holds the data starting at file offset `position`. */

@@ -10,14 +10,14 @@ const directory = "/log/version-2";
 const bodyBytes = 33 + 107;
 const recordBytes = 12 + bodyBytes + 1;
 
-/** Returns the bytes of a log with `recordCount` 153-byte records and no padding. */
-async function createLog(recordCount: number): Promise<Uint8Array> {
+/** Returns the bytes of a log without padding. By default, each record has 153 bytes. */
+async function createLog(recordCount: number, dataBytes = 107): Promise<Uint8Array> {
   const disk = new SimulatedDisk();
   await disk.makeDirectory(directory);
   const options = { directory, preAllocBytes: 0, forceSync: true, sizeLimitBytes: 0 };
   const writer = new LogWriter(disk, options, { onSynced: () => undefined, onFatal: () => undefined });
   for (let i = 1; i <= recordCount; i++)
-    appendTxn(writer, BigInt(i), createTxnBody(BigInt(i), 1, 107, 1 + (i % 255)));
+    appendTxn(writer, BigInt(i), createTxnBody(BigInt(i), 1, dataBytes, 1 + (i % 255)));
   await writer.close();
   const file = await disk.open(`${directory}/log.1`, "r");
   const bytes = new Uint8Array(await file.size());
@@ -87,6 +87,38 @@ describe("log tail classification", () => {
       },
     );
     expect([recordCount, classifyTail(end, tail)]).to.deep.equal([6850, "clean"]);
+  });
+
+  describe("with large transactions", function () {
+    this.timeout(60_000);
+    const largeRecordBytes = 100_000;
+    let intactBytes: Uint8Array;
+
+    before(async () => {
+      intactBytes = await createLog(1100, largeRecordBytes - (recordBytes - 107));
+    });
+
+    after(() => (intactBytes = new Uint8Array(0)));
+
+    /** Zeroes the log from the middle of record `first` to the middle of record `last`, plus one block. */
+    async function scanWithZeros(first: number, last: number): Promise<[string, number]> {
+      const bytes = intactBytes.slice();
+      bytes.fill(0, (first + 0.5) * largeRecordBytes, (last + 0.5) * largeRecordBytes + 4096);
+      const { end, tail } = await readLog(toReadableFile(bytes), 1 << 20, () => undefined, { firstZxid: 1n });
+      return [classifyTail(end, tail), tail.trailingRecords];
+    }
+
+    it("reports a zeroed block as corruption if more than one batch of records follows", async () => {
+      expect(await scanWithZeros(10, 10)).to.deep.equal(["damaged", 1089]);
+    });
+
+    it("finds the records after a zeroed range of more than 64 MiB", async () => {
+      expect(await scanWithZeros(10, 1050)).to.deep.equal(["damaged", 49]);
+    });
+
+    it("accepts a zeroed range in the last batch as a torn write", async () => {
+      expect(await scanWithZeros(100, 1050)).to.deep.equal(["torn", 49]);
+    });
   });
 
   it("does not report a torn write if the file grows during the scan", async () => {
@@ -193,6 +225,12 @@ describe("log tail classification", () => {
       1004,
       (bytes) => void bytes.fill(0, 512, getRecordOffset(1003)),
       "3 records, noEndMark, torn, 1 after",
+    ],
+    [
+      "a lost sector followed by a zeroed range of more than one batch",
+      1200,
+      (bytes) => void bytes.fill(0, 512, 1024).fill(0, getRecordOffset(20), getRecordOffset(1190)),
+      "3 records, noEndMark, damaged, 23 after",
     ],
     [
       "a zeroed range of more than one batch followed by one record",
