@@ -1,7 +1,7 @@
 import { commands, type CommandName } from "../../src/cli/arguments/commandTable.ts";
 import { getCommandHelp, listCommandGroups, type OptionHelp } from "../../src/cli/arguments/help.ts";
 import type { HelpRow } from "../../src/cli/arguments/helpTopics.ts";
-import { ExitCode } from "../../src/node/exitCodes.ts";
+import { ExitCode } from "../../src/util/exitCodes.ts";
 import { variableGroups, type VariableGroup } from "./environmentVariables.ts";
 import { formatNotice, formatTable, type GeneratedPages } from "./markdown.ts";
 

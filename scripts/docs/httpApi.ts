@@ -1,16 +1,18 @@
 import { readdirSync } from "node:fs";
 import { staticFileNames } from "../../src/console/feed/staticFiles.ts";
 import { probeCommands } from "../../src/console/messages/probe.ts";
-import type { Command } from "../../src/server/admin/commands/common.ts";
+import type { Command } from "../../src/server/admin/commands/commandDefinition.ts";
 import { configurationCommands } from "../../src/server/admin/commands/configuration.ts";
 import {
   clientCommands,
   shedConnectionsCommand,
 } from "../../src/server/admin/commands/connectionsAndWatches.ts";
 import { ensembleCommands } from "../../src/server/admin/commands/ensemble.ts";
+import { healthCommands } from "../../src/server/admin/commands/health.ts";
 import { logCommands } from "../../src/server/admin/commands/logging.ts";
 import { restoreCommand, snapshotCommands } from "../../src/server/admin/commands/snapshotAndRestore.ts";
 import { statisticsCommands } from "../../src/server/admin/commands/statistics.ts";
+import { trafficCommands } from "../../src/server/admin/commands/traffic.ts";
 import { FOUR_LETTER_COMMANDS } from "../../src/server/admin/fourLetter/namesAndWhitelist.ts";
 import {
   commandDescriptions,
@@ -33,11 +35,13 @@ const commands: readonly Command[] = [
   ...clientCommands,
   ...configurationCommands,
   ...ensembleCommands,
+  ...healthCommands,
   ...logCommands,
   restoreCommand,
   shedConnectionsCommand,
   ...snapshotCommands,
   ...statisticsCommands,
+  ...trafficCommands,
 ].toSorted((a, b) => (`${a.names[0]} ${getKey(a)}` < `${b.names[0]} ${getKey(b)}` ? -1 : 1));
 
 /** Returns the string literals in the constant `name`, which must be a set or an array. */
@@ -51,7 +55,7 @@ function assertComplete(): void {
   assertDescribed("AdminServer commands", commands.map(getKey), Object.keys(commandDescriptions));
   // Detect a list of commands that this file does not import.
   const definedNames = readdirSync(new URL(`../../${adminDir}/commands`, import.meta.url))
-    .filter((file) => file.endsWith(".ts") && file !== "common.ts")
+    .filter((file) => file.endsWith(".ts") && file !== "commandDefinition.ts")
     .flatMap((file) => scanSource(`${adminDir}/commands/${file}`, /\bnames: \["(\w+)"/g));
   assertDescribed("AdminServer commands", definedNames, [...new Set(commands.map(({ names }) => names[0]))]);
 

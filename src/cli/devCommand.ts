@@ -1,7 +1,6 @@
 import { once } from "node:events";
 import { Socket } from "node:net";
 import { isatty } from "node:tty";
-import { ExitCode, getExitCode } from "../node/exitCodes.ts";
 import { delay } from "../node/realTime.ts";
 import type { MessageFirstLog, MessageFirstMethod } from "../server/log/embeddedLogger.ts";
 import {
@@ -10,6 +9,7 @@ import {
 } from "../testing/consoleFaults/controllerPort.ts";
 import { DevFaultController, type ControlledTestServer } from "../testing/consoleFaults/devController.ts";
 import { getErrorMessage } from "../util/errorInspection.ts";
+import { ExitCode, getExitCode } from "../util/exitCodes.ts";
 import { stopSignals } from "./signals.ts";
 
 /** Options for `zabra dev`. Numeric values are already validated. */

@@ -2,12 +2,12 @@ import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join, resolve } from "node:path";
-import { ExitCode } from "../node/exitCodes.ts";
 import { clearTimeout, delay, setTimeout } from "../node/realTime.ts";
 import { escapePath } from "../server/config/zooCfgParser.ts";
 import { checkPortOverlap } from "../server/net/portListener.ts";
 import { openFaultControllerPort } from "../testing/consoleFaults/controllerPort.ts";
 import { EnsembleFaultController, type MemberSpec } from "../testing/consoleFaults/ensembleController.ts";
+import { ExitCode } from "../util/exitCodes.ts";
 import { handleHangup, stopSignals } from "./signals.ts";
 
 export interface EnsembleOptions {

@@ -1,4 +1,4 @@
-import type { ExitCode } from "../node/exitCodes.ts";
+import type { ExitCode } from "../util/exitCodes.ts";
 import type { ArgumentsOf, serverCommand } from "./arguments/commandTable.ts";
 import type { ParsedArguments } from "./arguments/parser.ts";
 import type { DevOptions } from "./devCommand.ts";

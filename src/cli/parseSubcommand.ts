@@ -1,6 +1,6 @@
-import { ExitCode } from "../node/exitCodes.ts";
 import { formatVersion } from "../server/runtime/productVersion.ts";
 import { escapeInvisible } from "../util/escapeInvisible.ts";
+import { ExitCode } from "../util/exitCodes.ts";
 import { ZabraError } from "../util/zabraError.ts";
 import {
   commands,

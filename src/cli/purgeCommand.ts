@@ -6,11 +6,11 @@ import { hasErrorCode } from "../core/storage/fileSystem.ts";
 import { purgeDataDirs } from "../core/storage/purge.ts";
 import { readSnapshot } from "../core/storage/snapshotReader.ts";
 import type { SnapshotSink } from "../core/storage/types.ts";
-import { ExitCode, getExitCode } from "../node/exitCodes.ts";
 import { quoteShellArg } from "../node/shellQuote.ts";
 import { createGzipInflater } from "../server/disk/gzip.ts";
 import { nodeFileSystem } from "../server/disk/nodeFileSystem.ts";
 import { getErrorMessage } from "../util/errorInspection.ts";
+import { ExitCode, getExitCode } from "../util/exitCodes.ts";
 
 export interface PurgeOptions {
   /** The dataLogDir from zoo.cfg. The transaction logs are in its `version-2` subdirectory. */

@@ -1,6 +1,6 @@
-import { ExitCode } from "../node/exitCodes.ts";
 import { getErrorMessage, isError } from "../util/errorInspection.ts";
 import { escapeInvisible } from "../util/escapeInvisible.ts";
+import { ExitCode } from "../util/exitCodes.ts";
 import { ZabraError } from "../util/zabraError.ts";
 import { commands, type ArgumentsOf } from "./arguments/commandTable.ts";
 import { formatHelp } from "./arguments/help.ts";

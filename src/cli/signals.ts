@@ -1,10 +1,10 @@
 import { isatty } from "node:tty";
-import { ExitCode } from "../node/exitCodes.ts";
 import { delay, setImmediate } from "../node/realTime.ts";
 import type { Log } from "../server/log/logger.ts";
 import { reopenLogFiles } from "../server/log/rotatingFile.ts";
 import type { Server } from "../server/server.ts";
 import { getErrorCode, getErrorMessage } from "../util/errorInspection.ts";
+import { ExitCode } from "../util/exitCodes.ts";
 
 interface HangupListener {
   /**

@@ -9,7 +9,7 @@ import { nodeHashFunctions } from "../node/hashFunctions.ts";
 import { findCharset, getLegacyCharsets } from "../node/jvmCharsets.ts";
 import { loadSaslPasswords } from "./config/saslAndJaasConfig.ts";
 import type { AuthProviderScheme, ServerConfig } from "./config/serverConfig.ts";
-import type { UnlistedObserver } from "./peers/unlistedObserver.ts";
+import type { UnlistedObserver } from "./peers/memberDeps.ts";
 
 /** Maximum number of bytes, beyond a single reply, that may be queued for a client that is not reading. */
 const maxOutboundBytes = 64 * 1024 * 1024;

@@ -12,7 +12,7 @@ import { HttpRouter } from "./admin/http/router.ts";
 import { addMetricsRoute, startMetricsExporter, type MetricsExporter } from "./admin/prometheus/exporter.ts";
 import { AdminTls } from "./admin/tls.ts";
 import { getAdminClaims, getPortClaims } from "./config/configuredPorts.ts";
-import { isWildcardHost } from "./config/listenAddress.ts";
+import { isWildcardHost } from "./config/hostNames.ts";
 import type { AdminConfig, ServerConfig } from "./config/serverConfig.ts";
 import type { Log } from "./log/logger.ts";
 import { isAdminPortClaimed } from "./net/conflictingPortSettings.ts";

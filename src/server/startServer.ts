@@ -7,7 +7,7 @@ import {
   type OptionRules,
 } from "../util/optionValidation.ts";
 import { Notice } from "../util/zabraError.ts";
-import { isWildcardHost } from "./config/listenAddress.ts";
+import { isWildcardHost } from "./config/hostNames.ts";
 import { loadConfig } from "./config/loadConfig.ts";
 import { findSettingSpec } from "./config/settingsTable.ts";
 import { createEmbeddedLog, emitProcessWarnings, type CustomLogger } from "./log/embeddedLogger.ts";

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import type { Tree } from "../core/tree/tree.ts";
-import { toListenHost } from "../server/config/listenAddress.ts";
+import { toListenHost } from "../server/config/hostNames.ts";
 import { formatJavaAddress } from "../server/net/addresses.ts";
 import { getErrorMessage } from "../util/errorInspection.ts";
 import { ZabraError } from "../util/zabraError.ts";

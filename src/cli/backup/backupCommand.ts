@@ -1,11 +1,10 @@
-import { basename } from "node:path";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../core/jvm/strings.ts";
-import { ExitCode } from "../../node/exitCodes.ts";
-import { delay, monotonicMs, wallMs } from "../../node/realTime.ts";
+import { delay, monotonicMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { formatMegabytes } from "../../util/byteSizes.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf, ConnectionOptionSpecs } from "../arguments/commandTable.ts";
 import { toConnectionArgs } from "../connection/options.ts";
@@ -17,16 +16,9 @@ import {
 } from "../storedData/observerStaleness.ts";
 import { formatCount, withProgress } from "../terminal/progress.ts";
 import { createStopSignal } from "../transfer/interruption.ts";
-import { groupHistories } from "./catalog/histories.ts";
-import { detectClockError, parseBackupTime, printBackups } from "./catalog/listBackups.ts";
-import {
-  deleteBackup,
-  deleteHistory,
-  formatDeleteCommand,
-  pruneBackups,
-  type RetentionPolicy,
-} from "./retentionAndDeletion.ts";
-import { takeBackup, type BackupOptions, type BackupResult } from "./takeBackup.ts";
+import { printBackups, type BackupResult } from "./catalog/listBackups.ts";
+import { applyRetention, deleteBackup, deleteHistory, type RetentionPolicy } from "./retentionAndDeletion.ts";
+import { takeBackup, type BackupOptions } from "./takeBackup.ts";
 
 /** Connection options that the command accepts for compatibility, but that apply only to the client port. */
 const clientPortOptions: ReadonlySet<string> = new Set<keyof ConnectionOptionSpecs>([
@@ -130,7 +122,7 @@ async function runBackupTask(
         "changes; to include all of them, pass the server's dataDir to --from. If no clients were " +
         `writing, note that ${charsetHint}`,
     );
-  await applyRetention(newBackup, { options, retention, isQuiet }, printInfo);
+  await applyRetention(newBackup, { backupsDir: options.backupsDir, retention, isQuiet, printMessage });
 }
 
 /**
@@ -154,56 +146,6 @@ async function checkObserverFreshness(
       `member now uses the directory, delete ${observerStateFileName} from it`,
     { code: "FAILED" },
   );
-}
-
-/** Deletes old backups, and reports which backups were deleted and which were retained. */
-async function applyRetention(
-  newBackup: BackupResult,
-  { options, retention, isQuiet }: BackupTask,
-  printInfo: typeof printMessage,
-): Promise<void> {
-  const { dir, record, previousCatalog } = newBackup;
-  const { backupsDir } = options;
-  const timeMs = parseBackupTime(basename(dir)) ?? 0;
-  const allBackups = [{ dir, timeMs, number: record.number, record }, ...previousCatalog.backups];
-  const [currentHistory, ...otherHistories] = groupHistories(allBackups);
-  const clockWarning = detectClockError(currentHistory, wallMs());
-  if (clockWarning !== null)
-    printMessage(`${clockWarning}. Backups are ordered by sequence number, not by name`);
-  // The first backup of a new history may indicate data loss, so report it even with --quiet.
-  const print = currentHistory.length === 1 ? printMessage : printInfo;
-  if (otherHistories.length > 0) {
-    const [[newestBackup, ...olderBackups], ...olderHistories] = otherHistories;
-    const olderHistoriesNote =
-      olderHistories.length === 0 ? "" : `. Additional older histories retained: ${olderHistories.length}`;
-    print(
-      `kept ${newestBackup.dir}${olderBackups.length === 0 ? "" : ` and ${olderBackups.length} more`} ` +
-        "from a different history (another ensemble, or this ensemble before data loss, a rollback or " +
-        "the deletion of all znodes). That history's newest backup has " +
-        `${formatCount(newestBackup.record.nodeCount)} znodes, and the new backup has ` +
-        `${formatCount(record.nodeCount)}. To restore or delete that history, see "Disaster recovery" in ` +
-        `the manual${olderHistoriesNote}`,
-    );
-  }
-  if (retention.count === undefined && retention.days === undefined) return;
-  for (const oldBackup of previousCatalog.unreadable)
-    printMessage(
-      `kept ${oldBackup.dir}, which is unreadable: ${oldBackup.reason}. To delete it, run: ${formatDeleteCommand(backupsDir, oldBackup.dir)}`,
-    );
-  const { removedDirs, failures } = await withProgress(
-    "removing old backups",
-    () => pruneBackups(currentHistory, retention, wallMs()),
-    isQuiet,
-  );
-  for (const oldBackup of removedDirs) printInfo(`removed ${oldBackup}`);
-  if (failures.length > 0)
-    throw new ZabraError(
-      `the backup succeeded, but old backups could not be removed: ${failures.join("; ")}`,
-      "",
-      {
-        code: "FAILED",
-      },
-    );
 }
 
 const msPerUnit: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };

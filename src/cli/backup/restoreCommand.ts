@@ -2,7 +2,7 @@ import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { withQuotaRoot } from "../../client/subtree/systemPaths.ts";
 import { createZnodeSource } from "../../client/subtree/znodeSource.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
-import { ExitCode } from "../../node/exitCodes.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { toConnectionArgs } from "../connection/options.ts";
@@ -10,13 +10,13 @@ import { redactSource } from "../storedData/downloadSnapshot.ts";
 import { formatLocalTime, parseRecoveryTarget } from "../storedData/pointInTime.ts";
 import { formatCount, withProgress } from "../terminal/progress.ts";
 import { reconcile } from "../transfer/applyImportOrRestore.ts";
-import { loadState } from "../transfer/exportOrRestoreSource.ts";
 import {
   awaitReadOnlyStep,
   closeConnection,
   createStopSignal,
   openInterruptibleConnection,
 } from "../transfer/interruption.ts";
+import { loadState } from "../transfer/loadAndVerifyBackup.ts";
 import { parseMaxSequenceSkips, parsePathOption, rejectChroot } from "../transfer/options.ts";
 import { createSubtreeFilter, readServerTree } from "../transfer/readServerTree.ts";
 import { isEmptyTree } from "./catalog/histories.ts";

@@ -2,6 +2,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { readdir, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
+import { wallMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { rename } from "../../server/disk/platformFileOps.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
@@ -15,12 +16,15 @@ import {
 } from "./catalog/backupJson.ts";
 import { groupHistories, hasData, walkClientZnodes, type BackupHistory } from "./catalog/histories.ts";
 import {
+  detectClockError,
   isInFuture,
   listBackups,
   loadBackup,
   loadCatalog,
+  parseBackupTime,
   readCatalog,
   type BackupCatalog,
+  type BackupResult,
 } from "./catalog/listBackups.ts";
 
 /**
@@ -315,4 +319,61 @@ export async function formatDeletionHint(backupsDir: string): Promise<string> {
   return deletableBackup === undefined
     ? ""
     : `, or delete an old backup: ${formatDeleteCommand(backupsDir, deletableBackup.dir)}`;
+}
+
+interface RetentionOptions {
+  readonly backupsDir: string;
+  readonly retention: RetentionPolicy;
+  /** Whether to print only warnings. */
+  readonly isQuiet: boolean;
+  readonly printMessage: (line: string) => void;
+}
+
+/** Deletes old backups, and reports which backups were deleted and which were retained. */
+export async function applyRetention(
+  newBackup: BackupResult,
+  { backupsDir, retention, isQuiet, printMessage }: RetentionOptions,
+): Promise<void> {
+  const { dir, record, previousCatalog } = newBackup;
+  const printInfo = isQuiet ? () => undefined : printMessage;
+  const timeMs = parseBackupTime(basename(dir)) ?? 0;
+  const allBackups = [{ dir, timeMs, number: record.number, record }, ...previousCatalog.backups];
+  const [currentHistory, ...otherHistories] = groupHistories(allBackups);
+  const clockWarning = detectClockError(currentHistory, wallMs());
+  if (clockWarning !== null)
+    printMessage(`${clockWarning}. Backups are ordered by sequence number, not by name`);
+  // The first backup of a new history may indicate data loss, so report it even with --quiet.
+  const print = currentHistory.length === 1 ? printMessage : printInfo;
+  if (otherHistories.length > 0) {
+    const [[newestBackup, ...olderBackups], ...olderHistories] = otherHistories;
+    const olderHistoriesNote =
+      olderHistories.length === 0 ? "" : `. Additional older histories retained: ${olderHistories.length}`;
+    print(
+      `kept ${newestBackup.dir}${olderBackups.length === 0 ? "" : ` and ${olderBackups.length} more`} ` +
+        "from a different history (another ensemble, or this ensemble before data loss, a rollback or " +
+        "the deletion of all znodes). That history's newest backup has " +
+        `${formatCount(newestBackup.record.nodeCount)} znodes, and the new backup has ` +
+        `${formatCount(record.nodeCount)}. To restore or delete that history, see "Disaster recovery" in ` +
+        `the manual${olderHistoriesNote}`,
+    );
+  }
+  if (retention.count === undefined && retention.days === undefined) return;
+  for (const oldBackup of previousCatalog.unreadable)
+    printMessage(
+      `kept ${oldBackup.dir}, which is unreadable: ${oldBackup.reason}. To delete it, run: ${formatDeleteCommand(backupsDir, oldBackup.dir)}`,
+    );
+  const { removedDirs, failures } = await withProgress(
+    "removing old backups",
+    () => pruneBackups(currentHistory, retention, wallMs()),
+    isQuiet,
+  );
+  for (const oldBackup of removedDirs) printInfo(`removed ${oldBackup}`);
+  if (failures.length > 0)
+    throw new ZabraError(
+      `the backup succeeded, but old backups could not be removed: ${failures.join("; ")}`,
+      "",
+      {
+        code: "FAILED",
+      },
+    );
 }

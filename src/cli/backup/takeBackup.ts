@@ -37,10 +37,10 @@ import { listLogs, scanLog } from "../storedData/pointInTime.ts";
 import { maxRecordBytes, type StoredState } from "../storedData/snapshotLoader.ts";
 import { syncFile } from "../storedData/syncFile.ts";
 import { setProgress } from "../terminal/progress.ts";
-import { loadSnapshotFile, rejectLogsOption } from "../transfer/exportOrRestoreSource.ts";
-import { writeRecord, type BackupRecord } from "./catalog/backupJson.ts";
+import { loadSnapshotFile, rejectLogsOption } from "../transfer/loadAndVerifyBackup.ts";
+import { writeRecord } from "./catalog/backupJson.ts";
 import { createRecord } from "./catalog/histories.ts";
-import { formatBackupName, listBackups, readCatalog, type BackupCatalog } from "./catalog/listBackups.ts";
+import { formatBackupName, listBackups, readCatalog, type BackupResult } from "./catalog/listBackups.ts";
 import { completePendingDeletions, formatDeletionHint } from "./retentionAndDeletion.ts";
 
 export interface BackupOptions {
@@ -55,15 +55,6 @@ export interface BackupOptions {
   readonly connectionArgs: ConnectionArgs;
   /** Whether old backups are deleted afterward. */
   readonly hasRetention?: boolean;
-}
-
-export interface BackupResult {
-  readonly dir: string;
-  readonly record: BackupRecord;
-  /** The zxid of the last transaction included in the backup. */
-  readonly zxid: bigint;
-  /** The backups that existed before this one. */
-  readonly previousCatalog: BackupCatalog;
 }
 
 /**

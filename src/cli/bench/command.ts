@@ -1,6 +1,6 @@
 import { parseConnectString, type ConnectString } from "../../client/connectString.ts";
-import { ExitCode } from "../../node/exitCodes.ts";
 import { wallMs } from "../../node/realTime.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import type { BenchOptions } from "../parseCommand.ts";
 import { getRootCauseMessage, LoadRun, type LoadResult } from "./loadRun.ts";
 import { isWorkload, workloads, type Workload } from "./workloads.ts";

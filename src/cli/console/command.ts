@@ -1,5 +1,5 @@
-import { ExitCode } from "../../node/exitCodes.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { stopSignals } from "../signals.ts";

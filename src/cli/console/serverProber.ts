@@ -4,7 +4,7 @@ import { detectForeignProtocol } from "../../client/session/serverConnection.ts"
 import type { ProbedServer, ProbeResult } from "../../console/messages/probe.ts";
 import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
 import { wallMs } from "../../node/realTime.ts";
-import { isWildcardHost } from "../../server/config/listenAddress.ts";
+import { isWildcardHost } from "../../server/config/hostNames.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";

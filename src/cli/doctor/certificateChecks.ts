@@ -4,7 +4,7 @@ import { wallMs } from "../../node/realTime.ts";
 import type { EnsembleConfig } from "../../server/config/serverConfig.ts";
 import { readStoreFile } from "../../server/net/clientTlsStores.ts";
 import { selectKeys } from "../../server/tls/keySelection.ts";
-import { isUsableFor } from "../../server/tls/keyStrengthAndUsage.ts";
+import { isUsableFor } from "../../server/tls/keyUsageAndValidity.ts";
 import { isValidForHost, reverseDnsLookup, verifyPeerHostName } from "../../server/tls/peerVerification.ts";
 import { RevocationChecker } from "../../server/tls/revocation/checker.ts";
 import { buildSecureContextOptions } from "../../server/tls/secureContext.ts";

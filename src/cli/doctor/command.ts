@@ -1,6 +1,6 @@
 import { statSync, type Stats } from "node:fs";
-import { ExitCode } from "../../node/exitCodes.ts";
 import { createFileError } from "../../node/textFile.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { toConnectionArgs, type ConnectionArgs } from "../connection/options.ts";

@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../core/jvm/strings.ts";
+import { isCorruptionError } from "../../core/storage/automaticRepair.ts";
 import { parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { describeLogEnd } from "../../core/storage/logFormat.ts";
-import { isCorruptionError } from "../../core/storage/repairPolicy.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";

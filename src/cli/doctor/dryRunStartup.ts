@@ -7,7 +7,7 @@ import type { StartupWarning } from "../../core/storage/types.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { createGzipInflater } from "../../server/disk/gzip.ts";
 import { toError } from "../../util/errorInspection.ts";
-import { getReadLimitBytes } from "../../util/recordSizeLimit.ts";
+import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { createReadOnlyFileSystem, noopWriteMethods } from "../storedData/dataDirLoader.ts";
 import { createTree } from "../storedData/snapshotLoader.ts";
 import { formatCount, setProgress } from "../terminal/progress.ts";

@@ -1,6 +1,5 @@
 import { request as requestHttp, type IncomingMessage } from "node:http";
 import type { SecureContextOptions } from "node:tls";
-import { ExitCode } from "../../node/exitCodes.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type {
   AdminConfig,
@@ -10,6 +9,7 @@ import type {
 } from "../../server/config/serverConfig.ts";
 import { readStoreFile } from "../../server/net/clientTlsStores.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";

@@ -1,11 +1,11 @@
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { ExitCode } from "../../node/exitCodes.ts";
 import type { ListenAddress, ServerConfig } from "../../server/config/serverConfig.ts";
 import { describeConnectError } from "../../server/net/addresses.ts";
 import { openClientStores } from "../../server/net/clientTlsStores.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage, isError } from "../../util/errorInspection.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";

@@ -10,10 +10,10 @@ import { AuthEnforcement } from "../../core/auth/authEnforcement.ts";
 import type { AuthId } from "../../core/auth/authId.ts";
 import type { AuthSettings } from "../../core/auth/settings.ts";
 import { nodeHashFunctions } from "../../node/hashFunctions.ts";
-import { isLoopback } from "../../server/config/listenAddress.ts";
+import { isLoopback } from "../../server/config/hostNames.ts";
+import type { DialTarget } from "../../server/peers/transport.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { createFailure } from "./discoverEnsemble.ts";
-import type { ObserveOptions } from "./options.ts";
 
 /** How a server responds to an anonymous plaintext client on this host. */
 type ProbeResult = "open" | "root-hidden" | "rejected" | "unreachable";
@@ -41,6 +41,13 @@ const publicCommands: ReadonlySet<string> = new Set([
  */
 const znodeListingCommands: ReadonlySet<string> = new Set(["monitor", "hot_paths"]);
 
+interface AccessPolicyOptions {
+  /** The address that the observer listens on. */
+  readonly host: string;
+  /** The client addresses of the ensemble. */
+  readonly addresses: readonly DialTarget[];
+}
+
 /**
  * Decides what the observer serves without credentials. Anonymous clients can read only if they are on this
  * host and the ensemble itself accepts anonymous clients from this host, so the replica is never easier to
@@ -49,12 +56,12 @@ const znodeListingCommands: ReadonlySet<string> = new Set(["monitor", "hot_paths
 export class AccessPolicy {
   /** Returns whether the ACL of `/` in the observer's tree grants read access to everyone. */
   isRootAclOpen = (): boolean => true;
-  readonly #options: ObserveOptions;
+  readonly #options: AccessPolicyOptions;
   readonly #clientOptions: ConnectOptions;
   #restrictionReason: keyof typeof restrictionReasons | null = "unknown";
   #isRootListable = false;
 
-  constructor(options: ObserveOptions, clientOptions: ConnectOptions) {
+  constructor(options: AccessPolicyOptions, clientOptions: ConnectOptions) {
     this.#options = options;
     this.#clientOptions = clientOptions;
     if (this.usesTls) this.#restrictionReason = "tls";

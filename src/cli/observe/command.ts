@@ -1,14 +1,14 @@
 import { once } from "node:events";
 import { join } from "node:path";
 import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
-import { ExitCode } from "../../node/exitCodes.ts";
 import { delay, monotonicMs, wallMs } from "../../node/realTime.ts";
 import { windowRotationMs } from "../../server/admin/prometheus/exporter.ts";
-import { isLoopback, isWildcardHost } from "../../server/config/listenAddress.ts";
+import { isLoopback, isWildcardHost } from "../../server/config/hostNames.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { runServer, type Server } from "../../server/server.ts";
 import { getErrorMessage, isError } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
@@ -20,12 +20,17 @@ import { AccessPolicy } from "./accessControl.ts";
 import { getDefaultAdminUrls } from "./compareVoters.ts";
 import { ObserverDataDir } from "./dataDirectory.ts";
 import { createFailure, discoverEnsemble, MemberList } from "./discoverEnsemble.ts";
-import { Watchdog, runWatchdog } from "./hangWatchdog.ts";
+import { runWatchdog, Watchdog } from "./hangWatchdog.ts";
 import { waitForInitialSync } from "./joinDiagnostics.ts";
 import { ObserverLog } from "./logFile.ts";
 import { getElectionAddresses, Observer, type ObserverDeps, type StopReason } from "./observer.ts";
-import { buildObserverConfig, readConfigEntries, type ObserverConfig } from "./observerConfig.ts";
-import { parseObserveOptions, type ObserveOptions } from "./options.ts";
+import {
+  buildObserverConfig,
+  parseObserveOptions,
+  readConfigEntries,
+  type ObserveOptions,
+  type ObserverConfig,
+} from "./options.ts";
 import {
   disconnectedStatus,
   formatDifferenceDetails,

@@ -6,7 +6,7 @@ import { createTlsSettings } from "../../client/node/tls.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
-import { isLoopback, isWildcardHost } from "../../server/config/listenAddress.ts";
+import { isLoopback, isWildcardHost } from "../../server/config/hostNames.ts";
 import { describeConnectError } from "../../server/net/addresses.ts";
 import type { DialTarget } from "../../server/peers/transport.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";

@@ -11,7 +11,7 @@ import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
 import type { ProposedTxn } from "../../core/zab/roleInterfaces.ts";
 import { monotonicMs } from "../../node/realTime.ts";
-import type { ObserverServer } from "../../server/peers/unlistedObserver.ts";
+import type { ObserverServer } from "../../server/peers/memberDeps.ts";
 import { maxRecordBytes } from "../storedData/snapshotLoader.ts";
 import {
   compareVoters,

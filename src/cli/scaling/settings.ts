@@ -2,7 +2,7 @@ import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quor
 import type { Environment } from "../../server/config/jvmOptionsAndEnv.ts";
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { StatefulSet } from "./kubernetes/apiClient.ts";
+import { StatefulSet } from "./kubernetes/statefulSet.ts";
 import { ReplicasFile, type SizeSource } from "./replicasFile.ts";
 
 /** Settings that map the desired ensemble size to a member list. */

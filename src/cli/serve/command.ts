@@ -1,14 +1,14 @@
 import { existsSync, statSync } from "node:fs";
-import { ExitCode, getExitCode } from "../../node/exitCodes.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { checkWriteAccess } from "../../server/config/dataDirChecks.ts";
 import type { LoadedConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
-import { checkDataDirPersistence } from "../../server/disk/persistentVolumeCheck.ts";
+import { checkDataDirPersistence } from "../../server/disk/dataDirMountCheck.ts";
 import type { ProcessLogOptions } from "../../server/log/processLogger.ts";
 import { checkWritable } from "../../server/log/writePermissionCheck.ts";
 import type { ServerDeps } from "../../server/server.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
+import { ExitCode, getExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { resolveLogFormat, resolveLogLevel } from "../config/logLevelAndFormat.ts";

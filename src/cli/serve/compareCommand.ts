@@ -3,7 +3,6 @@ import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "no
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { findCharset, isApproximatedCharset } from "../../node/jvmCharsets.ts";
 import { findProviderScheme } from "../../server/config/authConfig.ts";
-import { parsePositionalArgs } from "../../server/config/defaultsAndOverrides.ts";
 import { decodeJavaLong, parseJavaDouble, parseJavaLong } from "../../server/config/javaNumberParser.ts";
 import {
   collectSystemProperties,
@@ -13,6 +12,7 @@ import {
   parseHeapLimit,
   type JvmOptionSource,
 } from "../../server/config/jvmOptionsAndEnv.ts";
+import { parsePositionalArgs } from "../../server/config/defaultsAndOverrides.ts";
 import type { LoadedConfig } from "../../server/config/loadConfig.ts";
 import { parseJavaProperties, standardJvmProperties } from "../../server/config/propertiesFileParser.ts";
 import { ConfigNotices, Settings, type SourcedValue } from "../../server/config/settingsStore.ts";
@@ -23,7 +23,7 @@ import {
   isNonServerSetting,
   type SettingSpec,
 } from "../../server/config/settingsTable.ts";
-import { getJavaSecurityHint, isSecuritySetting } from "../../server/config/settingValidation.ts";
+import { getJavaSecurityHint, isSecuritySetting } from "../../server/config/unknownSettings.ts";
 import { bytesPerMebibyte, toMebibytes } from "../../util/byteSizes.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";

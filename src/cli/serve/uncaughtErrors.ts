@@ -1,6 +1,6 @@
-import { ExitCode } from "../../node/exitCodes.ts";
 import type { Log } from "../../server/log/logger.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 
 /**
  * Logs uncaught exceptions and Node warnings until the returned function is called. By default, Node writes

@@ -18,9 +18,9 @@ import {
 import { createZnodeSource, type ZnodeSource } from "../../client/subtree/znodeSource.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import type { Tree } from "../../core/tree/tree.ts";
-import { ExitCode } from "../../node/exitCodes.ts";
 import { monotonicMs, setImmediate } from "../../node/realTime.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { getParentPath } from "../../util/znodePaths.ts";
 import { promptForConfirmation } from "../terminal/confirmationPrompt.ts";

@@ -10,24 +10,24 @@ import { createZnodeSource } from "../../client/subtree/znodeSource.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
-import { ExitCode } from "../../node/exitCodes.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { rename } from "../../server/disk/platformFileOps.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { defaultConnectString, toConnectionArgs, type ConnectionArgs } from "../connection/options.ts";
 import { parseRecoveryTarget } from "../storedData/pointInTime.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
 import { nodeCodec } from "./byteCodec.ts";
-import { loadState } from "./exportOrRestoreSource.ts";
 import {
   awaitReadOnlyStep,
   closeConnection,
   createStopSignal,
   openInterruptibleConnection,
 } from "./interruption.ts";
+import { loadState } from "./loadAndVerifyBackup.ts";
 import { parsePathOption, rejectChroot } from "./options.ts";
 import { createSubtreeFilter, readServerTree } from "./readServerTree.ts";
 

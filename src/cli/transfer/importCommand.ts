@@ -8,10 +8,10 @@ import { readChildNames, type Znode } from "../../client/subtree/znodeSource.ts"
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { containerOwner, encodeTtlOwner } from "../../core/tree/znode/ephemeralOwner.ts";
-import { ExitCode } from "../../node/exitCodes.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ArgumentsOf } from "../arguments/commandTable.ts";
 import { toConnectionArgs } from "../connection/options.ts";

@@ -19,7 +19,7 @@ import {
 import type { AccessGuard } from "../../server/admin/auth.ts";
 import { identifyCaller } from "../../server/admin/forwardedHeaders.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
-import { isLoopback } from "../../server/config/listenAddress.ts";
+import { isLoopback } from "../../server/config/hostNames.ts";
 import { formatVersion } from "../../server/runtime/productVersion.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import type {

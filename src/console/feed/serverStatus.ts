@@ -6,7 +6,7 @@ import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
 import { getReadiness } from "../../server/admin/healthRoutes.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
-import { isWildcardHost } from "../../server/config/listenAddress.ts";
+import { isWildcardHost } from "../../server/config/hostNames.ts";
 import type { ElectionStatus, MemberRole, MemberStatus, ServerEvent } from "../messages/feed.ts";
 
 /** Grace period, in ms, before another member is considered unresponsive. */

@@ -1,39 +1,10 @@
 import { signal } from "@preact/signals";
 import type { ComponentChildren, JSX, TargetedSubmitEvent } from "preact";
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
-import { ErrorCode } from "../../../protocol/errorCodes.ts";
-import { ZooKeeperError, type ZooKeeper } from "../../client/browser/browserClient.ts";
+import type { ZooKeeper } from "../../client/browser/browserClient.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
-import { formatBytes } from "./format.ts";
 import { zk } from "./session.ts";
-
-const unknownOutcomeCodes: ReadonlySet<number> = new Set([
-  ErrorCode.CONNECTIONLOSS,
-  ErrorCode.OPERATIONTIMEOUT,
-  ErrorCode.REQUESTTIMEOUT,
-  ErrorCode.SESSIONEXPIRED,
-  ErrorCode.SESSIONMOVED,
-]);
-
-/** Whether the server may have applied a write that failed with this error. */
-export function isOutcomeUnknown(error: unknown): boolean {
-  return error instanceof ZooKeeperError && unknownOutcomeCodes.has(error.code);
-}
-
-/**
- * Returns a hint about `jute.maxbuffer`. The server closes the connection on an oversized request, which
- * looks like an outage.
- */
-export function formatMaxBufferHint(requestBytes: number): string {
-  if (requestBytes < 1000) return "";
-  return (
-    "If every attempt fails, increase jute.maxbuffer on the server. The request size is " +
-    `${formatBytes(requestBytes)}.`
-  );
-}
-
-const unknownOutcomeWarning =
-  "Outcome unknown: the write was already sent and may still be applied. Check the znode before retrying.";
+import { formatMaxBufferHint, isOutcomeUnknown, unknownOutcomeWarning } from "./writeErrors.ts";
 
 /** Tracks the cancelable request that a form submits. */
 export class Submission {

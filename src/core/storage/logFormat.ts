@@ -1,5 +1,5 @@
 import { adler32 } from "../../../protocol/checksums.ts";
-import { getReadLimitBytes } from "../../util/recordSizeLimit.ts";
+import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { readInt32 } from "../tree/znode/statLayout.ts";
 
 /**

@@ -4,7 +4,12 @@ import type { AuthId } from "../../core/auth/authId.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import type { AuthConfig } from "../config/serverConfig.ts";
 import { AuthFailureLog, AuthThrottle } from "./authThrottle.ts";
-import { notServingMessage, type Command, type Principal, type Rejection } from "./commands/common.ts";
+import {
+  notServingMessage,
+  type Command,
+  type Principal,
+  type Rejection,
+} from "./commands/commandDefinition.ts";
 import { identifyCaller, type Caller } from "./forwardedHeaders.ts";
 import {
   isCrossSiteRequest,

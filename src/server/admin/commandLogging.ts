@@ -1,5 +1,5 @@
 import { formatAuditLine } from "../../core/requests/telemetry/auditTrail.ts";
-import type { CommandRequest, Principal } from "./commands/common.ts";
+import type { CommandRequest, Principal } from "./commands/commandDefinition.ts";
 import type { Caller } from "./forwardedHeaders.ts";
 
 const dataCommandMessages = {

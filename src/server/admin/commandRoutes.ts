@@ -9,13 +9,15 @@ import {
   type Command,
   type CommandRequest,
   type CommandResult,
-} from "./commands/common.ts";
+} from "./commands/commandDefinition.ts";
 import { configurationCommands } from "./commands/configuration.ts";
 import { clientCommands, shedConnectionsCommand } from "./commands/connectionsAndWatches.ts";
 import { ensembleCommands } from "./commands/ensemble.ts";
+import { healthCommands } from "./commands/health.ts";
 import { logCommands } from "./commands/logging.ts";
 import { restoreCommand, snapshotCommands, waitForRole } from "./commands/snapshotAndRestore.ts";
 import { statisticsCommands } from "./commands/statistics.ts";
+import { trafficCommands } from "./commands/traffic.ts";
 import type { AdminContext } from "./http/context.ts";
 import type { HostCheck, HttpExchange, HttpMethod, HttpRouter } from "./http/router.ts";
 import { sendJson, type JsonField } from "./json.ts";
@@ -25,11 +27,13 @@ const commands: readonly Command[] = [
   ...clientCommands,
   ...configurationCommands,
   ...ensembleCommands,
+  ...healthCommands,
   ...logCommands,
   restoreCommand,
   shedConnectionsCommand,
   ...snapshotCommands,
   ...statisticsCommands,
+  ...trafficCommands,
 ];
 
 /**

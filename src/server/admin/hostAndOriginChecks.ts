@@ -4,7 +4,7 @@ import { isIP } from "node:net";
 import { hostname } from "node:os";
 import type { QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
 import { isLoopbackHost } from "../../util/loopback.ts";
-import { isLoopback } from "../config/listenAddress.ts";
+import { isLoopback } from "../config/hostNames.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
 import { identifyCaller } from "./forwardedHeaders.ts";
 import type { AdminContext } from "./http/context.ts";

@@ -1,6 +1,6 @@
 import type { TlsSettings } from "../tls/settings.ts";
 import { zeroConfigOrigin } from "./defaultsAndOverrides.ts";
-import { isLoopback, toListenHost, type ListenAddress } from "./listenAddress.ts";
+import { isLoopback, toListenHost, type ListenAddress } from "./hostNames.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
 import { readTlsSettings } from "./tlsConfig.ts";
 

@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 import { zeroConfigOrigin } from "./defaultsAndOverrides.ts";
-import { toListenHost, type ListenAddress } from "./listenAddress.ts";
+import { toListenHost, type ListenAddress } from "./hostNames.ts";
 import type { Membership } from "./serverList.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
 import { explainMissingSetting } from "./zooCfgParser.ts";

@@ -1,5 +1,5 @@
 import { ZabraError, type MessageParts } from "../../util/zabraError.ts";
-import { isLoopback } from "./listenAddress.ts";
+import { isLoopback } from "./hostNames.ts";
 import {
   applyEntries,
   describeSetting,

@@ -12,7 +12,7 @@ import {
   parseFileVersion,
   readOptionalFile,
 } from "./dynamicConfigFile.ts";
-import { isLoopback } from "./listenAddress.ts";
+import { isLoopback } from "./hostNames.ts";
 import {
   buildQuorumSaslConfig,
   buildQuorumTlsConfig,

@@ -5,6 +5,7 @@ import { bytesPerMebibyte, toMebibytes } from "../../util/byteSizes.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { getTotalMemoryBytes, type MemoryLimit } from "../runtime/limits/memoryMonitor.ts";
+import { isNodeHeapSizeSet } from "../runtime/limits/v8HeapLimit.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
 import {
   readAssignments,
@@ -20,8 +21,8 @@ import {
   getServerSettingNames,
   isNonServerSetting,
 } from "./settingsTable.ts";
-import { isSecuritySetting } from "./settingValidation.ts";
 import { normalizeName } from "./spellingSuggestions.ts";
+import { isSecuritySetting } from "./unknownSettings.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -110,11 +111,6 @@ export function getSharedVariables(file: string | undefined): readonly string[] 
 
 function isKafkaConfig(file: string | undefined): boolean {
   return file !== undefined && basename(file) === "zookeeper.properties";
-}
-
-/** Returns true if NODE_OPTIONS sets the heap size, in which case Java heap options have no effect. */
-function isNodeHeapSizeSet(env: Environment): boolean {
-  return /max[-_](old[-_]space|heap)[-_]size/.test(env["NODE_OPTIONS"] ?? "");
 }
 
 function createOptionSource(origin: string, text: string | undefined): JvmOptionSource {

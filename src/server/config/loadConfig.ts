@@ -30,12 +30,12 @@ import {
 } from "./settingsStore.ts";
 import {
   checkSettingSupport,
-  checkUnknownSettings,
   checkUnreadValues,
   reportValueProblems,
   warnAboutImplausibleValues,
   warnAboutIneffectiveValues,
 } from "./settingValidation.ts";
+import { checkUnknownSettings } from "./unknownSettings.ts";
 import { explainMissingSetting } from "./zooCfgParser.ts";
 
 /** A validated server configuration. */

@@ -1,6 +1,6 @@
 import type { TlsSettings } from "../tls/settings.ts";
 import { readHostNames, type AdminTlsConfig } from "./adminConfig.ts";
-import { toListenHost, type ListenAddress } from "./listenAddress.ts";
+import { toListenHost, type ListenAddress } from "./hostNames.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
 import { getDefaultTlsSettings, readStoreSettings } from "./tlsConfig.ts";
 

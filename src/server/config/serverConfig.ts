@@ -14,7 +14,7 @@ import { buildLogConfig, type LogConfig } from "./logConfig.ts";
 import { buildMetricsConfig, type MetricsConfig } from "./metricsConfig.ts";
 import { buildSaslConfig, type SaslConfig } from "./saslAndJaasConfig.ts";
 import type { Membership } from "./serverList.ts";
-import { type SessionsConfig, buildSessionsConfig } from "./sessionsConfig.ts";
+import { buildSessionsConfig, type SessionsConfig } from "./sessionsConfig.ts";
 import type { Settings } from "./settingsStore.ts";
 import { getSettingSpec } from "./settingsTable.ts";
 import { buildDiskConfig, type DiskConfig } from "./storageConfig.ts";
@@ -27,7 +27,7 @@ export type { MetricsConfig, MetricsPortConfig } from "./metricsConfig.ts";
 
 export type { SaslConfig } from "./saslAndJaasConfig.ts";
 export type { MemoryLimit } from "../runtime/limits/memoryMonitor.ts";
-export type { ListenAddress } from "./listenAddress.ts";
+export type { ListenAddress } from "./hostNames.ts";
 export type { EnsembleConfig } from "./ensembleConfig.ts";
 export type { QuorumTlsConfig } from "./quorumSecurityConfig.ts";
 

@@ -11,7 +11,7 @@ import {
   type StoredMemberList,
 } from "./dynamicConfigFile.ts";
 import { buildEnsembleConfig, type EnsembleConfig } from "./ensembleConfig.ts";
-import { toListenHost, type ListenAddress } from "./listenAddress.ts";
+import { toListenHost, type ListenAddress } from "./hostNames.ts";
 import { readMyid } from "./myid.ts";
 import { describeSetting, type ConfigEntry, type Settings } from "./settingsStore.ts";
 import { readPropertiesFile } from "./zooCfgParser.ts";

@@ -5,7 +5,7 @@ import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { isServerProperty, type Environment } from "./jvmOptionsAndEnv.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
 import { findSettingSpec } from "./settingsTable.ts";
-import { isSecuritySetting } from "./settingValidation.ts";
+import { isSecuritySetting } from "./unknownSettings.ts";
 
 /** Matches script lines that cannot pass options to the server: comments, help text and client options. */
 const IRRELEVANT_LINE = /^(#|echo\b|(export\s+)?(CLIENT_JVMFLAGS|ZOO_DATADIR_AUTOCREATE)=)/;

@@ -11,11 +11,11 @@ import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import { MemoryStorage } from "../../core/storage/memoryStorage.ts";
 import type { RecoveryResult } from "../../core/storage/startupRecovery.ts";
 import { DataTree } from "../../core/tree/dataTree.ts";
-import { ExitCode, getExitCode } from "../../node/exitCodes.ts";
 import { getLegacyCharsets } from "../../node/jvmCharsets.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import { getErrorMessage, isVolumeFull } from "../../util/errorInspection.ts";
-import { getReadLimitBytes } from "../../util/recordSizeLimit.ts";
+import { ExitCode, getExitCode } from "../../util/exitCodes.ts";
+import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import type { ZabraError } from "../../util/zabraError.ts";
 import type { DiskConfig, ServerConfig } from "../config/serverConfig.ts";
 import type { Log } from "../log/logger.ts";
@@ -23,7 +23,7 @@ import type { ServerContext, StateMachines } from "../runtime/context.ts";
 import type { FlushScheduler } from "../runtime/flushScheduler.ts";
 import type { Lifecycle } from "../runtime/lifecycle.ts";
 import type { ServerClock } from "../runtime/time/clock.ts";
-import { StartupTimer } from "../runtime/time/startupTimer.ts";
+import { StartupTimer } from "../runtime/time/startupMetrics.ts";
 import type { Autopurge } from "./autopurge.ts";
 import type { LockHandle } from "./diskBackend.ts";
 import type { OpenLogs } from "./fsyncTiming.ts";
@@ -287,7 +287,7 @@ export async function loadData(
   try {
     recovery = await storage.recover(loader, loader);
   } catch (error) {
-    const { isCorruptionError } = await import("../../core/storage/repairPolicy.ts");
+    const { isCorruptionError } = await import("../../core/storage/automaticRepair.ts");
     if (ensemble === null || !isCorruptionError(error)) throw error;
     corruption = error;
   }

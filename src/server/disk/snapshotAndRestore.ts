@@ -14,7 +14,7 @@ import type { SnapshotSource } from "../../core/storage/types.ts";
 import type { DataTree } from "../../core/tree/dataTree.ts";
 import { delay, monotonicMs, setImmediate } from "../../node/realTime.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
-import { getReadLimitBytes } from "../../util/recordSizeLimit.ts";
+import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ServerContext } from "../runtime/context.ts";
 import type { MemoryGuard } from "../runtime/limits/memoryMonitor.ts";

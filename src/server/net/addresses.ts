@@ -1,7 +1,7 @@
 import dns from "node:dns";
 import { isIP, isIPv6, type LookupFunction } from "node:net";
 import { getAggregatedErrors, getErrorMessage } from "../../util/errorInspection.ts";
-import { toListenHost } from "../config/listenAddress.ts";
+import { toListenHost } from "../config/hostNames.ts";
 
 /**
  * Resolves a host name for `net.connect`, with IPv4 addresses first, as in the JVM. By default, Node uses the

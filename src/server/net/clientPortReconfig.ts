@@ -1,7 +1,7 @@
 import type { ClientAddress, ClientAddresses } from "../../core/zab/quorum/quorumServer.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
-import { toListenHost, type ListenAddress } from "../config/listenAddress.ts";
+import { toListenHost, type ListenAddress } from "../config/hostNames.ts";
 import type { ServerContext } from "../runtime/context.ts";
 import { formatServerAddress } from "../runtime/serverAddress.ts";
 import type { ClientPortKind, ClientPorts } from "./clientPorts.ts";

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { createServer, isIP, type Socket } from "node:net";
-import { isWildcardHost, toListenHost } from "../config/listenAddress.ts";
+import { isWildcardHost, toListenHost } from "../config/hostNames.ts";
 import { checkPortOverlap } from "./portListener.ts";
 
 /**

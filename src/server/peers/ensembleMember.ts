@@ -2,14 +2,14 @@ import { closeSync, constants, openSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { PeerState, type Notification } from "../../../protocol/records/election.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
-import { DiskStorage, type ServerStorage } from "../../core/storage/diskStorage.ts";
-import { loadEpochs } from "../../core/storage/epochFiles.ts";
-import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import {
   checkRepairable,
   createUnrepairableError,
   readRepairTimes,
-} from "../../core/storage/repairPolicy.ts";
+} from "../../core/storage/automaticRepair.ts";
+import { DiskStorage, type ServerStorage } from "../../core/storage/diskStorage.ts";
+import { loadEpochs } from "../../core/storage/epochFiles.ts";
+import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import { maxLearnerQueueBytes } from "../../core/zab/leader/learnerHandler.ts";
 import type { ConfigFiles } from "../../core/zab/peer/configStore.ts";
 import type { PeerOptions } from "../../core/zab/peer/options.ts";
@@ -23,19 +23,18 @@ import { monotonicMs, setImmediate } from "../../node/realTime.ts";
 import { getElectionClaims } from "../config/configuredPorts.ts";
 import { backUpConfig, DynamicConfigFiles } from "../config/dynamicConfigFile.ts";
 import type { EnsembleConfig } from "../config/serverConfig.ts";
+import { checkStaleMembership } from "../config/staleMembership.ts";
 import type { LoadedData } from "../disk/serverDisk.ts";
 import type { RestoreResult } from "../disk/snapshotAndRestore.ts";
 import { createElectionListenError } from "../net/listenErrors.ts";
 import type { ServerContext } from "../runtime/context.ts";
 import { ElectionConnections, type ElectionConnectionsListener } from "./electionConnections.ts";
 import { LeaderConnection } from "./leaderSocket.ts";
-import type { MemberDeps, MemberInput, MemberOptions } from "./memberDeps.ts";
+import type { MemberDeps, MemberInput, MemberOptions, UnlistedObserver } from "./memberDeps.ts";
 import { LearnerAcceptor } from "./quorumPortListener.ts";
 import { RestoreForwarder } from "./restoreForwarder.ts";
-import { checkStaleMembership } from "./staleMembership.ts";
 import type { DialTarget, PeerTransport } from "./transport.ts";
 import { UnidentifiedConnections } from "./unidentifiedConnections.ts";
-import type { UnlistedObserver } from "./unlistedObserver.ts";
 
 const oracleApprovalByte = "1".charCodeAt(0);
 

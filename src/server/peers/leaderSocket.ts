@@ -4,7 +4,7 @@ import type { SnapshotStream } from "../../core/zab/peer/peerDisk.ts";
 import type { MasterConnection } from "../../core/zab/peer/peerIo.ts";
 import type { ServerAddress } from "../../core/zab/quorum/quorumServer.ts";
 import { setImmediate } from "../../node/realTime.ts";
-import { getReadLimitBytes } from "../../util/recordSizeLimit.ts";
+import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import type { MemberDeps, MemberInput, MemberOptions } from "./memberDeps.ts";
 import { PacketSocket } from "./packetSocket.ts";
 import { getLearnerPortNumber, PacketSizeMonitor } from "./quorumPortListener.ts";

@@ -9,7 +9,7 @@ import type { ServerAddress } from "../../core/zab/quorum/quorumServer.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { Fifo } from "../../util/fifo.ts";
 import { LogRateLimiter } from "../../util/logRateLimiter.ts";
-import { getReadLimitBytes } from "../../util/recordSizeLimit.ts";
+import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import type { EnsembleConfig } from "../config/serverConfig.ts";
 import { PortListener } from "../net/portListener.ts";
 import type { MemberDeps, MemberInput, MemberOptions } from "./memberDeps.ts";

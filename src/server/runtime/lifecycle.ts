@@ -1,6 +1,6 @@
 import type { LifecycleState } from "../../core/metrics/healthChecks.ts";
-import { ExitCode } from "../../node/exitCodes.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
 import type { Log } from "../log/logger.ts";
 
 /** The result of a server's termination, whether requested or caused by an error. */

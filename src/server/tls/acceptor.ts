@@ -7,7 +7,6 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { readClientHello, TLS_HANDSHAKE, type ClientHello } from "./clientHello.ts";
 import { describeEarlyClose, type ConnectionInfo } from "./handshakeErrors.ts";
-import { checkKeyLengths } from "./keyStrengthAndUsage.ts";
 import {
   createHandshakeError,
   getCertificateChain,
@@ -24,6 +23,7 @@ import { SecureContextCache } from "./secureContext.ts";
 import { SessionExpiryChecker } from "./sessionResumption.ts";
 import type { TlsSettings } from "./settings.ts";
 import type { ClientAuth, TlsLog, TlsServerOptions } from "./types.ts";
+import { checkKeyLengths } from "./weakCertificates.ts";
 
 /** Callbacks for the result of peeking at a connection's first bytes. Exactly one of them is called, once. */
 interface PeekListener<Result> {

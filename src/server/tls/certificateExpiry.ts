@@ -7,7 +7,7 @@ import {
   getValidityPeriod,
   isWithinPeriod,
   type ValidityPeriod,
-} from "./keyStrengthAndUsage.ts";
+} from "./keyUsageAndValidity.ts";
 import { isValidForHost } from "./peerVerification.ts";
 import type { TlsPrefix } from "./settings.ts";
 import type { TlsLog, TlsServerOptions } from "./types.ts";

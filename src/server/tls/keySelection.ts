@@ -1,5 +1,5 @@
 import type { KeyStoreEntry } from "./keyStore.ts";
-import { getChainValidityPeriod, isUsableFor, isWithinPeriod, type KeyUse } from "./keyStrengthAndUsage.ts";
+import { getChainValidityPeriod, isUsableFor, isWithinPeriod, type KeyUse } from "./keyUsageAndValidity.ts";
 import { isValidForHost } from "./peerVerification.ts";
 
 /** The criteria for selecting a certificate during a handshake. */

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
 import { extname } from "node:path";
-import { createFileError, decodeText, trimBlanks } from "../../node/textFile.ts";
+import { createFileError, decodeText, readTextFile, trimBlanks } from "../../node/textFile.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { JKS_MAGIC, parseJks } from "./jks.ts";
@@ -14,7 +14,6 @@ import {
   type StoreContent,
   type StoredKey,
 } from "./storeContent.ts";
-import { readPassword } from "./storePassword.ts";
 
 /** A private key with its certificate. */
 export interface KeyStoreEntry {
@@ -405,5 +404,22 @@ export function openWithTrimmedFallback<T>(
   } catch (error) {
     if (!(error instanceof StorePasswordError) || trimmedPassword === password) throw error;
     return open(trimmedPassword);
+  }
+}
+
+/**
+ * Returns the password of a store. Strips the trailing newline from a password file. Throws {@link
+ * ZabraError}.
+ */
+export function readPassword(settings: StoreSettings, readFile: ReadFile, settingName: string): string {
+  const { passwordPath, password } = settings;
+  if (passwordPath === undefined || passwordPath === "") return password ?? "";
+  try {
+    return readTextFile(passwordPath, readFile).replace(/\n$/, "");
+  } catch (error) {
+    throw new ZabraError(`${settingName}.passwordPath=${passwordPath} ${getErrorMessage(error)}`, "", {
+      code: "ERR_TLS_FILE",
+      cause: error,
+    });
   }
 }

@@ -8,18 +8,18 @@ import type { ClientHello } from "./clientHello.ts";
 import { selectKeys } from "./keySelection.ts";
 import { loadKeyStore, loadTrustStore, type KeyStoreEntry } from "./keyStore.ts";
 import {
-  filterUsableKeys,
   getChainValidityPeriod,
   getStablePeriod,
   getValidityPeriod,
   isWithinPeriod,
   type KeyUse,
   type ValidityPeriod,
-} from "./keyStrengthAndUsage.ts";
+} from "./keyUsageAndValidity.ts";
 import { buildProtocolOptions, DEFAULT_CIPHERSUITES, toOpensslSuites } from "./protocolsAndCiphers.ts";
 import { selectStores, type TlsRole, type TlsSettings } from "./settings.ts";
-import { type ReadFile } from "./storeContent.ts";
+import type { ReadFile } from "./storeContent.ts";
 import type { ClientAuth, TlsServerOptions } from "./types.ts";
+import { filterUsableKeys } from "./weakCertificates.ts";
 
 /** TLS session ID context for each port. It prevents a session ticket from being used on a different port. */
 const SESSION_ID_CONTEXT_BY_PREFIX = {

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { ZabraError } from "../../util/zabraError.ts";
 import { describeUntrustedCertificate, type ConnectionInfo } from "./handshakeErrors.ts";
-import { getChainValidityPeriod, getValidityPeriod } from "./keyStrengthAndUsage.ts";
+import { getChainValidityPeriod, getValidityPeriod } from "./keyUsageAndValidity.ts";
 
 /**
  * Maximum size of the chain expiry map. Only chains in which an issuer expires before the leaf certificate

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
-import { isWildcardHost } from "../../server/config/listenAddress.ts";
+import { isWildcardHost } from "../../server/config/hostNames.ts";
 import type { DiskBackend } from "../../server/disk/serverDisk.ts";
 import { emitProcessWarnings } from "../../server/log/embeddedLogger.ts";
 import type { Log } from "../../server/log/logger.ts";

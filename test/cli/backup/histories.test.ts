@@ -32,7 +32,7 @@ import {
 } from "../../../src/cli/backup/retentionAndDeletion.ts";
 import { takeBackup } from "../../../src/cli/backup/takeBackup.ts";
 import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
-import { loadState, type StateSource } from "../../../src/cli/transfer/exportOrRestoreSource.ts";
+import { loadState, type StateSource } from "../../../src/cli/transfer/loadAndVerifyBackup.ts";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 

@@ -4,7 +4,7 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import type { DiscoveredEnsemble } from "../../../src/cli/observe/discoverEnsemble.ts";
 import { EnsembleVerifier } from "../../../src/cli/observe/ensembleVerifier.ts";
 import { monotonicMs } from "../../../src/node/realTime.ts";
-import type { ObserverServer } from "../../../src/server/peers/unlistedObserver.ts";
+import type { ObserverServer } from "../../../src/server/peers/memberDeps.ts";
 
 describe("a persistent, unexplained digest mismatch between the observer and the leader", () => {
   /** Simulates the mismatch and returns the events and warnings that the observer emits. */

@@ -6,7 +6,7 @@ import type { DiscoveredEnsemble } from "../../../src/cli/observe/discoverEnsemb
 import { EnsembleVerifier } from "../../../src/cli/observe/ensembleVerifier.ts";
 import type { ReportLine } from "../../../src/cli/observe/outputFormat.ts";
 import type { QuorumServer } from "../../../src/core/zab/quorum/quorumServer.ts";
-import type { ObserverServer } from "../../../src/server/peers/unlistedObserver.ts";
+import type { ObserverServer } from "../../../src/server/peers/memberDeps.ts";
 
 describe("EnsembleVerifier.pollVoters with differing voter digests", () => {
   const voterIds = [1, 2, 3];

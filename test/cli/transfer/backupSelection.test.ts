@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { formatBackupName } from "../../../src/cli/backup/catalog/listBackups.ts";
 import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
-import { loadState } from "../../../src/cli/transfer/exportOrRestoreSource.ts";
+import { loadState } from "../../../src/cli/transfer/loadAndVerifyBackup.ts";
 import { getGoldenDiskPath } from "../../harness/goldenDisk.ts";
 
 describe("loadState with a target time", () => {

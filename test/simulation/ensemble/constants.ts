@@ -6,7 +6,8 @@ import type { SettingSampler } from "./settingSampler.ts";
  */
 const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>> = {
   "requests/zooKeeperServer.ts": { maxExpirationsPerTick: [1] },
-  "requests/pipeline/writePipeline.ts": { maxCommitBatch: [1, 3], maxZxidCounter: [400, 2000] },
+  "requests/pipeline/proposalAckTracker.ts": { maxCommitBatch: [1, 3] },
+  "requests/pipeline/writePipeline.ts": { maxZxidCounter: [400, 2000] },
   "requests/limits/sessionCloseLimiter.ts": { maxCloseCost: [1, 10] },
   "requests/limits/expensiveReadLimiter.ts": {
     maxCostPerTick: [64],
@@ -36,7 +37,7 @@ const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, rea
   },
   "storage/logReader.ts": { chunkBytes: [256] },
   "storage/startupRecovery.ts": { largeLogBytes: [1024] },
-  "storage/repairPolicy.ts": { maxRepairs: [1] },
+  "storage/automaticRepair.ts": { maxRepairs: [1] },
   "storage/snapshotReader.ts": { readChunkBytes: [200] },
   "storage/quarantineCorruptData.ts": { copyChunkBytes: [1000] },
   "storage/snappy.ts": { snappyBlockBytes: [512] },

@@ -6,7 +6,7 @@
 export const originalConstantKeys: ReadonlyMap<string, string> = new Map(
   Object.entries({
     "requests/zooKeeperServer.ts:maxExpirationsPerTick": "server/zooKeeperServer.ts:expiriesPerTickMax",
-    "requests/pipeline/writePipeline.ts:maxCommitBatch": "server/pipeline/broadcast.ts:commitsAtOnceMax",
+    "requests/pipeline/proposalAckTracker.ts:maxCommitBatch": "server/pipeline/broadcast.ts:commitsAtOnceMax",
     "requests/pipeline/writePipeline.ts:maxZxidCounter": "server/pipeline/writePath.ts:counterMax",
     "requests/limits/sessionCloseLimiter.ts:maxCloseCost": "server/pipeline/sessionEnds.ts:endCostMax",
     "requests/limits/expensiveReadLimiter.ts:maxCostPerTick": "server/pipeline/longReads.ts:costMax",
@@ -35,7 +35,7 @@ export const originalConstantKeys: ReadonlyMap<string, string> = new Map(
     "storage/logWriter.ts:minEarlyFlushTransactions": "storage/logWriter.ts:dueTransactionsMin",
     "storage/logWriter.ts:maxSpareBlocks": "storage/logWriter.ts:spareBlocksMax",
     "storage/startupRecovery.ts:largeLogBytes": "storage/logReplay.ts:largeLogBytes",
-    "storage/repairPolicy.ts:maxRepairs": "storage/damage.ts:repairsMax",
+    "storage/automaticRepair.ts:maxRepairs": "storage/damage.ts:repairsMax",
     "storage/snapshotReader.ts:readChunkBytes": "storage/readAhead.ts:pieceBytes",
     "storage/quarantineCorruptData.ts:copyChunkBytes": "storage/keepDamaged.ts:copyPieceBytes",
     "storage/snapshotWriter.ts:maxSliceBytes": "storage/snapshotWriter.ts:sliceBytes",

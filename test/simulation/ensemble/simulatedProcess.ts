@@ -13,15 +13,15 @@ import { maxHeldRequests } from "../../../src/core/requests/limits/outstandingAn
 import { TreeLoader } from "../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import type { Role } from "../../../src/core/requests/serverRole.ts";
 import { ZooKeeperServer } from "../../../src/core/requests/zooKeeperServer.ts";
-import { CommittedLog, minCommitLogCount } from "../../../src/core/storage/committedLog.ts";
-import { DiskStorage } from "../../../src/core/storage/diskStorage.ts";
-import { loadEpochs } from "../../../src/core/storage/epochFiles.ts";
-import { SnapshotAbortedError } from "../../../src/core/storage/errors.ts";
 import {
   checkRepairable,
   isCorruptionError,
   readRepairTimes,
-} from "../../../src/core/storage/repairPolicy.ts";
+} from "../../../src/core/storage/automaticRepair.ts";
+import { CommittedLog, minCommitLogCount } from "../../../src/core/storage/committedLog.ts";
+import { DiskStorage } from "../../../src/core/storage/diskStorage.ts";
+import { loadEpochs } from "../../../src/core/storage/epochFiles.ts";
+import { SnapshotAbortedError } from "../../../src/core/storage/errors.ts";
 import type { TxnLog } from "../../../src/core/storage/types.ts";
 import { DataTree } from "../../../src/core/tree/dataTree.ts";
 import type { LearnerHandler } from "../../../src/core/zab/leader/learnerHandler.ts";

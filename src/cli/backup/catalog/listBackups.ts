@@ -225,3 +225,12 @@ export async function printBackups(backupsDir: string): Promise<void> {
   for (const { dir, reason } of unreadableBackups) lines.push(`Unreadable: ${quoteShellArg(dir)}: ${reason}`);
   process.stdout.write(`${lines.join("\n")}\n`);
 }
+
+export interface BackupResult {
+  readonly dir: string;
+  readonly record: BackupRecord;
+  /** The zxid of the last transaction included in the backup. */
+  readonly zxid: bigint;
+  /** The backups that existed before this one. */
+  readonly previousCatalog: BackupCatalog;
+}

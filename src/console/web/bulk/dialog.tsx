@@ -1,6 +1,6 @@
 import { render, type ComponentChildren, type JSX } from "preact";
-import { formatMaxBufferHint, isOutcomeUnknown } from "../forms.tsx";
 import { focusCurrentRow } from "../router.ts";
+import { formatMaxBufferHint, isOutcomeUnknown } from "../writeErrors.ts";
 import { formatFailure, type ReportLine } from "./report.ts";
 import { BulkTask, InterruptedError } from "./task.ts";
 import { executeSteps, formatOutcomes, type WriteStep } from "./writeSteps.ts";

@@ -8,8 +8,8 @@ import type { AnyCall, ReplyBody, RequestBody, RequestType } from "../../../clie
 import { runConcurrently, type ConcurrencyOptions } from "../../../client/subtree/concurrency.ts";
 import { getSession } from "../../../client/zooKeeper.ts";
 import { environment } from "../environment.ts";
-import { isOutcomeUnknown } from "../forms.tsx";
 import { buildWebSocketUrl, connectionStatus, zk } from "../session.ts";
+import { isOutcomeUnknown } from "../writeErrors.ts";
 import type { Identities } from "./aclSafety.ts";
 
 /** Thrown when a resumable operation is interrupted. A write that fails with this error was not sent. */

@@ -9,7 +9,7 @@ import { isQuotaStatsPath } from "../../../client/subtree/systemPaths.ts";
 import { isSameAcl, isSameData } from "../../../client/subtree/znodeSource.ts";
 import { getParentPath } from "../../../util/znodePaths.ts";
 import { formatNumber } from "../format.ts";
-import { isOutcomeUnknown } from "../forms.tsx";
+import { isOutcomeUnknown } from "../writeErrors.ts";
 import { addTemporaryAcls, matchesStoredAcl, type AclChange } from "./aclSafety.ts";
 import { ConflictGuard } from "./conflictGuard.ts";
 import { formatChanges, formatPathList, type ChangeRef, type ReportLine } from "./report.ts";

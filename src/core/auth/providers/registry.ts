@@ -1,6 +1,6 @@
 import { ZabraError } from "../../../util/zabraError.ts";
 import type { HashFunctions } from "../hashFunctions.ts";
-import { isKerberosName } from "../sasl/authorizationId.ts";
+import { isKerberosName } from "../sasl/userNameValidation.ts";
 import type { AuthSettings, RegisteredProvider } from "../settings.ts";
 import { decodeUtf8 } from "../utf8AndLatin1.ts";
 import { DigestProvider } from "./digest.ts";

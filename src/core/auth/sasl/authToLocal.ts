@@ -2,7 +2,7 @@ import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { ZabraError } from "../../../util/zabraError.ts";
 import { JavaPattern } from "../../jvm/regex/pattern.ts";
 import { javaTrim } from "../../jvm/strings.ts";
-import { isKerberosName } from "./authorizationId.ts";
+import { isKerberosName } from "./userNameValidation.ts";
 
 /** Settings that map a Kerberos principal to a ZooKeeper ID. */
 export interface AuthToLocalSettings {

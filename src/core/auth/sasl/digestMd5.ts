@@ -1,7 +1,7 @@
 import { toHex, type HashFunctions } from "../hashFunctions.ts";
 import { parseJavaInt } from "../providers/ip.ts";
 import { decodeUtf8, encodeLatin1, encodeUtf8 } from "../utf8AndLatin1.ts";
-import { getAuthorizedName } from "./authorizationId.ts";
+import { getAuthorizedName } from "./userNameValidation.ts";
 
 /**
  * The directives that the server reads from a DIGEST-MD5 response. The JDK looks for `nonce-count`, but

@@ -5,7 +5,7 @@ import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { LearnerRequest } from "../../../../protocol/records/quorum.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
-import { getReadLimitBytes } from "../../../util/recordSizeLimit.ts";
+import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import type { AuthId } from "../../auth/authId.ts";
 import { StatOffset } from "../../tree/znode/statLayout.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";

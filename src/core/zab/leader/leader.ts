@@ -6,7 +6,7 @@ import {
 } from "../../../../protocol/records/quorum.ts";
 import { getCounter, makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
-import { maxUnresponsiveTicks, type LeaderConnectivity } from "../../metrics/healthChecks.ts";
+import type { LeaderConnectivity } from "../../metrics/healthChecks.ts";
 import type { BufferStats } from "../../metrics/serverStats.ts";
 import type { LeaderGauges } from "../../metrics/serverView.ts";
 import type { BroadcastListener } from "../../requests/serverRole.ts";
@@ -16,6 +16,7 @@ import type { LeaderHistory, ProposedTxn, RoleListener } from "../roleInterfaces
 import { EpochAgreement, type EpochAgreementDeps } from "./epochAgreement.ts";
 import { LearnerRequestHandler } from "./forwardedRequests.ts";
 import { LeaderBroadcast } from "./leaderBroadcast.ts";
+import { computeLeaderConnectivity, countLearners } from "./leaderMetrics.ts";
 import { QuorumPinger, type QuorumPingDeps } from "./leadershipConfirmation.ts";
 import {
   LearnerConnections,
@@ -25,54 +26,6 @@ import {
 import type { LearnerHandler, LearnerPhase } from "./learnerHandler.ts";
 import { LearnerSyncer, type SyncSource } from "./learnerSyncer.ts";
 import { ReconfigCoordinator, type LeaderConfigs } from "./reconfigCoordinator.ts";
-
-interface LeaderView {
-  readonly sid: bigint;
-  readonly tickTimeMs: number;
-  readonly votingMembers: ReadonlySet<bigint>;
-  readonly isEstablished: boolean;
-  isQuorum(sids: ReadonlySet<bigint>): boolean;
-}
-
-/**
- * Returns the leader's connectivity to its followers. Followers are pinged every half tick, so an
- * unresponsive follower is detected long before syncLimit forces the leader to step down.
- */
-function computeLeaderConnectivity(
-  leader: LeaderView,
-  learners: Iterable<LearnerHandler>,
-  nowMs: number,
-): Omit<LeaderConnectivity, "state" | "durationMs"> {
-  const { sid, isEstablished, votingMembers } = leader;
-  const followers = Array.from(learners)
-    .filter(({ isParticipant, phase }) => isParticipant && (phase === "synced" || phase === "serving"))
-    .sort((a, b) => b.lastReceivedMs - a.lastReceivedMs);
-  const cutoffMs = nowMs - maxUnresponsiveTicks * leader.tickTimeMs;
-  const responsiveSids = new Set([sid]);
-  for (const follower of followers)
-    if (!isEstablished || follower.lastReceivedMs >= cutoffMs) responsiveSids.add(follower.sid);
-  return {
-    isEstablished,
-    quorumIdleMs: computeQuorumIdleMs(leader, followers, nowMs),
-    unresponsiveSids: Array.from(votingMembers).filter((voter) => !responsiveSids.has(voter)),
-  };
-}
-
-/** @param followers Sorted by the time of their last response, most recent first. */
-function computeQuorumIdleMs(
-  { sid, isQuorum }: LeaderView,
-  followers: readonly LearnerHandler[],
-  nowMs: number,
-): number {
-  const sids = new Set([sid]);
-  for (const follower of followers) {
-    sids.add(follower.sid);
-    if (isQuorum(sids)) return nowMs - follower.lastReceivedMs;
-  }
-  // The leader can be a quorum by itself if it is the only voter, or if an oracle allows one of two voters to
-  // continue.
-  return isQuorum(new Set([sid])) ? 0 : Infinity;
-}
 
 export interface LeaderOptions extends LearnerMasterOptions {
   readonly acceptedEpoch: number;
@@ -199,7 +152,7 @@ export class Leader {
   /** Learner counts by type, for mntr. */
   get gauges(): LeaderGauges & { readonly syncedObservers: number } {
     return {
-      ...this.learners.countByType((sid) => this.#reconfig.isVoter(sid)),
+      ...countLearners(this.learners, (sid) => this.#reconfig.isVoter(sid)),
       pendingSyncs: this.#requests.pendingSyncs,
       leaderUptimeMs: this.#nowMs() - this.#establishedMs,
     };

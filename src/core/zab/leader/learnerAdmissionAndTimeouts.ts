@@ -64,14 +64,6 @@ interface LearnerConnectionListener {
   onServing?(learner: LearnerHandler): void;
 }
 
-/** Learner counts. A learner counts as synced if it receives proposals or commits. */
-interface LearnerCounts {
-  readonly learners: number;
-  readonly syncedFollowers: number;
-  readonly syncedNonVotingFollowers: number;
-  readonly syncedObservers: number;
-}
-
 /** A new connection with the same ID as a learner that is already connected. */
 interface DuplicateConnection {
   readonly learner: LearnerHandler;
@@ -133,22 +125,6 @@ export class LearnerConnections {
   /** Returns the learner that identified itself with this ID. */
   get(sid: bigint): LearnerHandler | undefined {
     return this.#learnerBySid.get(sid);
-  }
-
-  /** Returns learner counts by type. `isVoter` reports whether a server is a voter. */
-  countByType(isVoter: (sid: bigint) => boolean): LearnerCounts {
-    let syncedFollowers = 0;
-    let syncedNonVotingFollowers = 0;
-    let syncedObservers = 0;
-    for (const { sid, isParticipant, isForwarding } of this.#learners) {
-      if (!isForwarding) continue;
-      if (!isParticipant) syncedObservers++;
-      else {
-        syncedFollowers++;
-        if (!isVoter(sid)) syncedNonVotingFollowers++;
-      }
-    }
-    return { learners: this.size, syncedFollowers, syncedNonVotingFollowers, syncedObservers };
   }
 
   // ---- inputs -----------------------------------------------------------------------------------

@@ -14,8 +14,8 @@ import {
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { assert } from "../../../util/assert.ts";
 import { Fifo } from "../../../util/fifo.ts";
-import { getReadLimitBytes } from "../../../util/recordSizeLimit.ts";
 import { copyToSlab } from "../../../util/slabAllocator.ts";
+import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import type { AuthId } from "../../auth/authId.ts";
 import type { LeaderLink } from "../../requests/serverRole.ts";
 import { readTxn } from "../../requests/writes/txnOp.ts";

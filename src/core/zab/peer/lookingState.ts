@@ -3,7 +3,7 @@ import { assert } from "../../../util/assert.ts";
 import { ZabraError } from "../../../util/zabraError.ts";
 import type { Clock } from "../../clock.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
-import { repairCooldownMs } from "../../storage/repairPolicy.ts";
+import { RepairCooldown } from "../../storage/automaticRepair.ts";
 import { FastLeaderElection } from "../election/fastLeaderElection.ts";
 import { VoteSender } from "../election/formerLeaderVoteDelay.ts";
 import type { ElectionListener, ElectionState, Vote } from "../election/types.ts";
@@ -12,7 +12,6 @@ import type { ConfigStore } from "./configStore.ts";
 import { ElectionMetrics } from "./electionMetrics.ts";
 import type { LearnerManager } from "./learnerManager.ts";
 import type { PeerOptions } from "./options.ts";
-import type { PeerData } from "./peerData.ts";
 import type { PeerIo } from "./peerIo.ts";
 import type { PeerHistory } from "./peerTxnHistory.ts";
 import { ReadOnlyService, type CommitTracker } from "./readOnlyMode.ts";
@@ -41,55 +40,6 @@ function tryParseConfig(text: string): QuorumConfig | null {
   } catch (error) {
     if (error instanceof ZabraError) return null;
     throw error;
-  }
-}
-
-const waitingForLeaderMessage =
-  "waiting for the other servers to elect a leader to sync from, because voting now could cause " +
-  "acknowledged writes to be lost";
-
-/** Determines how long a peer must wait before it repairs corrupt data, and logs the reason for the wait. */
-class RepairCooldown {
-  readonly #data: PeerData;
-  readonly #io: Pick<PeerIo, "report">;
-  readonly #clock: Clock;
-  /** The most recently logged corruption error, stored so that each error is logged only once. */
-  #loggedError: ZabraError | null = null;
-  /** Monotonic time at which the repair cooldown ends. */
-  #cooldownEndMs = 0;
-
-  constructor(data: PeerData, io: Pick<PeerIo, "report">, clock: Clock) {
-    this.#data = data;
-    this.#io = io;
-    this.#clock = clock;
-  }
-
-  /** The reason the peer is waiting, or null if its data is intact. */
-  get waitReason(): string | null {
-    if (this.#data.corruption === null) return null;
-    const remainingMinutes = Math.ceil((this.#cooldownEndMs - this.#clock.monotonicMs) / 60_000);
-    const reason =
-      remainingMinutes > 0
-        ? `the last automatic repair was less than an hour ago, so the next repair starts in ${remainingMinutes} min`
-        : waitingForLeaderMessage;
-    return `this server's data is corrupt, so it does not vote: ${reason}`;
-  }
-
-  /**
-   * Returns the earliest monotonic time at which the peer may start an election. Called before each election.
-   */
-  getEarliestElectionMs(): number {
-    const { corruption, repairTimesMs } = this.#data;
-    if (corruption === null) return 0;
-    if (corruption === this.#loggedError) return this.#cooldownEndMs;
-    this.#loggedError = corruption;
-    const { wallMs, monotonicMs } = this.#clock;
-    const lastRepairMs = repairTimesMs.at(-1) ?? Number.NEGATIVE_INFINITY;
-    // If the last repair time is in the future or unreadable, start the cooldown from the current time.
-    const elapsedMs = lastRepairMs <= wallMs ? wallMs - lastRepairMs : 0;
-    this.#cooldownEndMs = monotonicMs + Math.max(0, repairCooldownMs - elapsedMs);
-    this.#io.report("error", `${this.waitReason}. Cause: ${corruption.message}`);
-    return this.#cooldownEndMs;
   }
 }
 
@@ -182,7 +132,7 @@ export class LookingState {
         deferralTimeoutMs: initLimit * tickTimeMs,
       },
     );
-    this.repairCooldown = new RepairCooldown(history.data, io, clock);
+    this.repairCooldown = new RepairCooldown(history.data, (message) => io.report("error", message), clock);
     this.#readOnlyService = new ReadOnlyService(readOnlyModeEnabled, tickTimeMs, io);
   }
 

@@ -1,5 +1,6 @@
 import { getErrorMessage } from "../../../util/errorInspection.ts";
-import { getReadLimitBytes } from "../../../util/recordSizeLimit.ts";
+import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
+import { checkRepairable, isCorruptionError, recordRepair } from "../../storage/automaticRepair.ts";
 import type { HistoryCallback } from "../../storage/catchUpReader.ts";
 import type { DiskStorage, PreparedState } from "../../storage/diskStorage.ts";
 import {
@@ -9,7 +10,6 @@ import {
   type EpochKind,
 } from "../../storage/epochFiles.ts";
 import type { FileSystem } from "../../storage/fileSystem.ts";
-import { checkRepairable, isCorruptionError, recordRepair } from "../../storage/repairPolicy.ts";
 import { readLeaderSnapshot } from "../../storage/snapshotReader.ts";
 import { streamSnapshot } from "../../storage/snapshotWriter.ts";
 import type { PeerData } from "./peerData.ts";

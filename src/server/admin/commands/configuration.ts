@@ -5,7 +5,7 @@ import { findSettingSpec, getPropertyName } from "../../config/settingsTable.ts"
 import { listEnvironment } from "../fourLetter/environment.ts";
 import type { JsonField } from "../json.ts";
 import { redactConfig, redactValue } from "../responseRedaction.ts";
-import type { Command } from "./common.ts";
+import type { Command } from "./commandDefinition.ts";
 
 export const configurationCommands: readonly Command[] = [
   /** Returns the effective settings (ZooKeeperServerConf.toMap). */

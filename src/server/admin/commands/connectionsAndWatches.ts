@@ -9,8 +9,8 @@ import type {
 import type { ClientConnection } from "../../../core/requests/clients/clientConnection.ts";
 import { waitForChunkSlot } from "../../net/chunkedResponse.ts";
 import { formatHostPort } from "../../runtime/serverAddress.ts";
-import type { JsonField, JsonArray, JsonObject } from "../json.ts";
-import type { Command, CommandRequest, CommandResult } from "./common.ts";
+import type { JsonArray, JsonField, JsonObject } from "../json.ts";
+import type { Command, CommandRequest, CommandResult } from "./commandDefinition.ts";
 
 export const clientCommands: readonly Command[] = [
   /** Lists the connections on each client port (ServerCnxn.getConnectionInfo). */

@@ -2,8 +2,8 @@ import { formatHex, getCounter, getEpoch } from "../../../../protocol/zxidAndHex
 import type { EnsembleView, ObserverView, ServerView } from "../../../core/metrics/serverView.ts";
 import type { QuorumServer } from "../../../core/zab/quorum/quorumServer.ts";
 import { formatHostPort } from "../../runtime/serverAddress.ts";
-import type { JsonField, Json, JsonObject } from "../json.ts";
-import type { Command } from "./common.ts";
+import type { Json, JsonField, JsonObject } from "../json.ts";
+import type { Command } from "./commandDefinition.ts";
 
 export const ensembleCommands: readonly Command[] = [
   {

@@ -1,7 +1,7 @@
 import { LOG_LEVELS, parseLogLevel, type LogLevel } from "../../log/levels.ts";
 import type { Log } from "../../log/logger.ts";
 import { toJsonFields } from "../json.ts";
-import type { Command } from "./common.ts";
+import type { Command } from "./commandDefinition.ts";
 
 export const logCommands: readonly Command[] = [
   /** Returns the log level. ZooKeeper has no equivalent command. */

@@ -10,7 +10,7 @@ import { delay } from "../../../node/realTime.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { getHttpStatus } from "../../../util/zabraError.ts";
 import type { LiveSnapshot } from "../../disk/snapshotAndRestore.ts";
-import { rejectCommand, type Command, type CommandRequest, type CommandResult } from "./common.ts";
+import { rejectCommand, type Command, type CommandRequest, type CommandResult } from "./commandDefinition.ts";
 
 export const snapshotCommands: readonly Command[] = [
   /**

@@ -2,10 +2,8 @@ import { FULL_VERSION } from "../../../core/metrics/apacheVersion.ts";
 import { dumpMonitor } from "../../../core/metrics/mntr.ts";
 import type { BufferStats } from "../../../core/metrics/serverStats.ts";
 import type { ServerView } from "../../../core/metrics/serverView.ts";
-import { getHotPaths, getTopClients } from "../../../core/metrics/trafficReport.ts";
-import { findListablePath } from "../../../core/requests/listablePath.ts";
 import { toJsonFields, type JsonField, type JsonObject } from "../json.ts";
-import type { Command } from "./common.ts";
+import type { Command } from "./commandDefinition.ts";
 import { getConnectionFields } from "./connectionsAndWatches.ts";
 
 export const statisticsCommands: readonly Command[] = [
@@ -32,14 +30,6 @@ export const statisticsCommands: readonly Command[] = [
   },
   /** Reports all `mntr` metrics. DIFFERS: During an election, ZooKeeper responds with a stack trace. */
   { names: ["monitor", "mntr"], runWhenServing: iterateMonitorFields },
-  /**
-   * Succeeds whenever this server is serving requests. Use `/readyz` to check whether a write would succeed.
-   */
-  { names: ["ruok"], runWhenServing: () => [] },
-  {
-    names: ["is_read_only", "isro"],
-    runWhenServing: (view) => [["read_only", view.mode === "read-only"]],
-  },
   /** Lists recent tree digests. */
   {
     names: ["hash"],
@@ -50,28 +40,6 @@ export const statisticsCommands: readonly Command[] = [
       }));
       return [["digests", { elements: digests }]];
     },
-  },
-  /**
-   * Reports the paths that generated the most load in the last few minutes. Unauthenticated clients see only
-   * paths that anyone can list. ZooKeeper has no equivalent command.
-   */
-  {
-    names: ["hot_paths"],
-    hasOptionalAuth: true,
-    runWhenServing(view, { principal, context }) {
-      const { core } = context.stateMachines;
-      const toVisiblePath =
-        principal !== null || core === null ? undefined : (path: string) => findListablePath(path, core);
-      return toJsonFields(getHotPaths(view, toVisiblePath));
-    },
-  },
-  /**
-   * Reports the clients that generated the most load in the last few minutes. ZooKeeper has no equivalent
-   * command.
-   */
-  {
-    names: ["top_clients"],
-    runWhenServing: (view) => toJsonFields(getTopClients(view)),
   },
 ];
 

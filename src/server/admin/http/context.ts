@@ -6,7 +6,7 @@ import type { TraceMask } from "../../../core/requests/telemetry/requestTracing.
 import type { SnapshotRestoreApi } from "../../disk/snapshotAndRestore.ts";
 import type { ClientListener } from "../../net/clientListener.ts";
 import type { ElectionHistory } from "../../peers/electionHistory.ts";
-import type { UnlistedObserver } from "../../peers/unlistedObserver.ts";
+import type { UnlistedObserver } from "../../peers/memberDeps.ts";
 import type { ServerContext } from "../../runtime/context.ts";
 import type { ServerAddress } from "../../runtime/serverAddress.ts";
 

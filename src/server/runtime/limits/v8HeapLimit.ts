@@ -94,3 +94,8 @@ export function readOldGenerationBytes(heapBytes: number, memoryBytes: number): 
     bytesPerMebibyte
   );
 }
+
+/** Returns true if NODE_OPTIONS sets the heap size, in which case Java heap options have no effect. */
+export function isNodeHeapSizeSet(env: NodeJS.ProcessEnv): boolean {
+  return /max[-_](old[-_]space|heap)[-_]size/.test(env["NODE_OPTIONS"] ?? "");
+}

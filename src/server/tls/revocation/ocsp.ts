@@ -1,9 +1,9 @@
 import { createHash, X509Certificate } from "node:crypto";
 import { DER_SEQUENCE, DerReader, readTimeMs } from "../derReader.ts";
-import { getValidityPeriod } from "../keyStrengthAndUsage.ts";
+import { getValidityPeriod } from "../keyUsageAndValidity.ts";
 import {
-  DER_BIT_STRING,
   areBytesEqual,
+  DER_BIT_STRING,
   parseCertificateFields,
   readExtensions,
   type CertificateFields,

@@ -1,6 +1,6 @@
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { applyTxn } from "../../../../src/core/requests/writes/applyTxn.ts";
-import { repairCooldownMs } from "../../../../src/core/storage/repairPolicy.ts";
+import { repairCooldownMs } from "../../../../src/core/storage/automaticRepair.ts";
 import type { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";
 import { openAcl } from "../../../harness/coreClient.ts";
 import type { Cluster } from "../cluster.ts";

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import fc from "fast-check";
-import { StatefulSet } from "../../../../src/cli/scaling/kubernetes/apiClient.ts";
+import { StatefulSet } from "../../../../src/cli/scaling/kubernetes/statefulSet.ts";
 import {
   getSoleSurvivorConfig,
   planNextChange,

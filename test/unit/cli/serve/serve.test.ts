@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { serve, type ServerModule } from "../../../../src/cli/serve/command.ts";
-import { ExitCode } from "../../../../src/node/exitCodes.ts";
 import type { ServerExit } from "../../../../src/server/runtime/lifecycle.ts";
+import { ExitCode } from "../../../../src/util/exitCodes.ts";
 
 /** A serve command with logging disabled to keep the test output clean. */
 const command = {

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { maxCommitBatch } from "../../../../src/core/requests/pipeline/writePipeline.ts";
+import { maxCommitBatch } from "../../../../src/core/requests/pipeline/proposalAckTracker.ts";
 import { openAcl, type CoreClient } from "../../../harness/coreClient.ts";
 import { encodeRawRequest, encodeRequest } from "../../../harness/coreFrames.ts";
 import { CoreHarness } from "../../../harness/coreHarness.ts";

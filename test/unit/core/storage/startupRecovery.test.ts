@@ -489,7 +489,9 @@ describe("data directory handling during recovery", () => {
   it("removes a trailing log without transactions if the next transaction does not belong in it", () =>
     withGoldenCopy("damaged_no_padding/data/version-2", async (dir) => {
       writeFileSync(join(dir, "log.20"), readFileSync(join(dir, "log.1")).subarray(0, 16));
-      expect((await runRecovery(dir)).lastZxid).to.equal("0x7");
+      const { lastZxid, warnings } = await runRecovery(dir);
+      expect(lastZxid).to.equal("0x7");
+      expect(warnings.join()).to.match(/removing log .*log\.20, .* the last transaction is 0x7/);
       expect(existsSync(join(dir, "log.20"))).to.equal(false);
     }));
 

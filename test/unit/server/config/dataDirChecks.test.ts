@@ -2,11 +2,11 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync, type statSy
 import { tmpdir } from "node:os";
 import { resolve } from "node:path";
 import { expect } from "chai";
-import { ExitCode } from "../../../../src/node/exitCodes.ts";
 import { checkDataDirAccess, checkWriteAccess } from "../../../../src/server/config/dataDirChecks.ts";
 import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
 import type { ServerConfig } from "../../../../src/server/config/serverConfig.ts";
 import { ConfigNotices, Settings } from "../../../../src/server/config/settingsStore.ts";
+import { ExitCode } from "../../../../src/util/exitCodes.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 import { join } from "../../../harness/portablePaths.ts";
 

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { isLoopback } from "../../../../src/server/config/listenAddress.ts";
+import { isLoopback } from "../../../../src/server/config/hostNames.ts";
 
 describe("isLoopback", () => {
   it("accepts loopback addresses, but not host names such as 127.example.com", () => {

@@ -1,11 +1,11 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
-import { ExitCode } from "../../../../src/node/exitCodes.ts";
 import type { ConfigInput } from "../../../../src/server/config/defaultsAndOverrides.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import { loadClientKerberosOptions } from "../../../../src/server/config/saslAndJaasConfig.ts";
 import type { ServerConfig } from "../../../../src/server/config/serverConfig.ts";
+import { ExitCode } from "../../../../src/util/exitCodes.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 import { join } from "../../../harness/portablePaths.ts";
 

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
 import type { ServerConfig } from "../../../../src/server/config/serverConfig.ts";
-import { checkDataDirPersistence } from "../../../../src/server/disk/persistentVolumeCheck.ts";
+import { checkDataDirPersistence } from "../../../../src/server/disk/dataDirMountCheck.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 import { join } from "../../../harness/portablePaths.ts";
 

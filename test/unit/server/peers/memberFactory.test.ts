@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { DataTree } from "../../../../src/core/tree/dataTree.ts";
 import { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";
 import type { EnsembleConfig } from "../../../../src/server/config/serverConfig.ts";
-import { checkStaleMembership } from "../../../../src/server/peers/staleMembership.ts";
+import { checkStaleMembership } from "../../../../src/server/config/staleMembership.ts";
 
 const formatServerLine = (sid: number): string =>
   `server.${sid}=127.0.0.1:${2000 + sid}:${3000 + sid}:participant`;

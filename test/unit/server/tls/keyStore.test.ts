@@ -2,9 +2,8 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { loadKeyStore, loadTrustStore } from "../../../../src/server/tls/keyStore.ts";
+import { loadKeyStore, loadTrustStore, readPassword } from "../../../../src/server/tls/keyStore.ts";
 import type { StoreSettings } from "../../../../src/server/tls/settings.ts";
-import { readPassword } from "../../../../src/server/tls/storePassword.ts";
 import { ZabraError, type ZabraErrorCode } from "../../../../src/util/zabraError.ts";
 
 const fixturesDir = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));

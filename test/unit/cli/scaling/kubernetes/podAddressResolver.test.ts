@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { PodRegistry, type PodSource } from "../../../../../src/cli/scaling/kubernetes/apiClient.ts";
+import { PodRegistry, type PodSource } from "../../../../../src/cli/scaling/kubernetes/podRegistry.ts";
 import { parseQuorumServer } from "../../../../../src/core/zab/quorum/quorumServer.ts";
 
 const getHostName = (ordinal: number | bigint): string => `zk-${ordinal}.zk-members.prod.svc.cluster.local`;

@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import {
-  ProposalAckTracker,
   maxCommitBatch,
-} from "../../../../../src/core/requests/pipeline/writePipeline.ts";
+  ProposalAckTracker,
+} from "../../../../../src/core/requests/pipeline/proposalAckTracker.ts";
 import { MajorityQuorum } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
 
 function createTracker(voterSids: bigint[]): {

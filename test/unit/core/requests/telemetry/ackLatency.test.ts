@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { AckLatencySampler } from "../../../../../src/core/requests/telemetry/ackLatency.ts";
+import { AckLatencySampler } from "../../../../../src/core/requests/telemetry/requestAndCommitMetrics.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";
 
 describe("AckLatencySampler", () => {

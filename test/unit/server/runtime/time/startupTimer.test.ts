@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { ServerMetrics } from "../../../../../src/core/metrics/serverMetrics.ts";
-import { StartupTimer } from "../../../../../src/server/runtime/time/startupTimer.ts";
+import { StartupTimer } from "../../../../../src/server/runtime/time/startupMetrics.ts";
 
 describe("StartupTimer", () => {
   const getSampleCounts = (snapshotZxid: bigint | null, txnCount: number): number[] => {

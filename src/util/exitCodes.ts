@@ -1,4 +1,4 @@
-import { isError } from "../util/errorInspection.ts";
+import { isError } from "./errorInspection.ts";
 
 /**
  * Process exit codes. Codes up to 14 have the same names and numbers as in ZooKeeper's `ExitCode`, including
@@ -45,3 +45,63 @@ export function getExitCode(error: unknown, fallback: ExitCode): ExitCode {
   if (!(isError(error) && "exitCode" in error)) return fallback;
   return Object.values(ExitCode).find((code) => code === error.exitCode) ?? fallback;
 }
+
+/**
+ * The `ExitCode` for each `ZabraError` code. Exit code 21 tells process supervisors that a restart will not
+ * help. DIFFERS: ZooKeeper exits with code 1 in those cases, as for any other startup failure.
+ */
+export const exitCodeByErrorCode = {
+  /** An invalid or unsatisfiable request or setting. */
+  REFUSED: 2,
+  /** Invalid ensemble membership or myid. */
+  MEMBERS: 2,
+  UNREADABLE_FILE: 2,
+  ERR_TLS_SETTING: 2,
+  ERR_TLS_FILE: 2,
+  ERR_TLS_STORE: 2,
+  ERR_TLS_PASSWORD: 2,
+  /**
+   * Per-connection errors: an invalid peer certificate, a failed handshake, or too many concurrent
+   * handshakes.
+   */
+  ERR_TLS_PEER: 1,
+  ERR_TLS_HANDSHAKE: 1,
+  ERR_TLS_HANDSHAKE_LIMIT: 1,
+  /** The connection closed before sending any data, so the peer may not have been using TLS at all. */
+  ERR_TLS_GONE: 1,
+  /** Generic failure of an operation. */
+  FAILED: 1,
+  /** The AdminServer or a test server's control API rejected a request. */
+  BAD_REQUEST: 2,
+  NO_LOGIN: 2,
+  FORBIDDEN: 2,
+  NOT_FOUND: 2,
+  WRONG_METHOD: 2,
+  CONFLICT: 2,
+  TOO_LONG: 2,
+  /** Reasons why a running server cannot take or restore a snapshot. */
+  BAD_SNAPSHOT: 1,
+  NOT_NOW: 1,
+  NO_MEMORY: 1,
+  ELECTION_PORT: 14,
+  /**
+   * Data directory errors at startup: not a directory, not writable, in use, missing, or containing misplaced
+   * files.
+   */
+  DATA_FOLDER: 3,
+  IN_USE: 3,
+  MISSING_FOLDER: 3,
+  MIXED_FOLDERS: 3,
+  DISK_FAULT: 3,
+  NO_DATABASE: 1,
+  /** Data integrity errors. GAP means that transactions are missing from the middle of the log. */
+  DAMAGED_LOG: 21,
+  DAMAGED_SNAPSHOT: 21,
+  NO_SNAPSHOT: 21,
+  GAP: 21,
+  EPOCHS: 21,
+  /** Disk errors on a running server. */
+  WRITE_FAILED: 10,
+  LOST_FOLDER: 20,
+  FAILED_DISK: 20,
+} as const;

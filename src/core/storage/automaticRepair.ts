@@ -1,4 +1,5 @@
 import { ZabraError, type ZabraErrorCode } from "../../util/zabraError.ts";
+import type { Clock } from "../clock.ts";
 import { readTextFile, replaceTextFile } from "./atomicFile.ts";
 import { readValidEpochs } from "./epochFiles.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
@@ -77,4 +78,59 @@ export async function recordRepair(disk: FileSystem, dir: string, wallMs: number
 async function readRepairLines(disk: FileSystem, dir: string): Promise<string[]> {
   const text = await readTextFile(wrapDiskErrors(disk, "DISK_FAULT"), dir, repairsFileName);
   return text?.match(/\S[^\r\n]*/g) ?? [];
+}
+
+const waitingForLeaderMessage =
+  "waiting for the other servers to elect a leader to sync from, because voting now could cause " +
+  "acknowledged writes to be lost";
+
+interface RepairState {
+  /** The corruption found in the logs or snapshots. Null if they are intact or have been repaired. */
+  readonly corruption: ZabraError | null;
+  readonly repairTimesMs: readonly number[];
+}
+
+/** Determines how long a peer must wait before it repairs corrupt data, and logs the reason for the wait. */
+export class RepairCooldown {
+  readonly #data: RepairState;
+  readonly #logError: (message: string) => void;
+  readonly #clock: Clock;
+  /** The most recently logged corruption error, stored so that each error is logged only once. */
+  #loggedError: ZabraError | null = null;
+  /** Monotonic time at which the repair cooldown ends. */
+  #cooldownEndMs = 0;
+
+  constructor(data: RepairState, logError: (message: string) => void, clock: Clock) {
+    this.#data = data;
+    this.#logError = logError;
+    this.#clock = clock;
+  }
+
+  /** The reason the peer is waiting, or null if its data is intact. */
+  get waitReason(): string | null {
+    if (this.#data.corruption === null) return null;
+    const remainingMinutes = Math.ceil((this.#cooldownEndMs - this.#clock.monotonicMs) / 60_000);
+    const reason =
+      remainingMinutes > 0
+        ? `the last automatic repair was less than an hour ago, so the next repair starts in ${remainingMinutes} min`
+        : waitingForLeaderMessage;
+    return `this server's data is corrupt, so it does not vote: ${reason}`;
+  }
+
+  /**
+   * Returns the earliest monotonic time at which the peer may start an election. Called before each election.
+   */
+  getEarliestElectionMs(): number {
+    const { corruption, repairTimesMs } = this.#data;
+    if (corruption === null) return 0;
+    if (corruption === this.#loggedError) return this.#cooldownEndMs;
+    this.#loggedError = corruption;
+    const { wallMs, monotonicMs } = this.#clock;
+    const lastRepairMs = repairTimesMs.at(-1) ?? Number.NEGATIVE_INFINITY;
+    // If the last repair time is in the future or unreadable, start the cooldown from the current time.
+    const elapsedMs = lastRepairMs <= wallMs ? wallMs - lastRepairMs : 0;
+    this.#cooldownEndMs = monotonicMs + Math.max(0, repairCooldownMs - elapsedMs);
+    this.#logError(`${this.waitReason}. Cause: ${corruption.message}`);
+    return this.#cooldownEndMs;
+  }
 }

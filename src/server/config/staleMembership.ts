@@ -2,8 +2,8 @@ import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { findStoredMemberList, haveCommonAddress } from "../config/dynamicConfigFile.ts";
-import type { EnsembleConfig } from "../config/serverConfig.ts";
+import { findStoredMemberList, haveCommonAddress } from "./dynamicConfigFile.ts";
+import type { EnsembleConfig } from "./serverConfig.ts";
 
 /**
  * Returns a warning if the membership in zoo.cfg is older than the membership in /zookeeper/config, otherwise
