@@ -308,7 +308,8 @@ export class ClientListener implements Effects {
       return;
     }
     this.#sockets.add(new ClientSocket(socket, connection, service, secure));
-    this.#dirtyConnections.onConnectionAccepted();
+    // Handshakes limit the rate of TLS connections, so a shorter batch would only delay the other clients.
+    if (!secure) this.#dirtyConnections.onConnectionAccepted();
   }
 
   /**
