@@ -70,7 +70,7 @@ async function runServe(command: Extract<Command, { kind: "serve" }>): Promise<n
   if (process.env["ZABRA_MEMBER_ADDRESS"]) return serve(command, () => import("./cli/scaling/startup.ts"));
   // Only a process forked by `zabra ensemble` has both this variable and an IPC channel.
   if (process.env["ZABRA_STAGE"] && process.send !== undefined)
-    return serve(command, () => import("./testing/consoleFaults/memberServer.ts"));
+    return serve(command, () => import("./testing/consoleFaults/ensembleMemberFaults.ts"));
   return serve(command, () => import("./server/server.ts"));
 }
 

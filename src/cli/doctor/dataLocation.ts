@@ -4,7 +4,8 @@ import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { loadConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
-import { selectStores, type StoreSettings, type TlsSettings } from "../../server/tls/settings.ts";
+import { selectStores } from "../../server/tls/keyStore.ts";
+import type { StoreSettings, TlsSettings } from "../../server/tls/settings.ts";
 import { formatListenAddress, getClientAddress } from "../health/statusCommand.ts";
 
 /**

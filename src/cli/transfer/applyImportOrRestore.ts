@@ -1,9 +1,7 @@
 import { ErrorCode } from "../../../protocol/errorCodes.ts";
-import { Perms } from "../../../protocol/flags.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
-import type { ACL } from "../../../protocol/records/client.ts";
 import { ZooKeeperError } from "../../client/errors.ts";
-import { batchOps, openAcl, sendBatch } from "../../client/subtree/batchOps.ts";
+import { batchOps, sendBatch } from "../../client/subtree/batchOps.ts";
 import { runConcurrently } from "../../client/subtree/concurrency.ts";
 import {
   changeDescriptions,
@@ -25,7 +23,8 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { getParentPath } from "../../util/znodePaths.ts";
 import { promptForConfirmation } from "../terminal/confirmationPrompt.ts";
 import { formatCount, setProgress, withProgress } from "../terminal/progress.ts";
-import { createRequestSender, explainServerError, isSuperUser, readAuthSchemes } from "./readServerTree.ts";
+import { formatRestrictedAclWarning, planInterimAcls, type AclChange } from "./interimAcls.ts";
+import { createRequestSender, explainServerError, isSuperUser } from "./readServerTree.ts";
 
 /** Maximum number of transactions in flight. The server executes them in order. */
 const maxConcurrentTxns = 4;
@@ -270,8 +269,6 @@ function checkSequenceSkips({ sequenceSkips, largestSkip }: ChangeSummary, maxSe
 /** Maximum number of paths displayed for each kind of change. */
 const maxDisplayedPaths = 5;
 
-export type AclChange = Extract<Change, { kind: "acl" }>;
-
 type ChangeKind = keyof typeof changeDescriptions;
 
 /** Maximum number of changes to cache. A larger plan is recomputed when it is applied. */
@@ -399,51 +396,4 @@ export class ConfirmedChanges {
       if (this.#confirmedKeys.has(`delete ${ancestor}`)) return true;
     return false;
   }
-}
-
-const creatorAllEntry: ACL = { perms: Perms.ALL, id: { scheme: "auth", id: "" } };
-/** An ACL entry that grants nothing. Used in place of an empty ACL, which servers reject. */
-const noAccessEntry: ACL = { perms: 0, id: { scheme: "world", id: "anyone" } };
-
-/**
- * Returns the interim ACLs that apply to existing znodes until their final ACLs are set. An interim ACL
- * grants other clients only the permissions that are in both the current and the final ACL, so an interrupted
- * run exposes neither old nor new data.
- */
-export async function planInterimAcls(
-  zk: ZooKeeper,
-  changes: readonly AclChange[],
-  currentZnodes: ZnodeSource,
-): Promise<AclChange[]> {
-  if (changes.length === 0) return [];
-  const schemes = await readAuthSchemes(zk);
-  // Skip interim ACLs for an unauthenticated session, which would lock itself out.
-  if (schemes.every((scheme) => scheme === "ip")) return [];
-  return changes.map((change) => {
-    const currentAcl = currentZnodes.get(change.path)?.acl ?? [];
-    const acl = intersectAcls(currentAcl.length === 0 ? openAcl : currentAcl, change.acl);
-    if (!schemes.includes("super")) acl.push(creatorAllEntry);
-    return { ...change, acl: acl.length === 0 ? [noAccessEntry] : acl };
-  });
-}
-
-/** Returns the warning to print if the command exits before replacing these interim ACLs. */
-export function formatRestrictedAclWarning(interimAcls: readonly AclChange[]): string {
-  const otherPathsSuffix = interimAcls.length === 1 ? "" : ` and ${formatCount(interimAcls.length - 1)} more`;
-  return (
-    `warning: ${escapeInvisible(interimAcls[0].path)}${otherPathsSuffix} may have a restricted ACL until ` +
-    "this command completes, so clients may get NoAuth errors"
-  );
-}
-
-/** Intersects two ACLs. Different IDs are assumed not to overlap, which can only make the result stricter. */
-function intersectAcls(leftAcl: readonly ACL[], rightAcl: readonly ACL[]): ACL[] {
-  return leftAcl.flatMap((leftEntry) =>
-    rightAcl.flatMap((rightEntry) => {
-      const perms = leftEntry.perms & rightEntry.perms;
-      if (leftEntry.id.scheme === "world") return [{ perms, id: rightEntry.id }];
-      const isSameId = leftEntry.id.scheme === rightEntry.id.scheme && leftEntry.id.id === rightEntry.id.id;
-      return isSameId || rightEntry.id.scheme === "world" ? [{ perms, id: leftEntry.id }] : [];
-    }),
-  );
 }

@@ -1,4 +1,4 @@
-import type { ByteCodec } from "../../client/subtree/importExport.ts";
+import type { ByteCodec } from "../../client/subtree/jsonLinesFormat.ts";
 
 /** The Node.js implementation of the byte and text conversions for export lines. */
 export const nodeCodec: ByteCodec = {

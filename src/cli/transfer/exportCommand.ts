@@ -4,7 +4,7 @@ import { realpath, rm, stat } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { parseConnectStringOrSrv } from "../../client/connectString.ts";
-import { exportLines } from "../../client/subtree/importExport.ts";
+import { exportLines } from "../../client/subtree/jsonLinesFormat.ts";
 import { withQuotaRoot } from "../../client/subtree/systemPaths.ts";
 import { createZnodeSource } from "../../client/subtree/znodeSource.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";

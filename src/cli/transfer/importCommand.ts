@@ -3,7 +3,11 @@ import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import type { DesiredState } from "../../client/subtree/diff.ts";
-import { ImportTreeBuilder, InvalidLineError, type ZnodeStore } from "../../client/subtree/importExport.ts";
+import {
+  ImportTreeBuilder,
+  InvalidLineError,
+  type ZnodeStore,
+} from "../../client/subtree/jsonLinesFormat.ts";
 import { readChildNames, type Znode } from "../../client/subtree/znodeSource.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";

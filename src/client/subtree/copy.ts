@@ -1,7 +1,7 @@
 import { getLimitsPath, limitNodeName } from "../../core/tree/quota/statsTrack.ts";
-import { getChildPath, getParentPath, getAncestorPaths } from "../../util/znodePaths.ts";
+import { getAncestorPaths, getChildPath, getParentPath } from "../../util/znodePaths.ts";
 import type { Change } from "./diff.ts";
-import { countPersistentChildren } from "./importExport.ts";
+import { countPersistentChildren } from "./jsonLinesFormat.ts";
 import { quotaRoot } from "./systemPaths.ts";
 import { computeSequenceAfterChild, emptyZnode, walkZnodes, type ZnodeSource } from "./znodeSource.ts";
 

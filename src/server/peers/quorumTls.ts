@@ -9,6 +9,7 @@ import { readStoreFile } from "../net/clientTlsStores.ts";
 import { TlsAcceptor } from "../tls/acceptor.ts";
 import { StoreMonitor } from "../tls/certificateReload.ts";
 import { describeEarlyClose, describeHandshakeFailure, type ConnectionInfo } from "../tls/handshakeErrors.ts";
+import { selectStores } from "../tls/keyStore.ts";
 import {
   createHandshakeError,
   isValidForHost,
@@ -17,7 +18,6 @@ import {
 } from "../tls/peerVerification.ts";
 import { RevocationChecker } from "../tls/revocation/checker.ts";
 import { buildSecureContextOptions, SecureContextCache } from "../tls/secureContext.ts";
-import { selectStores } from "../tls/settings.ts";
 import type { TlsLog, TlsServerOptions } from "../tls/types.ts";
 import { checkKeyLengths } from "../tls/weakCertificates.ts";
 import { findHostsByAddress } from "./hostResolver.ts";

@@ -4,8 +4,9 @@ import { dirname } from "node:path";
 import { clearInterval, clearTimeout, setInterval, setTimeout, wallMs } from "../../node/realTime.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ExpiryMonitor } from "./certificateExpiry.ts";
+import { selectStores, type RoleStores } from "./keyStore.ts";
 import { buildSecureContextOptions } from "./secureContext.ts";
-import { selectStores, type RoleStores, type TlsRole, type TlsSettings } from "./settings.ts";
+import type { TlsRole, TlsSettings } from "./settings.ts";
 import type { ReadFile } from "./storeContent.ts";
 import type { TlsLog, TlsServerOptions } from "./types.ts";
 

@@ -6,7 +6,7 @@ import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { JKS_MAGIC, parseJks } from "./jks.ts";
 import { decodePemKey, parsePem } from "./pem.ts";
 import { parsePkcs12 } from "./pkcs12.ts";
-import type { StoreSettings } from "./settings.ts";
+import type { StoreSettings, TlsRole, TlsSettings } from "./settings.ts";
 import {
   StoreFormatError,
   StorePasswordError,
@@ -422,4 +422,24 @@ export function readPassword(settings: StoreSettings, readFile: ReadFile, settin
       cause: error,
     });
   }
+}
+
+/** The stores for one TLS role, and their setting names without the prefix. */
+export interface RoleStores {
+  readonly keyStore: StoreSettings | undefined;
+  readonly keyStoreName: string;
+  readonly trustStore: StoreSettings | undefined;
+  readonly trustStoreName: string;
+}
+
+/** Selects the key and trust stores for the server or client role, as ZooKeeper 3.10 does (X509Util). */
+export function selectStores(settings: TlsSettings, role: TlsRole): RoleStores {
+  const clientKeyStore = role === "client" ? settings.clientKeyStore : undefined;
+  const serverTrustStore = role === "server" ? settings.serverTrustStore : undefined;
+  return {
+    keyStore: clientKeyStore ?? settings.keyStore,
+    keyStoreName: clientKeyStore ? "client.keyStore" : "keyStore",
+    trustStore: serverTrustStore ?? settings.trustStore,
+    trustStoreName: serverTrustStore ? "server.trustStore" : "trustStore",
+  };
 }

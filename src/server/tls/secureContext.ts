@@ -6,7 +6,7 @@ import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { getExpiryWarnings } from "./certificateExpiry.ts";
 import type { ClientHello } from "./clientHello.ts";
 import { selectKeys } from "./keySelection.ts";
-import { loadKeyStore, loadTrustStore, type KeyStoreEntry } from "./keyStore.ts";
+import { loadKeyStore, loadTrustStore, selectStores, type KeyStoreEntry } from "./keyStore.ts";
 import {
   getChainValidityPeriod,
   getStablePeriod,
@@ -16,7 +16,7 @@ import {
   type ValidityPeriod,
 } from "./keyUsageAndValidity.ts";
 import { buildProtocolOptions, DEFAULT_CIPHERSUITES, toOpensslSuites } from "./protocolsAndCiphers.ts";
-import { selectStores, type TlsRole, type TlsSettings } from "./settings.ts";
+import type { TlsRole, TlsSettings } from "./settings.ts";
 import type { ReadFile } from "./storeContent.ts";
 import type { ClientAuth, TlsServerOptions } from "./types.ts";
 import { filterUsableKeys } from "./weakCertificates.ts";

@@ -52,23 +52,3 @@ export type TlsPrefix = "ssl." | "ssl.quorum." | "metricsProvider.ssl.";
 
 /** The side of a TLS connection: `server` for inbound connections, `client` for outbound connections. */
 export type TlsRole = "server" | "client";
-
-/** The stores for one TLS role, and their setting names without the prefix. */
-export interface RoleStores {
-  readonly keyStore: StoreSettings | undefined;
-  readonly keyStoreName: string;
-  readonly trustStore: StoreSettings | undefined;
-  readonly trustStoreName: string;
-}
-
-/** Selects the key and trust stores for the server or client role, as ZooKeeper 3.10 does (X509Util). */
-export function selectStores(settings: TlsSettings, role: TlsRole): RoleStores {
-  const clientKeyStore = role === "client" ? settings.clientKeyStore : undefined;
-  const serverTrustStore = role === "server" ? settings.serverTrustStore : undefined;
-  return {
-    keyStore: clientKeyStore ?? settings.keyStore,
-    keyStoreName: clientKeyStore ? "client.keyStore" : "keyStore",
-    trustStore: serverTrustStore ?? settings.trustStore,
-    trustStoreName: serverTrustStore ? "server.trustStore" : "trustStore",
-  };
-}

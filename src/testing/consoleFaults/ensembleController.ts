@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import type { FaultCommand, MemberFaultState } from "../../console/messages/faults.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { FaultController } from "./controllerServer.ts";
-import type { MemberFaults, ParentMessage } from "./memberServer.ts";
+import type { MemberFaults, ParentMessage } from "./ensembleMemberFaults.ts";
 
 /** Launch parameters for one member of `zabra ensemble`. */
 export interface MemberSpec {

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { nodeCodec } from "../../../src/cli/transfer/byteCodec.ts";
-import * as lineForm from "../../../src/client/subtree/importExport.ts";
+import * as lineForm from "../../../src/client/subtree/jsonLinesFormat.ts";
 import type { Znode } from "../../../src/client/subtree/znodeSource.ts";
 
 const { InvalidLineError } = lineForm;

@@ -6,6 +6,7 @@ import { formatPerms } from "../../../core/auth/aclFormat.ts";
 import { ipProvider } from "../../../core/auth/providers/ip.ts";
 import { getParentPath } from "../../../util/znodePaths.ts";
 import { formatCount, formatPath } from "../format.ts";
+import { formatPathList, type ReportLine } from "./report.ts";
 
 const permissionNames = ["create", "delete", "read", "write", "admin"];
 
@@ -235,4 +236,25 @@ export function describeLostAccess(
   return [...userLosses, ...otherLosses].map(
     ([line, count]) => `${line} access to ${formatCount(count, "znode")}.`,
   );
+}
+
+/** Lists the znodes on which the given steps involve a temporary ACL entry. */
+export function formatTemporaryAcls(
+  steps: readonly AclStep[],
+  prefix: string,
+  maxItems?: number,
+): ReportLine[] {
+  const temporarySteps = steps.filter(({ temporaryIdentity }) => temporaryIdentity);
+  const paths = temporarySteps.map(({ changes }) => changes[0].path);
+  return formatPathList(
+    `${prefix} a temporary admin ACL entry for ${temporarySteps[0]?.temporaryIdentity} on #`,
+    paths,
+    "warning",
+    maxItems,
+  );
+}
+
+interface AclStep {
+  readonly temporaryIdentity?: string | undefined;
+  readonly changes: readonly { readonly path: string }[];
 }

@@ -4,7 +4,7 @@ import {
   ImportTreeBuilder,
   InvalidLineError,
   type ByteCodec,
-} from "../../../client/subtree/importExport.ts";
+} from "../../../client/subtree/jsonLinesFormat.ts";
 import { builtinPaths, quotaRoot, withQuotaRoot } from "../../../client/subtree/systemPaths.ts";
 import { emptyZnode } from "../../../client/subtree/znodeSource.ts";
 import { toBase64 } from "../../../core/auth/hashFunctions.ts";
@@ -17,8 +17,8 @@ import { compress, decompress, isGzip, readBlob } from "./gzip.ts";
 import {
   describePaths,
   formatChanges,
-  formatResult,
   formatPathList,
+  formatResult,
   znodeTypeNote,
   type ReportLine,
 } from "./report.ts";

@@ -10,9 +10,9 @@ import { isSameAcl, isSameData } from "../../../client/subtree/znodeSource.ts";
 import { getParentPath } from "../../../util/znodePaths.ts";
 import { formatNumber } from "../format.ts";
 import { isOutcomeUnknown } from "../writeErrors.ts";
-import { addTemporaryAcls, matchesStoredAcl, type AclChange } from "./aclSafety.ts";
+import { addTemporaryAcls, formatTemporaryAcls, matchesStoredAcl, type AclChange } from "./aclSafety.ts";
 import { ConflictGuard } from "./conflictGuard.ts";
-import { formatChanges, formatPathList, type ChangeRef, type ReportLine } from "./report.ts";
+import { formatChanges, type ChangeRef, type ReportLine } from "./report.ts";
 import { concurrencyOptions, type BulkTask } from "./task.ts";
 
 /** The state of a step. `open` means that the request got no response, so its outcome is unknown. */
@@ -80,17 +80,6 @@ export async function planChanges(
       tone: "warning",
     });
   return { lines, steps };
-}
-
-function formatTemporaryAcls(steps: readonly WriteStep[], prefix: string, maxItems?: number): ReportLine[] {
-  const temporarySteps = steps.filter(({ temporaryIdentity }) => temporaryIdentity);
-  const paths = temporarySteps.map(({ changes }) => changes[0].path);
-  return formatPathList(
-    `${prefix} a temporary admin ACL entry for ${temporarySteps[0]?.temporaryIdentity} on #`,
-    paths,
-    "warning",
-    maxItems,
-  );
 }
 
 const isDeletion = ({ kind }: ChangeRef): boolean => kind === "delete";

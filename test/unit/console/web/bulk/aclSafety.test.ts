@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { parseAclEntry } from "../../../../../src/client/subtree/importExport.ts";
+import { parseAclEntry } from "../../../../../src/client/subtree/jsonLinesFormat.ts";
 import { describeLostAccess, type CurrentUser } from "../../../../../src/console/web/bulk/aclSafety.ts";
 
 const parseAcl = (text: string) => text.split(" ").flatMap((entry) => parseAclEntry(entry) ?? []);

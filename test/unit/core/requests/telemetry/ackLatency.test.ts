@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { AckLatencySampler } from "../../../../../src/core/requests/telemetry/requestAndCommitMetrics.ts";
+import { AckLatencySampler } from "../../../../../src/core/requests/telemetry/proposalAndLogMetrics.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";
 
 describe("AckLatencySampler", () => {
