@@ -140,7 +140,8 @@ export const variableGroups: readonly VariableGroup[] = [
       [
         "ZOOCFGDIR",
         "`../conf` or `../etc/zookeeper` relative to the script, or `/etc/zookeeper`",
-        "Configuration directory. `--config` takes precedence. The server also looks for `logback.xml` there.",
+        "Configuration directory. `--config` takes precedence over the value that the script inherits. The " +
+          "server also looks for `logback.xml` there.",
       ],
       ["ZOOCFG", "`zoo.cfg`", "Configuration file: a name in `ZOOCFGDIR`, or a path."],
       [

@@ -72,7 +72,6 @@ for file in zookeeper-env.sh java.env; do
   if [ -n "$ZABRA_ZKENV" ] && grep -q "^[^#]*/$file" "$ZABRA_ZKENV"; then continue; fi
   # shellcheck disable=SC1090
   [ ! -f "$ZOOCFGDIR/$file" ] || . "$ZOOCFGDIR/$file"
-  [ -z "$config_dir_arg" ] || ZOOCFGDIR=$config_dir_arg
 done
 # Restore the container image's options if java.env overwrote this variable.
 case ${SERVER_JVMFLAGS:-} in

@@ -102,13 +102,6 @@ describe("the ZooKeeper-compatible scripts", function () {
       });
     }
 
-    it("prefers --config to a ZOOCFGDIR that java.env sets", () => {
-      writeFakeProgram('echo "$*"');
-      writeFileSync(join(dir, "conf", "java.env"), "ZOOCFGDIR=/other\n");
-      const { stdout } = runScript(`zkServer.sh --config ${dir}/conf start-foreground`);
-      expect(stdout).to.equal("HOME/conf/zoo.cfg\n");
-    });
-
     it("sources zookeeper-env.sh and java.env", () => {
       writeFakeProgram('echo "$JVMFLAGS, $SERVER_JVMFLAGS, $ZABRA_ENV_FILES"');
       writeFileSync(join(dir, "conf", "zookeeper-env.sh"), "JVMFLAGS=-Da=$(echo 1)\n");
