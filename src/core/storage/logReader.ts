@@ -1,4 +1,5 @@
 import { adler32 } from "../../../protocol/checksums.ts";
+import { getCounter, getEpoch } from "../../../protocol/zxidAndHex.ts";
 import type { FileSystem, ReadableFile } from "./fileSystem.ts";
 import {
   endOfRecordMarker,
@@ -56,12 +57,12 @@ class TrailingRecordSearch {
   firstOffset = 0;
   firstZxid = 0n;
   lastZxid = 0n;
-  /** See `TailAnalysis.unreadableTxns`. */
-  unreadableTxns = 1;
-  /** Total size of the records found so far. */
-  #validBytes = 0;
+  /** Number of unreadable transactions that the zxids of the valid records reveal. */
+  missingTxns = 0;
+  /** Offset after the last record found. */
+  #endOffset = 0;
+  #nextZxid: bigint | null;
   readonly #maxBodyBytes: number;
-  readonly #nextZxid: bigint | null;
 
   /** @param nextZxid The zxid expected at the start of the tail, if known. */
   constructor(maxBodyBytes: number, nextZxid: bigint | null) {
@@ -88,13 +89,19 @@ class TrailingRecordSearch {
     return offset + Math.max(pos, limit);
   }
 
+  /** Counts the transactions between the previous valid record and the record with `zxid` at `offset`. */
+  #countMissingTxns(zxid: bigint, offset: number): number {
+    if (this.#nextZxid === null || zxid < this.#nextZxid) return 0;
+    const isNewEpoch = getEpoch(zxid) !== getEpoch(this.#nextZxid);
+    const count = isNewEpoch ? getCounter(zxid) - 1 : Number(zxid - this.#nextZxid);
+    // If that many transactions do not fit in the gap, the record is part of another log, stored in a znode.
+    return count > 0 && count * (recordHeaderBytes + minBodyBytes) <= offset - this.#endOffset ? count : 0;
+  }
+
   #add(zxid: bigint, offset: number, recordBytes: number): void {
-    // If the zxid implies more transactions than fit in the corrupt regions before the record, then either
-    // the epoch changed or the record is part of another log, stored in a znode.
-    const missingTxns = this.#nextZxid === null ? 0 : Number(zxid - this.#nextZxid) - this.count;
-    if (missingTxns * (recordHeaderBytes + minBodyBytes) <= offset - this.#validBytes)
-      this.unreadableTxns = Math.max(this.unreadableTxns, missingTxns);
-    this.#validBytes += recordBytes;
+    this.missingTxns += this.#countMissingTxns(zxid, offset);
+    if (this.#nextZxid !== null && zxid >= this.#nextZxid) this.#nextZxid = zxid + 1n;
+    this.#endOffset = offset + recordBytes;
     if (this.count++ === 0) {
       this.firstOffset = offset;
       this.firstZxid = zxid;
@@ -118,7 +125,7 @@ function inspectTail(
   fileOffset: number,
   search: TrailingRecordSearch,
 ): TailAnalysis {
-  const { count: trailingRecords, unreadableTxns } = search;
+  const trailingRecords = search.count;
   const corruptEndOffset = trailingRecords === 0 ? end : Math.min(search.firstOffset, bytes.length);
   const isSectorMissing = hasMissingSector(bytes, corruptEndOffset, fileOffset);
   const isInWrittenSector = (offset: number): boolean => {
@@ -132,7 +139,7 @@ function inspectTail(
     trailingRecords,
     firstTrailingZxid: search.firstZxid,
     lastTrailingZxid: search.lastZxid,
-    unreadableTxns,
+    unreadableTxns: Math.max(1, search.missingTxns),
     isSectorMissing,
     hasBitFlip,
     hasWrongLength,
@@ -451,23 +458,34 @@ async function readTail(
   isNewestLog: boolean,
 ): Promise<TailAnalysis> {
   const tailBytes = fileBytes - validEndOffset;
-  const readWindowAt = async (offset: number): Promise<TailWindow> => {
-    const bytes = new Uint8Array(Math.min(tailBytes - offset, tailWindowBytes));
-    const bytesRead = await file.read(bytes, bytes.length, validEndOffset + offset);
-    let end = bytesRead;
-    while (end > 0 && bytes[end - 1] === 0) end--;
-    return { bytes: bytes.subarray(0, bytesRead), offset, end };
+  const readWindow = async (buffer: Uint8Array, offset: number): Promise<TailWindow> => {
+    const length = Math.min(tailBytes - offset, buffer.length);
+    const bytes = buffer.subarray(0, await file.read(buffer, length, validEndOffset + offset));
+    return { bytes, offset, end: findDataEnd(bytes) };
   };
   const isLast = ({ bytes, offset }: TailWindow): boolean =>
     !isNewestLog || bytes.length < tailWindowBytes || offset + bytes.length === tailBytes;
   // Windows overlap, so that a record that crosses the end of one window is complete in the next.
   const overlapBytes = Math.min(recordHeaderBytes + maxBodyBytes + 1, tailWindowBytes / 2);
   const search = new TrailingRecordSearch(maxBodyBytes, isNewestLog ? nextZxid : null);
-  const firstWindow = await readWindowAt(0);
+  const firstWindow = await readWindow(new Uint8Array(Math.min(tailBytes, tailWindowBytes)), 0);
   let window = firstWindow;
-  while (!isLast(window)) window = await readWindowAt(search.scan(window, tailWindowBytes - overlapBytes));
+  let buffer: Uint8Array | undefined;
+  while (!isLast(window)) {
+    const nextOffset = search.scan(window, tailWindowBytes - overlapBytes);
+    window = await readWindow((buffer ??= new Uint8Array(tailWindowBytes)), nextOffset);
+  }
   search.scan(window, window.end);
   return inspectTail(firstWindow, validEndOffset, search);
+}
+
+/** Returns the index after the last nonzero byte. Skips words, because padding can be gigabytes long. */
+function findDataEnd(bytes: Uint8Array): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  let end = bytes.length;
+  while (end >= 8 && (view.getInt32(end - 8) | view.getInt32(end - 4)) === 0) end -= 8;
+  while (end > 0 && bytes[end - 1] === 0) end--;
+  return end;
 }
 
 /** A read buffer over part of a file. bytes[start, end) holds the data starting at file offset `position`. */

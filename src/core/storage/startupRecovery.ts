@@ -100,9 +100,9 @@ async function replayLogs(
   // Later transactions could go to a log that sorts before these logs, which a purge would consider obsolete.
   for (const path of unusedLogPaths) {
     listener.warn(
-      `removing log ${path}, which has no transactions. Its name does not match the next zxid, because ` +
-        `the last transaction is ${formatHex(orderChecker.lastZxid)}`,
-      { code: "TORN_LOG" },
+      `log ${path} has no transactions, and its name does not follow the last transaction, ` +
+        `${formatHex(orderChecker.lastZxid)}, so startup removes it. A crash can leave such a log, but so ` +
+        "can a previous log that was truncated or deleted",
     );
     await fileSystem.remove(path);
   }

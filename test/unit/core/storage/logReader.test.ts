@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import type { ReadableFile } from "../../../../src/core/storage/fileSystem.ts";
 import { classifyTail, readLog } from "../../../../src/core/storage/logReader.ts";
 import { LogWriter } from "../../../../src/core/storage/logWriter.ts";
@@ -11,13 +12,17 @@ const bodyBytes = 33 + 107;
 const recordBytes = 12 + bodyBytes + 1;
 
 /** Returns the bytes of a log without padding. By default, each record has 153 bytes. */
-async function createLog(recordCount: number, dataBytes = 107): Promise<Uint8Array> {
+async function createLog(
+  recordCount: number,
+  dataBytes = 107,
+  getZxid = (index: number) => BigInt(index),
+): Promise<Uint8Array> {
   const disk = new SimulatedDisk();
   await disk.makeDirectory(directory);
   const options = { directory, preAllocBytes: 0, forceSync: true, sizeLimitBytes: 0 };
   const writer = new LogWriter(disk, options, { onSynced: () => undefined, onFatal: () => undefined });
   for (let i = 1; i <= recordCount; i++)
-    appendTxn(writer, BigInt(i), createTxnBody(BigInt(i), 1, dataBytes, 1 + (i % 255)));
+    appendTxn(writer, BigInt(i), createTxnBody(getZxid(i), 1, dataBytes, 1 + (i % 255)));
   await writer.close();
   const file = await disk.open(`${directory}/log.1`, "r");
   const bytes = new Uint8Array(await file.size());
@@ -87,6 +92,26 @@ describe("log tail classification", () => {
       },
     );
     expect([recordCount, classifyTail(end, tail)]).to.deep.equal([6850, "clean"]);
+  });
+
+  describe("with two epochs", () => {
+    const zeroedRanges: [what: string, ranges: [first: number, last: number][]][] = [
+      ["spans both epochs", [[50, 1250]]],
+      [
+        "is in the second epoch, after a lost sector in the first",
+        [
+          [50, 60],
+          [150, 1250],
+        ],
+      ],
+    ];
+    for (const [what, ranges] of zeroedRanges)
+      it(`reports corruption if a zeroed range of more than one batch ${what}`, async () => {
+        const bytes = await createLog(1300, 107, (i) => (i <= 100 ? BigInt(i) : makeZxid(1, i - 100)));
+        for (const [first, last] of ranges) bytes.fill(0, getRecordOffset(first), getRecordOffset(last));
+        const { end, tail } = await readLog(toReadableFile(bytes), 1 << 20, () => undefined);
+        expect(classifyTail(end, tail)).to.equal("damaged");
+      });
   });
 
   describe("with large transactions", function () {
@@ -244,6 +269,16 @@ describe("log tail classification", () => {
       (bytes) =>
         Buffer.concat([bytes.fill(0, 512, 1024).subarray(0, 1024), bytes.subarray(getRecordOffset(1000))]),
       "3 records, noEndMark, torn, 400 after",
+    ],
+    [
+      "two zeroed ranges around records from another log",
+      1600,
+      (bytes) =>
+        Buffer.concat([
+          bytes.fill(0, 512, 1024).subarray(0, 1024),
+          bytes.fill(0, getRecordOffset(1110), getRecordOffset(1590)).subarray(getRecordOffset(1100)),
+        ]),
+      "3 records, noEndMark, torn, 20 after",
     ],
     [
       "more than one batch of zeros at the start of the file",

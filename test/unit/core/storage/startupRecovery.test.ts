@@ -491,7 +491,7 @@ describe("data directory handling during recovery", () => {
       writeFileSync(join(dir, "log.20"), readFileSync(join(dir, "log.1")).subarray(0, 16));
       const { lastZxid, warnings } = await runRecovery(dir);
       expect(lastZxid).to.equal("0x7");
-      expect(warnings.join()).to.match(/removing log .*log\.20, .* the last transaction is 0x7/);
+      expect(warnings.join()).to.match(/log\.20 has no transactions, .* the last transaction, 0x7/);
       expect(existsSync(join(dir, "log.20"))).to.equal(false);
     }));
 
