@@ -312,6 +312,12 @@ type FindingTemplate = Pick<Finding, "kind" | "weight" | "loss" | "next">;
 /** Finding templates for known startup warnings. Other warnings are reported unchanged. */
 const warningTemplates: Readonly<Record<StartupWarning["code"], FindingTemplate>> = {
   TORN_LOG: { kind: "torn-log", weight: "note", loss: "no acknowledged writes are lost", next: null },
+  UNUSED_LOG: {
+    kind: "torn-log",
+    weight: "note",
+    loss: "none if a crash left this log; otherwise, the transactions missing before its zxid are lost",
+    next: null,
+  },
   LATE_TRANSACTION: {
     kind: "member",
     weight: "todo",

@@ -63,9 +63,17 @@ class TrailingRecordSearch {
   #endOffset = 0;
   #nextZxid: bigint | null;
   readonly #maxBodyBytes: number;
+  /** Offset at which the first invalid record ends according to its header, or 0 if the header is lost. */
+  readonly #invalidRecordEnd: number;
 
-  /** @param nextZxid The zxid expected at the start of the tail, if known. */
-  constructor(maxBodyBytes: number, nextZxid: bigint | null) {
+  /**
+   * @param firstBytes The start of the tail.
+   * @param nextZxid The zxid expected at the start of the tail, if known.
+   */
+  constructor(firstBytes: Uint8Array, maxBodyBytes: number, nextZxid: bigint | null) {
+    const view = new DataView(firstBytes.buffer, firstBytes.byteOffset, firstBytes.byteLength);
+    const length = firstBytes.length < recordHeaderBytes ? 0 : view.getInt32(lengthOffset);
+    this.#invalidRecordEnd = length > 0 && length <= maxBodyBytes ? recordHeaderBytes + length + 1 : 0;
     this.#maxBodyBytes = maxBodyBytes;
     this.#nextZxid = nextZxid;
   }
@@ -99,9 +107,12 @@ class TrailingRecordSearch {
   }
 
   #add(zxid: bigint, offset: number, recordBytes: number): void {
-    this.missingTxns += this.#countMissingTxns(zxid, offset);
-    if (this.#nextZxid !== null && zxid >= this.#nextZxid) this.#nextZxid = zxid + 1n;
-    this.#endOffset = offset + recordBytes;
+    // A record inside the invalid record is znode data, so its zxid says nothing about this log.
+    if (offset >= this.#invalidRecordEnd) {
+      this.missingTxns += this.#countMissingTxns(zxid, offset);
+      if (this.#nextZxid !== null && zxid >= this.#nextZxid) this.#nextZxid = zxid + 1n;
+      this.#endOffset = offset + recordBytes;
+    }
     if (this.count++ === 0) {
       this.firstOffset = offset;
       this.firstZxid = zxid;
@@ -467,8 +478,8 @@ async function readTail(
     !isNewestLog || bytes.length < tailWindowBytes || offset + bytes.length === tailBytes;
   // Windows overlap, so that a record that crosses the end of one window is complete in the next.
   const overlapBytes = Math.min(recordHeaderBytes + maxBodyBytes + 1, tailWindowBytes / 2);
-  const search = new TrailingRecordSearch(maxBodyBytes, isNewestLog ? nextZxid : null);
   const firstWindow = await readWindow(new Uint8Array(Math.min(tailBytes, tailWindowBytes)), 0);
+  const search = new TrailingRecordSearch(firstWindow.bytes, maxBodyBytes, isNewestLog ? nextZxid : null);
   let window = firstWindow;
   let buffer: Uint8Array | undefined;
   while (!isLast(window)) {

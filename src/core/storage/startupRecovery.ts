@@ -103,6 +103,7 @@ async function replayLogs(
       `log ${path} has no transactions, and its name does not follow the last transaction, ` +
         `${formatHex(orderChecker.lastZxid)}, so startup removes it. A crash can leave such a log, but so ` +
         "can a previous log that was truncated or deleted",
+      { code: "UNUSED_LOG" },
     );
     await fileSystem.remove(path);
   }

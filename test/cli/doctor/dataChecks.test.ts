@@ -83,6 +83,14 @@ describe("zabra doctor with a data directory", function () {
     expect(state).to.equal("10 znodes up to 0x6");
   });
 
+  it("reports possible data loss if the name of a log without transactions implies a gap", async () => {
+    await withGoldenCopy("damaged_no_padding/data", async (dir) => {
+      const header = readFileSync(join(dir, "version-2", "log.1")).subarray(0, 16);
+      writeFileSync(join(dir, "version-2", "log.20"), header);
+      expect(getSingleFinding((await diagnoseDataDir(dir)).findings, "torn-log").loss).to.match(/are lost$/);
+    });
+  });
+
   it("reports data loss as unknown if a torn write precedes an epoch without digests", async () => {
     await withGoldenCopy("damaged_torn_cut/data", async (dir) => {
       const header = { clientId: 1n, cxid: 1, zxid: makeZxid(1, 1), time: 1n, type: OpCode.error };

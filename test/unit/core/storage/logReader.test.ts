@@ -114,6 +114,33 @@ describe("log tail classification", () => {
       });
   });
 
+  describe("with a record from another log in the data of the corrupt record", () => {
+    const largeRecordBytes = 100_000;
+
+    /** Returns a log whose first record has a lost sector, and later contains a record with `zxid`. */
+    async function createLogWithEmbeddedRecord(zxid: bigint): Promise<Uint8Array> {
+      const bytes = await createLog(1, largeRecordBytes - (recordBytes - 107));
+      bytes.set((await createLog(1, 107, () => zxid)).subarray(getRecordOffset(0)), 95_000);
+      return bytes.fill(0, 512, 1024);
+    }
+
+    async function classify(bytes: Uint8Array): Promise<string> {
+      const { end, tail } = await readLog(toReadableFile(bytes), 1 << 20, () => undefined, { firstZxid: 1n });
+      return classifyTail(end, tail);
+    }
+
+    it("does not infer missing transactions from the embedded record", async () => {
+      expect(await classify(await createLogWithEmbeddedRecord(makeZxid(5, 2000)))).to.equal("torn");
+    });
+
+    it("still counts the transactions in a later zeroed range", async () => {
+      const laterRecords = (await createLog(1200)).fill(0, getRecordOffset(10), getRecordOffset(1190));
+      const bytes = await createLogWithEmbeddedRecord(makeZxid(5, 1));
+      const log = Buffer.concat([bytes, laterRecords.subarray(getRecordOffset(1))]);
+      expect(await classify(log)).to.equal("damaged");
+    });
+  });
+
   describe("with large transactions", function () {
     this.timeout(60_000);
     const largeRecordBytes = 100_000;
