@@ -69,7 +69,7 @@ is_selected kubernetes && run_check npx tsx compat/containers/kubernetes.ts
 is_selected engines && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables \
   /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns systemd-nspawn=systemd-container \
   lintian=lintian
-for name in compose debianPackage release; do
+for name in compose debianPackage installExamples release; do
   is_selected engines && run_check npx tsx "compat/containers/$name.ts"
 done
 is_selected observe && .ci/tools nft=nftables

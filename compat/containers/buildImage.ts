@@ -39,7 +39,7 @@ export async function prepareBuildEnv(): Promise<NodeJS.ProcessEnv> {
 }
 
 /** Returns the `podman build` arguments that make npm use the host's registry, CA certificates and cache. */
-async function getHostNpmArgs(dir: string): Promise<string[]> {
+export async function getHostNpmArgs(dir: string): Promise<string[]> {
   const getNpmSetting = async (name: string): Promise<string> =>
     (await run(["npm", "config", "get", name])).trim();
   const [registry, cacheDir] = await Promise.all([getNpmSetting("registry"), getNpmSetting("cache")]);

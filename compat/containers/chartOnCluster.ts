@@ -51,7 +51,7 @@ function createSecret({ namespace }: Ensemble, name: string, stringData: object)
   return applyResources({ apiVersion: "v1", kind: "Secret", metadata: { name, namespace }, stringData });
 }
 
-function createBackupPvc({ namespace }: Ensemble): Promise<void> {
+export function createBackupPvc({ namespace }: Ensemble): Promise<void> {
   const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
   return applyResources({
     apiVersion: "v1",

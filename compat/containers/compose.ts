@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../test/harness/results.ts";
 import { deployDir, repoRoot } from "../deploy/image.ts";
+import { findShellExample, selectCommands } from "../manual/commands.ts";
 import { eventually, run } from "./commands.ts";
 import { enterPodmanNamespace, expectWrites, podman, startWriter } from "./containerHelpers.ts";
 import { installCondaPackages } from "./kubernetesTools.ts";
@@ -55,8 +56,10 @@ async function runWhileWriting(action: () => Promise<unknown>): Promise<void> {
   }
 }
 
-await check("compose up starts three members", async () => {
-  await runCompose("up", "--detach");
+await check("the Compose example starts three members", async () => {
+  // installExamples.ts runs the example's docker build command.
+  const command = selectCommands(findShellExample("docs/deploying.md", "docker compose"), "docker compose ");
+  await run(["sh", "-c", command.replace("docker compose", "docker-compose")], { env, cwd: repoRoot });
   await runWhileWriting(async () => {});
   await expectMembers(3);
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { check } from "../../test/harness/results.ts";
-import { readCodeBlocks } from "../manual/commands.ts";
+import { findShellExample } from "../manual/commands.ts";
 import { chartDir, password } from "./chartSamples.ts";
 import { eventually } from "./commands.ts";
 import type { Ensemble } from "./kubernetesEnsemble.ts";
@@ -28,8 +28,7 @@ function installChart({ namespace }: Ensemble): Promise<string> {
  * namespace.
  */
 function runDocumentedCommands({ namespace }: Ensemble, marker: string, backup = ""): Promise<string> {
-  const block = readCodeBlocks("docs/disaster-recovery.md", "sh").find((text) => text.includes(marker));
-  assert.ok(block !== undefined, `the manual has no block with ${marker}`);
+  const block = findShellExample("docs/disaster-recovery.md", marker);
   const prelude = 'namespace=$0 backup=$1; kubectl() { command kubectl --namespace "$namespace" "$@"; }';
   return execCommand("bash", ["-eo", "pipefail", "-c", `${prelude}\n${block}`, namespace, backup]);
 }
@@ -50,6 +49,11 @@ async function runJob(
       jobManifest,
     );
   await execCommand("kubectl", ["--namespace", ensemble.namespace, "create", "-f-"], jobManifest);
+  return waitForJob(ensemble, name);
+}
+
+/** Waits until a Job has finished, asserts that it succeeded, and returns its log. */
+export async function waitForJob(ensemble: Ensemble, name: string): Promise<string> {
   const finishedCondition = "--for=jsonpath={.status.conditions[0].status}=True";
   await ensemble.kubectl("wait", `job/${name}`, finishedCondition, `--timeout=${timeoutMs}ms`);
   const log = await ensemble.kubectl("logs", `job/${name}`);

@@ -1,7 +1,7 @@
 // Runs deploy/kubernetes.yaml and the chart on a real single-node Kubernetes cluster. Arguments select
 // the parts to run.
 //
-//   npx tsx compat/containers/kubernetes.ts [manifest] [plain] [secured] [kerberos]
+//   npx tsx compat/containers/kubernetes.ts [manifest] [examples] [plain] [secured] [kerberos]
 //     [scaling] [copy] [recovery] [api]
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { check, fail, finishAndExit } from "../../test/harness/results.ts";
 import { deployDir } from "../deploy/image.ts";
 import { buildImageArchive, imageName } from "./buildImage.ts";
+import { checkChartExamples } from "./chartExamples.ts";
 import { checkOnApiServer } from "./chartOnApiServer.ts";
 import { checkPlainChart, checkSecuredChart } from "./chartOnCluster.ts";
 import { checkKerberosChart } from "./chartOperations.ts";
@@ -68,6 +69,7 @@ async function checkManifest(ensemble: Ensemble): Promise<void> {
  */
 const scenarios = {
   manifest: checkManifest,
+  examples: checkChartExamples,
   plain: checkPlainChart,
   secured: checkSecuredChart,
   kerberos: checkKerberosChart,

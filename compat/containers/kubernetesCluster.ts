@@ -27,7 +27,7 @@ import { applyResources, execCommand, kubectl } from "./kubernetesTools.ts";
 const nodeIp = "10.88.0.1";
 const serviceCidr = "10.96.0.0/16";
 /** Number of PersistentVolumes. Volumes are not reused, so this must cover the PVCs of all scenarios. */
-const volumeCount = 120;
+const volumeCount = 140;
 const inClusterEnvVar = "ZABRA_IN_CLUSTER";
 const pauseImage = "localhost/pause:1";
 

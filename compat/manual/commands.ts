@@ -32,6 +32,20 @@ export function readCodeBlocks(page: string, language: string): string[] {
   return Array.from(matches, ([, block]) => block);
 }
 
+/** Returns the page's first shell code block that contains `marker`. Throws if there is none. */
+export function findShellExample(page: string, marker: string): string {
+  const block = readCodeBlocks(page, "sh").find((text) => text.includes(marker));
+  if (block === undefined) throw new Error(`${page} has no example with ${marker}`);
+  return block;
+}
+
+/** Returns the lines of an example that start with `prefix`. Throws if there are none. */
+export function selectCommands(example: string, prefix: string): string {
+  const lines = example.split("\n").filter((line) => line.startsWith(prefix));
+  if (lines.length === 0) throw new Error(`no command starts with "${prefix}" in:\n${example}`);
+  return lines.join("\n");
+}
+
 /** Returns a page's commands in order, taken from shell code blocks and from inline code. */
 export function readCommands(page: string): ManualCommand[] {
   const commands: ManualCommand[] = [];

@@ -11,8 +11,6 @@ const readText = (file: string): string => readFileSync(join(root, file), "utf8"
 interface Coverage {
   /** The checks that take examples from the page and run them. Each must mention the page. */
   readonly checks?: readonly string[];
-  /** The examples that those checks do not run, identified by a part of their text, with the reason. */
-  readonly exceptions?: Readonly<Record<string, string>>;
   /** The reason why no check runs the page's code blocks. */
   readonly reason?: string;
 }
@@ -23,25 +21,16 @@ const testingGuide: Coverage = { checks: ["compat/testing/guide.ts"] };
 const declarations: Coverage = {
   reason: "The blocks are type declarations that are generated from the source.",
 };
-const needsCluster = "Needs Kubernetes. The nightly compat/containers/kubernetes.ts tests the operation.";
-const needsDebian = "Needs a Debian host. The nightly compat/containers/debianPackage.ts tests the package.";
 
-/**
- * The checks under compat/containers run nightly, because they need a container engine or a cluster. A check
- * that a reason names has commands of its own, so it does not detect a typo on the page.
- */
+/** The checks under compat/containers run nightly, because they need a container engine or a cluster. */
 const coverageByPage: Readonly<Record<string, Coverage>> = {
   "README.md": manualCheck,
   "deploy/chart/README.md": {
-    checks: ["compat/containers/chartOperations.ts"],
-    exceptions: {
-      "docker push": "Needs the reader's image registry.",
-      "kubectl exec zookeeper-0": needsCluster,
-      "--set replicas=5": needsCluster,
-      "kubectl create secret": needsCluster,
-      "kubectl create job now": needsCluster,
-      "kubectl create job back": needsCluster,
-    },
+    checks: [
+      "compat/containers/chartExamples.ts",
+      "compat/containers/chartOperations.ts",
+      "compat/containers/installExamples.ts",
+    ],
   },
   "docs/backup.md": { checks: ["compat/manual/backup.ts"] },
   "docs/client.md": clientExamples,
@@ -51,12 +40,13 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
   "docs/configuration.md": manualCheck,
   "docs/console.md": manualCheck,
   "docs/deploying.md": {
-    checks: ["compat/deploy/manual.ts", "compat/containers/copiedVolumes.ts"],
-    exceptions: {
-      "docker compose": "Needs Docker. The nightly compat/containers/compose.ts runs the file on podman.",
-      "helm upgrade": needsCluster,
-      "kubectl delete --wait=false pvc": needsCluster,
-    },
+    checks: [
+      "compat/deploy/manual.ts",
+      "compat/containers/chartExamples.ts",
+      "compat/containers/compose.ts",
+      "compat/containers/copiedVolumes.ts",
+      "compat/containers/installExamples.ts",
+    ],
   },
   "docs/design/simulator.md": { reason: "The command is the check `simulator` in .ci/run." },
   "docs/disaster-recovery.md": {
@@ -65,15 +55,7 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
   "docs/embedding.md": clientExamples,
   "docs/getting-started.md": manualCheck,
   "docs/installing.md": {
-    checks: ["compat/deploy/manual.ts"],
-    exceptions: {
-      "npm pack": "compat/deploy/manual.ts packs the existing build, without the prepack script.",
-      "apt install": needsDebian,
-      "update-alternatives": needsDebian,
-      "apt remove": needsDebian,
-      "./dist/zabra-linux-x64": "compat/binary/check.ts builds and runs the executable.",
-      "--platform darwin-x64": "No check builds the executable for macOS, where it could not run it.",
-    },
+    checks: ["compat/deploy/manual.ts", "compat/containers/installExamples.ts"],
   },
   "docs/local-ensemble.md": manualCheck,
   "docs/logging.md": manualCheck,
@@ -134,15 +116,6 @@ describe("the examples in the manual", () => {
         .map((file) => `${page}: ${file}`);
     });
     expect(unrelatedChecks).to.deep.equal([]);
-  });
-
-  it("include every example that is listed as an exception", () => {
-    const staleExceptions = entries.flatMap(([page, { exceptions = {} }]) =>
-      Object.keys(exceptions)
-        .filter((marker) => !listExamples(page).some((text) => text.includes(marker)))
-        .map((marker) => `${page}: ${marker}`),
-    );
-    expect(staleExceptions).to.deep.equal([]);
   });
 
   it("are, in the command-line reference, the examples that the tests of the help parse", () => {
