@@ -291,19 +291,18 @@ describe("copied volume detection", function () {
     const original = createServer((socket) => void (connectionCount++, socket.destroy()));
     await once(original.listen(0, "127.0.0.1"), "listening");
     const pod = createPod("127.0.0.1:{id}:1{id}");
-    pod.storeMembers([
-      `server.1=127.0.0.1:1:${(original.address() as { port: number }).port}`,
-      "server.2=127.0.0.1:21:22",
-    ]);
+    const { port } = original.address() as { port: number };
+    pod.storeMembers([`server.1=127.0.0.1:1:${port}`, `server.2=127.0.0.1:${port}:22`]);
     pod.deploy("127.0.0.1:3{id}:4{id}").writeConfig();
     const { env } = process;
     try {
       process.env = { ...env, ...pod.env };
-      expect((await diagnoseConfig(pod.configFile, [])).findings[0].cause).to.include(
-        "comes from another deployment",
-      );
+      const { findings } = await diagnoseConfig(pod.configFile, []);
+      expect(findings[0].cause).to.include("comes from another deployment");
+      expect(findings.filter(({ kind }) => kind === "port")).to.deep.equal([]);
       process.env["ZABRA_ADOPT_VOLUMES"] = "true";
-      await diagnoseConfig(pod.configFile, []);
+      const adoptionDiagnosis = await diagnoseConfig(pod.configFile, []);
+      expect(adoptionDiagnosis.findings.filter(({ kind }) => kind === "port")).to.deep.equal([]);
     } finally {
       process.env = env;
       original.close();

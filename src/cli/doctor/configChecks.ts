@@ -14,6 +14,7 @@ import { getErrorCode, isError } from "../../util/errorInspection.ts";
 import { ZabraError, type Notice } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { runPreflightChecks } from "../config/preflightChecks.ts";
+import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { readProblem } from "../scaling/problemReporter.ts";
 import { diagnoseData } from "./dataChecks.ts";
 import {
@@ -119,7 +120,7 @@ export async function diagnoseConfig(file: string, defines: readonly string[]): 
     if (next !== null && /^(run as the owner|chmod)/.test(next))
       findings[configFindingIndex] = { ...findings[configFindingIndex], next };
   }
-  if (loadedConfig !== null && dataDiagnosis.lockOwner === null)
+  if (loadedConfig !== null && dataDiagnosis.lockOwner === null && hasOwnVolumes(loadedConfig.config))
     findings.push(...(await checkPorts(loadedConfig.config)));
   if (loadedConfig !== null && !findings.some(({ weight }) => weight === "refused"))
     findings.push(...(await checkQuorum(loadedConfig.config, dataDiagnosis.lockOwner !== null)));
@@ -131,6 +132,16 @@ export async function diagnoseConfig(file: string, defines: readonly string[]): 
     findings: [...addScalingFinding(findings, location.dataDir), ...dataFindings],
     location,
   };
+}
+
+/** Returns false if the volumes may be a copy, whose member list has the ports of the original servers. */
+function hasOwnVolumes(config: ServerConfig): boolean {
+  try {
+    return checkVolumes(config, process.env) === null;
+  } catch {
+    // The preflight checks report this error.
+    return false;
+  }
 }
 
 function downgradeEmptyDirFinding(finding: Finding): Finding {
