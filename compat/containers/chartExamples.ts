@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { check } from "../../test/harness/results.ts";
-import { repoRoot } from "../deploy/image.ts";
 import { findShellExample, selectCommands } from "../manual/commands.ts";
 import { imageName } from "./buildImage.ts";
 import { createBackupPvc } from "./chartOnCluster.ts";
+import { runCommands } from "./chartOperations.ts";
 import { eventually } from "./commands.ts";
 import { waitForJob } from "./disasterRecovery.ts";
 import type { Ensemble } from "./kubernetesEnsemble.ts";
@@ -14,16 +14,6 @@ import { execCommand } from "./kubernetesTools.ts";
 const chartPage = "deploy/chart/README.md";
 const deployingPage = "docs/deploying.md";
 const registry = "registry.test";
-
-/** Runs commands in the checkout, with the ensemble's namespace as the current one. */
-function runCommands({ namespace }: Ensemble, commands: string): Promise<string> {
-  const script = `cd "$0"
-    REGISTRY=${registry}
-    kubectl() { command kubectl --namespace ${namespace} "$@"; }
-    helm() { command helm --namespace ${namespace} "$@"; }
-    ${commands}`;
-  return execCommand("bash", ["-eo", "pipefail", "-c", script, repoRoot]);
-}
 
 export async function checkChartExamples(ensemble: Ensemble): Promise<void> {
   const runExample = (page: string, marker: string): Promise<string> =>
@@ -36,7 +26,8 @@ export async function checkChartExamples(ensemble: Ensemble): Promise<void> {
   await check("the installation example starts three servers", async () => {
     // The cluster has no registry. installExamples.ts runs the example's docker commands.
     await execCommand("ctr", ["--namespace=k8s.io", "images", "tag", imageName, `${registry}/zabra:1`]);
-    await runCommands(ensemble, selectCommands(findShellExample(chartPage, "docker push"), "helm "));
+    const installCommand = selectCommands(findShellExample(chartPage, "docker push"), "helm ");
+    await runCommands(ensemble, `REGISTRY=${registry}\n${installCommand}`);
     await ensemble.waitForMembers(3);
   });
   await check("the kubectl exec example lists the root znode and checks a server", async () => {

@@ -25,12 +25,18 @@ function findReadmeBlock(language: string, marker: string): string {
  * Runs the README shell block that contains `marker`, in the ensemble's namespace. Replaces the image tag
  * with "latest", the only tag available in the cluster.
  */
-function runReadmeCommands({ namespace }: Ensemble, marker: string): Promise<string> {
+function runReadmeCommands(ensemble: Ensemble, marker: string): Promise<string> {
+  const block = findReadmeBlock("sh", marker);
+  return runCommands(ensemble, block.replaceAll("image.tag=new", "image.tag=latest,podLabels.version=new"));
+}
+
+/** Runs commands in the checkout, with the ensemble's namespace as the current one. */
+export function runCommands({ namespace }: Ensemble, commands: string): Promise<string> {
   const script = `cd "$0"
     kubectl() { command kubectl --namespace ${namespace} "$@"; }
     helm() { command helm --namespace ${namespace} "$@"; }
-    ${findReadmeBlock("sh", marker).replaceAll("image.tag=new", "image.tag=latest,podLabels.version=new")}`;
-  return execCommand("sh", ["-ec", script, repoRoot]);
+    ${commands}`;
+  return execCommand("bash", ["-eo", "pipefail", "-c", script, repoRoot]);
 }
 
 async function getPodIds(ensemble: Ensemble): Promise<string[]> {

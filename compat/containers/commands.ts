@@ -5,6 +5,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { poll } from "../../test/harness/poll.ts";
 import { printSkipped } from "../../test/harness/results.ts";
+import { repoRoot } from "../deploy/image.ts";
 
 /* Helpers for running container engine commands and caching their results. */
 
@@ -36,6 +37,13 @@ export async function run(args: readonly string[], options: SpawnOptions = {}): 
   throw new Error(
     `${args.join(" ")} exited with ${child.exitCode ?? child.signalCode}:\n${combinedOutput.slice(-4000)}`,
   );
+}
+
+/** Copies the checkout's tracked files and dependencies to the new directory `dir`. */
+export async function copyCheckout(dir: string): Promise<void> {
+  mkdirSync(dir);
+  const script = 'git ls-files -z | xargs -0 cp -a --parents -t "$0" && cp -a node_modules "$0"';
+  await run(["sh", "-c", script, dir], { cwd: repoRoot });
 }
 
 /** Retries `operation` until it succeeds. Rethrows the last error on timeout. */

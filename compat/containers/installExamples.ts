@@ -3,14 +3,13 @@
 //
 //   npx tsx compat/containers/installExamples.ts
 import assert from "node:assert/strict";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../test/harness/results.ts";
-import { repoRoot } from "../deploy/image.ts";
 import { findShellExample, selectCommands } from "../manual/commands.ts";
 import { getHostNpmArgs, prepareBuildEnv } from "./buildImage.ts";
-import { eventually, getCacheDir, getSkipReason, run, skipIfNeeded } from "./commands.ts";
+import { copyCheckout, eventually, getCacheDir, getSkipReason, run, skipIfNeeded } from "./commands.ts";
 import { getZookeeperdRoot, Machine } from "./machine.ts";
 import { getPodmanSkipReason, unsharePrefix } from "./podman.ts";
 
@@ -26,9 +25,7 @@ const findExample = (marker: string): string => findShellExample("docs/installin
 const runScript = (script: string, prefix: readonly string[] = [], ...args: string[]): Promise<string> =>
   run([...prefix, "bash", "-ec", script, "bash", ...args], { cwd: checkoutCopy, env });
 
-mkdirSync(checkoutCopy);
-const copyScript = 'git ls-files -z | xargs -0 cp -a --parents -t "$0" && cp -a node_modules "$0"';
-await run(["sh", "-c", copyScript, checkoutCopy], { cwd: repoRoot });
+await copyCheckout(checkoutCopy);
 await runScript("git init -q; git add .; git -c user.name=a -c user.email=a@example.com commit -qm a");
 
 await check("the npm pack example builds the package from an unbuilt checkout", async () => {

@@ -7,9 +7,8 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../test/harness/results.ts";
-import { repoRoot } from "../deploy/image.ts";
 import { prepareBuildEnv } from "./buildImage.ts";
-import { getSkipReason, run, skipIfNeeded } from "./commands.ts";
+import { copyCheckout, getSkipReason, run, skipIfNeeded } from "./commands.ts";
 import { helmPackages, installCondaPackages } from "./kubernetesTools.ts";
 import { createPodmanEnv, getPodmanSkipReason, unsharePrefix } from "./podman.ts";
 
@@ -25,9 +24,7 @@ const runScript = (script: string, cwd = checkoutCopy): Promise<string> =>
   run(["bash", "-ec", script], { cwd, env });
 const hostNetworkUnsharePrefix = unsharePrefix.filter((arg) => arg !== "--net");
 
-mkdirSync(checkoutCopy);
-const copyScript = 'git ls-files -z | xargs -0 cp -a --parents -t "$0" && cp -a node_modules "$0"';
-await run(["sh", "-c", copyScript, checkoutCopy], { cwd: repoRoot });
+await copyCheckout(checkoutCopy);
 // The first check needs a changelog without a "Next" section.
 await runScript("sed -i '/^## Next$/d' CHANGELOG.md");
 await runScript(

@@ -308,7 +308,7 @@ export class ClientListener implements Effects {
       return;
     }
     this.#sockets.add(new ClientSocket(socket, connection, service, secure));
-    // Handshakes limit the rate of TLS connections, so a shorter batch would only delay the other clients.
+    // Handshakes limit the rate of TLS connections, so a shorter batch would delay clients for little gain.
     if (!secure) this.#dirtyConnections.onConnectionAccepted();
   }
 
