@@ -10,7 +10,8 @@
  */
 export function buildSingleScript(files, main) {
   for (const { fileName, code } of files) {
-    const line = /.*[^\0-\x7f].*/.exec(code)?.[0].trim();
+    // Without the anchor, the search is quadratic in the length of a line.
+    const line = /^.*[^\0-\x7f].*/m.exec(code)?.[0].trim();
     if (line !== undefined)
       throw new Error(`${fileName}: replace the non-ASCII characters in this line with \\u escapes: ${line}`);
   }
