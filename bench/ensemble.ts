@@ -7,8 +7,8 @@
 // --cut runs only the partitioned leader scenario. Each server then runs in its own network namespace, and
 // the partition drops packets silently.
 import { parseArgs } from "node:util";
-import type { EnsembleMember } from "../compat/ensemble/members.ts";
-import { enterNamespace, SimulatedHosts } from "../compat/ensemble/networkNamespaces.ts";
+import type { EnsembleMember } from "../compat/faults/ensemble/members.ts";
+import { enterNamespace, SimulatedHosts } from "../compat/faults/ensemble/networkNamespaces.ts";
 import { LoadClient, type LoadRequest } from "../src/cli/bench/loadClient.ts";
 import { buildCreateRequest } from "../src/cli/bench/workloads.ts";
 import { encodeCreateBody, RawClient } from "../test/harness/rawClient.ts";

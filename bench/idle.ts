@@ -6,7 +6,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import type { EnsembleMember } from "../compat/ensemble/members.ts";
+import type { EnsembleMember } from "../compat/faults/ensemble/members.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import { StormClient } from "./stormClient.ts";

@@ -7,7 +7,7 @@
 //
 // --slow-ms adds a delay to every disk sync on the follower that serves the `*-follower` cases.
 import { parseArgs } from "node:util";
-import { sleep, type EnsembleMember } from "../compat/ensemble/members.ts";
+import { sleep, type EnsembleMember } from "../compat/faults/ensemble/members.ts";
 import { LoadRun, type LoadResult } from "../src/cli/bench/loadRun.ts";
 import type { Workload } from "../src/cli/bench/workloads.ts";
 import { runAlternating, type Trial } from "./alternatingRuns.ts";

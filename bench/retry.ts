@@ -1,4 +1,4 @@
-import { sleep } from "../compat/ensemble/members.ts";
+import { sleep } from "../compat/faults/ensemble/members.ts";
 
 const retryDelayMs = 1;
 const attemptTimeoutMs = 50;

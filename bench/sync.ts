@@ -4,7 +4,7 @@
 //
 //   npx tsx bench/sync.ts [--servers zabra,apache] [--count 20000]
 import { parseArgs } from "node:util";
-import type { EnsembleMember } from "../compat/ensemble/members.ts";
+import type { EnsembleMember } from "../compat/faults/ensemble/members.ts";
 import { OpCode } from "../protocol/opcodes.ts";
 import { encodeString, RawClient } from "../test/harness/rawClient.ts";
 import { reportConditionsOnExit } from "./conditions.ts";

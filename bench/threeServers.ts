@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { EnsembleMember } from "../compat/ensemble/members.ts";
-import { getHostAddress, type SimulatedHosts } from "../compat/ensemble/networkNamespaces.ts";
+import { EnsembleMember } from "../compat/faults/ensemble/members.ts";
+import { getHostAddress, type SimulatedHosts } from "../compat/faults/ensemble/networkNamespaces.ts";
 import { findFreePort } from "../test/harness/freePorts.ts";
 
 type Settings = Readonly<Record<string, string>>;

@@ -65,17 +65,17 @@ for arguments in "" --planted "--servers mixed" "--servers zabra --size 5"; do
 done
 is_selected kubernetes && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables \
   /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns nft=nftables containerd=containerd
-is_selected kubernetes && run_check npx tsx compat/containers/kubernetes.ts
+is_selected kubernetes && run_check npx tsx compat/deployments/containers/kubernetes.ts
 is_selected engines && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables \
   /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns systemd-nspawn=systemd-container \
   lintian=lintian
 for name in compose debianPackage installExamples release; do
-  is_selected engines && run_check npx tsx "compat/containers/$name.ts"
+  is_selected engines && run_check npx tsx "compat/deployments/containers/$name.ts"
 done
 is_selected observe && .ci/tools nft=nftables
-is_selected observe && run_check npx tsx compat/observe/check.ts
+is_selected observe && run_check npx tsx compat/tools/observe/check.ts
 is_selected console && .ci/tools chromium=chromium
-is_selected console && run_check env LARGE=1 npx tsx compat/console/check.ts
+is_selected console && run_check env LARGE=1 npx tsx compat/tools/console/check.ts
 for conditions in "--node 20" "--node 22" "--node image" "--node 26" --crlf --loopback; do
   read -ra options <<<"$conditions"
   is_selected platforms && run_check scripts/testOn.sh "${options[@]}" -- test
@@ -84,7 +84,7 @@ is_selected platforms && .ci/tools wine=wine wineserver=wine64 qemu-aarch64=qemu
   /usr/aarch64-linux-gnu/lib/libstdc++.so.6=libstdc++6-arm64-cross \
   /usr/aarch64-linux-gnu/lib/libatomic.so.1=libatomic1-arm64-cross
 for target in wine arm64; do
-  is_selected platforms && run_check npx tsx compat/platforms/smoke.ts "$target"
+  is_selected platforms && run_check npx tsx compat/deployments/platforms/smoke.ts "$target"
 done
 is_selected packages && run_check npm run --silent compat:managers
 is_selected kill && run_check npm run --silent loop:kill -- --seconds "$(scale 600)"
@@ -102,20 +102,20 @@ done
 for members in zabra,zabra,zabra zabra,apache,zabra apache,zabra,apache; do
   is_selected ensemble && run_check npm run --silent loop:partitions -- --seconds "$(scale 300)" --members "$members"
 done
-is_selected ensemble && run_check npx tsx compat/locks/check.ts
-is_selected ensemble && run_check npx tsx compat/locks/check.ts --leader apache --scenarios follower,unheardFollower,deafFollower,observer,busy
-is_selected ensemble && run_check npx tsx compat/locks/check.ts --followers apache --scenarios follower,unheardFollower,deafFollower,deposedLeader
+is_selected ensemble && run_check npx tsx compat/faults/locks/check.ts
+is_selected ensemble && run_check npx tsx compat/faults/locks/check.ts --leader apache --scenarios follower,unheardFollower,deafFollower,observer,busy
+is_selected ensemble && run_check npx tsx compat/faults/locks/check.ts --followers apache --scenarios follower,unheardFollower,deafFollower,deposedLeader
 is_selected ensemble && run_check npm run --silent compat:leaders
-is_selected ensemble && run_check npx tsx compat/ensemble/localSessions.ts
-is_selected ensemble && run_check npx tsx compat/ensemble/observerMaster.ts
-is_selected ensemble && run_check npx tsx compat/ensemble/oracle.ts
-is_selected ensemble && run_check npx tsx compat/restore/loop.ts "$(scale 300)"
-is_selected ensemble && run_check npx tsx compat/ensemble/incorrectDigests.ts
-is_selected ensemble && run_check npx tsx compat/ensemble/multiAddress.ts
+is_selected ensemble && run_check npx tsx compat/faults/ensemble/localSessions.ts
+is_selected ensemble && run_check npx tsx compat/faults/ensemble/observerMaster.ts
+is_selected ensemble && run_check npx tsx compat/faults/ensemble/oracle.ts
+is_selected ensemble && run_check npx tsx compat/tools/restore/loop.ts "$(scale 300)"
+is_selected ensemble && run_check npx tsx compat/faults/ensemble/incorrectDigests.ts
+is_selected ensemble && run_check npx tsx compat/faults/ensemble/multiAddress.ts
 # The background checks compete for CPU, so the members may need more than 5 s.
-is_selected ensemble && run_check npx tsx compat/ensemble/addressChanges.ts --lag 6000 --most 10000
-is_selected ensemble && run_check npx tsx compat/ensemble/scale.ts
-is_selected ensemble && run_check npx tsx compat/deploy/scaling.ts --all
+is_selected ensemble && run_check npx tsx compat/faults/ensemble/addressChanges.ts --lag 6000 --most 10000
+is_selected ensemble && run_check npx tsx compat/faults/ensemble/scale.ts
+is_selected ensemble && run_check npx tsx compat/deployments/deploy/scaling.ts --all
 is_selected ensemble && run_check npm run --silent compat:stalls
 is_selected ensemble && run_check npm run --silent compat:migrate
 is_selected ensemble && run_check npm run --silent compat:migrate -- --voters 5 --observers 2 --from apache
@@ -125,8 +125,8 @@ is_selected ensemble && run_check npm run --silent compat:migrate -- --service -
 # The 3.10.0 client is covered by "suites".
 if is_selected apache310; then
   with310=(env APACHE_VERSION=3.10.0 npm run --silent)
-  run_check npx tsx compat/ensemble/apache310.ts
-  run_check env APACHE_VERSION=3.10.0 npx tsx compat/admin/compare.ts
+  run_check npx tsx compat/faults/ensemble/apache310.ts
+  run_check env APACHE_VERSION=3.10.0 npx tsx compat/comparisons/admin/compare.ts
   run_check "${with310[@]}" loop:folders -- --seconds "$(scale 300)"
   run_check "${with310[@]}" loop:ensemble -- --seconds "$(scale 300)" --members zabra,apache,zabra --migrate
   run_check "${with310[@]}" loop:reconfig -- --seconds "$(scale 300)" --kinds apache,zabra
@@ -136,12 +136,12 @@ if is_selected apache310; then
   run_check "${with310[@]}" compat:diff -- --minutes "${DIFF_MINUTES:-60}" --no-save
 fi
 for version in 3.6.4 3.8.4 3.9.6 3.10.0; do
-  is_selected recipes && run_check env APACHE_VERSION=$version npx tsx compat/client-library/recipes.ts
-  is_selected recipes && run_check env APACHE_VERSION=$version npx tsx compat/client-library/recipeFaults.ts
+  is_selected recipes && run_check env APACHE_VERSION=$version npx tsx compat/clients/zabra/recipes.ts
+  is_selected recipes && run_check env APACHE_VERSION=$version npx tsx compat/clients/zabra/recipeFaults.ts
 done
 # Unsupported versions must fail with an error.
 for version in 3.4.14 3.5.10; do
-  is_selected recipes && run_check env APACHE_VERSION=$version npx tsx compat/client-library/recipes.ts
+  is_selected recipes && run_check env APACHE_VERSION=$version npx tsx compat/clients/zabra/recipes.ts
 done
 for members in zabra,zabra,zabra zabra,apache,zabra; do
   is_selected three && run_check env ENSEMBLE="$members" npm run --silent compat -- --server three --quiet

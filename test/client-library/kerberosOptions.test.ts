@@ -3,7 +3,7 @@ import { connect as browserConnect } from "../../src/client/browser/browserClien
 import { connect } from "../../src/client/node/nodeClient.ts";
 import { getRejection } from "./rejection.ts";
 
-// Authentication against a real KDC is tested in compat/kerberos.
+// Authentication against a real KDC is tested in compat/deployments/kerberos.
 describe("the kerberos option", () => {
   const invalidOptions: readonly (readonly [options: object, expectedMessage: string])[] = [
     [{ kerberos: "app" }, "kerberos expects an object with principal, keyTab"],

@@ -7,7 +7,7 @@ import { WatchManager, type Watch } from "../../src/client/session/watchManager.
 
 /**
  * Models how ZooKeeper 3.6 to 3.8 handles a watch on /a, so that a test can interleave a write between two
- * requests. See compat/client-library/recipes.ts for tests against real servers.
+ * requests. See compat/clients/zabra/recipes.ts for tests against real servers.
  */
 class LegacyServer {
   mode: unknown = null;

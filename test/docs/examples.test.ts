@@ -15,24 +15,24 @@ interface Coverage {
   readonly reason?: string;
 }
 
-const manualCheck: Coverage = { checks: ["compat/manual/check.ts"] };
+const manualCheck: Coverage = { checks: ["compat/deployments/manual/check.ts"] };
 const clientExamples: Coverage = { checks: ["test/client-library/docExamples.test.ts"] };
-const testingGuide: Coverage = { checks: ["compat/testing/guide.ts"] };
+const testingGuide: Coverage = { checks: ["compat/tools/testing/guide.ts"] };
 const declarations: Coverage = {
   reason: "The blocks are type declarations that are generated from the source.",
 };
 
-/** The checks under compat/containers run nightly, because they need a container engine or a cluster. */
+/** The checks under compat/deployments/containers run nightly, because they need a container engine or a cluster. */
 const coverageByPage: Readonly<Record<string, Coverage>> = {
   "README.md": manualCheck,
   "deploy/chart/README.md": {
     checks: [
-      "compat/containers/chartExamples.ts",
-      "compat/containers/chartOperations.ts",
-      "compat/containers/installExamples.ts",
+      "compat/deployments/containers/chartExamples.ts",
+      "compat/deployments/containers/chartOperations.ts",
+      "compat/deployments/containers/installExamples.ts",
     ],
   },
-  "docs/backup.md": { checks: ["compat/manual/backup.ts"] },
+  "docs/backup.md": { checks: ["compat/deployments/manual/backup.ts"] },
   "docs/client.md": clientExamples,
   "docs/client/recipes.md": clientExamples,
   "docs/client/worker-service.md": { checks: ["test/client-library/workerService.test.ts"] },
@@ -41,25 +41,25 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
   "docs/console.md": manualCheck,
   "docs/deploying.md": {
     checks: [
-      "compat/deploy/manual.ts",
-      "compat/containers/chartExamples.ts",
-      "compat/containers/compose.ts",
-      "compat/containers/copiedVolumes.ts",
-      "compat/containers/installExamples.ts",
+      "compat/deployments/deploy/manual.ts",
+      "compat/deployments/containers/chartExamples.ts",
+      "compat/deployments/containers/compose.ts",
+      "compat/deployments/containers/copiedVolumes.ts",
+      "compat/deployments/containers/installExamples.ts",
     ],
   },
   "docs/design/simulator.md": { reason: "The command is the check `simulator` in .ci/run." },
   "docs/disaster-recovery.md": {
-    checks: ["compat/manual/backup.ts", "compat/containers/disasterRecovery.ts"],
+    checks: ["compat/deployments/manual/backup.ts", "compat/deployments/containers/disasterRecovery.ts"],
   },
   "docs/embedding.md": clientExamples,
   "docs/getting-started.md": manualCheck,
   "docs/installing.md": {
-    checks: ["compat/deploy/manual.ts", "compat/containers/installExamples.ts"],
+    checks: ["compat/deployments/deploy/manual.ts", "compat/deployments/containers/installExamples.ts"],
   },
   "docs/local-ensemble.md": manualCheck,
   "docs/logging.md": manualCheck,
-  "docs/migrating.md": { checks: ["compat/manual/migrating.ts"] },
+  "docs/migrating.md": { checks: ["compat/deployments/manual/migrating.ts"] },
   "docs/monitoring/README.md": manualCheck,
   "docs/observing.md": manualCheck,
   "docs/production.md": manualCheck,
@@ -72,11 +72,13 @@ const coverageByPage: Readonly<Record<string, Coverage>> = {
   "docs/reference/javascript-api/zabra.md": declarations,
   "docs/reference/test-api.md": testingGuide,
   "docs/reliability.md": { reason: "The commands start checks, which .ci/run and scripts/nightly.sh run." },
-  "docs/securing.md": { checks: ["compat/manual/securing.ts"] },
+  "docs/securing.md": { checks: ["compat/deployments/manual/securing.ts"] },
   "docs/shell.md": manualCheck,
   "docs/testing.md": testingGuide,
   "docs/testing/client-bugs.md": testingGuide,
-  "docs/testing/parallel.md": { checks: ["compat/testing/guide.ts", "compat/package/check.ts"] },
+  "docs/testing/parallel.md": {
+    checks: ["compat/tools/testing/guide.ts", "compat/deployments/package/check.ts"],
+  },
   "docs/troubleshooting.md": manualCheck,
   "docs/upgrading.md": manualCheck,
 };

@@ -9,7 +9,7 @@ export interface ShellResult {
   readonly err: string;
 }
 
-/** Splits a line of compat/shell/commands.txt into arguments. Quoted arguments may contain spaces. */
+/** Splits a line of compat/comparisons/shell/commands.txt into arguments. Quoted arguments may contain spaces. */
 export function splitArgs(line: string): string[] {
   return Array.from(line.matchAll(/"([^"]*)"|'([^']*)'|(\S+)/g), (match) => match[1] ?? match[2] ?? match[3]);
 }

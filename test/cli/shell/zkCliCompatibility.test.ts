@@ -7,7 +7,7 @@ const goldenFile = new URL("../../golden/shell/answers.json", import.meta.url);
 
 /**
  * Type guard for the golden file. The file holds the output of zkCli 3.9.6 for each command in
- * compat/shell/commands.txt, in order.
+ * compat/comparisons/shell/commands.txt, in order.
  */
 function isShellResultArray(value: unknown): value is ShellResult[] {
   return Array.isArray(value);

@@ -1,12 +1,12 @@
 import { expect } from "chai";
-import { findFirstDifference } from "../../../compat/diff/compare.ts";
-import { encodeBody } from "../../../compat/diff/encodeRequest.ts";
-import { findDigestExclusion, findExclusion } from "../../../compat/diff/exclusions.ts";
-import { generateSequence } from "../../../compat/diff/generator/generate.ts";
-import { normalizeTrace, type StepLines } from "../../../compat/diff/normalize.ts";
-import { shrink } from "../../../compat/diff/shrink.ts";
-import type { Request, Step } from "../../../compat/diff/steps.ts";
-import type { ReceivedItem, StepTrace } from "../../../compat/diff/trace.ts";
+import { findFirstDifference } from "../../../compat/comparisons/diff/compare.ts";
+import { encodeBody } from "../../../compat/comparisons/diff/encodeRequest.ts";
+import { findDigestExclusion, findExclusion } from "../../../compat/comparisons/diff/exclusions.ts";
+import { generateSequence } from "../../../compat/comparisons/diff/generator/generate.ts";
+import { normalizeTrace, type StepLines } from "../../../compat/comparisons/diff/normalize.ts";
+import { shrink } from "../../../compat/comparisons/diff/shrink.ts";
+import type { Request, Step } from "../../../compat/comparisons/diff/steps.ts";
+import type { ReceivedItem, StepTrace } from "../../../compat/comparisons/diff/trace.ts";
 import { encodeInt, encodeLong, encodeString } from "../../harness/rawClient.ts";
 
 const existsRequest: Request = { op: "exists", path: "$R", watch: false };

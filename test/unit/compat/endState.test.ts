@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import type { ZnodeDump, ZnodeStat } from "../../../compat/data-directories/dumpTree.ts";
-import { compareNodes } from "../../../compat/diff/endState.ts";
+import type { ZnodeDump, ZnodeStat } from "../../../compat/faults/data-directories/dumpTree.ts";
+import { compareNodes } from "../../../compat/comparisons/diff/endState.ts";
 
 const baseStat: ZnodeStat = {
   czxid: 2n,

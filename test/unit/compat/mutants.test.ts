@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { transform } from "esbuild";
-import { applyPatches, findMutant } from "../../../compat/diff/mutants/buildMutant.ts";
-import { mutants } from "../../../compat/diff/mutants/mutants.ts";
+import { applyPatches, findMutant } from "../../../compat/comparisons/diff/mutants/buildMutant.ts";
+import { mutants } from "../../../compat/comparisons/diff/mutants/mutants.ts";
 
 describe("the fuzzer's mutant list", () => {
   it("has no duplicate names", () => {

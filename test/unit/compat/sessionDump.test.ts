@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
-import { diffSessions, parseSessionDump } from "../../../compat/data-directories/sessionDump.ts";
+import { diffSessions, parseSessionDump } from "../../../compat/faults/data-directories/sessionDump.ts";
 
 const readGoldenDump = (name: string): string =>
   readFileSync(new URL(`../../golden/4lw/${name}/dump.txt`, import.meta.url), "utf8");

@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import { countOutcomes, parseSuiteOutput } from "../../../compat/suiteResult.ts";
-import { formatSuiteTable } from "../../../compat/suiteTables.ts";
+import { countOutcomes, parseSuiteOutput } from "../../../compat/clients/suiteResult.ts";
+import { formatSuiteTable } from "../../../compat/clients/suiteTables.ts";
 
 const completeOutput = `ok znodes.crud 12
 FAIL watches.data 30: no event

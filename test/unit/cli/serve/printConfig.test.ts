@@ -15,7 +15,7 @@ const programPath = fileURLToPath(new URL("../../../../dist/bin/zabra.js", impor
 const mainClass = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
 
 // These tests fake ZooKeeper with a shell process that has JVM-style arguments. See
-// compat/ensemble/compareSettings.ts for tests against a real ZooKeeper server.
+// compat/faults/ensemble/compareSettings.ts for tests against a real ZooKeeper server.
 describe("--check-config --compare", function () {
   this.timeout(60_000);
   before(function () {

@@ -1,10 +1,10 @@
 import { expect } from "chai";
-import { findFirstDifference } from "../../../../../compat/fourletter/compareTexts.ts";
+import { findFirstDifference } from "../../../../../compat/comparisons/fourletter/compareTexts.ts";
 import { readGoldenText } from "../../../../harness/golden.ts";
 
 const readRecording = (command: string): string => readGoldenText(`4lw/standalone/${command}.txt`);
 
-describe("findFirstDifference in compat/fourletter", () => {
+describe("findFirstDifference in compat/comparisons/fourletter", () => {
   it("ignores ports, session IDs, timestamps and connection order", () => {
     const consLines = readRecording("cons").split("\n");
     const reorderedOutput = [consLines[1], consLines[0], "", ""]

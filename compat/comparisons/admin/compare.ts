@@ -1,0 +1,133 @@
+// Sends the same requests to the AdminServers of ZooKeeper and Zabra. Status codes, fields and field types
+// must match. Each server then restores a snapshot from the other.
+//   npx tsx compat/comparisons/admin/compare.ts
+import process from "node:process";
+import { fileURLToPath } from "node:url";
+import { parseShape, readRecordedStatuses } from "../../../test/harness/adminGolden.ts";
+import { findFreePort } from "../../../test/harness/freePorts.ts";
+import {
+  sendHttpRequest,
+  type HttpRequestOptions,
+  type HttpResponse,
+} from "../../../test/harness/httpClient.ts";
+import { printTotals, recordResult } from "../../../test/harness/results.ts";
+import { LaunchedServer } from "../fourletter/launchedServer.ts";
+import { SetupSession } from "../fourletter/setupSession.ts";
+
+/** Requests whose responses differ intentionally. See docs/differences.md for details. */
+const intentionalDifferencePattern =
+  /shed|^POST ruok|^GET (system_properties|sysp|initial_configuration|icfg)$|^\(list\)/;
+/**
+ * Requests whose response fields are compared regardless of order, because the order varies between JVM runs.
+ */
+const unorderedCommandPattern = /stat|srvr|monitor|mntr/;
+const authHeaders = { authorization: "digest operator:secret" };
+
+interface AdminServer {
+  readonly server: LaunchedServer;
+  readonly port: number;
+}
+
+async function launchServer(implementation: "apache" | "zabra"): Promise<AdminServer> {
+  const port = await findFreePort();
+  const settings = {
+    "admin.enableServer": true,
+    "admin.serverAddress": "127.0.0.1",
+    "admin.serverPort": port,
+    "admin.rateLimiterIntervalInMS": 0,
+  };
+  const launcher = fileURLToPath(new URL(`../../launch/${implementation}`, import.meta.url));
+  const server = await LaunchedServer.start(launcher, "*", [], settings);
+  return { server, port };
+}
+
+/**
+ * Opens a session so that the AdminServer commands have something to report. The client sends no pings, so
+ * start both servers first or the session may expire.
+ */
+async function openSession({ server }: AdminServer, name: string): Promise<void> {
+  const client = await SetupSession.open(server.port, 40_000);
+  await client.create(`/${name}`, 0);
+  await client.create("/eph", 1);
+  await client.exists("/none", true);
+}
+
+/** Rewrites the version and the memory field names in a ZooKeeper 3.10 response to match 3.9. */
+const normalizeToVersion39 = (body: string): string =>
+  body.replaceAll('"jvm.memory.', '"os.memory.').replace(/"3\.10\.\d+-(?=[0-9a-f]{40})/, '"3.9.6-');
+
+const formatResponse = ({ status, headers, body }: HttpResponse, ignoreOrder: boolean): string => {
+  const isJson = headers["content-type"] === "application/json" && body !== "";
+  const shape = isJson ? parseShape(normalizeToVersion39(body)) : null;
+  return JSON.stringify([status, isJson, ignoreOrder ? collectFieldNames(shape) : shape]);
+};
+
+/**
+ * Returns the sorted field names and types in a response shape. Omits per-namespace, per-operation and TTL
+ * metrics, which appear only after their first sample.
+ */
+function collectFieldNames(shape: unknown): string[] {
+  const names = Array.isArray(shape) ? shape.flatMap(collectFieldNames) : [String(shape)];
+  return Array.from(new Set(names))
+    .filter((name) => !/namespace|op_count|ttl_node/.test(name))
+    .sort();
+}
+
+const failures: string[] = [];
+
+function check(description: string, isPassing: boolean, details = ""): void {
+  recordResult(isPassing);
+  if (!isPassing) failures.push(`DIFF ${description}${details}`);
+}
+
+async function compareResponses(apache: AdminServer, zabra: AdminServer): Promise<void> {
+  for (const requestLine of readRecordedStatuses("standalone").keys()) {
+    if (intentionalDifferencePattern.test(requestLine)) continue;
+    const [method = "", command = "", ...extraArgs] = requestLine.split(" ");
+    const options: HttpRequestOptions = { method, headers: extraArgs.length > 0 ? authHeaders : {} };
+    const [apacheResponse, zabraResponse] = await Promise.all(
+      [apache, zabra].map(({ port }) => sendHttpRequest(port, `/commands/${command}`, options)),
+    );
+    const summaries = [apacheResponse, zabraResponse].map((response) =>
+      formatResponse(response, unorderedCommandPattern.test(command)),
+    );
+    check(
+      requestLine,
+      summaries[0] === summaries[1],
+      `\n  ZooKeeper ${summaries[0]}\n  Zabra     ${summaries[1]}`,
+    );
+  }
+}
+
+/**
+ * Restores a snapshot from server `sourceName` into `target`, and checks that `target` then has the znode
+ * `/<sourceName>`.
+ */
+async function checkRestore(target: AdminServer, sourceName: string, snapshot: Buffer): Promise<void> {
+  const request = { method: "POST", headers: authHeaders, body: snapshot };
+  const { status, body } = await sendHttpRequest(target.port, "/commands/restore", request);
+  check(`restores a snapshot from ${sourceName}`, status === 200, `: ${status} ${body}`);
+  const client = await SetupSession.open(target.server.port, 10_000);
+  const lookupResult = await client.getData(`/${sourceName}`, false).then(() => "found", String);
+  check(
+    `serves the znodes restored from the ${sourceName} snapshot`,
+    lookupResult === "found",
+    `: ${lookupResult}`,
+  );
+  await client.close();
+}
+
+const [apache, zabra] = await Promise.all([launchServer("apache"), launchServer("zabra")]);
+try {
+  await Promise.all([openSession(apache, "apache"), openSession(zabra, "zabra")]);
+  await compareResponses(apache, zabra);
+  const [apacheSnapshot, zabraSnapshot] = await Promise.all(
+    [apache, zabra].map(({ port }) => sendHttpRequest(port, "/commands/snapshot", { headers: authHeaders })),
+  );
+  await checkRestore(zabra, "apache", apacheSnapshot.bytes);
+  await checkRestore(apache, "zabra", zabraSnapshot.bytes);
+} finally {
+  await Promise.all([apache.server.stop(), zabra.server.stop()]);
+}
+process.stdout.write(`${failures.join("\n")}\n`);
+process.exitCode = printTotals();

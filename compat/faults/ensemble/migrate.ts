@@ -1,0 +1,134 @@
+/**
+ * Migrates a running ensemble from an older ZooKeeper version to Zabra and back while clients write. Voters
+ * and observers are replaced one at a time and keep their data directories. After each step, all members must
+ * have the same tree with every acknowledged write, and every session must be alive. This includes the
+ * session of a third-party client, which is always connected to the server being stopped.
+ *
+ * --reconfig stores the membership in dynamic configuration files and changes the last member's role midway
+ * through each migration. --service runs the members as in serviceSetup.ts and migrates the leader last.
+ * Adding --light replaces the steady traffic with occasional writes.
+ *
+ *   npm run compat:migrate -- [--voters 3] [--observers 0] [--from apache-3.8.4] [--to apache]
+ *     [--reconfig] [--seed N] [--verbose] [--service [--light]]
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { findFreePort } from "../../../test/harness/freePorts.ts";
+import { fail, pass, printTotals, totals } from "../../../test/harness/results.ts";
+import { createSeededRandom } from "../data-directories/roundSettings.ts";
+import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
+import { reconfigureWithRetry, waitForSameConfig } from "./reconfigHelpers.ts";
+import { ServiceSetup } from "./serviceSetup.ts";
+import { ThirdPartyClient } from "./thirdPartyClient.ts";
+
+const { values } = parseArgs({
+  options: {
+    voters: { type: "string", default: "3" },
+    observers: { type: "string", default: "0" },
+    from: { type: "string", default: "apache-3.8.4" },
+    to: { type: "string" },
+    reconfig: { type: "boolean", default: false },
+    service: { type: "boolean", default: false },
+    light: { type: "boolean", default: false },
+    seed: { type: "string", default: "1" },
+    verbose: { type: "boolean", default: false },
+  },
+});
+if (!values.service && values.light) throw new Error("--light requires --service");
+const voterCount = Number(values.voters);
+const memberCount = voterCount + Number(values.observers);
+const dir = mkdtempSync(join(tmpdir(), "zabra-migrate-"));
+const members = Array.from({ length: memberCount }, (_, i) => new EnsembleMember(dir, i + 1, values.from));
+const log = (message: string): void => void (values.verbose && process.stdout.write(`${message}\n`));
+const ensemble = new LoadedEnsemble(members, createSeededRandom(Number(values.seed)), log);
+const client = new ThirdPartyClient(members, 6_000);
+const serviceSetup = values.service ? new ServiceSetup(members) : null;
+/** The value of each member's `server.N=` line. */
+const serverLines = new Map<EnsembleMember, string>();
+
+async function runStep(name: string, run: () => Promise<void>): Promise<void> {
+  if (totals.failed > 0) return;
+  try {
+    await client.assertSurvives(() =>
+      serviceSetup !== null && values.light
+        ? serviceSetup.runWhileWritingLightly(run)
+        : ensemble.runWhileWriting(run),
+    );
+    await serviceSetup?.verify();
+    if (values.reconfig)
+      await waitForSameConfig(
+        members,
+        members.map((member) => `server.${member.sid}=${serverLines.get(member)}`),
+      );
+    const { leader } = await ensemble.getRoles();
+    const kinds = members.map(({ kind }) => kind).join(" ");
+    pass(`${name} (leader: ${leader?.kind ?? "none"}; members: ${kinds})`);
+  } catch (error) {
+    fail(error, `${name}: `, `\ndata directory retained: ${dir}`);
+  }
+}
+
+/** Performs a rolling restart in which each server comes back as the given implementation. */
+async function migrateTo(kind: string): Promise<void> {
+  const lastMember = serviceSetup === null ? undefined : (await ensemble.getRoles()).leader;
+  for (const member of members.toSorted((a, b) => Number(a === lastMember) - Number(b === lastMember))) {
+    await runStep(`server ${member.sid} restarts as ${kind}`, async () => {
+      await client.moveTo(member);
+      await member.server?.stop();
+      member.kind = kind;
+      await member.launch();
+      await member.waitUntilServing();
+      await sleep(300);
+    });
+    if (values.reconfig && member.sid === 2) await changeRole(members[memberCount - 1]);
+  }
+}
+
+async function changeRole(member: EnsembleMember): Promise<void> {
+  const oldLine = serverLines.get(member) ?? "";
+  const isObserver = oldLine.includes(":observer");
+  const newLine = isObserver
+    ? oldLine.replace(":observer", ":participant")
+    : oldLine.replace(":participant", ":observer");
+  await runStep(`server ${member.sid} becomes ${isObserver ? "a voter" : "an observer"}`, async () => {
+    await reconfigureWithRetry(() => members[0], { joining: `server.${member.sid}=${newLine}` }, log);
+    serverLines.set(member, newLine);
+  });
+}
+
+try {
+  for (const member of members) {
+    member.port = await findFreePort();
+    const role = member.sid > voterCount ? "observer" : "participant";
+    const clientAddress = values.reconfig ? `;127.0.0.1:${member.port}` : "";
+    serverLines.set(
+      member,
+      `127.0.0.1:${await findFreePort()}:${await findFreePort()}:${role}${clientAddress}`,
+    );
+  }
+  const serverSettings = Object.fromEntries(
+    [...serverLines].map(([{ sid }, spec]) => [`server.${sid}`, spec]),
+  );
+  for (const member of members) {
+    await member.prepare({
+      ...serverSettings,
+      ...(values.reconfig && { reconfigEnabled: "true" }),
+      ...(values.service && ServiceSetup.settings),
+    });
+    await member.launch();
+  }
+  await Promise.all(members.map((member) => member.waitUntilServing()));
+  await serviceSetup?.seed();
+  await migrateTo("zabra");
+  await migrateTo(values.to ?? values.from);
+} finally {
+  for (const member of members) await member.server?.kill();
+}
+process.stdout.write(
+  `${ensemble.ackedCount + (serviceSetup?.ackedCount ?? 0)} writes acknowledged; the third-party client ` +
+    `connected ${client.connectedCount} times\n`,
+);
+if (totals.failed === 0) rmSync(dir, { recursive: true, force: true });
+process.exit(printTotals());

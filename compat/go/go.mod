@@ -1,5 +1,0 @@
-module zabra/compat/go
-
-go 1.21
-
-require github.com/go-zookeeper/zk v1.0.4

@@ -1,0 +1,259 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
+import { readConfigZnode } from "../../../test/harness/reconfigure.ts";
+import { reconfigureWithRetry } from "../../faults/ensemble/reconfigHelpers.ts";
+import { assertObserveFails, assertRejected } from "./badInput.ts";
+import { WriteLoad } from "./clients.ts";
+import { assertEqual, assertTrue, createTempDir, type Check } from "./harness.ts";
+import { Observer } from "./observer.ts";
+import { Member, ProductionEnsemble, type Settings } from "./productionEnsemble.ts";
+
+/*
+ * Checks against ensembles with non-default settings: reconfiguration, quorum security and observer masters.
+ */
+
+const storeDir = fileURLToPath(new URL("../../../test/fixtures/tls/", import.meta.url));
+const loopbackHosts = ["127.0.0.1", "127.0.0.1", "127.0.0.1"];
+export const reconfigSettings = { reconfigEnabled: "true", standaloneEnabled: "false" };
+
+function createConfigArgs(settings: Settings): string[] {
+  const file = join(createTempDir("config"), "observe.cfg");
+  const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`);
+  writeFileSync(file, lines.join(""));
+  return ["--config", file];
+}
+
+async function startAndVerifyObserver(
+  ensemble: ProductionEnsemble,
+  args: readonly string[],
+): Promise<Observer> {
+  const observer = await Observer.start(ensemble.getConnectString(), { args });
+  const load = await WriteLoad.start(ensemble.members);
+  await observer.waitForMoreComparisons();
+  await load.stop();
+  await observer.assertSameTree(ensemble);
+  return observer;
+}
+
+/**
+ * Reconfigures the ensemble until a newly added server is the leader. The observer can only find that server
+ * through the updated member list.
+ */
+async function checkMembershipChanges(kind: string): Promise<void> {
+  const ensemble = await ProductionEnsemble.startExclusive({ kind, settings: reconfigSettings });
+  const { members } = ensemble;
+  const observer = await Observer.start(ensemble.getConnectString());
+  assertTrue(
+    /^Mode: observer$/m.test(await sendFourLetterCommand(observer.port, "srvr")),
+    "srvr does not report observer mode",
+  );
+  const load = await WriteLoad.start(members, 20);
+  const newMember = await Member.create(ensemble.dir, 4, kind);
+  await ensemble.configure(newMember, [...members, newMember]);
+  members.push(newMember);
+  await newMember.launch();
+  await newMember.waitUntilServing();
+  const pickMember = (): Member => newMember;
+  await reconfigureWithRetry(pickMember, { joining: newMember.formatJoiningLine() }, () => undefined);
+  for (
+    let leader = await ensemble.waitForLeader();
+    leader !== newMember;
+    leader = await ensemble.waitForLeader()
+  ) {
+    await load.waitForWrites(20);
+    await observer.waitForCatchUp(ensemble);
+    await reconfigureWithRetry(pickMember, { leaving: String(leader.sid) }, () => undefined);
+    await leader.server?.kill();
+    members.splice(members.indexOf(leader), 1);
+  }
+  await load.waitForWrites(20);
+  await observer.waitForMoreComparisons();
+  await load.stop();
+  // Pass credentials if all servers from the connect string are down, because the observer then cannot verify
+  // that anonymous clients have read access.
+  const credentials = readFileSync(String(observer.firstLine["login"]), "utf8").trim();
+  await observer.assertSameTree(ensemble, members.length === 1 ? credentials : undefined);
+  assertTrue(
+    !(await readConfigZnode(newMember.port)).includes("server.254"),
+    "the observer was added to the configuration",
+  );
+  await observer.stop();
+}
+
+async function checkPicksUnusedServerId(): Promise<void> {
+  const ensemble = await ProductionEnsemble.startExclusive({
+    kind: "apache-3.9.6",
+    settings: reconfigSettings,
+  });
+  const listedObserver = await Member.create(ensemble.dir, 254, "apache-3.9.6");
+  const pickMember = (): Member => ensemble.members[0];
+  await reconfigureWithRetry(
+    pickMember,
+    { joining: listedObserver.formatJoiningLine("observer") },
+    () => undefined,
+  );
+  const observer = await Observer.start(ensemble.getConnectString());
+  assertEqual(observer.firstLine["id"], 253, "the observer's ID when 254 is in use");
+  await observer.stop();
+}
+
+/**
+ * The observer must exit if it is added as a voter, because it would count toward the quorum size but never
+ * vote.
+ */
+async function checkAddedAsVoter(): Promise<void> {
+  const ensemble = await ProductionEnsemble.startExclusive({
+    kind: "apache-3.9.6",
+    settings: reconfigSettings,
+  });
+  const observer = await Observer.start(ensemble.getConnectString());
+  const voter = await Member.create(ensemble.dir, 254, "zabra");
+  await reconfigureWithRetry(
+    () => ensemble.members[0],
+    { joining: voter.formatJoiningLine() },
+    () => undefined,
+  );
+  await assertRejected(observer, [/voter/]);
+  await WriteLoad.start(ensemble.members);
+}
+
+async function checkObserverMaster(kind: string): Promise<void> {
+  const hosts = ["127.0.0.11", "127.0.0.12", "127.0.0.13"];
+  const settings = { observerMasterPort: "2191" };
+  const ensemble = await ProductionEnsemble.startExclusive({ kind, hosts, settings });
+  const leader = await ensemble.waitForLeader();
+  const countLeaderLogMentions = (): number =>
+    leader.server?.readLog().match(/sid: 254|server 254/g)?.length ?? 0;
+  const observer = await startAndVerifyObserver(ensemble, createConfigArgs(settings));
+  assertEqual(countLeaderLogMentions(), 0, "lines in the leader's log that mention the observer");
+  assertEqual(observer.firstLine["leader"], leader.sid, "the leader in the first line");
+  await observer.stop();
+}
+
+async function checkQuorumTls(kind: string): Promise<void> {
+  const settings = {
+    sslQuorum: "true",
+    "ssl.quorum.keyStore.location": `${storeDir}server.p12`,
+    "ssl.quorum.keyStore.passwordPath": `${storeDir}password.txt`,
+    "ssl.quorum.trustStore.location": `${storeDir}trust.p12`,
+    "ssl.quorum.trustStore.passwordPath": `${storeDir}password.txt`,
+  };
+  const ensemble = await ProductionEnsemble.startExclusive({ kind, hosts: loopbackHosts, settings });
+  await (await startAndVerifyObserver(ensemble, createConfigArgs(settings))).stop();
+  await assertObserveFails(ensemble.getConnectString(), [/TLS/, /--config/]);
+  const untrustedSettings = {
+    ...settings,
+    "ssl.quorum.keyStore.location": `${storeDir}stranger.pem`,
+    "ssl.quorum.keyStore.passwordPath": "",
+  };
+  await assertObserveFails(
+    ensemble.getConnectString(),
+    [/TLS|certificate/],
+    createConfigArgs(untrustedSettings),
+  );
+}
+
+function createJaasArg(password: string): string {
+  const file = join(createTempDir("jaas"), "jaas.conf");
+  const loginModule = "org.apache.zookeeper.server.auth.DigestLoginModule required";
+  const sections = [
+    `QuorumServer { ${loginModule} user_member="secret"; };\n`,
+    `QuorumLearner { ${loginModule} username="member" password="${password}"; };\n`,
+  ];
+  writeFileSync(file, sections.join(""));
+  return `-Djava.security.auth.login.config=${file}`;
+}
+
+async function checkQuorumSasl(kind: string): Promise<void> {
+  const settings = {
+    "quorum.auth.enableSasl": "true",
+    "quorum.auth.learnerRequireSasl": "true",
+    "quorum.auth.serverRequireSasl": "true",
+    "fips-mode": "false",
+  };
+  const ensemble = await ProductionEnsemble.startExclusive({
+    kind,
+    hosts: loopbackHosts,
+    settings,
+    props: [createJaasArg("secret")],
+  });
+  await (
+    await startAndVerifyObserver(ensemble, [...createConfigArgs(settings), createJaasArg("secret")])
+  ).stop();
+  await assertObserveFails(ensemble.getConnectString(), [/require SASL authentication/, /--config/]);
+  await assertObserveFails(
+    ensemble.getConnectString(),
+    [/SASL|password/],
+    [...createConfigArgs(settings), createJaasArg("guessed")],
+  );
+}
+
+/**
+ * Checks that --server supplies the member list, which ZooKeeper 3.4 does not expose if the `conf` command is
+ * disabled.
+ */
+async function checkServerOption(): Promise<void> {
+  const settings = { "4lw.commands.whitelist": "srvr" };
+  const ensemble = await ProductionEnsemble.startExclusive({ kind: "apache-3.4.14", settings });
+  await assertObserveFails(ensemble.getConnectString(), [/--server/]);
+  const args = ensemble.members.flatMap(({ sid, serverSpec }) => ["--server", `${sid}=${serverSpec}`]);
+  await (await startAndVerifyObserver(ensemble, args)).stop();
+}
+
+/** Observes servers that were just upgraded from 3.4, some of which do not have /zookeeper/config. */
+async function checkAfterUpgrade(): Promise<void> {
+  const ensemble = await ProductionEnsemble.startExclusive({
+    kind: "apache-3.4.14",
+    settings: { "snapshot.trust.empty": "true" },
+  });
+  const load = await WriteLoad.start(ensemble.members);
+  await load.stop();
+  await ensemble.kill();
+  for (const member of ensemble.members) {
+    member.kind = "apache-3.9.6";
+    await member.launch();
+  }
+  await ensemble.waitUntilServing();
+  const leader = await ensemble.waitForLeader();
+  const observer = await Observer.start(`127.0.0.1:${leader.port},${ensemble.getConnectString()}`);
+  await WriteLoad.start(ensemble.members);
+  await observer.waitForMoreComparisons();
+  await observer.stop();
+}
+
+function createChecks(name: string, kinds: readonly string[], run: (kind: string) => Promise<void>): Check[] {
+  return kinds.map((kind) => ({ name: `settings ${kind}: ${name}`, run: () => run(kind) }));
+}
+
+export const settingsChecks: Check[] = [
+  ...createChecks(
+    "follows membership changes",
+    ["apache-3.9.6", "apache-3.6.4", "zabra"],
+    checkMembershipChanges,
+  ),
+  ...createChecks("uses the highest unused server ID", ["apache-3.9.6"], checkPicksUnusedServerId),
+  ...createChecks("exits when it is added as a voter", ["apache-3.9.6"], checkAddedAsVoter),
+  ...createChecks(
+    "syncs from a follower through observerMasterPort",
+    ["apache-3.9.6", "zabra"],
+    checkObserverMaster,
+  ),
+  ...createChecks(
+    "connects with quorum TLS only if it has a trusted certificate",
+    ["apache-3.9.6", "zabra"],
+    checkQuorumTls,
+  ),
+  ...createChecks(
+    "connects with quorum SASL only if it has valid credentials",
+    ["apache-3.9.6", "apache-3.4.14", "zabra"],
+    checkQuorumSasl,
+  ),
+  ...createChecks(
+    "reads the member list from --server if the conf command is disabled",
+    ["apache-3.4.14"],
+    checkServerOption,
+  ),
+  ...createChecks("observes an ensemble that was upgraded from 3.4", ["apache-3.9.6"], checkAfterUpgrade),
+];
