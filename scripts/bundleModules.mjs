@@ -5,6 +5,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
+import { stripDescriptionsPlugin } from "./stripDescriptions.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
@@ -131,6 +132,7 @@ export async function bundleModules({
     transform: { target: "node20", define },
     preserveEntrySignatures: keepExports,
     plugins: [
+      stripDescriptionsPlugin,
       {
         name: "resolve-external-files",
         resolveId(source, importer) {
