@@ -45,11 +45,12 @@ async function buildCodeCache(dataDir) {
 
   const source = readFileSync(programPath);
   const script = new Script(source.toString("latin1"), { filename });
-  // Reuse the port of the server that was just stopped.
+  // Reuse the port of the server that was just stopped. The AdminServer takes any free port.
   const { port } = seedServer;
   process.argv = [
     process.execPath,
     programPath,
+    "-Dzookeeper.admin.serverPort=0",
     "--port",
     String(port),
     "--data-dir",

@@ -43,6 +43,12 @@ describe("buildSingleScript", () => {
     expect(runBundle([mainFile, otherFile])).to.deep.equal([1]);
   });
 
+  // A quadratic search of this line would take hours.
+  it("accepts a line of five million characters", () => {
+    const code = `require("report").push("${"x".repeat(5_000_000)}".length);`;
+    expect(runBundle([{ fileName: "main.js", code }])).to.deep.equal([5_000_000]);
+  });
+
   it("rejects non-ASCII characters because the bundle is loaded as Latin-1", () => {
     const mainFile = { fileName: "main.js", code: `const one = 1;\n  const dashes = /[–]/;\n` };
     expect(() => buildSingleScript([mainFile], "main.js")).to.throw(
