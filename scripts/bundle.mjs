@@ -7,7 +7,7 @@ import { build, transformSync } from "esbuild";
 import { buildBrowserClient, buildConsole } from "./bundleConsole.mjs";
 import { bundleModules, bundleToFile } from "./bundleModules.mjs";
 import { copyTypes } from "./copyTypes.mjs";
-import { copyToLegacyPaths } from "./legacyPaths.mjs";
+import { copyToLegacyPaths, linkLegacyChecks } from "./legacyPaths.mjs";
 import { collectLicenses } from "./licenses.mjs";
 import { buildSingleScript } from "./singleScript.mjs";
 
@@ -121,6 +121,7 @@ await buildLauncher();
 const modules = [...(await buildConsole()), ...(await buildPrograms()), ...(await buildPackage())];
 writeFileSync(join(distDir, "licences.txt"), collectLicenses(modules));
 copyToLegacyPaths(root);
+linkLegacyChecks(root);
 
 for (const script of ["codeCache.mjs", "toolCodeCache.mjs"]) {
   const { status, stderr } = spawnSync(process.execPath, [join(root, "scripts", script)], {

@@ -1,7 +1,16 @@
-// Copies the deployment files and test helpers to docs/, where earlier releases shipped them, because users'
-// scripts still depend on those paths. The copies are ignored by Git but included in the npm package.
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+// Restores the paths of earlier releases, because users' scripts still depend on them. Git ignores the results.
+// The deployment files and test helpers are copied, because an npm package cannot contain links.
+import {
+  cpSync,
+  existsSync,
+  lstatSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join, relative } from "node:path";
 
 /** Maps each current path to the path in earlier releases. */
 const legacyPaths = {
@@ -29,4 +38,48 @@ export function copyToLegacyPaths(root) {
   // The copied chart README is already inside docs/, so remove "docs/" from its relative links.
   const chartReadme = join(root, "docs", "deploy", "chart", "README.md");
   writeFileSync(chartReadme, readFileSync(chartReadme, "utf8").replaceAll("](../../docs/", "](../../"));
+}
+
+/** The entries of each group in compat/ that earlier releases had directly in compat/. */
+const groupedChecks = {
+  clients: ["c", "curator", "go", "java", "native", "python", "run.ts", "rust"],
+  comparisons: ["admin", "audit", "diff", "fourletter", "metrics", "revocation", "shell"],
+  deployments: ["binary", "containers", "deploy", "kerberos", "manual", "package", "platforms"],
+  faults: ["data-directories", "ensemble", "locks", "matrix"],
+  tools: ["backup", "console", "doctor", "observe", "restore", "testing"],
+};
+
+/** Maps the current path of a renamed check to its earlier name, both relative to compat/. */
+const renamedChecks = {
+  "clients/zabra": "client-library",
+  "faults/ensemble/incorrectDigests.ts": "faults/ensemble/falseDigests.ts",
+  "faults/ensemble/multiAddress.ts": "faults/ensemble/manyAddresses.ts",
+  "tools/doctor/corruption.ts": "tools/doctor/table.ts",
+};
+
+/**
+ * Links `path` to `target`. Git leaves a moved directory behind if it has untracked files. Such a directory
+ * is renamed, so that the files are not lost.
+ */
+function link(target, path) {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (stats?.isSymbolicLink() === true) return;
+  if (stats !== undefined) {
+    renameSync(path, `${path}.old`);
+    process.stderr.write(`${path} has moved to ${target}; its untracked files are in ${path}.old\n`);
+  }
+  symlinkSync(relative(dirname(path), target), path);
+}
+
+/**
+ * Links the checks in compat/ from their legacy paths. Does nothing on Windows, which cannot run the checks'
+ * launchers and requires a privilege to create links.
+ */
+export function linkLegacyChecks(root) {
+  const dir = join(root, "compat");
+  if (!existsSync(dir) || process.platform === "win32") return;
+  for (const [path, legacyPath] of Object.entries(renamedChecks))
+    link(join(dir, path), join(dir, legacyPath));
+  for (const [group, names] of Object.entries(groupedChecks))
+    for (const name of names) link(join(dir, group, name), join(dir, name));
 }

@@ -12,10 +12,14 @@ const maxColumns = 110;
  * repository root.
  */
 function listFiles(dirs: readonly string[], suffix: string): string[] {
+  // A recursive readdirSync would follow the links at the legacy paths in compat/.
   return dirs.flatMap((dir) =>
-    readdirSync(join(repoRoot, dir), { recursive: true, encoding: "utf8" })
-      .map((name) => join(dir, name).replaceAll("\\", "/"))
-      .filter((file) => file.endsWith(suffix) && !/node_modules|^test\/golden\//.test(file)),
+    readdirSync(join(repoRoot, dir), { withFileTypes: true }).flatMap((entry) => {
+      const path = `${dir}/${entry.name}`;
+      if (entry.name === "node_modules" || path === "test/golden") return [];
+      if (entry.isDirectory()) return listFiles([path], suffix);
+      return path.endsWith(suffix) ? [path] : [];
+    }),
   );
 }
 
