@@ -8,7 +8,7 @@
 // the partition drops packets silently.
 import { parseArgs } from "node:util";
 import type { EnsembleMember } from "../compat/faults/ensemble/members.ts";
-import { enterNamespace, SimulatedHosts } from "../compat/faults/ensemble/networkNamespaces.ts";
+import { enterNamespace, SimulatedHosts } from "../compat/harness/networkNamespaces.ts";
 import { LoadClient, type LoadRequest } from "../src/cli/bench/loadClient.ts";
 import { buildCreateRequest } from "../src/cli/bench/workloads.ts";
 import { encodeCreateBody, RawClient } from "../test/harness/rawClient.ts";

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EnsembleMember } from "../compat/faults/ensemble/members.ts";
-import { getHostAddress, type SimulatedHosts } from "../compat/faults/ensemble/networkNamespaces.ts";
+import { getHostAddress, type SimulatedHosts } from "../compat/harness/networkNamespaces.ts";
 import { findFreePort } from "../test/harness/freePorts.ts";
 
 type Settings = Readonly<Record<string, string>>;

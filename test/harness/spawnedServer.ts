@@ -26,12 +26,14 @@ process.on("exit", () => {
   for (const child of childrenToKill) child.kill("SIGKILL");
 });
 
-/** Writes settings in the format of zoo.cfg. */
+/** Writes settings in the format of zoo.cfg, except for those that are undefined. */
 export function writeConfig(
   path: string,
-  settings: Readonly<Record<string, string | number | boolean>>,
+  settings: Readonly<Record<string, string | number | boolean | undefined>>,
 ): void {
-  const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`);
+  const lines = Object.entries(settings)
+    .filter(([, value]) => value !== undefined)
+    .map(([key, value]) => `${key}=${value}\n`);
   writeFileSync(path, lines.join(""));
 }
 
@@ -95,7 +97,7 @@ export class SpawnedServer {
    * `"lines"`.
    */
   async waitForReadyLine(): Promise<number> {
-    await this.#waitForSpawn();
+    await this.waitForSpawn();
     const port = await this.#portPromise;
     if (port === null) throw this.#createStartError();
     return port;
@@ -103,7 +105,7 @@ export class SpawnedServer {
 
   /** Polls until `isReady` returns true. Throws if the process exits first. */
   async waitUntilReady(isReady: () => Promise<boolean>, options: PollOptions): Promise<void> {
-    await this.#waitForSpawn();
+    await this.waitForSpawn();
     const probe = (): Promise<boolean> => {
       if (!this.isRunning) throw this.#createStartError();
       return isReady();
@@ -132,7 +134,7 @@ export class SpawnedServer {
    * Waits until the process has spawned. Rejects on a spawn error such as ENOENT, which Node emits
    * asynchronously.
    */
-  async #waitForSpawn(): Promise<void> {
+  async waitForSpawn(): Promise<void> {
     if (this.child.pid === undefined && this.isRunning) await once(this.child, "spawn");
   }
 

@@ -14,7 +14,7 @@ import { parseArgs } from "node:util";
 import zookeeper from "node-zookeeper-client";
 import { connectClient } from "../../../test/client/nodeClient.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { enterNamespace } from "../../faults/ensemble/networkNamespaces.ts";
+import { enterNamespace } from "../../harness/networkNamespaces.ts";
 import type { Pod } from "./pod.ts";
 import { SimulatedCluster, waitUntil } from "./simulatedCluster.ts";
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
-import type { SimulatedHosts } from "../../faults/ensemble/networkNamespaces.ts";
+import type { SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { buildContainerCommand } from "./image.ts";
 import type { Manifest } from "./manifest.ts";
 

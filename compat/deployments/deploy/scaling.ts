@@ -15,7 +15,7 @@ import { parseArgs } from "node:util";
 import { connect, NoAuthError } from "../../../src/client/node/nodeClient.ts";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
 import { sleep } from "../../faults/ensemble/members.ts";
-import { enterNamespace } from "../../faults/ensemble/networkNamespaces.ts";
+import { enterNamespace } from "../../harness/networkNamespaces.ts";
 import type { Pod } from "./pod.ts";
 import { scheduleKill, killTargets, type KillOptions } from "./scalingFaults.ts";
 import { SimulatedCluster, waitUntil } from "./simulatedCluster.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { createWaiter } from "../../../test/harness/poll.ts";
 import { TcpProxy } from "../../../test/harness/tcpProxy.ts";
 import { sleep } from "../../faults/ensemble/members.ts";
-import { HostsFile, SimulatedHosts } from "../../faults/ensemble/networkNamespaces.ts";
+import { HostsFile, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { ApiServer } from "./apiServer.ts";
 import { createImage } from "./image.ts";
 import { readManifest } from "./manifest.ts";

@@ -20,7 +20,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { ServerProcess } from "../binary/serverProcess.ts";
-import { enterNamespace } from "../../faults/ensemble/networkNamespaces.ts";
+import { enterNamespace } from "../../harness/networkNamespaces.ts";
 import { readExamples, root, type Example } from "./commands.ts";
 import { runScript, waitForAdminServer } from "./shell.ts";
 

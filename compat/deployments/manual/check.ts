@@ -10,7 +10,7 @@ import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { enterNamespace } from "../../faults/ensemble/networkNamespaces.ts";
+import { enterNamespace } from "../../harness/networkNamespaces.ts";
 import { readCodeBlocks, readCommands, root, type ManualCommand } from "./commands.ts";
 import { checkSecurityGuide } from "./securing.ts";
 import { waitForAdminServer } from "./shell.ts";

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { check } from "../../../test/harness/results.ts";
 import { ServerProcess } from "../binary/serverProcess.ts";
-import { HostsFile, SimulatedHosts } from "../../faults/ensemble/networkNamespaces.ts";
+import { HostsFile, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { readExamples, root, type Example } from "./commands.ts";
 import { runScript, waitForAdminServer } from "./shell.ts";
 

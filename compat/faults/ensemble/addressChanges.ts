@@ -14,7 +14,7 @@ import { parseArgs } from "node:util";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
 import { createSeededRandom } from "../data-directories/roundSettings.ts";
 import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
-import { enterNamespace, HostsFile, SimulatedHosts } from "./networkNamespaces.ts";
+import { enterNamespace, HostsFile, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { ThirdPartyClient } from "./thirdPartyClient.ts";
 
 const { values } = parseArgs({

@@ -13,7 +13,7 @@ import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { fail, pass, printTotals, totals } from "../../../test/harness/results.ts";
 import { createSeededRandom } from "../data-directories/roundSettings.ts";
 import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
-import { enterNamespace, ip } from "./networkNamespaces.ts";
+import { enterNamespace, ip } from "../../harness/networkNamespaces.ts";
 
 const { values } = parseArgs({
   options: {

@@ -16,7 +16,7 @@ import { parseArgs } from "node:util";
 import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { createSeededRandom } from "../data-directories/roundSettings.ts";
 import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
-import { enterNamespace, getHostAddress, SimulatedHosts } from "./networkNamespaces.ts";
+import { enterNamespace, getHostAddress, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { runRounds } from "./rounds.ts";
 
 const { values } = parseArgs({

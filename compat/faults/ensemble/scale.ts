@@ -12,7 +12,7 @@ import { parseArgs } from "node:util";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { createSeededRandom } from "../data-directories/roundSettings.ts";
 import { EnsembleMember, LoadedEnsemble } from "./members.ts";
-import { enterNamespace, HostsFile, SimulatedHosts } from "./networkNamespaces.ts";
+import { enterNamespace, HostsFile, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { reconfigureWithRetry, waitForSameConfig } from "./reconfigHelpers.ts";
 import { ThirdPartyClient } from "./thirdPartyClient.ts";
 

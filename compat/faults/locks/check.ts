@@ -18,7 +18,7 @@ import { parseArgs } from "node:util";
 import { createWaiter } from "../../../test/harness/poll.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { EnsembleMember, LoadedEnsemble, sleep } from "../ensemble/members.ts";
-import { enterNamespace, getHostAddress, SimulatedHosts } from "../ensemble/networkNamespaces.ts";
+import { enterNamespace, getHostAddress, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { buildLockHolder, LockClient } from "./lockClient.ts";
 
 const { values } = parseArgs({

@@ -10,7 +10,7 @@ import { dumpTree } from "../data-directories/dumpTree.ts";
 import { createSeededRandom } from "../data-directories/roundSettings.ts";
 import { compareNodes, sharedHistoryOptions } from "../../comparisons/diff/endState.ts";
 import { sleep } from "../ensemble/members.ts";
-import { ip } from "../ensemble/networkNamespaces.ts";
+import { ip } from "../../harness/networkNamespaces.ts";
 import { LoadGenerator } from "./clients/load.ts";
 import { startTamperingProxy } from "./clients/tamperingProxy.ts";
 import { allFaults } from "./faults/allFaults.ts";

@@ -8,7 +8,7 @@
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { check, finishAndExit, printSkipped } from "../../../test/harness/results.ts";
-import { enterNamespace } from "../../faults/ensemble/networkNamespaces.ts";
+import { enterNamespace } from "../../harness/networkNamespaces.ts";
 import { fetchVersions } from "./apacheVersions.ts";
 import { badInputChecks } from "./badInput.ts";
 import { contractChecks } from "./contract.ts";

@@ -1,4 +1,4 @@
-import { SimulatedHosts } from "../../ensemble/networkNamespaces.ts";
+import { SimulatedHosts } from "../../../harness/networkNamespaces.ts";
 import type { RowSpec } from "../rowTypes.ts";
 import { waitUntil } from "../timeouts.ts";
 import { Member } from "./member.ts";

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { EnsembleMember } from "../../ensemble/members.ts";
-import { getHostAddress, type SimulatedHosts } from "../../ensemble/networkNamespaces.ts";
+import { getHostAddress, type SimulatedHosts } from "../../../harness/networkNamespaces.ts";
 import { withTimeoutFallback } from "../timeouts.ts";
 import { Disk } from "./disk.ts";
 

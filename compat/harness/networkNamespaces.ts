@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { TcpProxy } from "../../../test/harness/tcpProxy.ts";
+import { TcpProxy } from "../../test/harness/tcpProxy.ts";
 
 const inNamespaceEnvVar = "ZABRA_IN_NAMESPACE";
 

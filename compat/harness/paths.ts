@@ -1,0 +1,15 @@
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+export const repoRoot = fileURLToPath(new URL("../..", import.meta.url));
+
+/** The built `zabra` command. */
+export const zabraBin = join(repoRoot, "dist/bin/zabra.js");
+
+/** The directory of the test certificates and stores, with a trailing slash. */
+export const tlsFixtureDir = join(repoRoot, "test/fixtures/tls/");
+
+/** Returns the path of a script in compat/launch, such as `zabra` or `apache`. */
+export function getLauncher(name: string): string {
+  return join(repoRoot, "compat/launch", name);
+}
