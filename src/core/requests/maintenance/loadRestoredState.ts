@@ -20,7 +20,7 @@ export interface RestoredState {
   readonly zxid: bigint;
 }
 
-/** The maximum zxid counter, which is never assigned to a transaction (see `WritePipeline.isExhausted`). */
+/** The maximum zxid counter, which is never assigned to a transaction (see `WritePipeline.admitWrite`). */
 const maxZxidCounter = 0xffffffff;
 /**
  * Zxid counter at or above which a restore on a standalone server moves to the next epoch. A standalone

@@ -80,7 +80,7 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
       reader.reset(body, 0, body.length);
     }
     // Check this after `upgradeIfNeeded`, because a session upgrade may have used the last zxid.
-    if (this.#writePath.isExhausted)
+    if (!this.#writePath.admitWrite())
       return this.#dropWrite(connection, largeBytes, "zxids exhausted for this epoch");
     const submission = this.#initSubmission(type, sessionId, authIds, true);
     submission.isBufferStable = true;
@@ -131,7 +131,7 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
       return this.#dropWrite(connection, largeBytes, "session moved");
     if (session !== null) session.closing = true;
     this.#scheduleClose(() => {
-      if (this.#writePath.isExhausted) {
+      if (!this.#writePath.admitWrite()) {
         this.#dropWrite(connection, largeBytes, "zxids exhausted for this epoch");
         return null;
       }
@@ -158,7 +158,7 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
     isFromClient: boolean,
   ): void {
     this.#scheduleClose(() => {
-      if (this.#writePath.isExhausted) return null;
+      if (!this.#writePath.admitWrite()) return null;
       const submission = this.#initSubmission(OpCode.closeSession, sessionId, authIds, isFromClient);
       this.#reader.reset(emptyBytes, 0, 0);
       return this.#writePath.submit(submission, this.#reader, cxid, null, this.#server.clock.monotonicMs, 0);
@@ -258,7 +258,7 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
   ): void {
     const { sessions, clock } = this.#server;
     const { sessionId, cxid, type, body } = request;
-    if (this.#writePath.isExhausted) return;
+    if (!this.#writePath.admitWrite()) return;
     this.#server.recorder.recordRequest(true);
     // Apply `isLateUpgrade` only to Zabra learners, because only they report when a client resumes a local
     // session.
@@ -310,7 +310,7 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
     authIds: readonly AuthId[] = connection?.authIds ?? [],
   ): void {
     const { clock, outstanding } = this.#server;
-    if (this.#writePath.isExhausted) return;
+    if (!this.#writePath.admitWrite()) return;
     this.#server.recorder.recordRequest(false);
     this.#reader.reset(body, 0, body.length);
     const submission = this.#initSubmission(type, sessionId, authIds, false);

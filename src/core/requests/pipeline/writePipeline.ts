@@ -56,21 +56,21 @@ export class WritePipeline {
   }
 
   /**
-   * Whether no more writes can be submitted, because the pipeline is closed or the leader's epoch has run out
-   * of zxids. In the latter case, this getter also calls `onEpochExhausted`. The last counter value is never
-   * used, so that a zxid cannot overflow into the next epoch (ZOOKEEPER-1277). A standalone server never runs
-   * out.
+   * Returns whether a write may be submitted. Rejects the write if the pipeline is closed or the leader's
+   * epoch has run out of zxids, and in the latter case calls `onEpochExhausted`. The last counter value is
+   * never used, so that a zxid cannot overflow into the next epoch (ZOOKEEPER-1277). A standalone server
+   * never runs out.
    */
-  get isExhausted(): boolean {
-    if (this.#isClosed) return true;
-    if (this.#learners === null || getCounter(this.prep.lastZxid) < maxZxidCounter - 1) return false;
+  admitWrite(): boolean {
+    if (this.#isClosed) return false;
+    if (this.#learners === null || getCounter(this.prep.lastZxid) < maxZxidCounter - 1) return true;
     this.#learners.onEpochExhausted();
-    return true;
+    return false;
   }
 
   /**
    * Stops accepting writes, for example before a restore. In-flight writes still complete. Clients that send
-   * further writes are disconnected, because every caller of `submit` checks `isExhausted` first.
+   * further writes are disconnected, because every caller of `submit` calls `admitWrite` first.
    */
   close(): void {
     this.#isClosed = true;
