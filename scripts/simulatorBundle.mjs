@@ -3,7 +3,8 @@
 // cases (see test/simulation/ensemble/constants.ts).
 import { bundleToFile } from "./bundleModules.mjs";
 
-const numericConstantPattern = /^(export )?const (\w+) = ([\d_ *<+]+|0x[\da-f]+);$/gm;
+/** Matches the declarations that become variables. The second group is the name. */
+export const numericConstantPattern = /^(export )?const (\w+) = ([\d_ *<+]+|0x[\da-f]+);$/gm;
 
 const mutableConstantsPlugin = {
   name: "mutable-constants",

@@ -4,3 +4,6 @@ export interface LogMessage {
   readonly message: string;
   readonly details?: Readonly<Record<string, string | number | boolean>>;
 }
+
+/** Identifies a peer's log message for code that reacts to the event, such as the simulator. */
+export type PeerLogCode = "DIGEST_MISMATCH";

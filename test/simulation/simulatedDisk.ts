@@ -1,5 +1,6 @@
 import { isDataFile } from "../../src/core/storage/fileNames.ts";
 import type { DirectoryEntry, FileHandle, FileSystem, OpenMode } from "../../src/core/storage/fileSystem.ts";
+import { ZabraError } from "../../src/util/zabraError.ts";
 import { copyToPool } from "./bufferPool.ts";
 import type { SeededRandom } from "./random.ts";
 
@@ -457,9 +458,16 @@ class SimulatedFile implements FileHandle {
   }
 }
 
+class SimulatedDiskError extends Error {}
+
 /** Creates an error like those thrown by Node's fs module. */
 export function createDiskError(code: string, path: string): Error {
-  return Object.assign(new Error(`${code}: simulated, '${path}'`), { code });
+  return Object.assign(new SimulatedDiskError(`${code}: simulated, '${path}'`), { code });
+}
+
+/** Returns whether an error comes from the simulated disk, directly or as the cause of a `ZabraError`. */
+export function isInjectedDiskError(error: unknown): boolean {
+  return error instanceof ZabraError ? isInjectedDiskError(error.cause) : error instanceof SimulatedDiskError;
 }
 
 function recordDirectoryChange(dir: Directory, change: DirectoryChange): void {

@@ -20,6 +20,9 @@ const storageOptions: StorageOptions = {
 /** Maximum number of event-loop iterations to wait for a sync before reporting a hang. */
 const maxSyncWaitIterations = 500;
 
+/** A violated guarantee, as opposed to an error with which the server may exit. */
+class ViolationError extends Error {}
+
 /** The state that a server has acknowledged across all restarts. Recovery must restore all of it. */
 export class AcknowledgedState {
   /** Transactions that were appended to the storage and not truncated. */
@@ -39,19 +42,23 @@ export class AcknowledgedState {
   verify(model: StorageModel, acceptedEpoch: number): void {
     const { lastZxid } = model;
     if (lastZxid < this.ackedZxid)
-      throw new Error(`LOST: recovered up to zxid ${lastZxid}, but ${this.ackedZxid} was acknowledged`);
+      throw new ViolationError(
+        `LOST: recovered up to zxid ${lastZxid}, but ${this.ackedZxid} was acknowledged`,
+      );
     if (acceptedEpoch < this.acceptedEpoch)
-      throw new Error(`LOST: recovered accepted epoch ${acceptedEpoch}, expected ${this.acceptedEpoch}`);
+      throw new ViolationError(
+        `LOST: recovered accepted epoch ${acceptedEpoch}, expected ${this.acceptedEpoch}`,
+      );
     const expected = new StorageModel();
     for (let zxid = 1n; zxid <= lastZxid; zxid++) {
       const body = this.appendedTxns.get(zxid);
       if (body === undefined)
-        throw new Error(`PHANTOM: recovered transaction ${zxid}, which was never written`);
+        throw new ViolationError(`PHANTOM: recovered transaction ${zxid}, which was never written`);
       expected.apply(zxid, body);
     }
     for (let key = 0; key < keyCount; key++)
       if (expected.zxidByKey[key] !== model.zxidByKey[key])
-        throw new Error(
+        throw new ViolationError(
           `MISMATCH: key ${key} has zxid ${model.zxidByKey[key]}, expected ${expected.zxidByKey[key]}`,
         );
   }
@@ -101,7 +108,7 @@ export class StorageLifecycle {
       await this.#truncate();
       return null;
     } catch (error) {
-      if (!(error instanceof Error) || /^(LOST|PHANTOM|MISMATCH|HANG)/.test(error.message)) throw error;
+      if (!(error instanceof Error) || error instanceof ViolationError) throw error;
       return error.message;
     } finally {
       await this.#storage.close().catch(() => undefined);
@@ -146,7 +153,8 @@ export class StorageLifecycle {
   }
 
   #onSynced(lastZxid: bigint): void {
-    if (this.#fatalError !== null) throw new Error("LOST: a write was acknowledged after the disk failed");
+    if (this.#fatalError !== null)
+      throw new ViolationError("LOST: a write was acknowledged after the disk failed");
     for (let zxid = this.#ackedState.ackedZxid + 1n; zxid <= lastZxid; zxid++)
       this.#model.apply(zxid, this.#ackedState.appendedTxns.get(zxid) ?? new Uint8Array(0));
     this.#ackedState.ackedZxid = lastZxid;
@@ -157,7 +165,8 @@ export class StorageLifecycle {
     this.#storage.flush();
     for (let iterations = 0; this.#ackedState.ackedZxid < this.#lastZxid; iterations++) {
       if (this.#fatalError !== null) throw this.#fatalError;
-      if (iterations > maxSyncWaitIterations) throw new Error("HANG: a write neither completed nor failed");
+      if (iterations > maxSyncWaitIterations)
+        throw new ViolationError("HANG: a write neither completed nor failed");
       await new Promise((resolve) => setImmediate(resolve));
     }
   }
@@ -167,11 +176,13 @@ export class StorageLifecycle {
     const lastZxid = this.#lastZxid - 4n;
     this.#ackedState.ackedZxid = lastZxid;
     if (!(await this.#storage.truncateAfter(lastZxid)))
-      throw new Error("MISMATCH: the log could not be truncated");
+      throw new ViolationError("MISMATCH: the log could not be truncated");
     this.#model = new StorageModel();
     await this.#storage.recover(this.#model, this.#model);
     if (this.#model.lastZxid !== lastZxid)
-      throw new Error(`MISMATCH: the log was truncated at ${this.#model.lastZxid}, expected ${lastZxid}`);
+      throw new ViolationError(
+        `MISMATCH: the log was truncated at ${this.#model.lastZxid}, expected ${lastZxid}`,
+      );
     for (const zxid of this.#ackedState.appendedTxns.keys())
       if (zxid > lastZxid) this.#ackedState.appendedTxns.delete(zxid);
     this.#lastZxid = lastZxid;

@@ -1,5 +1,7 @@
 import { DiskStorage, type StorageOptions } from "../../src/core/storage/diskStorage.ts";
 import { createGzipDeflater, createGzipInflater } from "../../src/server/disk/gzip.ts";
+import { isCausedBy } from "../../src/util/errorInspection.ts";
+import { ZabraError } from "../../src/util/zabraError.ts";
 import { SeededRandom } from "./random.ts";
 import { createDiskError, SimulatedDisk, type DiskOperation } from "./simulatedDisk.ts";
 import { createTxnBody, keyCount, ModelSnapshotSource, StorageModel } from "./storageModel.ts";
@@ -250,7 +252,8 @@ export class StorageSimulation {
         onSynced: (lastZxid) => this.#onSynced(generation, lastZxid),
         onFatal: () => this.#onDiskFailure(generation),
         onSnapshotDue: () => (this.#isSnapshotDue = true),
-        warn: (message) => void (this.stats.tornTails += message.includes("unacknowledged bytes") ? 1 : 0),
+        warn: (_, details) =>
+          void (this.stats.tornTails += details?.code === "TORN_LOG" && details.file !== undefined ? 1 : 0),
         onProgress: () => undefined,
       },
     );
@@ -304,11 +307,11 @@ export class StorageSimulation {
     };
     const outcome = await this.#recover(image, -1).then(
       () => "started",
-      (error: Error) => error.message,
+      (error: Error) => error,
     );
     image.faultInjector = null;
-    if (hasInjectedFault && !/^cannot (read|write) .*(EIO|ENOENT)/.test(outcome))
-      throw new Error(`expected a read error to abort startup, got: ${outcome}`);
+    if (hasInjectedFault && !(outcome instanceof ZabraError && isCausedBy(outcome, code)))
+      throw new Error(`expected a read error to abort startup, got: ${String(outcome)}`);
   }
 
   /** Checks that no acknowledged transaction is lost and that no unknown transaction appears. */

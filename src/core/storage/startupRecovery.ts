@@ -147,6 +147,7 @@ function checkLogTail(
   const location = describeLocation(path, scan);
   listener.warn(`${location}, after transaction ${formatHex(lastZxid)}: torn by a crash, ${recoveryAction}`, {
     code: "TORN_LOG",
+    file: path,
   });
 }
 
@@ -370,11 +371,15 @@ function warnIfLogsLost(
   listener: RecoveryListener,
 ): void {
   if (!hasNewLogDir && !hasLostLogs) return;
+  const describeMissingDir = (state: string): string =>
+    `the log directory ${dirs.logs} ${state}, although a snapshot exists at ${formatHex(loadedZxid)}`;
   const reason = hasNewLogDir
-    ? `the log directory ${dirs.logs} was missing and has been created, although a snapshot exists at ` +
-      `${formatHex(loadedZxid)}`
+    ? describeMissingDir("was missing and has been created")
     : `${dirs.logs} is not the log directory that this member last wrote to, and the loaded snapshot ` +
       `ends at ${formatHex(loadedZxid)}`;
+  const dryRunReason = hasNewLogDir
+    ? describeMissingDir("is missing and would be created at startup")
+    : reason;
   const consequence = hasLostLogs
     ? ". Until it has synced with a leader, this member votes as if it had no data. If you moved all of " +
       "its logs to that directory, stop the server and delete " +
@@ -383,7 +388,7 @@ function warnIfLogsLost(
   listener.warn(
     `${reason}. The transactions logged after that snapshot are missing. If the log volume is not ` +
       `mounted, stop this server and mount it${consequence}`,
-    { code: "MISSING_DATA", reason },
+    { code: "MISSING_DATA", reason, dryRunReason },
   );
 }
 

@@ -99,6 +99,8 @@ export interface StartupWarning {
   readonly file?: string;
   /** The message without its trailing hint. Omitted if the message contains no hint. */
   readonly reason?: string;
+  /** Replaces `reason` in a dry run, which changes nothing on disk. */
+  readonly dryRunReason?: string;
 }
 
 /** Receives startup messages for the operator. */

@@ -1,3 +1,4 @@
+import type { PeerLogCode } from "../logMessage.ts";
 import type { LeaderRole, LearnerRole } from "../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../requests/zooKeeperServer.ts";
 import type { HistoryCallback } from "../storage/catchUpReader.ts";
@@ -50,7 +51,7 @@ export interface RoleListener {
    * leader election.
    */
   onRoleEnd(end: RoleEndInfo): void;
-  report(level: "info" | "warn" | "error", message: string): void;
+  report(level: "info" | "warn" | "error", message: string, code?: PeerLogCode): void;
 }
 
 /**

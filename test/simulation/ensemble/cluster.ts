@@ -139,6 +139,12 @@ export class Cluster {
     };
     const options = { sid, configs, settings, clockRate: this.#clockRates.get(sid) ?? 1, mutant };
     const process = this.releases.getRelease(sid).createProcess(options, disk, this.#deps, random);
+    const closeLearner = process.closeLearner.bind(process);
+    process.closeLearner = (handler) => {
+      if (handler.out.length + handler.streamedBytes > settings.bounds.learnerBytesMax)
+        this.#deps.processListener.onSlowLearner();
+      closeLearner(handler);
+    };
     this.#processes.set(sid, process);
     void process.start();
   }
@@ -181,11 +187,10 @@ export class Cluster {
       new Map([...this.storedConfigs].filter(([storeSid]) => !this.#replacedSids.has(storeSid))),
     );
     if (splitBrain !== null)
-      this.reporter.reportDataLoss(`split brain: ${splitBrain} could both acknowledge writes`, true);
+      this.reporter.reportDataLoss(`split brain: ${splitBrain} could both acknowledge writes`);
     else if (!this.#activatedVersions.has(version))
       this.reporter.reportDataLoss(
         `server ${sid} activated configuration ${toHex(version)}, which no leader has committed`,
-        true,
       );
   }
 

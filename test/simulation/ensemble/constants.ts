@@ -4,7 +4,7 @@ import type { SettingSampler } from "./settingSampler.ts";
  * Reduced values for the core's constants, keyed by path relative to src/core and then by name. They let a
  * run with a few hundred znodes exercise code paths that would otherwise require millions.
  */
-const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>> = {
+export const reducedConstantValues: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>> = {
   "requests/zooKeeperServer.ts": { maxExpirationsPerTick: [1] },
   "requests/pipeline/proposalAckTracker.ts": { maxCommitBatch: [1, 3] },
   "requests/pipeline/writePipeline.ts": { maxZxidCounter: [400, 2000] },

@@ -49,6 +49,8 @@ export interface ProcessListener {
     isCommitted: boolean,
   ): void;
   onDigestMismatch(sid: bigint, message: string): void;
+  /** Called when a learner is disconnected because too many bytes are queued for it. */
+  onSlowLearner(): void;
   onTransientState(sid: bigint, state: TransientState): void;
 }
 
@@ -59,6 +61,7 @@ export const noopProcessListener: ProcessListener = {
   onProposed: () => undefined,
   onApplied: () => undefined,
   onDigestMismatch: () => undefined,
+  onSlowLearner: () => undefined,
   onTransientState: () => undefined,
 };
 

@@ -1,5 +1,4 @@
 import type { Tree } from "../../../src/core/tree/tree.ts";
-import { QuorumConfig } from "../../../src/core/zab/quorum/quorumConfig.ts";
 import { dumpTree } from "../../harness/treeDump.ts";
 import type { SeededRandom } from "../random.ts";
 import type { SimulatedDisk } from "../simulatedDisk.ts";
@@ -18,7 +17,6 @@ export interface Release {
     deps: ProcessDeps,
     random: SeededRandom,
   ): SimulatedProcess;
-  parseConfig(text: string): QuorumConfig;
   dumpTree(tree: Tree): Record<string, string>;
   findQuotaMismatches(tree: Tree): string[];
 }
@@ -26,7 +24,6 @@ export interface Release {
 export const currentRelease: Release = {
   name: "the current code",
   createProcess: (...args) => new SimulatedProcess(...args),
-  parseConfig: (text) => QuorumConfig.fromText(text),
   dumpTree,
   findQuotaMismatches,
 };

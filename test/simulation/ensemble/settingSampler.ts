@@ -1,5 +1,4 @@
 import { SeededRandom } from "../random.ts";
-import { originalConstantKeys } from "./renamedConstants.ts";
 
 /**
  * Candidate variation rates. The variation rate is the probability that a setting differs from its default,
@@ -48,7 +47,7 @@ export class SettingSampler {
   }
 
   #pickWithRate<T>(rate: number, name: string, defaultValue: T, alternatives: readonly T[]): T {
-    const random = this.#createRandom(originalConstantKeys.get(name) ?? name);
+    const random = this.#createRandom(name);
     const sampledValue = random.chance(rate)
       ? alternatives[random.nextInt(alternatives.length)]
       : defaultValue;

@@ -60,23 +60,14 @@ export function getFailureSignature({ violations }: SimulationResult): string {
   return (violations.at(0) ?? "").replace(/^\w+ (\(.*?\) )?|0x\w+|\/\S+|\d+/g, "").slice(0, 60);
 }
 
-/**
- * Matches log messages about closed learner connections, from both the current code and the previous release.
- */
-const closedConnectionPattern = / server \d+: (closing the connection (to|of) server|server \d+ is gone)/;
-
-/**
- * Formats the trace up to the first violation, followed by all violations. Omits the servers' messages about
- * closed learner connections.
- */
+/** Formats the end of the trace up to the first violation, followed by all violations. */
 export function formatFailureReport({ options, result }: MinimizedRun): string {
-  const traceLines = result.trace.filter((line) => !closedConnectionPattern.test(line));
-  const endIndex = traceLines.findIndex((line) => line.includes(" VIOLATION: ")) + 1;
+  const endIndex = result.trace.findIndex((line) => line.endsWith(result.violations[0])) + 1;
   const { seconds = 30, clients = 4, skippedFaults = new Set() } = options;
   return [
     `seed ${options.seed}, ${seconds} seconds, ${clients} clients, ${skippedFaults.size} faults skipped:`,
     describeSettings(result),
-    ...traceLines.slice(Math.max(0, endIndex - 80), endIndex),
+    ...result.trace.slice(Math.max(0, endIndex - 120), endIndex),
     ...result.violations,
   ].join("\n");
 }

@@ -143,11 +143,11 @@ export class SimulatedProcess
     const snapshotDir = settings.storage.dirs.snapshots;
     const tree = new DataTree({ digestEnabled, extendedTypesEnabled, emulate353TTLNodes }, 7);
     const timeouts = new Map<bigint, number>();
-    // Buffer the messages logged during recovery. A logged digest mismatch is a violation only if recovery
-    // goes on to accept the data.
+    // The loader logs only digest mismatches. Buffer them during recovery, because they are violations only
+    // if recovery accepts the data.
     let bufferedMessages: string[] | null = [];
     const report = ({ message }: { message: string }): void => {
-      if (bufferedMessages === null) this.#checkForDigestMismatch(message);
+      if (bufferedMessages === null) this.#reportDigestMismatch(message);
       else bufferedMessages.push(message);
     };
     const loader = new TreeLoader(tree, timeouts, digestEnabled, maxJuteLength, report);
@@ -188,7 +188,7 @@ export class SimulatedProcess
     });
     const isCorrupt = isCorruptionError(recoveryResult);
     const { lastZxid, snapshotZxid } = isCorrupt ? { lastZxid: -1n, snapshotZxid: -1n } : recoveryResult;
-    if (!isCorrupt) for (const message of bufferedMessages) this.#checkForDigestMismatch(message);
+    if (!isCorrupt) for (const message of bufferedMessages) this.#reportDigestMismatch(message);
     bufferedMessages = null;
     if (snapshotZxid === null && lastZxid >= 0n)
       await storage.takeSnapshot(tree.createSnapshot(lastZxid, timeouts));
@@ -252,9 +252,9 @@ export class SimulatedProcess
   }
 
   #createPeerIo(data: PeerData, disk: PeerDisk): PeerIo {
-    const report = (_level: string, message: string): void => {
+    const report: PeerIo["report"] = (_level, message, code) => {
       this.#deps.trace(this.sid, message);
-      this.#checkForDigestMismatch(message);
+      if (code === "DIGEST_MISMATCH") this.#reportDigestMismatch(message);
     };
     const originalRepair = disk.repair.bind(disk);
     disk.repair = (...args) => {
@@ -329,9 +329,8 @@ export class SimulatedProcess
     if (this.isAlive) this.#deps.onProcessExit(this.sid, error);
   }
 
-  #checkForDigestMismatch(message: string): void {
-    if (this.isAlive && /digest/.test(message))
-      this.#deps.processListener.onDigestMismatch(this.sid, message);
+  #reportDigestMismatch(message: string): void {
+    if (this.isAlive) this.#deps.processListener.onDigestMismatch(this.sid, message);
   }
 
   #reportTransientState(state: TransientState): void {
@@ -373,12 +372,8 @@ export class SimulatedProcess
       callback();
       this.#storage?.flushIfDue();
     } catch (error) {
-      // Replace "simulated" in the message, because onProcessExit() treats errors containing that word as
-      // injected disk faults.
-      return this.#deps.onProcessExit(
-        this.sid,
-        new Error(String(error).replaceAll("simulated", "injected"), { cause: error }),
-      );
+      // Wrap the error, because not even an injected disk fault may escape from the state machine.
+      return this.#deps.onProcessExit(this.sid, new Error(String(error), { cause: error }));
     } finally {
       this.#isHandlingInput = false;
     }

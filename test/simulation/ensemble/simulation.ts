@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import type { ClientConnection } from "../../../src/core/requests/clients/clientConnection.ts";
 import { SeededRandom } from "../random.ts";
+import { isInjectedDiskError } from "../simulatedDisk.ts";
 import { ClientSession, type ClientDeps } from "./clients/clientSession.ts";
 import { OperatorClient } from "./clients/operatorClient.ts";
 import { SimulatedClient } from "./clients/simulatedClient.ts";
@@ -89,11 +90,6 @@ export interface SimulationResult {
 
 /** Network latency from a server to a client. */
 const clientDelayMs = 0.5;
-/**
- * How long after a server's upgrade a violation may still be attributed to a known bug in the previous
- * release.
- */
-const upgradeGraceMs = 30_000;
 
 /**
  * Simulates a whole ensemble and its clients in one process, with a virtual clock, network and disks, all
@@ -107,9 +103,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   readonly sids: readonly bigint[];
   readonly history: History;
   readonly replyOracle: ReplyOracle;
-  readonly boundsChecker = new BoundsChecker((message, sid) =>
-    this.reportUnlessExempt(this.getLastReleaseExemption([sid]), message),
-  );
+  readonly boundsChecker = new BoundsChecker((message) => this.reportViolation(message));
   faultFreeSinceMs = Infinity;
   readonly #options: SimulationOptions;
   readonly #sampler: SettingSampler;
@@ -125,7 +119,6 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   readonly #violations: string[] = [];
   /** Set when the injected faults exceed the fault model, which ends the run early without failing it. */
   #exemption: string | null = null;
-  #hasPossibleLogGap = false;
   #newestProposedZxid = 0n;
   #faultCount = 0;
   readonly #injectedFaultCounts = new Map<string, number>();
@@ -370,15 +363,11 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
         const config = this.getProcess(sid)?.peer?.config;
         if (config !== undefined) this.#dataFaults.onBecomeLeader(sid, config);
       }
-      this.#recordPossibleGap(sid);
       this.#faultModel.onSynchronized(sid);
     },
     onReadOnly: (sid, lastZxid) => {
       if (lastZxid > 0n && !this.history.isCommitted(lastZxid))
-        this.reportUnlessExempt(
-          this.getLastReleaseExemption([sid]),
-          `server ${sid} served reads at uncommitted zxid ${toHex(lastZxid)}`,
-        );
+        this.reportViolation(`server ${sid} served reads at uncommitted zxid ${toHex(lastZxid)}`);
     },
     onProposed: (leaderSid, zxid, data, request) => {
       if (zxid > this.#newestProposedZxid) this.#newestProposedZxid = zxid;
@@ -395,17 +384,15 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     },
     onApplied: (sid, { zxid, data }, previousZxid, isCommitted) => {
       this.history.onApplied(sid, zxid, data);
-      // Skip the gap check in mixed-version runs with injected corruption, because servers can detect gaps in
-      // the previous release's logs only through digests.
-      const shouldSkipGapCheck =
-        this.#dataFaults.hasInjectedCorruption && (this.#options.lastRelease ?? null) !== null;
-      if (previousZxid !== null && !shouldSkipGapCheck) this.history.checkNoGap(sid, previousZxid, zxid);
+      if (previousZxid !== null) this.history.checkNoGap(sid, previousZxid, zxid);
       if (isCommitted) this.history.commit(sid, zxid);
     },
     onDigestMismatch: (sid, message) => {
       if (!this.#dataFaults.hasInjectedCorruption) this.reportDataLoss(`server ${sid}: ${message}`);
       this.#faultInjector.targeted.onTransientState(sid, "digestMismatch");
     },
+    // The leader disconnects the learner on purpose, so client disconnects are expected from here on.
+    onSlowLearner: () => void (this.faultFreeSinceMs = Infinity),
     onTransientState: (sid, state) => this.#faultInjector.targeted.onTransientState(sid, state),
   };
 
@@ -413,7 +400,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     const cluster = this.#cluster;
     const process = cluster.getProcess(sid);
     this.trace(sid, `exited: ${String(error)}`);
-    if (error instanceof Error && /simulated/.test(error.message)) {
+    if (isInjectedDiskError(error)) {
       cluster.schedule(0, () => cluster.getProcess(sid) === process && cluster.kill(sid));
       cluster.schedule(500 + cluster.random.nextInt(3000), () => cluster.restart(sid));
     } else if (!(error instanceof Error && error.name === "ZabraError" && this.#dataFaults.onExit(sid)))
@@ -430,18 +417,6 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     this.sendToClient(connection, null);
   }
 
-  /**
-   * Records whether this server may have an undetectable gap in its log. The previous release starts even if
-   * corruption has left a gap, and the current code can detect a gap in that release's logs only through
-   * digests.
-   */
-  #recordPossibleGap(sid: bigint): void {
-    if ((this.#options.lastRelease ?? null) === null || !this.#dataFaults.hasInjectedCorruption) return;
-    const isUndetectable =
-      this.#cluster.releases.hasRunLastRelease(sid, 0) || !this.settings.server.prep.digestEnabled;
-    this.#hasPossibleLogGap ||= isUndetectable && this.#faultModel.sidsWithoutData.includes(sid);
-  }
-
   #checkStatus(): void {
     for (const sid of this.sids) {
       const process = this.getProcess(sid);
@@ -452,14 +427,14 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   #checkOrder(proposal: Proposal): void {
     const violation = this.replyOracle.checkOrder(proposal);
-    if (violation !== null) this.reportUnlessExempt(this.getLastReleaseExemption(this.sids), violation);
+    if (violation !== null) this.reportViolation(violation);
   }
 
   /**
    * Checks that a client has stopped relying on its ephemeral znodes by the time another client can observe
    * their deletion.
    */
-  #checkEphemeralOwner(sessionId: bigint, { zxid, leaderSid }: Proposal): void {
+  #checkEphemeralOwner(sessionId: bigint, { zxid }: Proposal): void {
     this.recordCase("sessions closed with ephemeral znodes");
     this.time.scheduleSync(clientDelayMs * 1.2, () => {
       const owner = this.#sessions.find((session) => session.id === sessionId && session.isRelyingOnSession);
@@ -467,7 +442,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
       const message =
         `${owner.name} (${owner.library.name}, on server ${owner.sid}) still relies on the ephemeral ` +
         `znodes that transaction ${toHex(zxid)} deleted`;
-      this.reportUnlessExempt(this.getLastReleaseExemption([owner.sid, leaderSid]), message);
+      this.reportViolation(message);
     });
   }
 
@@ -489,17 +464,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     return core?.role.kind === "leader" && Number(core.role.epochZxid >> 32n) < this.history.newestEpoch;
   }
 
-  getLastReleaseExemption(sids: readonly (bigint | null)[]): string | null {
-    const hasRunLastRelease = sids.some(
-      (sid) => sid !== null && this.#cluster.releases.hasRunLastRelease(sid, upgradeGraceMs),
-    );
-    return hasRunLastRelease ? "known bug in the previous release" : null;
-  }
-
   trace(sid: bigint, message: string): void {
-    // A leader intentionally disconnects a learner that exceeds its queue limit, so client disconnects are
-    // expected from here on.
-    if (message.includes("is too slow")) this.faultFreeSinceMs = Infinity;
     this.#traceLines.push(
       `${((this.time.nowMs - 1_000_000) / 1000).toFixed(3)} ${sid === 0n ? "" : `server ${sid}: `}${message}`,
     );
@@ -511,27 +476,16 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   reportViolation(message: string): void {
     if (this.#exemption !== null) return;
-    if (this.#hasPossibleLogGap && this.#violations.length === 0) {
-      this.#exemption = "corrupt logs from the previous release";
-      return this.reportUnlessExempt(this.#exemption, message);
-    }
     this.trace(0n, `VIOLATION: ${message}`);
     if (this.#violations.length < 20) this.#violations.push(message);
   }
 
-  reportUnlessExempt(exemption: string | null, message: string): void {
+  reportDataLoss(message: string): void {
+    if (this.#isFinished) return;
+    const exemption = this.#faultModel.getExemption();
     if (exemption === null) return this.reportViolation(message);
     this.trace(0n, `outside the fault model (${exemption}): ${message}`);
     this.recordCase(`outside the fault model: ${exemption}`);
-  }
-
-  reportDataLoss(message: string, isKnownLastReleaseBug = false): void {
-    if (this.#isFinished) return;
-    // The previous release allows a server to vote or lead after losing data. Tolerate the loss if any server
-    // that lost data was recently running that release.
-    const suspectSids = isKnownLastReleaseBug ? this.sids : this.#faultModel.sidsWithoutData;
-    const exemption = this.#faultModel.getExemption() ?? this.getLastReleaseExemption(suspectSids);
-    this.reportUnlessExempt(exemption, message);
     this.#exemption ??= exemption;
   }
 }

@@ -1,6 +1,7 @@
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../jvm/strings.ts";
+import type { PeerLogCode } from "../../logMessage.ts";
 import { getTxnPaths, type DecodedTxn, type TxnOp } from "../../requests/writes/txnOp.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { Tree } from "../../tree/tree.ts";
@@ -136,7 +137,7 @@ export class DigestRecovery {
 
 /** Receives the log messages about mismatches. */
 interface MismatchListener {
-  report(level: "info" | "warn" | "error", message: string): void;
+  report(level: "info" | "warn" | "error", message: string, code?: PeerLogCode): void;
 }
 
 /** Maximum number of digest mismatches to log. */
@@ -194,6 +195,7 @@ export class DigestChecker {
         `a new snapshot did not resolve the digest mismatch at ${formatHex(header.zxid)}; this server ` +
           "will keep following, but cannot verify its tree until a digest matches. Check the leader's " +
           "JVM charset, log and memory, then restart this server",
+        "DIGEST_MISMATCH",
       );
       return true;
     }
@@ -207,6 +209,7 @@ export class DigestChecker {
       "error",
       `tree digest differs from the leader's at ${formatHex(zxid)}, so this server's data may have ` +
         `diverged from the ensemble; ${charsetHint}`,
+      "DIGEST_MISMATCH",
     );
   }
 }

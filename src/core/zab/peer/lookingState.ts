@@ -258,6 +258,7 @@ export class LookingState {
         "warn",
         "its tree is not what the digests say: this server votes but is not a candidate, and will " +
           "request a snapshot from the leader",
+        "DIGEST_MISMATCH",
       );
   }
 
@@ -293,7 +294,7 @@ export class LookingState {
       },
       onVoterLooking: (sid) => this.#listener.onVoterLooking(sid),
       onSuspectCandidacy: () => {
-        io.report("error", suspectCandidacyMessage);
+        io.report("error", suspectCandidacyMessage, "DIGEST_MISMATCH");
         // A voter that restarts now would see this server's vote and assume that this server's tree is valid.
         // Schedule a new election round, in which this server reports its digest mismatch again.
         this.#nextElectionMs = clock.monotonicMs + options.initLimit * options.tickTimeMs;

@@ -1,4 +1,5 @@
 import type { Notification } from "../../../../protocol/records/election.ts";
+import type { PeerLogCode } from "../../logMessage.ts";
 import type { Role } from "../../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { LeaderNetwork } from "../leader/leader.ts";
@@ -20,7 +21,7 @@ export interface PeerIo {
   readonly learners: LearnerTransport;
   readonly clientListener: ClientListenerControl;
   readonly configFiles: ConfigFiles;
-  report(level: "debug" | "info" | "warn" | "error", message: string): void;
+  report(level: "debug" | "info" | "warn" | "error", message: string, code?: PeerLogCode): void;
 }
 
 /** The connections used for leader election. */

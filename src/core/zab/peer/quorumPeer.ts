@@ -2,6 +2,7 @@ import { PeerState, type Notification } from "../../../../protocol/records/elect
 import type { QuorumPacket } from "../../../../protocol/records/quorum.ts";
 import { assert } from "../../../util/assert.ts";
 import type { Clock } from "../../clock.ts";
+import type { PeerLogCode } from "../../logMessage.ts";
 import type { Connectivity } from "../../metrics/healthChecks.ts";
 import type { RestoredState } from "../../requests/maintenance/loadRestoredState.ts";
 import type { LeaderRole, LearnerRole } from "../../requests/serverRole.ts";
@@ -449,8 +450,8 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
     this.#restoreTracker.checkCompletion(this.#leader);
   }
 
-  report(level: "info" | "warn" | "error", message: string): void {
-    this.#io.report(level, message);
+  report(level: "info" | "warn" | "error", message: string, code?: PeerLogCode): void {
+    this.#io.report(level, message, code);
   }
 
   /**

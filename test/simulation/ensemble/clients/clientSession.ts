@@ -34,11 +34,6 @@ export interface ClientDeps extends ViolationReporter {
    * Whether this server still considers itself the leader after another leader has established a later epoch.
    */
   isDeposed(process: SimulatedProcess): boolean;
-  /**
-   * Returns a reason to tolerate a violation if any of these servers recently ran the previous release, which
-   * has known bugs. Otherwise returns null.
-   */
-  getLastReleaseExemption(sids: readonly (bigint | null)[]): string | null;
   trace(sid: bigint, message: string): void;
 }
 
@@ -51,7 +46,6 @@ export interface SessionListener {
 
 interface PendingRequest extends SentRequest {
   readonly xid: number;
-  readonly isTruncated: boolean;
   /** The reply callback. Null for setWatches, because all client libraries ignore setWatches errors. */
   readonly onReply: ((reply: Reply) => void) | null;
 }
@@ -105,8 +99,6 @@ export class ClientSession {
   #isCloseExpected = false;
   /** Whether the most recent setWatches reply on this connection was successful. */
   #hasRestoredWatches = false;
-  /** IDs of the servers that this session has connected to. */
-  readonly #visitedSids = new Set<bigint>();
 
   constructor(
     name: string,
@@ -127,7 +119,7 @@ export class ClientSession {
     this.uplink = new ClientLink(deps.time);
     this.downlink = new ClientLink(deps.time);
     this.#watchOracle = new WatchOracle(deps.history.tree, (message) =>
-      deps.reportUnlessExempt(deps.getLastReleaseExemption([...this.#visitedSids]), `${name} ${message}`),
+      deps.reportViolation(`${name} ${message}`),
     );
   }
 
@@ -200,7 +192,6 @@ export class ClientSession {
     if (this.isReadOnly && this.#isReadOnlySession) this.#resetSession();
     this.#transport = transport;
     this.sid = transport.process.sid;
-    this.#visitedSids.add(transport.process.sid);
     this.state = "connecting";
     this.#isCloseExpected = false;
     this.#codec = new ClientCodec();
@@ -280,7 +271,6 @@ export class ClientSession {
     this.#lastAckedRequestSentMs = 0;
     this.#isClosing = false;
     this.#nextXid = this.library.firstXid;
-    this.#visitedSids.clear();
     this.#watchOracle.remove(() => true);
   }
 
@@ -315,15 +305,8 @@ export class ClientSession {
     const hasLimits = largeRequestThresholdBytes > 0 || requestThrottle.maxRequests > 0;
     const isFaultFree =
       this.#connectedAtMs >= faultFreeSinceMs || time.nowMs > faultFreeSinceMs + 2 * this.timeoutMs;
-    // The previous release's leader never replies to a write that it cannot decode, so the client times out.
-    // If that write also throttles the connection, the server stops reading pings and the session may expire
-    // first.
-    const isMissingReply =
-      event === "timed out" || this.#pendingRequests.some(({ isTruncated }) => isTruncated);
-    const exemption = this.#deps.getLastReleaseExemption([this.#deps.history.newestLeaderSid]);
     if (isFaultFree && !hasLimits && !this.#isClosing && !this.#isCloseExpected)
-      this.#deps.reportUnlessExempt(
-        isMissingReply ? exemption : null,
+      this.#deps.reportViolation(
         `${this.name} ${event} on server ${this.sid} while no fault was active; requests in flight: ` +
           `${this.#pendingRequests.map(({ type }) => type).join(" ") || "none"}`,
       );
@@ -348,7 +331,6 @@ export class ClientSession {
       sentMs,
       minZxid,
       xid,
-      isTruncated: truncateBytes > 0,
       onReply,
     };
     this.#isCloseExpected ||= request.mayDisconnect === true;
@@ -440,10 +422,7 @@ export class ClientSession {
       isReadOnly ? "read-only connections" : isSameSession ? "sessions resumed" : "sessions created",
     );
     if (isSameSession && this.isRelyingOnSession && history.closedSessions.has(sessionId))
-      this.#reportViolation(
-        `resumed session ${toHex(sessionId)} after its close was committed`,
-        history.newestLeaderSid,
-      );
+      this.#reportViolation(`resumed session ${toHex(sessionId)} after its close was committed`);
     this.#watchOracle.onConnected();
     for (const request of buildSetWatchesRequests(
       this.#watchOracle,
@@ -465,7 +444,6 @@ export class ClientSession {
     if (history.liveSessions.has(this.id) && this.#isKnownGlobalSession())
       this.#reportViolation(
         `was notified ${source} that session ${toHex(this.id)} expired, but the session is still active`,
-        ...this.#deps.sids,
       );
     const idleMs = time.nowMs - this.#lastAckedRequestSentMs;
     if (
@@ -539,11 +517,7 @@ export class ClientSession {
     this.reconnect();
   }
 
-  #reportViolation(message: string, ...otherSids: (bigint | null)[]): void {
-    const exemption = this.#deps.getLastReleaseExemption([this.sid, ...otherSids]);
-    this.#deps.reportUnlessExempt(
-      exemption,
-      `${this.name} (${this.library.name}, on server ${this.sid}) ${message}`,
-    );
+  #reportViolation(message: string): void {
+    this.#deps.reportViolation(`${this.name} (${this.library.name}, on server ${this.sid}) ${message}`);
   }
 }

@@ -337,9 +337,6 @@ export class SimulatedClient implements RequestSender, SessionListener {
         return hadLowMemory || (prep.enforceQuota && settings.bounds.hasQuotas);
       case ErrorCode.EPHEMERALONLOCALSESSION:
         return localSessionsEnabled && !localSessionsUpgradingEnabled;
-      case ErrorCode.MARSHALLINGERROR:
-        // The previous release may reply with the error of an earlier request that had the same xid.
-        return this.#deps.getLastReleaseExemption([this.session.sid]) !== null;
       case ErrorCode.SESSIONEXPIRED:
         return true;
       default:

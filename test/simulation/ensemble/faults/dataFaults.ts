@@ -96,9 +96,6 @@ export class DataFaultInjector {
     if (random.chance(0.75)) void cluster.getDisk(sid).makeDirectory(logDir);
     cluster.trace(sid, "log volume unmounted");
     this.#faultModel.onDataLost(sid);
-    // The previous release writes no marker file, so a server cannot distinguish a lost log volume from a log
-    // directory that was always empty.
-    if (cluster.releases.hasRunLastRelease(sid, Infinity)) this.#faultModel.onSilentTruncation(sid);
     cluster.schedule(random.nextInt(600), () => cluster.restart(sid));
     if (random.chance(0.5)) return;
     this.#unmountedSids.add(sid);

@@ -108,7 +108,7 @@ export function sendInvalidLearnerPackets(cluster: Cluster): void {
       REQUEST,
       REVALIDATE,
       UPTODATE,
-      leasePacketType,
+      PacketType.LEASE,
       unknownPacketType,
     ]),
   );
@@ -134,8 +134,6 @@ export function createBadLeaderPacket(random: SeededRandom): QuorumPacket {
   ]);
 }
 
-/** The LEASE packet type, hard-coded because the previous release does not define it. */
-const leasePacketType = 100;
 const unknownPacketType = 77;
 
 function createMalformedPacket(random: SeededRandom, types: readonly number[]): QuorumPacket {

@@ -1,13 +1,11 @@
 import type { SeededRandom } from "../../random.ts";
 import type { ViolationReporter } from "../oracles/reporter.ts";
 import { currentRelease, type Release } from "../release.ts";
-import type { VirtualTime } from "../virtualTime.ts";
 
 /** The subset of the cluster that upgrades and downgrades need. */
 interface ReleaseManagerDeps {
   readonly sids: readonly bigint[];
   readonly random: SeededRandom;
-  readonly time: VirtualTime;
   readonly reporter: ViolationReporter;
   kill(sid: bigint): void;
   restart(sid: bigint): void;
@@ -20,8 +18,6 @@ export class ReleaseManager {
   readonly #cluster: ReleaseManagerDeps;
   readonly #previousRelease: Release | null;
   readonly #previousReleaseSids = new Set<bigint>();
-  /** When each server was last upgraded. */
-  readonly #upgradeTimesMs = new Map<bigint, number>();
 
   /**
    * If `lastRelease` is given, at least one server starts on that release and at least one on the current
@@ -40,14 +36,6 @@ export class ReleaseManager {
 
   getRelease(sid: bigint): Release {
     return this.#previousReleaseSids.has(sid) ? (this.#previousRelease ?? currentRelease) : currentRelease;
-  }
-
-  /** Whether the server has run the previous release within the last `withinMs`. */
-  hasRunLastRelease(sid: bigint, withinMs: number): boolean {
-    return (
-      this.#previousReleaseSids.has(sid) ||
-      (this.#upgradeTimesMs.get(sid) ?? -Infinity) + withinMs > this.#cluster.time.nowMs
-    );
   }
 
   /** Switches a random server to the other release. */
@@ -70,7 +58,7 @@ export class ReleaseManager {
     if (this.#previousRelease === null || this.#previousReleaseSids.has(sid) === isDowngrade) return;
     cluster.kill(sid);
     if (isDowngrade) this.#previousReleaseSids.add(sid);
-    else if (this.#previousReleaseSids.delete(sid)) this.#upgradeTimesMs.set(sid, cluster.time.nowMs);
+    else this.#previousReleaseSids.delete(sid);
     cluster.trace(sid, `switched to ${this.getRelease(sid).name}`);
     cluster.reporter.recordCase(isDowngrade ? "downgrades" : "upgrades");
     cluster.schedule(cluster.random.nextInt(500), () => cluster.restart(sid));

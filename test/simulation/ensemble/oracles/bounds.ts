@@ -65,9 +65,9 @@ export function sampleBounds(sampler: SettingSampler, serverCount: number): Boun
 export class BoundsChecker {
   /** Peak utilization of each limit, as a fraction. */
   readonly peakUtilization = new Map<string, number>();
-  readonly #onViolation: (message: string, sid: bigint) => void;
+  readonly #onViolation: (message: string) => void;
 
-  constructor(onViolation: (message: string, sid: bigint) => void) {
+  constructor(onViolation: (message: string) => void) {
     this.#onViolation = onViolation;
   }
 
@@ -76,6 +76,6 @@ export class BoundsChecker {
     if (utilization <= (this.peakUtilization.get(name) ?? 0)) return;
     this.peakUtilization.set(name, utilization);
     if (utilization > 1)
-      this.#onViolation(`server ${sid} has ${value} ${name}, exceeding the limit of ${max}`, sid);
+      this.#onViolation(`server ${sid} has ${value} ${name}, exceeding the limit of ${max}`);
   }
 }

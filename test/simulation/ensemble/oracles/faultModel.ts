@@ -18,10 +18,6 @@ export class FaultModel {
     this.#cluster = cluster;
   }
 
-  get sidsWithoutData(): bigint[] {
-    return [...this.#sidsWithoutData];
-  }
-
   onDataLost(sid: bigint): void {
     this.#hasLostData = true;
     this.#sidsWithoutData.add(sid);

@@ -64,10 +64,6 @@ export class History {
     return this.#epochs.size;
   }
 
-  get newestLeaderSid(): bigint | null {
-    return this.#epochs.get(this.newestEpoch)?.sid ?? null;
-  }
-
   getProposal(zxid: bigint): Proposal | null {
     return this.#proposals.get(zxid) ?? null;
   }
@@ -195,7 +191,6 @@ export class History {
       if (znode === null || znode.numChildren > 0 || (znode.kind !== "container" && znode.kind !== "ttl"))
         this.#reporter.reportDataLoss(
           `transaction ${toHex(zxid)} deleted ${path}, which is not an empty container or TTL znode`,
-          true,
         );
       tree.delete(path, zxid);
     } else if (op.type === OpCode.multi) {

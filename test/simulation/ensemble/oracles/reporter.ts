@@ -3,16 +3,10 @@ export interface ViolationReporter {
   /** Reports a violated guarantee and fails the run. */
   reportViolation(message: string): void;
   /**
-   * Reports a violated guarantee if `exemption` is null. Otherwise, `exemption` explains why the violation is
-   * tolerated, and the violation is counted without failing the run.
-   */
-  reportUnlessExempt(exemption: string | null, message: string): void;
-  /**
    * Reports a loss of committed data or availability, and ends the run. The run fails unless injected faults
-   * destroyed more data than the fault model allows. If `isKnownLastReleaseBug` is set, the loss is also
-   * tolerated when a server ran the previous release.
+   * destroyed more data than the fault model allows.
    */
-  reportDataLoss(message: string, isKnownLastReleaseBug?: boolean): void;
+  reportDataLoss(message: string): void;
   /**
    * Counts one occurrence of a named case, such as "locks acquired", to show that the run exercised that
    * case.

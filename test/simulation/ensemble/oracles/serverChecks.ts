@@ -64,9 +64,7 @@ export function checkNoLeaks(cluster: Cluster, workloads: readonly Workload[]): 
       "pending syncs": peer?.leader?.gauges.pendingSyncs ?? 0,
     };
     for (const [resource, count] of Object.entries(leakCounts))
-      // The previous release leaks a request when its request throttler forwards a write from a closed
-      // connection.
-      if (count !== 0 && !(resource.includes("requests") && cluster.releases.hasRunLastRelease(sid, 0)))
+      if (count !== 0)
         reporter.reportViolation(`server ${sid} still has ${count} ${resource} after all clients exited`);
     if (core.role.kind !== "leader") continue;
     const znodes = Object.entries(dumpServerTree(cluster, sid)).filter(([path]) => path.startsWith("/"));

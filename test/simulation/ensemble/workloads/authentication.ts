@@ -39,10 +39,7 @@ export function createAuthWorkload(deps: WorkloadDeps): Workload {
       const body = { path: `/of-${owner}`, data: null, version: -1 };
       const { err } = yield { type: OpCode.setData, body, onSent };
       if (err !== (isAuthorized ? 0 : ErrorCode.NOAUTH))
-        deps.reportUnlessExempt(
-          deps.settings.server.requestThrottle.maxRequests > 0
-            ? deps.getLastReleaseExemption([client.session.sid])
-            : null,
+        deps.reportViolation(
           `${client.name} received result code ${err} for a write ${isAuthorized ? "with" : "without"} the ` +
             `credentials of ${owner}`,
         );

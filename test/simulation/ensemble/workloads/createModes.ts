@@ -139,9 +139,7 @@ export function createTtlWorkload(deps: WorkloadDeps): Workload {
       if (deps.hasClockJumped || getEpoch(zxid) !== getEpoch(createReply.zxid)) return;
       const ageMs = deps.time.nowMs - sentMs;
       if (ageMs * maxClockRate < ttlMs)
-        // The previous release can delete a znode that was renewed.
-        deps.reportUnlessExempt(
-          deps.getLastReleaseExemption(deps.sids),
+        deps.reportViolation(
           `${path} was deleted after ${Math.round(ageMs)} ms, before its TTL of ${ttlMs} ms elapsed`,
         );
       return deps.recordCase("TTL znodes expired");

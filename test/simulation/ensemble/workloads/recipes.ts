@@ -79,8 +79,7 @@ export function createLockWorkload(deps: WorkloadDeps): Workload {
       ]) => session.isRelyingOnSession,
     );
     if (activeHolders.length > 1)
-      deps.reportUnlessExempt(
-        deps.getLastReleaseExemption(deps.sids),
+      deps.reportViolation(
         `${client.name} acquired the lock while another client held it: ` +
           `${activeHolders.map(([lockZnode]) => lockZnode).join(", ")}`,
       );

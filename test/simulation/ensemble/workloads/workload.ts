@@ -26,10 +26,8 @@ export function decodeNumber(data: Uint8Array | null): number {
 export interface WorkloadDeps extends ViolationReporter {
   readonly time: VirtualTime;
   readonly settings: Settings;
-  readonly sids: readonly bigint[];
   /** Whether the wall clock of any server has jumped in this run. */
   readonly hasClockJumped: boolean;
-  getLastReleaseExemption(sids: readonly (bigint | null)[]): string | null;
 }
 
 /** A client, as seen by a workload. */
