@@ -1,12 +1,22 @@
 // Removes the `description` fields of declarations from the bundles. Only the generators of the reference
 // pages read them, so a server should not spend startup time or memory on them.
+import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseAst } from "rolldown/parseAst";
 
+const commandsDir = "src/server/admin/commands";
+
 /** The modules that lose their `description` fields. Bundled code must not read these fields. */
-export const declarationModules = ["src/server/config/settingsTable.ts"].map((path) =>
-  fileURLToPath(new URL(`../${path}`, import.meta.url)),
-);
+export const declarationModules = [
+  "src/cli/observe/metrics.ts",
+  "src/core/metrics/metricTable.ts",
+  ...readdirSync(new URL(`../${commandsDir}`, import.meta.url))
+    .filter((file) => file.endsWith(".ts"))
+    .map((file) => `${commandsDir}/${file}`),
+  "src/server/admin/fourLetter/namesAndWhitelist.ts",
+  "src/server/admin/prometheus/metricTable.ts",
+  "src/server/config/settingsTable.ts",
+].map((path) => fileURLToPath(new URL(`../${path}`, import.meta.url)));
 
 /** Returns the parts of a string literal or of literals joined with `+`. Any other expression gives null. */
 function getLiterals(node) {

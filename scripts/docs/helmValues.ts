@@ -1,5 +1,5 @@
+import { readFileSync } from "node:fs";
 import { formatNotice, formatTable, type GeneratedPages } from "./markdown.ts";
-import { readRepositoryFile } from "./sourceScan.ts";
 
 /** The parts of JSON Schema that the reference displays. */
 interface Schema {
@@ -120,4 +120,9 @@ export function generateHelmValuesReference(): GeneratedPages {
     ]),
   ];
   return { "docs/reference/helm-values.md": `${parts.join("\n\n")}\n` };
+}
+
+/** Reads a file by its path relative to the repository root, with normalized line endings. */
+function readRepositoryFile(path: string): string {
+  return readFileSync(new URL(`../../${path}`, import.meta.url), "utf8").replaceAll("\r\n", "\n");
 }

@@ -1,78 +1,31 @@
-import { readdirSync } from "node:fs";
-import { staticFileNames } from "../../src/console/feed/staticFiles.ts";
+import { gatewayPaths } from "../../src/cli/console/gatewayServer.ts";
+import { publicCommands, znodeListingCommands } from "../../src/cli/observe/accessControl.ts";
+import { environmentFileName, staticFileNames } from "../../src/console/feed/staticFiles.ts";
+import { webSocketPaths } from "../../src/console/feed/webSocketOriginGuard.ts";
 import { probeCommands } from "../../src/console/messages/probe.ts";
+import { adminCommands, getHttpMethod } from "../../src/server/admin/commandRoutes.ts";
 import type { Command } from "../../src/server/admin/commands/commandDefinition.ts";
-import { configurationCommands } from "../../src/server/admin/commands/configuration.ts";
+import { fourLetterTable } from "../../src/server/admin/fourLetter/namesAndWhitelist.ts";
+import { healthCheckByPath } from "../../src/server/admin/healthRoutes.ts";
+import { metricsPath } from "../../src/server/admin/prometheus/exporter.ts";
+import { formatCodeList, formatNotice, formatTable, type GeneratedPages } from "./markdown.ts";
 import {
-  clientCommands,
-  shedConnectionsCommand,
-} from "../../src/server/admin/commands/connectionsAndWatches.ts";
-import { ensembleCommands } from "../../src/server/admin/commands/ensemble.ts";
-import { healthCommands } from "../../src/server/admin/commands/health.ts";
-import { logCommands } from "../../src/server/admin/commands/logging.ts";
-import { restoreCommand, snapshotCommands } from "../../src/server/admin/commands/snapshotAndRestore.ts";
-import { statisticsCommands } from "../../src/server/admin/commands/statistics.ts";
-import { trafficCommands } from "../../src/server/admin/commands/traffic.ts";
-import { FOUR_LETTER_COMMANDS } from "../../src/server/admin/fourLetter/namesAndWhitelist.ts";
-import {
-  commandDescriptions,
   consoleRoutes,
-  fourLetterDescriptions,
   gatewayRoutes,
   healthRoutes,
   metricsRoutes,
   type RouteDescriptions,
-} from "./httpApiDescriptions.ts";
-import { formatNotice, formatTable, type GeneratedPages } from "./markdown.ts";
-import { assertDescribed, formatCodeList, scanSource } from "./sourceScan.ts";
+} from "./routeDescriptions.ts";
 
-const adminDir = "src/server/admin";
 const maxLineLength = 120;
 
-const getKey = ({ method, names }: Command): string => `${method ?? "GET"} ${names[0]}`;
+const getSortKey = (command: Command): string => `${command.names[0]} ${getHttpMethod(command)}`;
+const commands = adminCommands.toSorted((a, b) => (getSortKey(a) < getSortKey(b) ? -1 : 1));
 
-const commands: readonly Command[] = [
-  ...clientCommands,
-  ...configurationCommands,
-  ...ensembleCommands,
-  ...healthCommands,
-  ...logCommands,
-  restoreCommand,
-  shedConnectionsCommand,
-  ...snapshotCommands,
-  ...statisticsCommands,
-  ...trafficCommands,
-].toSorted((a, b) => (`${a.names[0]} ${getKey(a)}` < `${b.names[0]} ${getKey(b)}` ? -1 : 1));
-
-/** Returns the string literals in the constant `name`, which must be a set or an array. */
-function scanList(path: string, name: string): string[] {
-  const [list] = scanSource(path, new RegExp(`const ${name}\\b[^[]*\\[([^\\]]+)\\]`, "g"));
-  return Array.from(list.matchAll(/"([^"]+)"/g), ([, element]) => element);
-}
-
-/** Throws if the code has a command or route without a description, or the other way around. */
-function assertComplete(): void {
-  assertDescribed("AdminServer commands", commands.map(getKey), Object.keys(commandDescriptions));
-  // Detect a list of commands that this file does not import.
-  const definedNames = readdirSync(new URL(`../../${adminDir}/commands`, import.meta.url))
-    .filter((file) => file.endsWith(".ts") && file !== "commandDefinition.ts")
-    .flatMap((file) => scanSource(`${adminDir}/commands/${file}`, /\bnames: \["(\w+)"/g));
-  assertDescribed("AdminServer commands", definedNames, [...new Set(commands.map(({ names }) => names[0]))]);
-
-  const routePattern = /\.add(?:Route|HealthCheck)\((?:[\w"]+, )?"(\/[^"]*)"/g;
-  const healthPaths = scanSource(`${adminDir}/healthRoutes.ts`, routePattern);
-  assertDescribed("health routes", healthPaths, Object.keys(healthRoutes));
-  const metricsPaths = scanSource(`${adminDir}/prometheus/exporter.ts`, routePattern);
-  assertDescribed("metrics routes", metricsPaths, Object.keys(metricsRoutes));
-  const consolePaths = [
-    ...staticFileNames.map((name) => (name === "index.html" ? "/" : `/${name}`)),
-    ...scanSource("src/console/feed/staticFiles.ts", routePattern),
-    ...scanList("src/console/feed/webSocketOriginGuard.ts", "webSocketPaths"),
-  ];
-  assertDescribed("console routes", consolePaths, Object.keys(consoleRoutes));
-  const gatewayPaths = scanSource("src/cli/console/gatewayServer.ts", /\b(?:name|file) [!=]== "([^"]+)"/g);
-  assertDescribed("zabra console routes", gatewayPaths, Object.keys(gatewayRoutes));
-}
+const consolePaths = [
+  ...[...staticFileNames, environmentFileName].map((name) => (name === "index.html" ? "/" : `/${name}`)),
+  ...webSocketPaths,
+];
 
 /** Wraps a paragraph or list item, without breaking inside a code span or a link. */
 function wrap(text: string): string {
@@ -95,33 +48,40 @@ function describeAuthorization(command: Command): string {
 
 function formatCommand(command: Command): string {
   const [name, ...aliases] = command.names;
-  const { summary, parameters, response } = commandDescriptions[getKey(command)];
+  const { description, parameters, response } = command;
   const items = [
     ...(aliases.length > 0
       ? [`${aliases.length === 1 ? "Alias" : "Aliases"}: ${formatCodeList(aliases)}.`]
       : []),
     `Authorization: ${describeAuthorization(command)}.`,
-    ...(parameters === undefined ? [] : [`Parameters: ${parameters}`]),
-    `Response: ${response ?? "Only `command` and `error`."}`,
+    ...(parameters === undefined ? [] : [`Parameters: ${parameters.description}`]),
+    `Response: ${response?.description ?? "Only `command` and `error`."}`,
   ];
   return [
-    `### ${command.method ?? "GET"} /commands/${name}`,
-    wrap("runAlways" in command ? `${summary} Also available during an election.` : summary),
+    `### ${getHttpMethod(command)} /commands/${name}`,
+    wrap("runAlways" in command ? `${description} Also available during an election.` : description),
     items.map((item) => wrap(`- ${item}`)).join("\n"),
   ].join("\n\n");
 }
 
-function formatRoutes(routes: RouteDescriptions): string {
+/** Throws unless `routes` describes exactly the paths that the code serves. */
+function formatRoutes(paths: readonly string[], routes: RouteDescriptions): string {
+  const problems = [
+    ...paths.filter((path) => !(path in routes)).map((path) => `add a description of ${path}`),
+    ...Object.keys(routes)
+      .filter((path) => !paths.includes(path))
+      .map((path) => `remove ${path}, which is not a route`),
+  ];
+  if (problems.length > 0) throw new Error(`scripts/docs/routeDescriptions.ts: ${problems.join("; ")}`);
   const rows = Object.entries(routes).map(([path, cells]) => [`\`${path}\``, ...cells]);
   return formatTable(["Path", "Methods", "Response"], rows);
 }
 
 function formatObserverAccess(): string {
-  const path = "src/cli/observe/accessControl.ts";
   return [
     "- `/livez`, `/readyz` and `/metrics` need no credentials.",
-    `- These commands need no credentials: ${formatCodeList(scanList(path, "publicCommands"))}.`,
-    `- These commands need no credentials if the observer allows anonymous clients to list \`/\`: ${formatCodeList(scanList(path, "znodeListingCommands"))}.`,
+    `- These commands need no credentials: ${formatCodeList([...publicCommands])}.`,
+    `- These commands need no credentials if the observer allows anonymous clients to list \`/\`: ${formatCodeList([...znodeListingCommands])}.`,
     "- `restore` and `shed_connections` always return 403.",
     "- All other commands require the observer's superuser, whatever the ACL of `/` allows.",
   ]
@@ -130,9 +90,8 @@ function formatObserverAccess(): string {
 }
 
 export function generateHttpApiReference(): GeneratedPages {
-  assertComplete();
-  const fourLetterRows = FOUR_LETTER_COMMANDS.map((name) => [`\`${name}\``, fourLetterDescriptions[name]]);
-  const page = `${formatNotice("scripts/docs/httpApi.ts and scripts/docs/httpApiDescriptions.ts")}
+  const fourLetterRows = fourLetterTable.map(({ name, description }) => [`\`${name}\``, description]);
+  const page = `${formatNotice("scripts/docs/httpApi.ts, scripts/docs/routeDescriptions.ts and the commands in src/server/admin")}
 
 # HTTP API reference
 
@@ -202,7 +161,7 @@ ${formatTable(
 
 These routes need no credentials, and respond even when the port is at its connection limit.
 
-${formatRoutes(healthRoutes)}
+${formatRoutes(Object.keys(healthCheckByPath), healthRoutes)}
 
 The body is plain text: \`live\`, \`ready\`, \`not live\` or \`not ready\`, followed by one line for each problem. With
 \`?format=json\` or \`Accept: application/json\`, the body is a JSON object:
@@ -238,14 +197,14 @@ ${commands.map(formatCommand).join("\n\n")}
 The [exporter](../monitoring/README.md#prometheus-and-grafana) needs no credentials. With \`metricsProvider.httpsPort\`,
 it can require a client certificate.
 
-${formatRoutes(metricsRoutes)}
+${formatRoutes([metricsPath], metricsRoutes)}
 
 ## Console
 
 If the [console](../console.md) is enabled, the AdminServer also serves these routes. The GET routes need no
 credentials. A WebSocket is rejected with status 403 if its \`Origin\` is not a known name of the server.
 
-${formatRoutes(consoleRoutes)}
+${formatRoutes(consolePaths, consoleRoutes)}
 
 ## Console gateway
 
@@ -257,7 +216,7 @@ generates the secret at startup and prints the URL. It rejects a request with st
 
 Under that prefix, the gateway serves the console page, its static files and these routes:
 
-${formatRoutes(gatewayRoutes)}
+${formatRoutes(Object.values(gatewayPaths), gatewayRoutes)}
 
 \`word.json\` accepts ${formatCodeList(probeCommands)}.
 

@@ -12,3 +12,8 @@ export function formatTable(header: readonly string[], rows: readonly (readonly 
   const formatRow = (cells: readonly string[]): string => `| ${cells.map(formatCell).join(" | ")} |`;
   return [formatRow(header), `|${"---|".repeat(header.length)}`, ...rows.map(formatRow)].join("\n");
 }
+
+/** Formats names as a comma-separated list of code spans. */
+export function formatCodeList(names: readonly string[]): string {
+  return names.map((name) => `\`${name}\``).join(", ");
+}

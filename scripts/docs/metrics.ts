@@ -1,57 +1,86 @@
-import { getConstantMetrics, ServerMetrics } from "../../src/core/metrics/serverMetrics.ts";
-import { alwaysZeroMetrics, jvmOnlyMetrics } from "../../test/harness/metricNames.ts";
-import { formatNotice, formatTable, type GeneratedPages } from "./markdown.ts";
+import { observerMetrics } from "../../src/cli/observe/metrics.ts";
+import { observerStates, type ReportLine } from "../../src/cli/observe/outputFormat.ts";
+import type { MetricDefinition } from "../../src/core/metrics/metricDefinition.ts";
 import {
-  exporterSections,
-  mntrOnlySection,
-  observerEvents,
-  observerSection,
-  sharedSections,
-  type MetricSection,
-} from "./metricDescriptions.ts";
-import { assertDescribed, formatCodeList, scanSource } from "./sourceScan.ts";
+  clientMetrics,
+  ensembleMetrics,
+  mntrOnlyMetrics,
+  pipelineMetrics,
+  requestTypeMetrics,
+  storageMetrics,
+  throttleMetrics,
+  treeMetrics,
+} from "../../src/core/metrics/metricTable.ts";
+import { getConstantMetrics, ServerMetrics } from "../../src/core/metrics/serverMetrics.ts";
+import { healthMetrics, processMetrics } from "../../src/server/admin/prometheus/metricTable.ts";
+import { jvmOnlyMetrics } from "../../test/harness/metricNames.ts";
+import { formatCodeList, formatNotice, formatTable, type GeneratedPages } from "./markdown.ts";
 
-const mntrFile = "src/core/metrics/mntr.ts";
-const exporterFile = "src/server/admin/prometheus/exporter.ts";
-const processFile = "src/server/admin/prometheus/processMetrics.ts";
-const observerMetricsFile = "src/cli/observe/metrics.ts";
-const observerStatusFile = "src/cli/observe/outputFormat.ts";
-
-const typeByKind = { counter: "counter", summary: "summary", percentiles: "percentile summary" } as const;
-
-/** Returns the type of every metric, by name. */
-function collectTypes(metrics: ServerMetrics): Map<string, string> {
-  const types = new Map<string, string>();
-  const addAll = (names: readonly string[], type: string): void => {
-    for (const name of names) types.set(name, type);
-  };
-  for (const metric of metrics.collect())
-    types.set(
-      metric.name,
-      metric.kind === "set" ? `keyed ${typeByKind[metric.template.kind]}` : typeByKind[metric.kind],
-    );
-  addAll(scanSource(mntrFile, /\bwrite(?:Integer|Double|Optional)\(\s*"(\w+)"/g), "gauge");
-  addAll(scanSource(mntrFile, /\bdumpNamespaceGauge\(\s*"(\w+)"/g), "keyed gauge");
-  // The exporter reports only what dumpGauges writes, so the keys that dumpMonitor writes itself are
-  // mntr-only.
-  for (const name of scanSource(mntrFile, /\bwriteString\("(\w+)"/g)) types.set(`zk_${name}`, "text");
-  if (types.delete("observer_master_id")) types.set("zk_observer_master_id", "gauge");
-  for (const file of [exporterFile, processFile, observerMetricsFile])
-    for (const name of scanSource(file, /"((?:zabra|jvm|process)_\w+)"/g))
-      types.set(name, name.endsWith("_total") ? "counter" : "gauge");
-  addAll(scanSource(exporterFile, /\bformatHistogram\(\s*"(\w+)"/g), "histogram");
-  addAll(scanSource(processFile, /"(\w+)";\s+let text = formatFamilyHeader\(name, "summary"/g), "summary");
-  return types;
+interface MetricSection {
+  readonly title: string;
+  readonly introduction?: string;
+  readonly metrics: Readonly<Record<string, MetricDefinition>>;
+  /** Displayed before each name. */
+  readonly prefix?: string;
 }
 
+export const metricSections: readonly MetricSection[] = [
+  {
+    title: "Health and latency",
+    introduction:
+      "These metrics are specific to Zabra, and are not in `mntr`. The histogram buckets range from 50 µs to 10 s.",
+    metrics: healthMetrics,
+  },
+  {
+    title: "Process",
+    introduction:
+      "These metrics have the names that the Prometheus Java client uses, but describe the Node.js process. They are\n" +
+      "not in `mntr`. To omit them, set `metricsProvider.exportJvmInfo=false`.",
+    metrics: processMetrics,
+  },
+  { title: "Clients and requests", metrics: clientMetrics },
+  { title: "Requests by type", metrics: requestTypeMetrics },
+  { title: "Throttling", metrics: throttleMetrics },
+  { title: "Znodes, watches and quotas", metrics: treeMetrics },
+  { title: "Storage and runtime", metrics: storageMetrics },
+  { title: "Ensemble", metrics: ensembleMetrics },
+  {
+    title: "Request pipeline",
+    introduction:
+      "These metrics are named after ZooKeeper's request processors. Zabra reports the equivalent step of its own\n" +
+      "pipeline. A standalone server has no commit step, so its commit and session queue metrics stay at zero.",
+    metrics: pipelineMetrics,
+  },
+  { title: "Keys only in mntr", metrics: mntrOnlyMetrics, prefix: "zk_" },
+  {
+    title: "Observer metrics",
+    introduction:
+      "[`zabra observe`](../observing.md) serves `/metrics` on its AdminServer port. It reports the following metrics in\n" +
+      "addition to the server metrics. It omits the `*_per_namespace` samples unless anonymous clients can list `/`.",
+    metrics: observerMetrics,
+  },
+];
+
+type ObserverEvent = Extract<ReportLine, { event: string }>["event"];
+
+/** The fields and meaning of each `event` line of `zabra observe`. */
+const observerEvents: Readonly<Record<ObserverEvent, readonly [fields: string, meaning: string]>> = {
+  leader: ["`leader`", "The observer follows this leader. `null` means that it has lost the leader."],
+  members: ["`voters`", "The IDs of the voters have changed."],
+  proof: ["`proof`", "The leader sends no digests, so the observer verifies its tree by `reads` instead."],
+  unproven: ["`zxid`", "No digest has matched for a minute, and the leader has not been idle."],
+  waiting: ["`until`", "The observer needs another snapshot, and waits because the limit is one per hour."],
+  "voters-differ": [
+    "`zxid`, `groups`, `servers`, `outliers`, `path`",
+    "The voters have different trees. `groups` lists their IDs, grouped by identical tree, and `servers` has the first ID of each group.",
+  ],
+  different: [
+    "`zxid`, `servers`, `outliers`, `path`",
+    "The observer's tree differs from the trees of `servers`. The observer then exits with code 22.",
+  ],
+};
+
 function formatObserverEvents(): string {
-  assertDescribed(
-    "observer events",
-    scanSource(observerStatusFile, /\bevent: "([\w-]+)"/g),
-    Object.keys(observerEvents),
-  );
-  const [stateList] = scanSource(observerStatusFile, /const observerStates = \[([^\]]+)\]/g);
-  const states = Array.from(stateList.matchAll(/"([\w-]+)"/g), ([, state]) => state);
   const eventRows = Object.entries(observerEvents).map(([name, cells]) => [`\`${name}\``, ...cells]);
   return `## Observer events
 
@@ -76,7 +105,7 @@ ${formatTable(
   ],
 )}
 
-The states are ${formatCodeList(states)}.
+The states are ${formatCodeList(observerStates)}.
 See [Observing](../observing.md) for what they mean.
 
 All other lines have an \`event\` field:
@@ -129,25 +158,16 @@ dashboards keep working:
 - **Samples are always zero** marks a summary whose count grows as in ZooKeeper, but whose values are all 0.`;
 
 export function generateMetricsReference(): GeneratedPages {
-  const metrics = new ServerMetrics(() => 0);
-  const types = collectTypes(metrics);
-  const zeroSampleNames = new Set(getConstantMetrics(metrics).map(([{ name }]) => name));
-  const sections = [...exporterSections, ...sharedSections, mntrOnlySection, observerSection];
-  assertDescribed(
-    "metrics",
-    types.keys(),
-    sections.flatMap((section) => Object.keys(section.metrics)),
-  );
-
-  const formatMarker = (name: string): string => {
-    if (alwaysZeroMetrics.includes(name)) return "**Always zero.** ";
+  const zeroSampleNames = new Set(getConstantMetrics(new ServerMetrics(() => 0)).map(([{ name }]) => name));
+  const formatMarker = ({ name, options }: MetricDefinition): string => {
+    if (options.isAlwaysZero === true) return "**Always zero.** ";
     return zeroSampleNames.has(name) ? "**Samples are always zero.** " : "";
   };
   const formatSection = (section: MetricSection): string => {
-    const rows = Object.entries(section.metrics).map(([name, description]) => [
-      `\`${name}\``,
-      types.get(name) ?? "",
-      formatMarker(name) + description,
+    const rows = Object.values(section.metrics).map((metric) => [
+      `\`${section.prefix ?? ""}${metric.name}\``,
+      metric.type,
+      formatMarker(metric) + metric.options.description,
     ]);
     const paragraphs = section.introduction === undefined ? [] : [section.introduction];
     return [`## ${section.title}`, ...paragraphs, formatTable(["Name", "Type", "Meaning"], rows)].join(
@@ -155,9 +175,11 @@ export function generateMetricsReference(): GeneratedPages {
     );
   };
   const parts = [
-    formatNotice("scripts/docs/metrics.ts and scripts/docs/metricDescriptions.ts"),
+    formatNotice(
+      "scripts/docs/metrics.ts, src/core/metrics/metricTable.ts, src/server/admin/prometheus/metricTable.ts and src/cli/observe/metrics.ts",
+    ),
     introduction,
-    ...sections.map(formatSection),
+    ...metricSections.map(formatSection),
     formatObserverEvents(),
     "## ZooKeeper metrics that Zabra does not report",
     "These JVM metrics have no equivalent in Node.js:",

@@ -1,12 +1,13 @@
+import { splitWithoutAddedMetrics } from "./metricNames.ts";
+
 /**
  * Masks variable values so that output from different servers or times can be compared. The placeholders are
  * `<N>` for an integer, `<D>` for a decimal, `<H>` for a hexadecimal number, `<ADDRESS>`, `<DATE>`, `<VALUE>`
  * for machine-specific values, and `<VERSION>` for a 3.9 release in ZooKeeper's format. Placeholders in the
- * golden files are normalized in the same way. Counters that exist only in ZooKeeper 3.10 are removed.
+ * golden files are normalized in the same way. Metrics that ZooKeeper 3.9 does not have are removed.
  */
 export function maskText(text: string): string {
-  const lines = text.split("\n").filter((line) => !/^zk_(op_count|ttl_node)_/.test(line));
-  return lines.map(maskLine).join("\n");
+  return splitWithoutAddedMetrics(text).map(maskLine).join("\n");
 }
 
 const versionPattern = /3\.9\.\d+-[0-9a-f]{40}, built on \d{4}-\d\d-\d\d \d\d:\d\d UTC$/;

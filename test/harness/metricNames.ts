@@ -1,4 +1,7 @@
 import { readFileSync } from "node:fs";
+import type { MetricDefinition } from "../../src/core/metrics/metricDefinition.ts";
+import { metricTable } from "../../src/core/metrics/metricTable.ts";
+import { healthMetrics, processMetrics } from "../../src/server/admin/prometheus/metricTable.ts";
 
 /** A metric name recorded from ZooKeeper's exporter. */
 export interface RecordedMetric {
@@ -40,15 +43,35 @@ export const jvmOnlyMetrics: readonly string[] = [
   "jvm_threads_state",
 ];
 
+/** The metrics that a server's exporter can report. */
+export const exportedMetrics: readonly MetricDefinition[] = [
+  metricTable,
+  healthMetrics,
+  processMetrics,
+].flatMap((table) => Object.values(table));
+
 /** Metrics that are always 0. See spec/metrics.md#stay for the reasons. */
-export const alwaysZeroMetrics: readonly string[] = [
-  "add_dead_watcher_stall_time",
-  "concurrent_request_processing_in_commit_processor",
-  "requests_not_forwarded_to_commit_processor",
-  "response_packet_cache_hits",
-  "response_packet_cache_misses",
-  "response_packet_get_children_cache_hits",
-  "response_packet_get_children_cache_misses",
-  "skip_learner_request_to_next_processor_count",
-  "unrecoverable_error_count",
-];
+export const alwaysZeroMetrics: readonly string[] = exportedMetrics
+  .filter(({ options }) => options.isAlwaysZero === true)
+  .map(({ name }) => name)
+  .toSorted();
+
+const addedMetrics = exportedMetrics.filter(({ origin }) => origin !== "zk3.9");
+
+/**
+ * Returns whether a metric is declared as one that ZooKeeper 3.9 does not have.
+ *
+ * @param key A Prometheus family name, or an `mntr` key without `zk_`.
+ */
+export function isAddedMetric(key: string): boolean {
+  return addedMetrics.some(({ name, type }) => {
+    if (key === name) return true;
+    if (type.startsWith("keyed")) return key.endsWith(`_${name}`);
+    return type.endsWith("summary") && key.replace(/^(avg|min|max|cnt|sum|p\d+)_/, "") === name;
+  });
+}
+
+/** Splits text into lines, and omits the `mntr` lines of metrics that ZooKeeper 3.9 does not have. */
+export function splitWithoutAddedMetrics(text: string): string[] {
+  return text.split("\n").filter((line) => !isAddedMetric(/^zk_(.*)\t/.exec(line)?.[1] ?? ""));
+}

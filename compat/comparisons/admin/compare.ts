@@ -10,6 +10,7 @@ import {
   type HttpRequestOptions,
   type HttpResponse,
 } from "../../../test/harness/httpClient.ts";
+import { isAddedMetric } from "../../../test/harness/metricNames.ts";
 import { printTotals, recordResult } from "../../../test/harness/results.ts";
 import { LaunchedServer } from "../fourletter/launchedServer.ts";
 import { SetupSession } from "../fourletter/setupSession.ts";
@@ -63,13 +64,13 @@ const formatResponse = ({ status, headers, body }: HttpResponse, ignoreOrder: bo
 };
 
 /**
- * Returns the sorted field names and types in a response shape. Omits per-namespace, per-operation and TTL
- * metrics, which appear only after their first sample.
+ * Returns the sorted field names and types in a response shape. Omits per-namespace metrics, which appear
+ * only after their first sample, and metrics that ZooKeeper 3.9 does not have.
  */
 function collectFieldNames(shape: unknown): string[] {
   const names = Array.isArray(shape) ? shape.flatMap(collectFieldNames) : [String(shape)];
   return Array.from(new Set(names))
-    .filter((name) => !/namespace|op_count|ttl_node/.test(name))
+    .filter((name) => !name.includes("namespace") && !isAddedMetric(name))
     .sort();
 }
 

@@ -7,7 +7,7 @@ import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { findFreePort } from "../../../test/harness/freePorts.ts";
-import { jvmOnlyMetrics } from "../../../test/harness/metricNames.ts";
+import { isAddedMetric, jvmOnlyMetrics } from "../../../test/harness/metricNames.ts";
 import { encodeCreateBody, encodeInt, encodeString, RawClient } from "../../../test/harness/rawClient.ts";
 import { fail, printTotals, recordResult } from "../../../test/harness/results.ts";
 import { LaunchedServer } from "../fourletter/launchedServer.ts";
@@ -202,10 +202,7 @@ for (const [name, kind] of apacheScrape.kinds)
       `${name}: ZooKeeper ${kind}, Zabra ${zabraScrape.kinds.get(name) ?? "none"}`,
     );
 for (const name of zabraScrape.kinds.keys())
-  check(
-    apacheScrape.kinds.has(name) || /^(zabra_|op_count|ttl_node)/.test(name),
-    `${name}: exported only by Zabra`,
-  );
+  check(apacheScrape.kinds.has(name) || isAddedMetric(name), `${name}: exported only by Zabra`);
 for (const name of comparableMetrics) {
   const [apacheValue, zabraValue] = [apacheScrape.values.get(name), zabraScrape.values.get(name)];
   check(

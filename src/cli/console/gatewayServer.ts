@@ -3,7 +3,12 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { WebSocketServer } from "ws";
-import { sendConsoleJson, sendStaticFile, staticFileNames } from "../../console/feed/staticFiles.ts";
+import {
+  environmentFileName,
+  sendConsoleJson,
+  sendStaticFile,
+  staticFileNames,
+} from "../../console/feed/staticFiles.ts";
 import type { ConsoleEnvironment } from "../../console/messages/environment.ts";
 import { probeCommands, type CommandResponse } from "../../console/messages/probe.ts";
 import {
@@ -19,6 +24,14 @@ import type { EnsembleTarget } from "./ensembleTarget.ts";
 import { maxRelayBytes, SessionRelay } from "./sessionRelay.ts";
 
 const maxConnections = 500;
+
+/** The routes under an ensemble's URL, other than the static files. */
+export const gatewayPaths = {
+  environment: environmentFileName,
+  servers: "servers.json",
+  command: "word.json",
+  webSocket: "zk",
+} as const;
 
 /** The parsed target of an HTTP request. */
 interface RequestTarget {
@@ -113,9 +126,10 @@ export class GatewayServer {
       return sendText(response, 405, "only GET and HEAD are allowed");
     const name = file === "" ? "index.html" : file;
     if (staticFileNames.includes(name)) return sendStaticFile({ request, response }, name, []);
-    if (name === "servers.json") return sendConsoleJson(response, await ensemble.getStatus());
-    if (name === "word.json") return sendConsoleJson(response, await runFourLetterCommand(ensemble, query));
-    if (name !== "place.json") return sendText(response, 404, "not found");
+    if (name === gatewayPaths.servers) return sendConsoleJson(response, await ensemble.getStatus());
+    if (name === gatewayPaths.command)
+      return sendConsoleJson(response, await runFourLetterCommand(ensemble, query));
+    if (name !== gatewayPaths.environment) return sendText(response, 404, "not found");
     const gateway = { ...ensemble.info, ensembles: this.#ensembles.map((entry) => entry.name) };
     sendConsoleJson(response, { isReadOnly: this.#isReadOnly, gateway } satisfies ConsoleEnvironment);
   }
@@ -124,7 +138,7 @@ export class GatewayServer {
     socket.on("error", () => undefined);
     try {
       const { ensemble, file } = this.#authorize(request);
-      if (file !== "zk") return rejectWebSocket(socket, 404, "not found");
+      if (file !== gatewayPaths.webSocket) return rejectWebSocket(socket, 404, "not found");
       this.#webSocketServer.handleUpgrade(
         request,
         socket,

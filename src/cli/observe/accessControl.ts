@@ -29,7 +29,7 @@ const restrictionReasons = {
  * AdminServer commands that reveal neither paths nor session IDs. Session IDs are sensitive because session
  * passwords can be derived from them.
  */
-const publicCommands: ReadonlySet<string> = new Set([
+export const publicCommands: ReadonlySet<string> = new Set([
   "ruok",
   "server_stats",
   "is_read_only",
@@ -39,7 +39,7 @@ const publicCommands: ReadonlySet<string> = new Set([
 /**
  * AdminServer commands that reveal znode names, but only names that an anonymous client could list anyway.
  */
-const znodeListingCommands: ReadonlySet<string> = new Set(["monitor", "hot_paths"]);
+export const znodeListingCommands: ReadonlySet<string> = new Set(["monitor", "hot_paths"]);
 
 interface AccessPolicyOptions {
   /** The address that the observer listens on. */

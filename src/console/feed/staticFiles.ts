@@ -29,6 +29,9 @@ const isCrossOriginFile = (name: string): boolean => name === "client.js";
 /** The file names that `sendStaticFile` accepts. */
 export const staticFileNames: readonly string[] = Object.keys(contentTypes);
 
+/** The file that has the `ConsoleEnvironment`. */
+export const environmentFileName = "place.json";
+
 let filesPromise: Promise<ReadonlyMap<string, StaticFile>> | null = null;
 
 /**
@@ -55,7 +58,7 @@ export function addConsoleRoutes(
       (exchange) => sendStaticFile(exchange, name, webSocketUrls),
       { skipsHostCheck: isCrossOriginFile(name) },
     );
-  router.addRoute("GET", "/place.json", ({ response }) => sendConsoleJson(response, environment));
+  router.addRoute("GET", `/${environmentFileName}`, ({ response }) => sendConsoleJson(response, environment));
 }
 
 /**

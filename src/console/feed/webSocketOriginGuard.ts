@@ -13,7 +13,7 @@ import { LogRateLimiter } from "../../util/logRateLimiter.ts";
 import type { WebSocketRouter } from "./webSocketServer.ts";
 
 /** Endpoints for the client protocol and the console feed. */
-const webSocketPaths: ReadonlySet<string> = new Set(["/zk", "/console/feed"]);
+export const webSocketPaths: ReadonlySet<string> = new Set(["/zk", "/console/feed"]);
 
 /**
  * Checks the origin of WebSocket upgrades, because browsers do not apply the same-origin policy to them. The

@@ -1,6 +1,9 @@
 import { iterateInJavaMapOrder } from "../jvm/iterationOrder.ts";
 import { FULL_VERSION } from "./apacheVersion.ts";
+import { sortInMntrOrder, type MetricDefinition } from "./metricDefinition.ts";
+import { metricTable, mntrOnlyMetrics } from "./metricTable.ts";
 import type { MetricWriter } from "./metricTypes.ts";
+import type { MetricGroup } from "./serverMetrics.ts";
 import type { QuotaGauges, ServerGauges, ServerView } from "./serverView.ts";
 
 /** Number of per-namespace quota values to write before yielding. */
@@ -11,11 +14,14 @@ const namespacesPerStep = 64;
  * periodically so that the caller can pause; see `Steps`.
  */
 export function* dumpMonitor(view: ServerView, writer: MetricWriter): Generator<undefined> {
-  writer.writeString("version", FULL_VERSION);
-  writer.writeString("server_state", view.mode ?? "null");
-  if (view.peerState !== null) writer.writeString("peer_state", view.peerState);
-  if (view.observerMasterId !== null) writer.writeInteger("observer_master_id", view.observerMasterId);
-  yield* dumpGauges(view, writer);
+  const { version, serverState, peerState, observerMasterId } = mntrOnlyMetrics;
+  writer.writeString(version.name, FULL_VERSION);
+  writer.writeString(serverState.name, view.mode ?? "null");
+  if (view.peerState !== null) writer.writeString(peerState.name, view.peerState);
+  if (view.observerMasterId !== null) writer.writeInteger(observerMasterId.name, view.observerMasterId);
+  yield* readGauges(view, ({ name, options }, value) =>
+    options.isDouble === true ? writer.writeDouble(name, value) : writer.writeInteger(name, value),
+  );
   for (const quotas of view.getQuotaGauges()) {
     if (quotas === undefined) yield undefined;
     else yield* dumpQuotaGauges(quotas, writer);
@@ -23,71 +29,89 @@ export function* dumpMonitor(view: ServerView, writer: MetricWriter): Generator<
   yield* view.metrics.dumpInSteps(writer);
 }
 
-/**
- * Writes all gauges except the quota gauges. The order matches the hash map iteration order on a ZooKeeper
- * leader. Other roles write a subset in the same order.
- */
-export function* dumpGauges(view: ServerView, writer: MetricWriter): Generator<undefined> {
-  for (const gauges of view.getGauges()) {
-    if (gauges === undefined) yield undefined;
-    else writeGauges(view, gauges, writer);
-  }
-}
+/** Returns a gauge's value, or nothing if the server's role does not have the gauge. */
+type GaugeReader = (sources: {
+  readonly view: ServerView;
+  readonly gauges: ServerGauges;
+  readonly quorum: ReturnType<ServerView["getQuorumGauges"]>;
+}) => number | null | undefined;
 
-function writeGauges(view: ServerView, gauges: ServerGauges, writer: MetricWriter): void {
-  const { stats, proposalStats } = view;
-  const { requestLatency, clientResponseStats } = stats;
-  const quorum = view.getQuorumGauges();
-  const leader = quorum?.leader ?? null;
-  const writeOptional = (name: string, value: number | null | undefined): void => {
-    if (value !== null && value !== undefined) writer.writeInteger(name, value);
-  };
-  writer.writeInteger("ephemerals_count", gauges.ephemeralsCount);
-  writer.writeInteger("num_alive_connections", view.connectionCount);
-  writer.writeDouble("avg_latency", requestLatency.avg);
-  writeOptional("min_proposal_size", proposalStats?.min);
-  writer.writeInteger("outstanding_requests", view.outstandingRequests);
-  writer.writeInteger("znode_count", view.nodeCount);
-  writer.writeInteger("global_sessions", gauges.globalSessions);
-  writer.writeInteger("non_mtls_remote_conn_count", stats.nonMtlsRemoteConnCount);
-  writer.writeInteger("last_client_response_size", clientResponseStats.last);
-  writer.writeInteger("packets_sent", stats.packetsSent);
-  writer.writeInteger("packets_received", stats.packetsReceived);
-  writeOptional("max_proposal_size", proposalStats?.max);
-  writer.writeInteger("max_client_response_size", clientResponseStats.max);
-  writeOptional("synced_followers", leader?.syncedFollowers);
-  writer.writeDouble("connection_drop_probability", gauges.connectionDropProbability);
-  writer.writeInteger("watch_count", gauges.watchCount);
-  writeOptional("synced_non_voting_followers", leader?.syncedNonVotingFollowers);
-  writeOptional("synced_observers", quorum?.syncedObservers);
-  writer.writeInteger("auth_failed_count", stats.authFailedCount);
-  writer.writeInteger("min_latency", requestLatency.min);
-  writer.writeInteger("max_file_descriptor_count", gauges.maxFileDescriptorCount);
-  writer.writeInteger("approximate_data_size", gauges.approximateDataSize);
-  writer.writeInteger("open_file_descriptor_count", gauges.openFileDescriptorCount);
-  writeOptional("last_proposal_size", proposalStats?.last);
-  writeOptional("pending_syncs", leader?.pendingSyncs);
-  writeOptional("leader_uptime", leader?.leaderUptimeMs);
-  writer.writeInteger("local_sessions", gauges.localSessions);
-  writer.writeInteger("uptime", view.uptimeMs);
-  writer.writeInteger("max_latency", requestLatency.max);
-  writer.writeInteger("outstanding_tls_handshake", gauges.outstandingTlsHandshake);
-  writeOptional("learners", leader?.learners);
-  writer.writeInteger("min_client_response_size", clientResponseStats.min);
-  writer.writeInteger("non_mtls_local_conn_count", stats.nonMtlsLocalConnCount);
-  writeOptional("quorum_size", quorum?.quorumSize);
+const gaugeReaders: Readonly<Record<string, GaugeReader>> = {
+  uptime: ({ view }) => view.uptimeMs,
+  numAliveConnections: ({ view }) => view.connectionCount,
+  globalSessions: ({ gauges }) => gauges.globalSessions,
+  localSessions: ({ gauges }) => gauges.localSessions,
+  packetsReceived: ({ view }) => view.stats.packetsReceived,
+  packetsSent: ({ view }) => view.stats.packetsSent,
+  outstandingRequests: ({ view }) => view.outstandingRequests,
+  avgLatency: ({ view }) => view.stats.requestLatency.avg,
+  minLatency: ({ view }) => view.stats.requestLatency.min,
+  maxLatency: ({ view }) => view.stats.requestLatency.max,
+  lastClientResponseSize: ({ view }) => view.stats.clientResponseStats.last,
+  minClientResponseSize: ({ view }) => view.stats.clientResponseStats.min,
+  maxClientResponseSize: ({ view }) => view.stats.clientResponseStats.max,
+  connectionDropProbability: ({ gauges }) => gauges.connectionDropProbability,
+  authFailedCount: ({ view }) => view.stats.authFailedCount,
+  nonMtlsLocalConnCount: ({ view }) => view.stats.nonMtlsLocalConnCount,
+  nonMtlsRemoteConnCount: ({ view }) => view.stats.nonMtlsRemoteConnCount,
+  outstandingTlsHandshake: ({ gauges }) => gauges.outstandingTlsHandshake,
+  znodeCount: ({ view }) => view.nodeCount,
+  ephemeralsCount: ({ gauges }) => gauges.ephemeralsCount,
+  approximateDataSize: ({ gauges }) => gauges.approximateDataSize,
+  watchCount: ({ gauges }) => gauges.watchCount,
+  openFileDescriptorCount: ({ gauges }) => gauges.openFileDescriptorCount,
+  maxFileDescriptorCount: ({ gauges }) => gauges.maxFileDescriptorCount,
+  quorumSize: ({ quorum }) => quorum?.quorumSize,
+  learners: ({ quorum }) => quorum?.leader?.learners,
+  syncedFollowers: ({ quorum }) => quorum?.leader?.syncedFollowers,
+  syncedNonVotingFollowers: ({ quorum }) => quorum?.leader?.syncedNonVotingFollowers,
+  syncedObservers: ({ quorum }) => quorum?.syncedObservers,
+  leaderUptime: ({ quorum }) => quorum?.leader?.leaderUptimeMs,
+  pendingSyncs: ({ quorum }) => quorum?.leader?.pendingSyncs,
+  lastProposalSize: ({ view }) => view.proposalStats?.last,
+  minProposalSize: ({ view }) => view.proposalStats?.min,
+  maxProposalSize: ({ view }) => view.proposalStats?.max,
+} satisfies MetricGroup<"gauge", GaugeReader>;
+
+/** Sorted on first use, to keep the sorting out of startup. */
+let orderedGauges: readonly (MetricDefinition & { readonly read: GaugeReader })[] | null = null;
+
+/**
+ * Reads all gauges except the quota gauges. The order matches the hash map iteration order on a ZooKeeper
+ * leader. Other roles have a subset in the same order.
+ */
+export function* readGauges(
+  view: ServerView,
+  onValue: (gauge: MetricDefinition, value: number) => void,
+): Generator<undefined> {
+  orderedGauges ??= sortInMntrOrder(
+    Object.entries(metricTable)
+      .filter(([, { type }]) => type === "gauge")
+      .map(([key, gauge]) => ({ ...gauge, read: gaugeReaders[key] })),
+  );
+  for (const gauges of view.getGauges()) {
+    if (gauges === undefined) {
+      yield undefined;
+      continue;
+    }
+    const sources = { view, gauges, quorum: view.getQuorumGauges() };
+    for (const gauge of orderedGauges) {
+      const value = gauge.read(sources);
+      if (value !== null && value !== undefined) onValue(gauge, value);
+    }
+  }
 }
 
 function* dumpQuotaGauges(quotas: QuotaGauges, writer: MetricWriter): Generator<undefined> {
   const { bytesLimits, countUsages, countLimits, bytesUsages } = quotas;
-  yield* dumpNamespaceGauge("quota_bytes_limit_per_namespace", bytesLimits, writer);
-  yield* dumpNamespaceGauge("quota_count_usage_per_namespace", countUsages, writer);
-  yield* dumpNamespaceGauge("quota_count_limit_per_namespace", countLimits, writer);
-  yield* dumpNamespaceGauge("quota_bytes_usage_per_namespace", bytesUsages, writer);
+  yield* dumpNamespaceGauge(metricTable.quotaBytesLimitPerNamespace, bytesLimits, writer);
+  yield* dumpNamespaceGauge(metricTable.quotaCountUsagePerNamespace, countUsages, writer);
+  yield* dumpNamespaceGauge(metricTable.quotaCountLimitPerNamespace, countLimits, writer);
+  yield* dumpNamespaceGauge(metricTable.quotaBytesUsagePerNamespace, bytesUsages, writer);
 }
 
 function* dumpNamespaceGauge(
-  name: string,
+  { name }: MetricDefinition,
   valueByNamespace: ReadonlyMap<string, bigint>,
   writer: MetricWriter,
 ): Generator<undefined> {

@@ -23,7 +23,7 @@ import type { HostCheck, HttpExchange, HttpMethod, HttpRouter } from "./http/rou
 import { sendJson, type JsonField } from "./json.ts";
 
 /** All AdminServer commands. Commands that share a name use different HTTP methods. */
-const commands: readonly Command[] = [
+export const adminCommands: readonly Command[] = [
   ...clientCommands,
   ...configurationCommands,
   ...ensembleCommands,
@@ -41,11 +41,11 @@ const commands: readonly Command[] = [
  * different method.
  */
 function findCommand(name: string, method: HttpMethod): Command | undefined {
-  const candidates = commands.filter(({ names }) => names.includes(name));
+  const candidates = adminCommands.filter(({ names }) => names.includes(name));
   return candidates.find((command) => getHttpMethod(command) === method) ?? candidates.at(0);
 }
 
-function getHttpMethod({ method }: Command): HttpMethod {
+export function getHttpMethod({ method }: Command): HttpMethod {
   return method ?? "GET";
 }
 
@@ -76,7 +76,7 @@ export function addCommandRoutes(
 
 /** Sends an HTML page with links to all commands. */
 function sendCommandList({ response }: HttpExchange, url: string): void {
-  const names = Array.from(new Set(commands.map(({ names: [name] }) => name))).sort();
+  const names = Array.from(new Set(adminCommands.map(({ names: [name] }) => name))).sort();
   const links = names.map((name) => `<a href="${escapeHtml(`${url}/${name}`)}">${name}</a>\n<br/>\n`);
   response.setHeader("Content-Type", "text/html; charset=utf-8");
   response.setHeader("X-Content-Type-Options", "nosniff");

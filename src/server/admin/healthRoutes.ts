@@ -119,17 +119,15 @@ function collectHealthInputs(sources: HealthSources): HealthInputs {
   };
 }
 
+export const healthCheckByPath = { "/livez": getLiveness, "/readyz": getReadiness };
+
 /**
  * Serves `/livez` and `/readyz`, which respond with status 200 or 503 and the reasons. The body is JSON for
  * `?format=json` or `Accept: application/json`, and plain text otherwise.
  */
 export function addHealthRoutes(router: HttpRouter, context: AdminContext): void {
-  router.addHealthCheck("/livez", (exchange) =>
-    sendHealth(exchange, getLiveness(context.getHealthSources())),
-  );
-  router.addHealthCheck("/readyz", (exchange) =>
-    sendHealth(exchange, getReadiness(context.getHealthSources())),
-  );
+  for (const [path, getHealth] of Object.entries(healthCheckByPath))
+    router.addHealthCheck(path, (exchange) => sendHealth(exchange, getHealth(context.getHealthSources())));
 }
 
 function sendHealth({ request, response, query }: HttpExchange, health: HealthResponse): void {

@@ -73,7 +73,8 @@ export class QuotaReporter {
    */
   reportViolation(path: string, prefix: string, message: string, isHardLimit: boolean): void {
     const namespace = getTopNamespace(path);
-    if (isHardLimit && namespace !== null) this.#metrics.quotaExceededErrorPerNamespace.add(namespace, 1);
+    if (isHardLimit && namespace !== null)
+      this.#metrics.sets.quotaExceededErrorPerNamespace.add(namespace, 1);
     const nowMs = this.#clock.monotonicMs;
     if (nowMs < this.#nextReportMs) {
       this.#suppressedCount++;

@@ -78,6 +78,11 @@ interface CommandBase {
   readonly names: readonly [string, ...string[]];
   /** The HTTP method. Defaults to GET. */
   readonly method?: "POST";
+  /** Markdown for docs/reference/http-api.md. The bundles omit all `description` fields. */
+  readonly description: string;
+  readonly parameters?: { readonly description: string };
+  /** The response fields other than `command` and `error`. */
+  readonly response?: { readonly description: string };
   /**
    * Whether the command changes state without requiring authentication. Cross-site requests for such commands
    * must be rejected.

@@ -8,9 +8,15 @@ import { redactConfig, redactValue } from "../responseRedaction.ts";
 import type { Command } from "./commandDefinition.ts";
 
 export const configurationCommands: readonly Command[] = [
-  /** Returns the effective settings (ZooKeeperServerConf.toMap). */
+  // The fields match ZooKeeperServerConf.toMap.
   {
     names: ["configuration", "conf", "config"],
+    description: "Returns the main settings of the server.",
+    response: {
+      description:
+        "`client_port`, `data_dir`, `data_log_dir`, `tick_time`, `max_client_cnxns`, " +
+        "`min_session_timeout`, `max_session_timeout`, `server_id` and `client_port_listen_backlog`.",
+    },
     runWhenServing(view) {
       const conf = view.getConf();
       return [
@@ -26,9 +32,11 @@ export const configurationCommands: readonly Command[] = [
       ];
     },
   },
-  /** Returns the contents of zoo.cfg as read at startup. As in ZooKeeper, ensemble members return null. */
+  // ZooKeeper also returns null on an ensemble member.
   {
     names: ["initial_configuration", "icfg"],
+    description: "Returns `zoo.cfg` as it was read at startup, with secrets redacted.",
+    response: { description: "`initial_configuration`, which is null on a member of an ensemble." },
     runWhenServing(_, { context }) {
       const { source: configSource, ensemble } = context.config;
       const text = ensemble === null ? configSource.initialConfig : null;
@@ -37,14 +45,16 @@ export const configurationCommands: readonly Command[] = [
   },
   {
     names: ["environment", "env", "envi"],
+    description: "Describes the server's version and host.",
+    response: { description: "One field for each line of the four-letter command `envi`." },
     runAlways: () => listEnvironment(),
   },
-  /**
-   * Lists host properties and the settings that ZooKeeper reads from system properties. JVM-specific
-   * properties are omitted.
-   */
+  // JVM-specific properties are omitted.
   {
     names: ["system_properties", "sysp"],
+    description:
+      "Lists host properties and the configured settings that ZooKeeper reads from system properties.",
+    response: { description: "One field for each property. Secrets are redacted." },
     runAlways(_, { context }) {
       const fields = [...getMachineProperties(), ...getConfiguredProperties(context.config)];
       return fields.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));

@@ -13,22 +13,35 @@ import type { JsonArray, JsonField, JsonObject } from "../json.ts";
 import type { Command, CommandRequest, CommandResult } from "./commandDefinition.ts";
 
 export const clientCommands: readonly Command[] = [
-  /** Lists the connections on each client port (ServerCnxn.getConnectionInfo). */
+  // The fields match ServerCnxn.getConnectionInfo.
   {
     names: ["connections", "cons"],
+    description: "Lists the client connections.",
+    response: {
+      description:
+        "The arrays `connections` and `secure_connections`. Each element has `remote_socket_address`, " +
+        "`session_id`, `session_timeout`, `outstanding_requests`, packet counts, latencies and details of " +
+        "the last request.",
+    },
     runWhenServing: (view) => getConnectionFields(view, false),
   },
   {
     names: ["connection_stat_reset", "crst"],
+    description: "Resets the statistics of all client connections.",
     isMutating: true,
     runWhenServing(view) {
       view.resetConnectionStats();
       return [];
     },
   },
-  /** Lists session expiration times and each session's ephemeral nodes. */
   {
     names: ["dump"],
+    description: "Lists the sessions and their ephemeral znodes.",
+    response: {
+      description:
+        "`expiry_time_to_session_ids`, which is empty on followers and observers, and " +
+        "`session_id_to_ephemeral_paths`.",
+    },
     runWhenServing: (view) => [
       ["expiry_time_to_session_ids", { fields: iterateExpiryFields(getExpiryBuckets(view)) }],
       ["session_id_to_ephemeral_paths", { fields: iterateEphemeralFields(view.getEphemeralsBySession()) }],
@@ -36,14 +49,20 @@ export const clientCommands: readonly Command[] = [
   },
   {
     names: ["watches", "wchc"],
+    description: "Lists the watches by session.",
+    response: { description: "`session_id_to_watched_paths`." },
     runWhenServing: (view) => [["session_id_to_watched_paths", { fields: iteratePathsBySession(view) }]],
   },
   {
     names: ["watches_by_path", "wchp"],
+    description: "Lists the watches by path.",
+    response: { description: "`path_to_session_ids`." },
     runWhenServing: (view) => [["path_to_session_ids", { fields: iterateSessionsByPath(view) }]],
   },
   {
     names: ["watch_summary", "wchs"],
+    description: "Counts the watches.",
+    response: { description: "`num_connections`, `num_paths` and `num_total_watches`." },
     runWhenServing(view) {
       const counts = view.getWatchCounts();
       return [
@@ -148,14 +167,15 @@ const maxBodyBytes = 10_000;
 /** Maximum number of connections closed per event-loop iteration, to avoid blocking other clients. */
 const maxClosesPerIteration = 250;
 
-/**
- * Disconnects a percentage of clients, which then reconnect to another server and keep their sessions. This
- * command comes from ZooKeeper 3.10 and is used to drain clients before a restart. Example request body:
- * `{"percentage": 50}`.
- */
+/** This command comes from ZooKeeper 3.10, and is used to drain clients before a restart. */
 export const shedConnectionsCommand: Command = {
   names: ["shed_connections", "shed"],
   method: "POST",
+  description: "Disconnects a random share of the clients. They reconnect and keep their sessions.",
+  parameters: { description: 'A JSON body such as `{"percentage": 50}`, with a number from 0 to 100.' },
+  response: {
+    description: "`connections_shed` and `percentage_requested`. The status is 400 if the body is invalid.",
+  },
   requiresAuth: true,
   async runWhenServing(_, request) {
     const percentage = parsePercentage(await readBody(request.request));

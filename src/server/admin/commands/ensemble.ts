@@ -8,6 +8,8 @@ import type { Command } from "./commandDefinition.ts";
 export const ensembleCommands: readonly Command[] = [
   {
     names: ["leader", "lead"],
+    description: "Identifies the leader. A standalone server returns the error `server is not initialized`.",
+    response: { description: "`is_leader`, `leader_id` and `leader_ip`." },
     runWhenServing(view) {
       const ensemble = view.getEnsemble();
       if (ensemble === null) return [["error", "server is not initialized"]];
@@ -18,9 +20,14 @@ export const ensembleCommands: readonly Command[] = [
       ];
     },
   },
-  /** Lists the observers that replicate from this server. */
   {
     names: ["observers", "obsr"],
+    description: "Lists the observers that replicate from this server.",
+    response: {
+      description:
+        "`synced_observers` and the array `observers`. Each element has `sid`, `remote_socket_address`, " +
+        "`last_zxid`, and queue and packet counts.",
+    },
     runWhenServing(view) {
       const observers = view.getEnsemble()?.observers ?? [];
       return [
@@ -31,15 +38,21 @@ export const ensembleCommands: readonly Command[] = [
   },
   {
     names: ["observer_connection_stat_reset", "orst"],
+    description: "Resets the statistics of the connections to observers.",
     isMutating: true,
     runWhenServing(view) {
       view.getEnsemble()?.resetObserverStats();
       return [];
     },
   },
-  /** Lists the voters in the active configuration. */
   {
     names: ["voting_view"],
+    description: "Lists the voters in the active configuration.",
+    response: {
+      description:
+        "`current_config`, which maps each server ID to `server_addresses`, `election_addresses`, " +
+        "`client_address` and `learner_type`.",
+    },
     runWhenServing(view) {
       const ensemble = view.getEnsemble();
       const voters = ensemble?.voters.map((voter): JsonField => [
@@ -49,9 +62,15 @@ export const ensembleCommands: readonly Command[] = [
       return [["current_config", { fields: voters ?? [] }]];
     },
   },
-  /** Reports this server's state within the ensemble. */
   {
     names: ["zabstate"],
+    description: "Describes this member's state in the ensemble.",
+    response: {
+      description:
+        "`myid`, `is_leader`, `voting`, `zabstate`, `last_zxid`, `zab_epoch`, `zab_counter`, " +
+        "`quorum_address`, `election_address` and `client_address`. A standalone server, or a member " +
+        "without a leader, returns only `voting: false` and an empty `zabstate`.",
+    },
     runAlways(view) {
       const ensemble = view?.getEnsemble() ?? null;
       if (view === null || ensemble === null)

@@ -4,15 +4,18 @@ import { toJsonFields } from "../json.ts";
 import type { Command } from "./commandDefinition.ts";
 
 export const logCommands: readonly Command[] = [
-  /** Returns the log level. ZooKeeper has no equivalent command. */
   {
     names: ["log_level"],
+    description: "Returns the log level. Specific to Zabra.",
+    response: { description: "`level`." },
     runAlways: (_, { context }) => toJsonFields(runLogLevelCommand(context.log, null)),
   },
-  /** Sets the log level until the server stops, for example `POST log_level?level=debug`. */
   {
     names: ["log_level"],
     method: "POST",
+    description: "Sets the log level until the server stops. Specific to Zabra.",
+    parameters: { description: "`level` (query, required), such as `debug` or `info`." },
+    response: { description: "`level`. The status is 400 if the level is missing or invalid." },
     requiresAuth: true,
     runWhenServing(_, { context, query, response }) {
       const level = query.get("level");
@@ -29,13 +32,15 @@ export const logCommands: readonly Command[] = [
   },
   {
     names: ["get_trace_mask", "gtmk"],
+    description: "Returns the trace mask.",
+    response: { description: "`tracemask`." },
     runAlways: (_, { context }) => [["tracemask", context.traceMask.value]],
   },
-  /**
-   * Sets the trace mask from the `traceMask` parameter. The four-letter command `gtmk` reports the same mask.
-   */
   {
     names: ["set_trace_mask", "stmk"],
+    description: "Sets the trace mask, which selects the requests that are logged at the level `trace`.",
+    parameters: { description: "`traceMask` (query, required), a decimal 64-bit integer." },
+    response: { description: "`tracemask`." },
     isMutating: true,
     runAlways(_, { context, query }) {
       const text = query.get("traceMask");

@@ -13,12 +13,18 @@ import type { LiveSnapshot } from "../../disk/snapshotAndRestore.ts";
 import { rejectCommand, type Command, type CommandRequest, type CommandResult } from "./commandDefinition.ts";
 
 export const snapshotCommands: readonly Command[] = [
-  /**
-   * Takes a snapshot and streams the file, which also remains in the data directory. With `streaming=false`,
-   * the response only reports the zxid and size in its headers.
-   */
   {
     names: ["snapshot", "snap"],
+    description:
+      "Writes a snapshot to the data directory and downloads it. See [Back up](../backup.md#back-up).",
+    parameters: { description: "`streaming=false` (query) writes the snapshot without downloading it." },
+    response: {
+      description:
+        "The snapshot file as `application/octet-stream`, or JSON with `streaming=false`. Both have the " +
+        "headers `last_zxid` and `snapshot_size`. The status is 429 if the rate limit is exceeded, and " +
+        "503 if `admin.snapshot.enabled=false`. As in ZooKeeper, this command interprets " +
+        "`admin.rateLimiterIntervalInMS` as microseconds.",
+    },
     requiresAuth: true,
     async runWhenServing(view, request) {
       const { context, rateLimiters, response, query } = request;
@@ -51,12 +57,13 @@ export const snapshotCommands: readonly Command[] = [
       }
     },
   },
-  /**
-   * Reports the zxid and modification time (Unix seconds) of the last snapshot that was fully loaded or
-   * written. Both values are -1 if there is no snapshot.
-   */
   {
     names: ["last_snapshot", "lsnp"],
+    description: "Describes the last snapshot that the server loaded or wrote.",
+    response: {
+      description:
+        "`zxid` in hexadecimal, and `timestamp` in Unix seconds, which is -1 if there is no snapshot.",
+    },
     async runWhenServing(view) {
       const zxid = view.lastSnapshotZxid ?? -1n;
       const modifiedMs = zxid === -1n ? null : await getSnapshotModifiedMs(view.getConf().dataDir, zxid);
@@ -148,6 +155,21 @@ const drainTimeoutMs = 3000;
 export const restoreCommand: Command = {
   names: ["restore", "rest"],
   method: "POST",
+  description:
+    "**Replaces all data** with a snapshot. Read [Restore](../backup.md#restore) before you use this " +
+    "command.",
+  parameters: {
+    description:
+      "The request body is the snapshot, which may be compressed. With `ensemble=true` (query), any " +
+      "member restores the whole ensemble. Without it, only the leader or a standalone server restores.",
+  },
+  response: {
+    description:
+      "`last_zxid`, and `already_restored` if the request repeats a restore that has just completed. " +
+      "The status is 202 if nothing changed because the server is not the leader, 400 for an invalid " +
+      "parameter, 429 within `admin.rateLimiterIntervalInMS` of the previous restore, and 503 if " +
+      "`admin.restore.enabled=false`.",
+  },
   requiresAuth: true,
   async runWhenServing({ metrics }, { context, rateLimiters, query, request, response }) {
     const { counters } = metrics;

@@ -7,32 +7,55 @@ import type { Command } from "./commandDefinition.ts";
 import { getConnectionFields } from "./connectionsAndWatches.ts";
 
 export const statisticsCommands: readonly Command[] = [
-  { names: ["server_stats", "srvr"], runWhenServing: getSummaryFields },
+  {
+    names: ["server_stats", "srvr"],
+    description: "Returns a summary of the server.",
+    response: {
+      description:
+        "`version`, `read_only`, `node_count`, `client_response` (reply sizes), `proposal_stats` (leader " +
+        "only) and `server_stats`, which includes `server_state`, `last_processed_zxid`, latencies and " +
+        "packet counts.",
+    },
+    runWhenServing: getSummaryFields,
+  },
   {
     names: ["stats", "stat"],
+    description: "Returns a summary of the server and its connections.",
+    response: {
+      description:
+        "The fields of `server_stats`, and `connections` and `secure_connections` without session details.",
+    },
     runWhenServing: (view) => [...getSummaryFields(view), ...getConnectionFields(view, true)],
   },
   {
     names: ["stat_reset", "srst"],
+    description: "Resets the server statistics.",
     isMutating: true,
     runWhenServing(view) {
       view.stats.reset();
       return [];
     },
   },
-  /** Reports the sizes of the snapshot and transaction log directories, in bytes. */
   {
     names: ["dirs"],
+    description: "Returns the sizes of the snapshot and transaction log directories.",
+    response: { description: "`datadir_size` and `logdir_size`, in bytes." },
     runWhenServing: (view) => [
       ["datadir_size", view.getDataDirSize()],
       ["logdir_size", view.getLogDirSize()],
     ],
   },
-  /** Reports all `mntr` metrics. DIFFERS: During an election, ZooKeeper responds with a stack trace. */
-  { names: ["monitor", "mntr"], runWhenServing: iterateMonitorFields },
-  /** Lists recent tree digests. */
+  // DIFFERS: During an election, ZooKeeper responds with a stack trace.
+  {
+    names: ["monitor", "mntr"],
+    description: "Returns the [metrics](metrics.md).",
+    response: { description: "One field for each `mntr` key, without the `zk_` prefix." },
+    runWhenServing: iterateMonitorFields,
+  },
   {
     names: ["hash"],
+    description: "Lists recent digests of the tree.",
+    response: { description: "The array `digests`. Each element has `zxid`, `digest` and `digest_version`." },
     runWhenServing(view) {
       // Copy the digest log because it can change while the response is being sent.
       const digests = view.digestLog.map(({ zxid, digest, digestVersion }) => ({

@@ -1,24 +1,44 @@
+interface CommandDefinition {
+  readonly name: string;
+  /** Markdown for docs/reference/http-api.md. The bundles omit this field. */
+  readonly description: string;
+}
+
 /** The four-letter commands (FourLetterCommands), in alphabetical order. */
-export const FOUR_LETTER_COMMANDS = [
-  "conf",
-  "cons",
-  "crst",
-  "dirs",
-  "dump",
-  "envi",
-  "gtmk",
-  "hash",
-  "isro",
-  "mntr",
-  "ruok",
-  "srst",
-  "srvr",
-  "stat",
-  "stmk",
-  "wchc",
-  "wchp",
-  "wchs",
-] as const;
+export const fourLetterTable = [
+  { name: "conf", description: "Prints the main settings and, in an ensemble, the members." },
+  { name: "cons", description: "Lists the client connections with their statistics." },
+  { name: "crst", description: "Resets the statistics of all client connections." },
+  {
+    name: "dirs",
+    description: "Prints the sizes of the snapshot and transaction log directories, in bytes.",
+  },
+  { name: "dump", description: "Lists sessions, ephemeral znodes and connections." },
+  { name: "envi", description: "Describes the server's version and host." },
+  { name: "gtmk", description: "Prints the trace mask." },
+  { name: "hash", description: "Lists recent digests of the tree with their zxids." },
+  {
+    name: "isro",
+    description: "Prints `rw`, or `ro` in read-only mode, or `null` if the server is not serving requests.",
+  },
+  {
+    name: "mntr",
+    description: "Prints the [metrics](metrics.md), one per line, with a tab between key and value.",
+  },
+  { name: "ruok", description: "Prints `imok` if the process is running, even if it has no leader." },
+  { name: "srst", description: "Resets the server statistics." },
+  { name: "srvr", description: "Prints the version, latencies, counts, zxid and mode." },
+  { name: "stat", description: "Prints the output of `srvr` and a short list of the connections." },
+  {
+    name: "stmk",
+    description: "Sets the trace mask to the big-endian 64-bit integer in the next eight bytes.",
+  },
+  { name: "wchc", description: "Lists the watches by session." },
+  { name: "wchp", description: "Lists the watches by path." },
+  { name: "wchs", description: "Counts the watches." },
+] as const satisfies readonly CommandDefinition[];
+
+export const FOUR_LETTER_COMMANDS = fourLetterTable.map(({ name }) => name);
 
 export type FourLetterCommand = (typeof FOUR_LETTER_COMMANDS)[number];
 

@@ -1,7 +1,9 @@
 import { canAcceptWrites, certificateAudiences, healthCodes } from "../../../core/metrics/healthChecks.ts";
 import type { LatencyHistogram } from "../../../core/metrics/latencyHistogram.ts";
-import { dumpGauges } from "../../../core/metrics/mntr.ts";
-import type { AnyMetric, ServerMetrics, SingleMetric } from "../../../core/metrics/serverMetrics.ts";
+import type { MetricDefinition } from "../../../core/metrics/metricDefinition.ts";
+import { metricTable } from "../../../core/metrics/metricTable.ts";
+import { readGauges } from "../../../core/metrics/mntr.ts";
+import type { ServerMetrics, SingleMetric } from "../../../core/metrics/serverMetrics.ts";
 import type { ServerView } from "../../../core/metrics/serverView.ts";
 import { clearInterval, setInterval } from "../../../node/realTime.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
@@ -19,11 +21,12 @@ import { AdminTls } from "../tls.ts";
 import {
   expositionContentType,
   formatFamilyHeader,
+  formatLabeledSamples,
   formatSample,
   formatSingleSample,
-  type MetricFamilyType,
   type Labels,
 } from "./format.ts";
+import { healthMetrics } from "./metricTable.ts";
 import { GcMonitor, renderProcessMetrics } from "./processMetrics.ts";
 
 /** Quantiles of basic and advanced summaries (PrometheusMetricsProvider.PrometheusSummary). */
@@ -39,43 +42,41 @@ const samplesPerStep = 16;
  */
 function* renderGauges(view: ServerView): Generator<string> {
   let text = "";
-  const appendGauge = (name: string, value: number | bigint): void => {
-    text += formatSingleSample(name, "gauge", Number(value));
+  const appendGauge = (gauge: MetricDefinition, value: number): void => {
+    text += formatSingleSample(gauge, value);
   };
-  for (const _step of dumpGauges(view, {
-    writeString: () => undefined,
-    writeInteger: appendGauge,
-    writeDouble: appendGauge,
-  }))
-    yield "";
+  for (const _step of readGauges(view, appendGauge)) yield "";
   // On a follower without observers, ZooKeeper's mntr omits this gauge, but its exporter reports 0.
   if (view.mode === "follower" && view.getQuorumGauges()?.syncedObservers === null)
-    appendGauge("synced_observers", 0);
+    appendGauge(metricTable.syncedObservers, 0);
   yield text;
   for (const quotas of view.getQuotaGauges()) {
     if (quotas === undefined) {
       yield "";
       continue;
     }
-    yield* renderQuotaGauge("quota_count_limit_per_namespace", quotas.countLimits);
-    yield* renderQuotaGauge("quota_bytes_limit_per_namespace", quotas.bytesLimits);
-    yield* renderQuotaGauge("quota_count_usage_per_namespace", quotas.countUsages);
-    yield* renderQuotaGauge("quota_bytes_usage_per_namespace", quotas.bytesUsages);
+    yield* renderQuotaGauge(metricTable.quotaCountLimitPerNamespace, quotas.countLimits);
+    yield* renderQuotaGauge(metricTable.quotaBytesLimitPerNamespace, quotas.bytesLimits);
+    yield* renderQuotaGauge(metricTable.quotaCountUsagePerNamespace, quotas.countUsages);
+    yield* renderQuotaGauge(metricTable.quotaBytesUsagePerNamespace, quotas.bytesUsages);
   }
 }
 
-function* renderQuotaGauge(name: string, valueByKey: ReadonlyMap<string, bigint>): Generator<string> {
-  yield formatFamilyHeader(name, "gauge");
-  yield* mapWithPauses(valueByKey, ([key, value]) => formatSample(name, Number(value), { key }));
+function* renderQuotaGauge(
+  gauge: MetricDefinition,
+  valueByKey: ReadonlyMap<string, bigint>,
+): Generator<string> {
+  yield formatFamilyHeader(gauge);
+  yield* mapWithPauses(valueByKey, ([key, value]) => formatSample(gauge.name, Number(value), { key }));
 }
 
 /**
  * Yields the server's counters and summaries, with pauses (see `Lines`). All roles report the same metrics.
  */
 export function* renderMetrics(metrics: ServerMetrics): Generator<string> {
-  for (const metric of metrics.collect()) {
-    const { name } = metric;
-    yield formatFamilyHeader(name, getFamilyType(metric));
+  for (const definition of metrics.collect()) {
+    const { name, metric } = definition;
+    yield formatFamilyHeader(definition);
     if (metric.kind === "set")
       yield* mapWithPauses(metric.entries(), ([key, keyedMetric]) =>
         formatSamples(name, keyedMetric, { key }),
@@ -83,11 +84,6 @@ export function* renderMetrics(metrics: ServerMetrics): Generator<string> {
     else yield formatSamples(name, metric, {});
     yield "";
   }
-}
-
-function getFamilyType(metric: AnyMetric): MetricFamilyType {
-  const { kind } = metric.kind === "set" ? metric.template : metric;
-  return kind === "counter" ? "counter" : "summary";
 }
 
 function formatSamples(name: string, metric: SingleMetric, labels: Labels): string {
@@ -147,13 +143,7 @@ export function* scrape(source: ScrapeSource): Generator<string> {
   if (metrics !== null) yield* renderMetrics(metrics);
   yield* renderHealth(source.getHealth(), source.getCertificateExpiries());
   const repairCount = source.getRepairCount?.() ?? null;
-  if (repairCount !== null)
-    yield formatSingleSample(
-      "zabra_repairs",
-      "gauge",
-      repairCount,
-      "Number of times this member has repaired its corrupt data",
-    );
+  if (repairCount !== null) yield formatSingleSample(healthMetrics.repairs, repairCount);
   if (metrics !== null) yield* renderLatencies(metrics);
   if (source.gcMonitor !== null) yield* renderProcessMetrics(source.gcMonitor);
 }
@@ -184,28 +174,19 @@ function* filterByName(chunks: Iterable<string>, names: ReadonlySet<string>): Ge
 /** Yields the health metrics. These and the latency histograms below are specific to Zabra. */
 function* renderHealth(health: HealthResponse, expiries: CertificateExpiries): Generator<string> {
   const codes = new Set<string>(health.codes);
-  yield formatSingleSample(
-    "zabra_ready",
-    "gauge",
-    canAcceptWrites(health.codes) ? 1 : 0,
-    "Whether a write would currently succeed",
-  );
-  yield (
-    formatFamilyHeader("zabra_role", "gauge", "Current server role (1 for the active role)") +
-    formatSample("zabra_role", 1, { role: health.role })
-  );
-  yield (
-    formatFamilyHeader("zabra_health_code", "gauge", "Health conditions reported by /readyz (1 if active)") +
-    healthCodes.map((code) => formatSample("zabra_health_code", codes.has(code) ? 1 : 0, { code })).join("")
+  yield formatSingleSample(healthMetrics.ready, canAcceptWrites(health.codes) ? 1 : 0);
+  yield formatSingleSample(healthMetrics.role, 1, { role: health.role });
+  yield formatLabeledSamples(
+    healthMetrics.healthCode,
+    "code",
+    healthCodes.map((code) => [code, codes.has(code) ? 1 : 0]),
   );
   const audiences = certificateAudiences.filter((audience) => expiries[audience] !== Infinity);
   if (audiences.length === 0) return;
-  const name = "zabra_certificate_expiration_timestamp_seconds";
-  yield (
-    formatFamilyHeader(name, "gauge", "Expiration time of the certificate that this server presents") +
-    audiences
-      .map((audience) => formatSample(name, expiries[audience] / 1000, { shown_to: audience }))
-      .join("")
+  yield formatLabeledSamples(
+    healthMetrics.certificateExpirationTimestampSeconds,
+    "shown_to",
+    audiences.map((audience) => [audience, expiries[audience] / 1000]),
   );
 }
 
@@ -213,14 +194,15 @@ function* renderHealth(health: HealthResponse, expiries: CertificateExpiries): G
 function* renderLatencies({ latencies }: ServerMetrics): Generator<string> {
   if (latencies === null) return;
   const { read, write, quorumAck, fsync } = latencies;
-  yield formatHistogram("zabra_read_seconds", read, "Read latency from request arrival to reply");
-  yield formatHistogram("zabra_write_seconds", write, "Write latency from request arrival to reply");
-  yield formatHistogram("zabra_quorum_ack_seconds", quorumAck, "Time from proposal to quorum acknowledgment");
-  yield formatHistogram("zabra_fsync_seconds", fsync, "Transaction log fsync duration");
+  yield formatHistogram(healthMetrics.readSeconds, read);
+  yield formatHistogram(healthMetrics.writeSeconds, write);
+  yield formatHistogram(healthMetrics.quorumAckSeconds, quorumAck);
+  yield formatHistogram(healthMetrics.fsyncSeconds, fsync);
 }
 
-function formatHistogram(name: string, { buckets, sumSeconds }: LatencyHistogram, help: string): string {
-  let text = formatFamilyHeader(name, "histogram", help);
+function formatHistogram(metric: MetricDefinition, { buckets, sumSeconds }: LatencyHistogram): string {
+  const { name } = metric;
+  let text = formatFamilyHeader(metric);
   for (const [upperBound, count] of buckets)
     text += formatSample(`${name}_bucket`, count, {
       le: upperBound === Infinity ? "+Inf" : String(upperBound),
@@ -274,6 +256,8 @@ export async function startMetricsExporter(context: AdminContext): Promise<Metri
   };
 }
 
+export const metricsPath = "/metrics";
+
 /** Adds the `/metrics` route. If `gcMonitor` is null, process metrics are omitted. */
 export function addMetricsRoute(
   router: HttpRouter,
@@ -292,7 +276,7 @@ export function addMetricsRoute(
   const collectMetrics = (): Iterable<string> =>
     context.unlistedObserver?.exportMetrics(scrape(scrapeSource)) ?? scrape(scrapeSource);
   for (const method of ["GET", "POST"] as const)
-    router.addRoute(method, "/metrics", (exchange) => handleScrape(exchange, collectMetrics));
+    router.addRoute(method, metricsPath, (exchange) => handleScrape(exchange, collectMetrics));
 }
 
 async function openPort(

@@ -1,9 +1,11 @@
 import { readFileSync } from "node:fs";
 import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
+import type { MetricDefinition } from "../../../core/metrics/metricDefinition.ts";
 import { monotonicMs, wallMs } from "../../../node/realTime.ts";
 import { countFileDescriptors } from "../../runtime/limits/fileDescriptors.ts";
-import { formatFamilyHeader, formatSample, formatSingleSample } from "./format.ts";
+import { formatFamilyHeader, formatLabeledSamples, formatSample, formatSingleSample } from "./format.ts";
+import { processMetrics } from "./metricTable.ts";
 
 /** Reported for an undefined or unknown limit (java.lang.management.MemoryUsage.getMax). */
 const noLimit = -1;
@@ -15,24 +17,22 @@ const noLimit = -1;
 export function* renderProcessMetrics(gcMonitor: GcMonitor): Generator<string> {
   yield* renderDescriptorMetrics();
   const { user, system } = process.cpuUsage();
-  yield formatSingleSample("process_cpu_seconds_total", "counter", (user + system) / 1e6);
-  yield formatSingleSample("process_start_time_seconds", "gauge", (wallMs() - monotonicMs()) / 1000);
+  yield formatSingleSample(processMetrics.processCpuSecondsTotal, (user + system) / 1e6);
+  yield formatSingleSample(processMetrics.processStartTimeSeconds, (wallMs() - monotonicMs()) / 1000);
   const status = readProcessStatus();
   if (status.has("VmSize"))
     yield formatSingleSample(
-      "process_virtual_memory_bytes",
-      "gauge",
+      processMetrics.processVirtualMemoryBytes,
       parseKilobytesToBytes(status.get("VmSize")),
     );
   if (status.has("VmRSS"))
     yield formatSingleSample(
-      "process_resident_memory_bytes",
-      "gauge",
+      processMetrics.processResidentMemoryBytes,
       parseKilobytesToBytes(status.get("VmRSS")),
     );
   if (status.has("Threads"))
-    yield formatSingleSample("jvm_threads_current", "gauge", Number(status.get("Threads")));
-  yield formatFamilyHeader("jvm_info", "gauge") + formatSample("jvm_info", 1, runtimeLabels);
+    yield formatSingleSample(processMetrics.jvmThreadsCurrent, Number(status.get("Threads")));
+  yield formatSingleSample(processMetrics.jvmInfo, 1, runtimeLabels);
   yield formatMemoryMetrics();
   yield formatPoolMetrics();
   yield formatGcMetrics(gcMonitor);
@@ -48,9 +48,9 @@ function* renderDescriptorMetrics(): Generator<string> {
     }
     const { openFileDescriptorCount, maxFileDescriptorCount } = descriptors;
     if (openFileDescriptorCount >= 0)
-      yield formatSingleSample("process_open_fds", "gauge", openFileDescriptorCount);
+      yield formatSingleSample(processMetrics.processOpenFds, openFileDescriptorCount);
     if (maxFileDescriptorCount >= 0)
-      yield formatSingleSample("process_max_fds", "gauge", maxFileDescriptorCount);
+      yield formatSingleSample(processMetrics.processMaxFds, maxFileDescriptorCount);
   }
 }
 
@@ -71,14 +71,12 @@ function parseKilobytesToBytes(value: string | undefined): number {
 /** Formats memory usage by area. `nonheap` is V8's external memory, which holds most znode data. */
 function formatMemoryMetrics(): string {
   const { used_heap_size, total_heap_size, heap_size_limit, external_memory } = getHeapStatistics();
-  const formatGauge = (name: string, heap: number, nonheap: number): string =>
-    formatFamilyHeader(name, "gauge") +
-    formatSample(name, heap, { area: "heap" }) +
-    formatSample(name, nonheap, { area: "nonheap" });
+  const formatGauge = (metric: MetricDefinition, heap: number, nonheap: number): string =>
+    formatLabeledSamples(metric, "area", Object.entries({ heap, nonheap }));
   return (
-    formatGauge("jvm_memory_bytes_used", used_heap_size, external_memory) +
-    formatGauge("jvm_memory_bytes_committed", total_heap_size, external_memory) +
-    formatGauge("jvm_memory_bytes_max", heap_size_limit, noLimit)
+    formatGauge(processMetrics.jvmMemoryBytesUsed, used_heap_size, external_memory) +
+    formatGauge(processMetrics.jvmMemoryBytesCommitted, total_heap_size, external_memory) +
+    formatGauge(processMetrics.jvmMemoryBytesMax, heap_size_limit, noLimit)
   );
 }
 
@@ -86,22 +84,25 @@ function formatMemoryMetrics(): string {
 function formatPoolMetrics(): string {
   const spaces = getHeapSpaceStatistics();
   const { arrayBuffers } = process.memoryUsage();
-  const formatGauge = (name: string, field: "space_used_size" | "space_size"): string =>
-    formatFamilyHeader(name, "gauge") +
-    spaces.map((space) => formatSample(name, space[field], { pool: space.space_name })).join("");
-  const formatBufferGauge = (name: string): string =>
-    formatFamilyHeader(name, "gauge") + formatSample(name, arrayBuffers, { pool: "direct" });
+  const formatGauge = (metric: MetricDefinition, field: "space_used_size" | "space_size"): string =>
+    formatLabeledSamples(
+      metric,
+      "pool",
+      spaces.map((space) => [space.space_name, space[field]]),
+    );
+  const formatBufferGauge = (metric: MetricDefinition): string =>
+    formatSingleSample(metric, arrayBuffers, { pool: "direct" });
   return (
-    formatGauge("jvm_memory_pool_bytes_used", "space_used_size") +
-    formatGauge("jvm_memory_pool_bytes_committed", "space_size") +
-    formatBufferGauge("jvm_buffer_pool_used_bytes") +
-    formatBufferGauge("jvm_buffer_pool_capacity_bytes")
+    formatGauge(processMetrics.jvmMemoryPoolBytesUsed, "space_used_size") +
+    formatGauge(processMetrics.jvmMemoryPoolBytesCommitted, "space_size") +
+    formatBufferGauge(processMetrics.jvmBufferPoolUsedBytes) +
+    formatBufferGauge(processMetrics.jvmBufferPoolCapacityBytes)
   );
 }
 
 function formatGcMetrics({ totals }: GcMonitor): string {
-  const name = "jvm_gc_collection_seconds";
-  let text = formatFamilyHeader(name, "summary");
+  const { name } = processMetrics.jvmGcCollectionSeconds;
+  let text = formatFamilyHeader(processMetrics.jvmGcCollectionSeconds);
   for (const [gc, { count, seconds }] of totals)
     text += formatSample(`${name}_count`, count, { gc }) + formatSample(`${name}_sum`, seconds, { gc });
   return text;

@@ -471,7 +471,7 @@ describe("ZooKeeperServer with resource limits", () => {
     expect(takeLogLines()).to.deep.equal([line]);
     const values: Record<string, number | bigint> = {};
     const recordValue = (name: string, value: number | bigint) => void (values[name] = value);
-    harness.server.metrics.quotaExceededErrorPerNamespace.dump({
+    harness.server.metrics.sets.quotaExceededErrorPerNamespace.dump({
       writeInteger: recordValue,
       writeDouble: recordValue,
       writeString: () => {},

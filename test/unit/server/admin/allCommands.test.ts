@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { adminCommands } from "../../../../src/server/admin/commandRoutes.ts";
 import {
   listRecordedCommands,
   parseShape,
@@ -13,9 +14,6 @@ const opCodes = { create: 1, exists: 3 };
 
 /** Commands to skip because no ZooKeeper release has them or because other tests compare their output. */
 const skippedCommandPattern = /^(hash|monitor|restore|shed_connections|snapshot|system_properties)$/;
-
-/** Commands that ZooKeeper 3.9 does not have. */
-const zabraOnlyCommandPattern = /hot_paths|log_level|shed_connections|top_clients/;
 
 /**
  * DIFFERS: Zabra's expected responses where ZooKeeper does not support the request yet or responds with a
@@ -91,7 +89,11 @@ describe("the AdminServer on a standalone server", () => {
   it("lists the commands at /commands in the same HTML format as ZooKeeper", async () => {
     const recorded = readGoldenText("admin/standalone/_list.html");
     const { body, headers } = await server.request("/commands");
-    const actual = body.split("\n").filter((line) => !zabraOnlyCommandPattern.test(line));
+    const addedLinks = adminCommands
+      .map(({ names: [name] }) => `<a href="/commands/${name}">${name}</a>`)
+      .filter((link) => !recorded.includes(link));
+    expect(body.split("\n")).to.include.members(addedLinks);
+    const actual = body.split("\n").filter((line) => !addedLinks.includes(line));
     const recordedLines = recorded.split("\n");
     expect(actual.filter((line) => line !== "<br/>")).to.deep.equal(
       recordedLines.filter((line) => line !== "<br/>"),

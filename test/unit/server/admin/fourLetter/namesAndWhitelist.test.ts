@@ -5,10 +5,11 @@ import {
   FOUR_LETTER_COMMANDS,
   parseWhitelist,
 } from "../../../../../src/server/admin/fourLetter/namesAndWhitelist.ts";
+import { listRecordedFourLetterCommands } from "../../../../harness/golden.ts";
 
 describe("findCommand", () => {
-  it("recognizes all 18 commands as big-endian 32-bit integers", () => {
-    expect(FOUR_LETTER_COMMANDS).to.have.length(18);
+  it("recognizes all commands as big-endian 32-bit integers", () => {
+    expect(FOUR_LETTER_COMMANDS).to.include.members(listRecordedFourLetterCommands("not-serving"));
     for (const command of FOUR_LETTER_COMMANDS)
       expect(findCommand(Buffer.from(command).readInt32BE())).to.equal(command);
   });

@@ -5,7 +5,7 @@ import type { HealthResponse } from "../../../../../src/server/admin/healthRoute
 import { scrape } from "../../../../../src/server/admin/prometheus/exporter.ts";
 import { GcMonitor } from "../../../../../src/server/admin/prometheus/processMetrics.ts";
 import { createFakeLeaderView, createFakeServerView } from "../../../../harness/fakeServerView.ts";
-import { jvmOnlyMetrics, recordedMetrics } from "../../../../harness/metricNames.ts";
+import { exportedMetrics, jvmOnlyMetrics, recordedMetrics } from "../../../../harness/metricNames.ts";
 import { getSampleValue, parsePrometheus, type MetricFamily } from "../../../../harness/prometheusText.ts";
 import { collectSteps } from "../../../../harness/steps.ts";
 
@@ -32,6 +32,7 @@ function renderMetrics(
     getMetrics: () => metrics,
     getHealth: () => healthStatus,
     getCertificateExpiries: () => certificateExpiries,
+    getRepairCount: () => 0,
     gcMonitor,
   };
   return Array.from(scrape(source)).join("");
@@ -64,17 +65,24 @@ describe("the Prometheus exporter output", () => {
       expect(otherRoleNames.filter((name) => metricFamilies.has(name))).to.deep.equal([]);
     });
 
+  it("includes every declared metric that ZooKeeper 3.9 does not have", () => {
+    const view = createFakeLeaderView();
+    view.metrics.enableExport();
+    const addedNames = exportedMetrics.filter(({ origin }) => origin !== "zk3.9").map(({ name }) => name);
+    expect([...scrapeFamilies(view).keys()]).to.include.members(addedNames);
+  });
+
   it("has the same labels and quantiles as ZooKeeper", () => {
     const view = createFakeServerView();
     view.metrics.enableExport();
-    const { summaries, percentiles, sets, quotaExceededErrorPerNamespace } = view.metrics;
+    const { summaries, percentiles, sets } = view.metrics;
     for (const value of [1, 2, 3, 4, 5, 6, 7, 8, 9, 100]) {
       summaries.fsynctime.add(value);
       percentiles.updatelatency.add(value);
       sets.readPerNamespace.add('a"\\\nb', value);
       sets.ackLatency.add("1", value);
     }
-    quotaExceededErrorPerNamespace.add("a", 2);
+    sets.quotaExceededErrorPerNamespace.add("a", 2);
     const metricFamilies = scrapeFamilies(view);
     const getValue = (name: string, labels = {}): number | undefined =>
       getSampleValue(metricFamilies, name, labels);
