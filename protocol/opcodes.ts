@@ -205,10 +205,7 @@ export const requestTypes = {
   [OpCode.closeSession]: defineRequestType("write", Empty, Empty, "CLOS", "close_session"),
 } as const;
 
-// The PURE annotations let bundlers drop this table from the browser client, which does not use it.
-const nameByOpCode = /* @__PURE__ */ new Map<number, string>(
-  /* @__PURE__ */ Object.entries(OpCode).map(([name, code]) => [code, name]),
-);
+const nameByOpCode = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
 
 /** Returns the name of a request type for use in messages, or `unknown N`. */
 export function opCodeName(code: number): string {

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { build, transformSync } from "esbuild";
+import { build } from "esbuild";
 import { buildBrowserClient, buildConsole } from "./bundleConsole.mjs";
 import { bundleModules, bundleToFile } from "./bundleModules.mjs";
 import { copyTypes } from "./copyTypes.mjs";
@@ -62,14 +62,6 @@ async function buildPrograms() {
   return modules;
 }
 
-/**
- * Strips whitespace, which makes up a sixth of the code loaded at server startup. Identifiers are kept and
- * line length is limited, so that stack traces stay readable.
- */
-function stripWhitespace(code) {
-  return transformSync(code, { minifyWhitespace: true, lineLimit: 160, target: "node20" }).code;
-}
-
 const clientModule = "src/client/node/nodeClient.ts";
 const errorsModule = "src/client/errors.ts";
 
@@ -99,7 +91,7 @@ async function buildPackage() {
   });
   const protocolBundle = await bundleModules({ input: { protocol: "protocol/index.ts" }, first: "formats" });
   for (const { fileName, code } of [...serverBundle.files, ...clientBundle.files, ...protocolBundle.files])
-    writeFileSync(join(packageDir, fileName), fileName === "server.js" ? stripWhitespace(code) : code);
+    writeFileSync(join(packageDir, fileName), code);
   for (const entry of [
     "src/index.d.ts",
     "src/client/node/nodeClient.d.ts",

@@ -34,9 +34,8 @@ function getRecordsByOpCode<Column extends "request" | "reply">(column: Column):
   return Object.fromEntries(records.filter(([, record]) => record !== null)) as RecordsByOpCode<Column>;
 }
 
-// The PURE annotations let bundlers drop these tables from the browser client, which does not use them.
-const requestBodyByOpCode = /* @__PURE__ */ indexByOpCode(requestBodies);
-const replyBodyByOpCode = /* @__PURE__ */ indexByOpCode(replyBodies);
+const requestBodyByOpCode = indexByOpCode(requestBodies);
+const replyBodyByOpCode = indexByOpCode(replyBodies);
 
 function indexByOpCode(table: Readonly<Record<number, unknown>>): Map<number, Codec<unknown>> {
   return new Map(Object.entries(table).map(([opCode, body]) => [Number(opCode), body as Codec<unknown>]));

@@ -96,7 +96,7 @@ export const ConnectResponse = record("ConnectResponse", {
 export type ConnectResponse = Infer<typeof ConnectResponse>;
 
 /** Header of every request: the client-assigned xid and the opcode. */
-export const RequestHeader = /* @__PURE__ */ record("RequestHeader", { xid: int, type: int });
+export const RequestHeader = record("RequestHeader", { xid: int, type: int });
 export type RequestHeader = Infer<typeof RequestHeader>;
 
 /** Header of every reply and watch event: the request's xid or an `Xid` value, a zxid, and an `ErrorCode`. */

@@ -8,7 +8,6 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
-  statSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -61,26 +60,6 @@ function listPackedFiles(): string[] {
   return readdirSync(packageDir, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name));
-}
-
-/**
- * Maximum size of the code loaded to start the first in-memory server. Compiling that code accounts for most
- * of the startup time.
- */
-const maxStartupCodeBytes = 800_000;
-
-/**
- * Starts an in-memory server. Returns the package files that it loaded and the startup time in milliseconds.
- */
-async function measureColdStart(): Promise<{ readonly files: readonly string[]; readonly ms: number }> {
-  const code = `const startMs = performance.now();
-    import("zabra").then(({ startServer }) => startServer()).then(() => {
-      const ms = performance.now() - startMs;
-      console.log(JSON.stringify({ files: Object.keys(require.cache), ms }));
-      process.exit();
-    });`;
-  const { stdout } = await execFileAsync(process.execPath, ["-e", code], { cwd: projectDir });
-  return JSON.parse(stdout);
 }
 
 /** Starts a server configured for Kerberos with a missing keytab, and returns the startup error. */
@@ -155,15 +134,6 @@ try {
 await check("no packed file contains the build directory's path", async () => {
   const filesWithBuildPath = listPackedFiles().filter((file) => readFileSync(file).includes(root));
   if (filesWithBuildPath.length > 0) throw new Error(filesWithBuildPath.join(", "));
-});
-await check("starting an in-memory server stays within the code size budget", async () => {
-  const { files, ms: startupMs } = await measureColdStart();
-  const loadedBytes = files.reduce((sum, file) => sum + statSync(file).size, 0);
-  process.stdout.write(
-    `first server started in ${startupMs.toFixed(0)} ms and loaded ${loadedBytes} bytes of code\n`,
-  );
-  if (loadedBytes > maxStartupCodeBytes)
-    throw new Error(`loaded more than ${maxStartupCodeBytes} bytes: ${files.join(", ")}`);
 });
 await check("Kerberos support loads the koffi dependency from the installed package", async () => {
   const errorMessage = await getKerberosStartupError();

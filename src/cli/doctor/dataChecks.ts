@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../core/jvm/strings.ts";
-import { isCorruptionError } from "../../core/storage/automaticRepair.ts";
+import { isCorruptionError } from "../../core/storage/errors.ts";
 import { parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { describeLogEnd } from "../../core/storage/logFormat.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";

@@ -1,4 +1,4 @@
-import { ZabraError, type ZabraErrorCode } from "../../util/zabraError.ts";
+import { ZabraError } from "../../util/zabraError.ts";
 import type { Clock } from "../clock.ts";
 import { readTextFile, replaceTextFile } from "./atomicFile.ts";
 import { readValidEpochs } from "./epochFiles.ts";
@@ -14,21 +14,6 @@ export const repairCooldownMs = 3_600_000;
  * repair.
  */
 const repairsFileName = "repairs";
-
-const repairableCodes: ReadonlySet<ZabraErrorCode> = new Set([
-  "DAMAGED_LOG",
-  "DAMAGED_SNAPSHOT",
-  "NO_SNAPSHOT",
-  "GAP",
-]);
-
-/**
- * Returns true if a recovery error indicates corrupt logs or snapshots, which can be repaired with data from
- * other members.
- */
-export function isCorruptionError(error: unknown): error is ZabraError {
-  return error instanceof ZabraError && repairableCodes.has(error.code);
-}
 
 /** Returns the fatal error for unrepairable corruption, with `reason` prepended to its message. */
 export function createUnrepairableError(corruption: ZabraError, reason: string): ZabraError {

@@ -1,6 +1,7 @@
 import { formatHex, getEpoch } from "../../../protocol/zxidAndHex.ts";
 import { assert } from "../../util/assert.ts";
 import { Fifo } from "../../util/fifo.ts";
+import { copyToSlab } from "../../util/slabAllocator.ts";
 
 /** A committed transaction, encoded as in a PROPOSAL packet: header, record and digest. */
 export interface CommittedProposal {
@@ -59,4 +60,15 @@ export class CommittedLog {
   [Symbol.iterator](): Iterator<CommittedProposal> {
     return this.#proposals[Symbol.iterator]();
   }
+}
+
+/**
+ * Returns a callback that adds the transactions replayed at startup to the committed log, for syncing
+ * learners.
+ */
+export function createCommittedLogAppender(
+  committedLog: CommittedLog,
+): (zxid: bigint, bytes: Uint8Array, start: number, end: number) => void {
+  return (zxid, bytes, start, end) =>
+    committedLog.add({ zxid, data: copyToSlab(bytes.subarray(start, end)) });
 }

@@ -1,3 +1,5 @@
+import { ZabraError, type ZabraErrorCode } from "../../util/zabraError.ts";
+
 /**
  * Thrown when a snapshot is unusable, in which case recovery tries the next older snapshot. Sinks can also
  * throw this error or a subclass.
@@ -18,4 +20,19 @@ export class SnapshotAbortedError extends Error {
     super("snapshot aborted: not enough memory to retain the old versions of modified znodes");
     this.name = "SnapshotAbortedError";
   }
+}
+
+const repairableCodes: ReadonlySet<ZabraErrorCode> = new Set([
+  "DAMAGED_LOG",
+  "DAMAGED_SNAPSHOT",
+  "NO_SNAPSHOT",
+  "GAP",
+]);
+
+/**
+ * Returns true if a recovery error indicates corrupt logs or snapshots, which can be repaired with data from
+ * other members.
+ */
+export function isCorruptionError(error: unknown): error is ZabraError {
+  return error instanceof ZabraError && repairableCodes.has(error.code);
 }

@@ -5,8 +5,9 @@ import { ServerMetrics } from "../../core/metrics/serverMetrics.ts";
 import { TreeLoader } from "../../core/requests/maintenance/treeAndSessionRecovery.ts";
 import type { SessionTimeouts } from "../../core/requests/sessions/sessionTracker.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
-import { CommittedLog } from "../../core/storage/committedLog.ts";
+import { CommittedLog, createCommittedLogAppender } from "../../core/storage/committedLog.ts";
 import type { ServerStorage, StorageListener } from "../../core/storage/diskStorage.ts";
+import { isCorruptionError } from "../../core/storage/errors.ts";
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import { MemoryStorage } from "../../core/storage/memoryStorage.ts";
 import type { RecoveryResult } from "../../core/storage/startupRecovery.ts";
@@ -278,16 +279,12 @@ export async function loadData(
   loader.shouldDeferDigests = ensemble === null;
   loader.onSnapshotLoaded = () => startupTimer.onSnapshotLoaded();
   const committedLog = new CommittedLog(disk.commitLogCount);
-  if (ensemble !== null) {
-    const { createCommittedLogAppender } = await import("../../core/zab/peer/peerData.ts");
-    loader.onTxn = createCommittedLogAppender(committedLog);
-  }
+  if (ensemble !== null) loader.onTxn = createCommittedLogAppender(committedLog);
   let recovery: RecoveryResult | null = null;
   let corruption: ZabraError | null = null;
   try {
     recovery = await storage.recover(loader, loader);
   } catch (error) {
-    const { isCorruptionError } = await import("../../core/storage/automaticRepair.ts");
     if (ensemble === null || !isCorruptionError(error)) throw error;
     corruption = error;
   }

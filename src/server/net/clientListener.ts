@@ -21,7 +21,7 @@ import type { FlushScheduler } from "../runtime/flushScheduler.ts";
 import type { Lifecycle } from "../runtime/lifecycle.ts";
 import { formatServerAddress, type ServerAddress } from "../runtime/serverAddress.ts";
 import type { ServerClock } from "../runtime/time/clock.ts";
-import type { ClientPortReconfig } from "./clientPortReconfig.ts";
+import { ClientPortReconfig } from "./clientPortReconfig.ts";
 import { ClientPorts, type ClientPortKind } from "./clientPorts.ts";
 import { ClientScheduler, FlushQueue } from "./clientScheduler.ts";
 import { ClientSocket, type AcceptedClient, type ClientSocketDeps } from "./clientSocket.ts";
@@ -183,8 +183,8 @@ export class ClientListener implements Effects {
   readonly #stuckClientDetector = new StuckClientDetector<ClientSocket>();
   /** Performs the GSSAPI calls for Kerberos client authentication. Null if Kerberos is not configured. */
   kerberos: KerberosAuthenticator | null = null;
-  /** Applies client port changes. Loaded on the first reconfiguration. */
-  #portReconfig: Promise<ClientPortReconfig> | null = null;
+  /** Applies client port changes. Created on the first reconfiguration. */
+  #portReconfig: ClientPortReconfig | null = null;
 
   /** @param wrapClient Test hook that wraps each accepted client; see `TestHooks`. */
   constructor(
@@ -241,19 +241,10 @@ export class ClientListener implements Effects {
 
   /** Opens, moves or closes the client ports as required by a reconfiguration. */
   setAddresses(addresses: ClientAddresses): void {
-    this.#portReconfig ??= import("./clientPortReconfig.ts").then(
-      ({ ClientPortReconfig }) =>
-        new ClientPortReconfig(this.#context, this.#ports, (kind) => this.#disconnectClients(kind)),
+    this.#portReconfig ??= new ClientPortReconfig(this.#context, this.#ports, (kind) =>
+      this.#disconnectClients(kind),
     );
-    this.#portReconfig
-      .then((reconfig) => reconfig.apply(addresses))
-      .catch((error: unknown) =>
-        this.#context.log.error({ err: error }, "failed to reconfigure the client ports"),
-      );
-  }
-
-  #stopPortReconfig(): void {
-    this.#portReconfig?.then((reconfig) => reconfig.stop()).catch(() => undefined);
+    this.#portReconfig.apply(addresses);
   }
 
   /** Closes all connections on one port. Their sessions remain valid. */
@@ -394,7 +385,7 @@ export class ClientListener implements Effects {
 
   /** Closes the listeners. Existing connections stay open. */
   stopAccepting(): Promise<void> {
-    this.#stopPortReconfig();
+    this.#portReconfig?.stop();
     return this.#ports.stopAccepting();
   }
 
@@ -428,7 +419,7 @@ export class ClientListener implements Effects {
 
   /** Destroys all connections immediately, without sending pending output. */
   destroy(): Promise<void> {
-    this.#stopPortReconfig();
+    this.#portReconfig?.stop();
     this.#destroyAll();
     return this.#ports.close();
   }

@@ -1,5 +1,4 @@
 import { readFileSync } from "node:fs";
-import { createSecureContext } from "node:tls";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
@@ -20,6 +19,7 @@ export function isTlsEnabled({ network }: ServerConfig): boolean {
  */
 export async function openClientStores({ tls }: ServerConfig, role?: TlsRole): Promise<TlsServerOptions> {
   // Loading the TLS modules takes a tenth of the startup time, so servers without TLS skip it.
+  const { createSecureContext } = await import("node:tls");
   const { buildSecureContextOptions } = await import("../tls/secureContext.ts");
   try {
     const options = buildSecureContextOptions(tls.settings, readStoreFile, undefined, role);

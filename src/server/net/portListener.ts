@@ -2,6 +2,7 @@ import type { EventEmitter } from "node:events";
 import { Server, type AddressInfo } from "node:net";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { resolveListenAddresses } from "./addresses.ts";
+import { rejectIfListening } from "./listenAddressChecks.ts";
 
 /** Address and port to listen on. */
 interface ListenOptions {
@@ -168,6 +169,5 @@ function closeServer(server: PortServer): Promise<void> {
  */
 export async function checkPortOverlap(host: string | null, port: number): Promise<void> {
   if (process.platform === "linux" || port === 0) return;
-  const { rejectIfListening } = await import("./listenAddressChecks.ts");
   await rejectIfListening(host, port);
 }

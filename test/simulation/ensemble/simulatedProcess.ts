@@ -13,20 +13,20 @@ import { maxHeldRequests } from "../../../src/core/requests/limits/outstandingAn
 import { TreeLoader } from "../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
 import type { Role } from "../../../src/core/requests/serverRole.ts";
 import { ZooKeeperServer } from "../../../src/core/requests/zooKeeperServer.ts";
+import { checkRepairable, readRepairTimes } from "../../../src/core/storage/automaticRepair.ts";
 import {
-  checkRepairable,
-  isCorruptionError,
-  readRepairTimes,
-} from "../../../src/core/storage/automaticRepair.ts";
-import { CommittedLog, minCommitLogCount } from "../../../src/core/storage/committedLog.ts";
+  CommittedLog,
+  createCommittedLogAppender,
+  minCommitLogCount,
+} from "../../../src/core/storage/committedLog.ts";
 import { DiskStorage } from "../../../src/core/storage/diskStorage.ts";
 import { loadEpochs } from "../../../src/core/storage/epochFiles.ts";
-import { SnapshotAbortedError } from "../../../src/core/storage/errors.ts";
+import { isCorruptionError, SnapshotAbortedError } from "../../../src/core/storage/errors.ts";
 import type { TxnLog } from "../../../src/core/storage/types.ts";
 import { DataTree } from "../../../src/core/tree/dataTree.ts";
 import type { LearnerHandler } from "../../../src/core/zab/leader/learnerHandler.ts";
 import type { Learner, LearnerPort } from "../../../src/core/zab/learner/learner.ts";
-import { createCommittedLogAppender, PeerData } from "../../../src/core/zab/peer/peerData.ts";
+import { PeerData } from "../../../src/core/zab/peer/peerData.ts";
 import { PeerDisk, type LearnerStream, type SnapshotStream } from "../../../src/core/zab/peer/peerDisk.ts";
 import type {
   ClientListenerControl,

@@ -1,9 +1,8 @@
-import { copyToSlab } from "../../../util/slabAllocator.ts";
 import type { ZabraError } from "../../../util/zabraError.ts";
 import type { RestoredState } from "../../requests/maintenance/loadRestoredState.ts";
 import type { TreeLoader } from "../../requests/maintenance/treeAndSessionRecovery.ts";
 import type { SessionTimeouts } from "../../requests/sessions/sessionTracker.ts";
-import type { CommittedLog } from "../../storage/committedLog.ts";
+import { createCommittedLogAppender, type CommittedLog } from "../../storage/committedLog.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { ProposedTxn } from "../roleInterfaces.ts";
@@ -17,17 +16,6 @@ export interface Epochs {
   accepted: number;
   /** The epoch of the leader that this peer last synced its history with (currentEpoch). */
   current: number;
-}
-
-/**
- * Returns a callback that adds the transactions replayed at startup to the committed log, for syncing
- * learners.
- */
-export function createCommittedLogAppender(
-  committedLog: CommittedLog,
-): (zxid: bigint, bytes: Uint8Array, start: number, end: number) => void {
-  return (zxid, bytes, start, end) =>
-    committedLog.add({ zxid, data: copyToSlab(bytes.subarray(start, end)) });
 }
 
 /**

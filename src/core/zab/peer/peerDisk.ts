@@ -1,6 +1,7 @@
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
-import { checkRepairable, isCorruptionError, recordRepair } from "../../storage/automaticRepair.ts";
+import { checkRepairable, recordRepair } from "../../storage/automaticRepair.ts";
+import { isCorruptionError } from "../../storage/errors.ts";
 import type { HistoryCallback } from "../../storage/catchUpReader.ts";
 import type { DiskStorage, PreparedState } from "../../storage/diskStorage.ts";
 import {

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import type { TreeLoader } from "../../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
-import { isCorruptionError } from "../../../../src/core/storage/automaticRepair.ts";
+import { isCorruptionError } from "../../../../src/core/storage/errors.ts";
 import { CommittedLog } from "../../../../src/core/storage/committedLog.ts";
 import { DiskStorage } from "../../../../src/core/storage/diskStorage.ts";
 import { writeEpoch } from "../../../../src/core/storage/epochFiles.ts";
