@@ -11,6 +11,10 @@ import { noVote, type Candidate, type VoteTracker } from "./votes.ts";
  * - All other voters are participating, so waiting cannot produce a better candidate. This does not apply to
  *   a server that has lost only its logs, because the log volume may simply not be mounted.
  *
+ * A new connection repeats the sender's last notification, so a voter's first notification may be from an
+ * election long past. Only a vote in another round shows that the voter has taken part since this server
+ * started.
+ *
  * An abstaining voter keeps proposing itself, which tells the other servers that it is up and has no data.
  *
  * DIFFERS: an empty ZooKeeper server votes unless db.autocreate is false.
@@ -35,10 +39,14 @@ export class EmptyVoterGuard {
    * wait for them.
    */
   readonly #sidsWithoutDatabase = new Set<bigint>();
+  /** The round of each voter's first notification, or null if the voter was not LOOKING. */
+  readonly #firstRoundBySid = new Map<bigint, bigint | null>();
 
   /** Records what a voter's notification reveals about the ensemble. */
   observe(sid: bigint, notification: Notification): void {
-    const { zxid, peerEpoch } = notification;
+    const { zxid, peerEpoch, electionEpoch, state } = notification;
+    if (!this.#firstRoundBySid.has(sid))
+      this.#firstRoundBySid.set(sid, state === PeerState.LOOKING ? electionEpoch : null);
     this.#hasSeenPriorLeader ||= indicatesPriorLeader(notification);
     this.#hasSeenPositiveEpoch ||= peerEpoch > 0n;
     this.#hasSeenData ||= zxid > 0n;
@@ -46,6 +54,11 @@ export class EmptyVoterGuard {
     // an operator may still recover its data.
     if (zxid === -1n && peerEpoch === -1n) this.#sidsWithoutDatabase.add(sid);
     else this.#sidsWithoutDatabase.delete(sid);
+  }
+
+  /** Returns whether a vote in this round may be older than this process. */
+  canHaveOldVotes(round: bigint): boolean {
+    return [...this.#firstRoundBySid.values()].includes(round);
   }
 
   onDecided(vote: Candidate): void {
@@ -87,6 +100,7 @@ export class EmptyVoterGuard {
       const vote = roundVotes.get(sid);
       if (vote?.state !== PeerState.LOOKING || vote.peerEpoch === noVote) absentSids.push(sid);
       else if (isFirstEpoch && vote.zxid > 0n) return [];
+      else if (vote.electionEpoch === this.#firstRoundBySid.get(sid)) absentSids.push(sid);
       else if (vote.peerEpoch > 0n) unaccountedSids.delete(sid);
     }
     const { committed, lastSeen } = configs;

@@ -287,7 +287,7 @@ export class FastLeaderElection {
     }
     if (notification.state === PeerState.LOOKING) this.#deferredCandidacy?.onVoterLooking(sid, notification);
     this.#countVote(sid, notification, nowMs);
-    if (this.#isLooking() && this.#shouldAbstain()) this.#withdrawVote(nowMs);
+    if (this.#isLooking() && this.#shouldAbstain()) this.#abstain(nowMs);
     this.#drainSelfNotifications(nowMs);
   }
 
@@ -319,10 +319,16 @@ export class FastLeaderElection {
     return this.awaitedVoters.length > 0;
   }
 
-  /** Withdraws a vote that this server cast before it learned that it must abstain. */
-  #withdrawVote(nowMs: number): void {
+  /**
+   * Withdraws a vote that this server cast before it learned that it must abstain. If the round may contain old
+   * votes, moves to the next round, which every LOOKING voter joins with a new vote.
+   */
+  #abstain(nowMs: number): void {
     if (this.#isFinalizing) this.#resetTimeout(nowMs);
-    if (this.#proposal === noCandidate || this.#proposal.leader === this.#electionState.sid) return;
+    if (this.#emptyVoterGuard.canHaveOldVotes(this.#logicalClock)) {
+      this.#logicalClock = BigInt.asIntN(64, this.#logicalClock + 1n);
+      this.#roundVotes.clear();
+    } else if (this.#proposal === noCandidate || this.#proposal.leader === this.#electionState.sid) return;
     this.#proposal = this.#getInitialProposal();
     this.#broadcast(nowMs);
   }

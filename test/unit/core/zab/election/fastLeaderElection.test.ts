@@ -547,6 +547,11 @@ describe("FastLeaderElection on a server with no data", () => {
   const emptyVote = { zxid: 0n, peerEpoch: 0n };
   const createEmptyPeer = (options = {}): TestPeer =>
     new TestPeer(2n, { zxid: 0n, epoch: 0n, ...options }).startElection();
+  /** Sends a voter's first vote, and its vote in the round that the empty server then starts. */
+  const takePart = (peer: TestPeer, sid: bigint, vote: Partial<Notification>): void => {
+    peer.receive(sid, vote);
+    peer.receive(sid, { ...vote, electionEpoch: peer.election.logicalClock });
+  };
   const waitForDecisions = (peer: TestPeer): unknown => {
     peer.election.tick(10_000);
     return peer.decisions;
@@ -558,22 +563,37 @@ describe("FastLeaderElection on a server with no data", () => {
   ] as const)
     it(`abstains while one peer is down and the other peer ${title}`, () => {
       const peer = createEmptyPeer();
-      peer.receive(1n, vote);
+      takePart(peer, 1n, vote);
       expect(waitForDecisions(peer)).to.deep.equal([]);
-      expect(peer.takeSent().filter((line) => !line.endsWith(": 2 0 1 0"))).to.deep.equal([]);
+      expect(peer.takeSent().filter((line) => !/: 2 0 [12] 0$/.test(line))).to.deep.equal([]);
       expect(peer.election.awaitedVoters).to.deep.equal([3n]);
     });
 
+  it("does not take a vote that a new connection repeats as proof that the voter takes part", () => {
+    const peer = createEmptyPeer();
+    const oldVote = { zxid: 1n, electionEpoch: 4n };
+    peer.receive(3n, oldVote);
+    // Server 1 lags behind, and joins every round. Server 3 repeats its vote on each new connection.
+    for (let i = 0; i < 3; i++) {
+      peer.receive(1n, { electionEpoch: peer.election.logicalClock });
+      peer.receive(3n, oldVote);
+    }
+    expect(waitForDecisions(peer)).to.deep.equal([]);
+    expect(peer.election.awaitedVoters).to.deep.equal([3n]);
+    peer.receive(3n, { zxid: 9n, electionEpoch: peer.election.logicalClock });
+    expect(waitForDecisions(peer)).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
+  });
+
   it("abstains if it has only a standalone snapshot and a peer has an epoch", () => {
     const peer = createEmptyPeer({ zxid: 9n });
-    peer.receive(1n, { zxid: 0x1_0000_0005n });
+    takePart(peer, 1n, { zxid: 0x1_0000_0005n });
     expect(waitForDecisions(peer)).to.deep.equal([]);
     expect(peer.election.awaitedVoters).to.deep.equal([3n]);
   });
 
   it("abstains after its first synchronization was interrupted", () => {
     const peer = createEmptyPeer({ zxid: 0x1_0000_0009n });
-    peer.receive(1n, { zxid: 0x1_0000_0005n });
+    takePart(peer, 1n, { zxid: 0x1_0000_0005n });
     expect(waitForDecisions(peer)).to.deep.equal([]);
   });
 
@@ -585,8 +605,8 @@ describe("FastLeaderElection on a server with no data", () => {
   ] as const)
     it(`${leader === null ? "abstains" : "votes"} if one peer has data and the other peer ${title}`, () => {
       const peer = createEmptyPeer();
-      peer.receive(1n, {});
-      peer.receive(3n, vote);
+      takePart(peer, 1n, {});
+      takePart(peer, 3n, vote);
       peer.election.tick(1000);
       expect(waitForDecisions(peer)).to.deep.equal(leader === null ? [] : [[PeerState.FOLLOWING, leader]]);
       expect(peer.election.hasAbstained).to.equal(false);
