@@ -90,7 +90,6 @@ export class ZxidOrderChecker {
    */
   #epoch = -1;
   #counter = NaN;
-  readonly #snapshotZxid: bigint;
   readonly #warn: RecoveryListener["warn"];
   #maxSeenZxid: bigint | null = null;
   /** Warning text for the first ignored transaction. */
@@ -98,7 +97,6 @@ export class ZxidOrderChecker {
   #ignoredCount = 0;
 
   constructor(snapshotZxid: bigint, warn: RecoveryListener["warn"]) {
-    this.#snapshotZxid = snapshotZxid;
     this.#warn = warn;
     this.#lastZxid = snapshotZxid;
   }
@@ -144,18 +142,18 @@ export class ZxidOrderChecker {
     if (this.#epoch >= 0) this.#maxSeenZxid = this.#lastZxid = this.lastZxid;
     this.#epoch = -1;
     this.#counter = NaN;
-    const previousZxid = this.#maxSeenZxid ?? (zxid > this.#snapshotZxid ? this.#snapshotZxid : null);
-    if (previousZxid !== null && zxid > previousZxid && !isNextZxid(previousZxid, zxid)) {
+    // A jump that the snapshot covers is no gap. A ZooKeeper follower keeps appending to its open log after it
+    // has received a snapshot.
+    if (zxid > this.#lastZxid && !isNextZxid(this.#lastZxid, zxid)) {
       throw new ZabraError(
-        `log ${path} at offset ${offset}: transaction ${formatHex(zxid)} follows ${formatHex(previousZxid)}`,
+        `log ${path} at offset ${offset}: transaction ${formatHex(zxid)} follows ${formatHex(this.#lastZxid)}`,
         "the transactions in between are missing. Restore the missing log, or start from a backup or " +
           "another server's data directory",
         { code: "GAP", file: path, offset, zxid },
       );
     }
-    if (previousZxid !== null && zxid <= previousZxid)
-      this.#handleOutOfOrder(zxid, previousZxid, type, path, offset);
     if (this.#maxSeenZxid === null || zxid > this.#maxSeenZxid) this.#maxSeenZxid = zxid;
+    else this.#handleOutOfOrder(zxid, this.#maxSeenZxid, type, path, offset);
     if (zxid <= this.#lastZxid) return false;
     this.#lastZxid = zxid;
     if (zxid >= 0n) {

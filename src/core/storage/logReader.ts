@@ -397,7 +397,7 @@ async function readZxidAt(file: ReadableFile, recordOffset: number): Promise<big
 
 /**
  * Returns the index of the newest log that starts with a valid record, or 0 if there is none. A crash can
- * leave a newer log without any transactions.
+ * leave a newer log without any transactions, whose name does not show where the previous log ends.
  *
  * @param paths The logs, oldest first.
  */

@@ -3,6 +3,7 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { parseLogName, parseSnapshotName } from "./fileNames.ts";
 import { hasErrorCode, wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
 import { listExistingDir, type StorageDirs } from "./findDataFiles.ts";
+import { findLastWrittenLog } from "./logReader.ts";
 import { inspectSnapshot } from "./snapshotFormat.ts";
 
 /**
@@ -17,7 +18,7 @@ export function planPurge(
   retainCount: number,
   isComplete: (name: string) => boolean,
 ): { readonly snapshots: string[]; readonly logs: string[] } {
-  const snapshots: { name: string; zxid: bigint }[] = [];
+  const snapshots: DataFile[] = [];
   for (const name of snapshotNames) {
     const parsedName = parseSnapshotName(name);
     if (parsedName !== null) snapshots.push({ name, zxid: parsedName.zxid });
@@ -28,11 +29,8 @@ export function planPurge(
   if (oldestSnapshot === undefined) return { snapshots: [], logs: [] };
 
   let firstRetainedLogZxid: bigint | null = null;
-  const logs: { name: string; zxid: bigint }[] = [];
-  for (const name of logNames) {
-    const zxid = parseLogName(name);
-    if (zxid === null) continue;
-    logs.push({ name, zxid });
+  const logs = parseLogNames(logNames);
+  for (const { zxid } of logs) {
     if (zxid <= oldestSnapshot.zxid && (firstRetainedLogZxid === null || zxid > firstRetainedLogZxid))
       firstRetainedLogZxid = zxid;
   }
@@ -42,12 +40,26 @@ export function planPurge(
     "purge would delete logs that the oldest retained snapshot needs",
   );
   // Delete the oldest files first, so that a purge interrupted by a disk error leaves no gap in the history.
-  const listOldestFirst = (files: { name: string; zxid: bigint }[]): string[] =>
-    files.sort((a, b) => (a.zxid < b.zxid ? -1 : 1)).map(({ name }) => name);
   return {
     snapshots: listOldestFirst(snapshots.filter(({ zxid }) => zxid < oldestSnapshot.zxid)),
     logs: listOldestFirst(logs.filter(({ zxid }) => zxid < logCutoffZxid)),
   };
+}
+
+interface DataFile {
+  readonly name: string;
+  readonly zxid: bigint;
+}
+
+function parseLogNames(names: readonly string[]): DataFile[] {
+  return names.flatMap((name) => {
+    const zxid = parseLogName(name);
+    return zxid === null ? [] : [{ name, zxid }];
+  });
+}
+
+function listOldestFirst(files: readonly DataFile[]): string[] {
+  return files.toSorted((a, b) => (a.zxid < b.zxid ? -1 : 1)).map(({ name }) => name);
 }
 
 /** A file deleted by a purge. */
@@ -85,14 +97,41 @@ export async function purgeDataDirs(
     }
   }
   const plan = planPurge(snapshotNames, logNames, retainCount, (name) => completeSnapshotNames.has(name));
+  const obsoleteLogs = await confirmObsoleteLogs(fileSystem, dirs, logNames, plan.logs);
   // Delete the logs first. A snapshot is usable without its logs, but logs without their snapshot would make
   // startup fail.
   const removedFiles = [
-    ...plan.logs.map((name) => ({ dir: dirs.logs, name })),
+    ...obsoleteLogs.map((name) => ({ dir: dirs.logs, name })),
     ...plan.snapshots.map((name) => ({ dir: dirs.snapshots, name })),
   ];
   for (const { dir, name } of removedFiles) await fileSystem.remove(`${dir}/${name}`);
   return removedFiles;
+}
+
+/**
+ * Returns the planned logs that are followed by a log with transactions. The plan goes by names, but the name
+ * of a log without transactions does not show where the previous log ends.
+ */
+async function confirmObsoleteLogs(
+  fileSystem: FileSystem,
+  dirs: StorageDirs,
+  logNames: readonly string[],
+  plannedLogs: readonly string[],
+): Promise<readonly string[]> {
+  const paths = listOldestFirst(parseLogNames(logNames))
+    .slice(0, plannedLogs.length + 1)
+    .map((name) => `${dirs.logs}/${name}`);
+  try {
+    // The size of the file limits the length of its first record.
+    return plannedLogs.slice(0, await findLastWrittenLog(fileSystem, paths, Number.POSITIVE_INFINITY));
+  } catch (error) {
+    if (isMissingFileError(error)) return [];
+    throw error;
+  }
+}
+
+function isMissingFileError(error: unknown): boolean {
+  return error instanceof ZabraError && hasErrorCode(error.cause, "ENOENT");
 }
 
 /** Opens a file for reading. Returns null if a concurrent purge has deleted the file. */
@@ -100,7 +139,7 @@ async function openIfExists(fileSystem: FileSystem, path: string): Promise<FileH
   try {
     return await fileSystem.open(path, "r");
   } catch (error) {
-    if (error instanceof ZabraError && hasErrorCode(error.cause, "ENOENT")) return null;
+    if (isMissingFileError(error)) return null;
     throw error;
   }
 }

@@ -49,12 +49,9 @@ async function replayLogs(
   listener: RecoveryListener,
 ): Promise<{ lastZxid: bigint; txnCount: number }> {
   // Start with the log that contains the first transaction after the snapshot, `snapshotZxid + 1`.
-  let firstIndex = 0;
-  while (firstIndex + 1 < logs.length && logs[firstIndex + 1].zxid <= snapshotZxid + 1n) firstIndex++;
   const allPaths = logs.map(({ name }) => `${dirs.logs}/${name}`);
-  // The name of a log without transactions does not show where the previous log ends.
-  if (firstIndex > 0 && logs[firstIndex].zxid <= snapshotZxid)
-    firstIndex = await findLastWrittenLog(fileSystem, allPaths.slice(0, firstIndex + 1), maxJuteLength);
+  const candidatePaths = allPaths.filter((_, i) => logs[i].zxid <= snapshotZxid + 1n);
+  const firstIndex = await findLastWrittenLog(fileSystem, candidatePaths, maxJuteLength);
   const neededLogs = logs.slice(firstIndex);
   const orderChecker = new ZxidOrderChecker(snapshotZxid, listener.warn.bind(listener));
   const paths = allPaths.slice(firstIndex);

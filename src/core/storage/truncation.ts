@@ -4,7 +4,7 @@ import { datasync, wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
 import { listExistingDir, type StorageDirs } from "./findDataFiles.ts";
 import { logHeaderBytes } from "./logFormat.ts";
 import { readRecordZxid } from "./logGapsAndDuplicates.ts";
-import { readLog } from "./logReader.ts";
+import { findLastWrittenLog, readLog } from "./logReader.ts";
 
 /**
  * Durably removes every transaction after `zxid`: later snapshots, later logs, and the tail of the log that
@@ -32,17 +32,18 @@ export async function truncateAfter(
     const firstZxid = parseLogName(name);
     if (firstZxid !== null) logs.push({ name, zxid: firstZxid });
   }
-  const boundaryLog = logs
-    .filter((log) => log.zxid <= zxid)
-    .reduce<DataFileEntry | null>(pickNewerFile, null);
-  const boundaryPath = `${dirs.logs}/${boundaryLog?.name}`;
+  logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1));
+  const retainedPaths = logs.filter((log) => log.zxid <= zxid).map(({ name }) => `${dirs.logs}/${name}`);
+  const boundaryPath = retainedPaths[await findLastWrittenLog(fileSystem, retainedPaths, maxJuteLength)];
   const location =
-    boundaryLog === null ? notFoundLocation : await locateTxn(fileSystem, boundaryPath, maxJuteLength, zxid);
+    retainedPaths.length === 0
+      ? notFoundLocation
+      : await locateTxn(fileSystem, boundaryPath, maxJuteLength, zxid);
   const isRecoverable = location.isFound && snapshots.some((snapshot) => snapshot.zxid < zxid);
   if (!isRecoverable && !snapshots.some((snapshot) => snapshot.zxid === zxid)) return false;
   for (const { name, zxid: fileZxid } of snapshots)
     if (fileZxid > zxid) await fileSystem.remove(`${dirs.snapshots}/${name}`);
-  for (const { name, zxid: firstZxid } of logs.sort((a, b) => (a.zxid < b.zxid ? 1 : -1)))
+  for (const { name, zxid: firstZxid } of logs.toReversed())
     if (firstZxid > zxid) await fileSystem.remove(`${dirs.logs}/${name}`);
   if (location.truncateOffset !== null)
     await truncateLogFile(fileSystem, boundaryPath, location.truncateOffset);
@@ -54,10 +55,6 @@ export async function truncateAfter(
 interface DataFileEntry {
   readonly name: string;
   readonly zxid: bigint;
-}
-
-function pickNewerFile(a: DataFileEntry | null, b: DataFileEntry): DataFileEntry {
-  return a !== null && a.zxid > b.zxid ? a : b;
 }
 
 /** Whether a log contains a given transaction, and the offset of the next transaction (null if none). */

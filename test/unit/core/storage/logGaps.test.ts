@@ -1,8 +1,13 @@
 import { expect } from "chai";
-import { makeZxid } from "../../../../protocol/zxidAndHex.ts";
+import { adler32 } from "../../../../protocol/checksums.ts";
+import { getCounter, makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import { DiskStorage } from "../../../../src/core/storage/diskStorage.ts";
+import { formatLogName, formatSnapshotName } from "../../../../src/core/storage/fileNames.ts";
 import { writeAt } from "../../../../src/core/storage/fileSystem.ts";
+import { writeLogHeader } from "../../../../src/core/storage/logFormat.ts";
 import { encodePreviousZxid } from "../../../../src/core/storage/logGapsAndDuplicates.ts";
+import { purgeDataDirs } from "../../../../src/core/storage/purge.ts";
+import { truncateAfter } from "../../../../src/core/storage/truncation.ts";
 import { createGzipDeflater, createGzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 import { SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
@@ -184,4 +189,83 @@ describe("the last record of a log", () => {
         }
       expect(undetectedFlips).to.deep.equal([]);
     });
+});
+
+const inEpoch = (counter: number): bigint => makeZxid(1, counter);
+
+/** Writes the files that another server left: one snapshot, and logs with the given transactions. */
+async function writeDataFiles(
+  snapshotCounter: number,
+  countersByLog: Readonly<Record<number, readonly number[]>>,
+): Promise<SimulatedDisk> {
+  const disk = new SimulatedDisk();
+  const storage = openStorage(disk);
+  const model = new StorageModel();
+  await storage.recover(model, model);
+  await storage.takeSnapshot(new ModelSnapshotSource(model));
+  await disk.rename(
+    `${directory}/snapshot.0`,
+    `${directory}/${formatSnapshotName(inEpoch(snapshotCounter), "none")}`,
+  );
+  for (const [firstCounter, counters] of Object.entries(countersByLog)) {
+    const header = new Uint8Array(16);
+    writeLogHeader(header, 0n);
+    const records = counters.flatMap((counter) => {
+      const body = createTxnBody(inEpoch(counter), 1, 0, 0);
+      const recordHeader = Buffer.alloc(12);
+      recordHeader.writeUInt32BE(adler32(body, 0, body.length), 4);
+      recordHeader.writeUInt32BE(body.length, 8);
+      return [recordHeader, body, Buffer.from("B")];
+    });
+    const file = await disk.open(`${directory}/${formatLogName(inEpoch(Number(firstCounter)))}`, "w");
+    await writeAt(file, new Uint8Array(Buffer.concat([header, ...records])), 0);
+  }
+  return disk;
+}
+
+async function listReplayedCounters(disk: SimulatedDisk): Promise<number[]> {
+  const model = new StorageModel();
+  await openStorage(disk).recover(model, model);
+  return Array.from(model.replayedTxns.keys(), getCounter);
+}
+
+// A ZooKeeper follower keeps appending to its open log after it has received a snapshot.
+describe("a log whose zxids jump", () => {
+  const logs = { 1: [1, 2, 11, 12, 13] };
+
+  it("is replayed if the snapshot covers the jump", async () => {
+    expect(await listReplayedCounters(await writeDataFiles(10, logs))).to.deep.equal([11, 12, 13]);
+    expect(await listReplayedCounters(await writeDataFiles(12, logs))).to.deep.equal([13]);
+  });
+
+  it("is reported as a gap if the snapshot does not cover the jump", async () => {
+    for (const counter of [1, 2, 9])
+      expect(await tryRecover(await writeDataFiles(counter, logs))).to.equal("GAP");
+  });
+
+  it("is not sent to a learner across the jump", async () => {
+    const storage = openStorage(await writeDataFiles(12, logs));
+    expect(await storage.readHistory(inEpoch(1), inEpoch(13), 1e9, 1e9)).to.equal(null);
+  });
+});
+
+describe("a log without transactions", () => {
+  const counters = [1, 2, 3, 4, 5];
+  const dirs = { snapshots: directory, logs: directory };
+
+  it("does not hide the end of the previous log at startup", async () => {
+    expect(await listReplayedCounters(await writeDataFiles(3, { 1: counters, 4: [] }))).to.deep.equal([4, 5]);
+  });
+
+  it("does not make a purge delete the previous log", async () => {
+    const disk = await writeDataFiles(3, { 1: counters, 2: [] });
+    await purgeDataDirs(disk, dirs, 1, () => true);
+    expect(await listReplayedCounters(disk)).to.deep.equal([4, 5]);
+  });
+
+  it("does not keep the previous log from being truncated", async () => {
+    const disk = await writeDataFiles(3, { 1: counters, 2: [] });
+    expect(await truncateAfter(disk, dirs, 1 << 20, inEpoch(3))).to.equal(true);
+    expect(await listReplayedCounters(disk)).to.deep.equal([]);
+  });
 });
