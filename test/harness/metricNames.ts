@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { MetricDefinition } from "../../src/core/metrics/metricDefinition.ts";
-import { metricTable } from "../../src/core/metrics/metricTable.ts";
+import { metricTables } from "../../src/core/metrics/metricTable.ts";
 import { healthMetrics, processMetrics } from "../../src/server/admin/prometheus/metricTable.ts";
 
 /** A metric name recorded from ZooKeeper's exporter. */
@@ -45,7 +45,7 @@ export const jvmOnlyMetrics: readonly string[] = [
 
 /** The metrics that a server's exporter can report. */
 export const exportedMetrics: readonly MetricDefinition[] = [
-  metricTable,
+  ...metricTables,
   healthMetrics,
   processMetrics,
 ].flatMap((table) => Object.values(table));

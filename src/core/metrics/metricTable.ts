@@ -1,6 +1,6 @@
 // The metrics that `mntr` reports, grouped and ordered as in docs/reference/metrics.md. Each key is the
 // metric's name in camel case, and becomes a property in `ServerMetrics`. Gauges are read in mntr.ts.
-import { define } from "./metricDefinition.ts";
+import { define, type MetricDefinition } from "./metricDefinition.ts";
 
 export const clientMetrics = {
   uptime: define("gauge", "uptime", "zk3.9", { description: "Server uptime, in ms." }),
@@ -604,16 +604,24 @@ export const pipelineMetrics = {
   }),
 };
 
-/** The metrics that both `mntr` and the Prometheus exporter report. */
-export const metricTable = {
-  ...clientMetrics,
-  ...requestTypeMetrics,
-  ...throttleMetrics,
-  ...treeMetrics,
-  ...storageMetrics,
-  ...ensembleMetrics,
-  ...pipelineMetrics,
-};
+/** The metrics that both `mntr` and the Prometheus exporter report. Merging them would slow down startup. */
+export const metricTables: readonly Readonly<Record<string, MetricDefinition>>[] = [
+  clientMetrics,
+  requestTypeMetrics,
+  throttleMetrics,
+  treeMetrics,
+  storageMetrics,
+  ensembleMetrics,
+  pipelineMetrics,
+];
+
+export type MetricTable = typeof clientMetrics &
+  typeof requestTypeMetrics &
+  typeof throttleMetrics &
+  typeof treeMetrics &
+  typeof storageMetrics &
+  typeof ensembleMetrics &
+  typeof pipelineMetrics;
 
 /** The first lines of `mntr`, which the exporter does not report. */
 export const mntrOnlyMetrics = {

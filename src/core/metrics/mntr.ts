@@ -1,9 +1,9 @@
 import { iterateInJavaMapOrder } from "../jvm/iterationOrder.ts";
 import { FULL_VERSION } from "./apacheVersion.ts";
 import { sortInMntrOrder, type MetricDefinition } from "./metricDefinition.ts";
-import { metricTable, mntrOnlyMetrics } from "./metricTable.ts";
+import { mntrOnlyMetrics, treeMetrics } from "./metricTable.ts";
 import type { MetricWriter } from "./metricTypes.ts";
-import type { MetricGroup } from "./serverMetrics.ts";
+import { getDefinitions, type MetricGroup } from "./serverMetrics.ts";
 import type { QuotaGauges, ServerGauges, ServerView } from "./serverView.ts";
 
 /** Number of per-namespace quota values to write before yielding. */
@@ -85,9 +85,7 @@ export function* readGauges(
   onValue: (gauge: MetricDefinition, value: number) => void,
 ): Generator<undefined> {
   orderedGauges ??= sortInMntrOrder(
-    Object.entries(metricTable)
-      .filter(([, { type }]) => type === "gauge")
-      .map(([key, gauge]) => ({ ...gauge, read: gaugeReaders[key] })),
+    Array.from(getDefinitions("gauge"), ([key, gauge]) => ({ ...gauge, read: gaugeReaders[key] })),
   );
   for (const gauges of view.getGauges()) {
     if (gauges === undefined) {
@@ -104,10 +102,10 @@ export function* readGauges(
 
 function* dumpQuotaGauges(quotas: QuotaGauges, writer: MetricWriter): Generator<undefined> {
   const { bytesLimits, countUsages, countLimits, bytesUsages } = quotas;
-  yield* dumpNamespaceGauge(metricTable.quotaBytesLimitPerNamespace, bytesLimits, writer);
-  yield* dumpNamespaceGauge(metricTable.quotaCountUsagePerNamespace, countUsages, writer);
-  yield* dumpNamespaceGauge(metricTable.quotaCountLimitPerNamespace, countLimits, writer);
-  yield* dumpNamespaceGauge(metricTable.quotaBytesUsagePerNamespace, bytesUsages, writer);
+  yield* dumpNamespaceGauge(treeMetrics.quotaBytesLimitPerNamespace, bytesLimits, writer);
+  yield* dumpNamespaceGauge(treeMetrics.quotaCountUsagePerNamespace, countUsages, writer);
+  yield* dumpNamespaceGauge(treeMetrics.quotaCountLimitPerNamespace, countLimits, writer);
+  yield* dumpNamespaceGauge(treeMetrics.quotaBytesUsagePerNamespace, bytesUsages, writer);
 }
 
 function* dumpNamespaceGauge(

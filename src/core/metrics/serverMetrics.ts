@@ -2,7 +2,7 @@ import { assert } from "../../util/assert.ts";
 import { OpCodeTable } from "../opCodeTable.ts";
 import { LatencyHistograms } from "./latencyHistogram.ts";
 import { sortInMntrOrder, type MetricDefinition, type MetricType } from "./metricDefinition.ts";
-import { metricTable } from "./metricTable.ts";
+import { metricTables, type MetricTable } from "./metricTable.ts";
 import {
   AvgMinMaxCounter,
   AvgMinMaxPercentileCounter,
@@ -65,17 +65,23 @@ export class OpCounters {
   }
 }
 
-type MetricTable = typeof metricTable;
-
-/** An instance for each metric of one type, under its key in `metricTable`. */
+/** An instance for each metric of one type, under its key in `metricTables`. */
 export type MetricGroup<Type extends MetricType, Instance> = {
   readonly [Key in keyof MetricTable as MetricTable[Key]["type"] extends Type ? Key : never]: Instance;
 };
 
 export type ServerCounters = MetricGroup<"counter", SimpleCounter>;
 
-const tableEntries: readonly (readonly [key: string, definition: MetricDefinition])[] =
-  Object.entries(metricTable);
+const definitionsByType = new Map<MetricType, Map<string, MetricDefinition>>();
+for (const table of metricTables)
+  for (const key in table) getDefinitions(table[key].type).set(key, table[key]);
+
+/** Returns the metrics of one type in `metricTables`, by key. */
+export function getDefinitions(type: MetricType): Map<string, MetricDefinition> {
+  let definitions = definitionsByType.get(type);
+  if (definitions === undefined) definitionsByType.set(type, (definitions = new Map()));
+  return definitions;
+}
 
 /** The types of the metrics in `ServerMetrics`, in `mntr` order. */
 const recordedTypes: readonly MetricType[] = [
@@ -148,13 +154,12 @@ export class ServerMetrics {
     type: Type,
     create: (name: string) => Instance,
   ): MetricGroup<Type, Instance> {
-    const entries = tableEntries
-      .filter((entry) => entry[1].type === type)
-      .map(([key, definition]) => {
-        const metric = create(definition.name);
-        this.#metricByDefinition.set(definition, metric);
-        return [key, metric] as const;
-      });
+    const entries: [string, Instance][] = [];
+    getDefinitions(type).forEach((definition, key) => {
+      const metric = create(definition.name);
+      this.#metricByDefinition.set(definition, metric);
+      entries.push([key, metric]);
+    });
     // `fromEntries` keeps V8's fast properties. Assigning the keys in a loop would create a dictionary.
     return Object.fromEntries(entries) as MetricGroup<Type, Instance>;
   }

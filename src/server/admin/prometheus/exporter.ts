@@ -1,7 +1,7 @@
 import { canAcceptWrites, certificateAudiences, healthCodes } from "../../../core/metrics/healthChecks.ts";
 import type { LatencyHistogram } from "../../../core/metrics/latencyHistogram.ts";
 import type { MetricDefinition } from "../../../core/metrics/metricDefinition.ts";
-import { metricTable } from "../../../core/metrics/metricTable.ts";
+import { ensembleMetrics, treeMetrics } from "../../../core/metrics/metricTable.ts";
 import { readGauges } from "../../../core/metrics/mntr.ts";
 import type { ServerMetrics, SingleMetric } from "../../../core/metrics/serverMetrics.ts";
 import type { ServerView } from "../../../core/metrics/serverView.ts";
@@ -48,17 +48,17 @@ function* renderGauges(view: ServerView): Generator<string> {
   for (const _step of readGauges(view, appendGauge)) yield "";
   // On a follower without observers, ZooKeeper's mntr omits this gauge, but its exporter reports 0.
   if (view.mode === "follower" && view.getQuorumGauges()?.syncedObservers === null)
-    appendGauge(metricTable.syncedObservers, 0);
+    appendGauge(ensembleMetrics.syncedObservers, 0);
   yield text;
   for (const quotas of view.getQuotaGauges()) {
     if (quotas === undefined) {
       yield "";
       continue;
     }
-    yield* renderQuotaGauge(metricTable.quotaCountLimitPerNamespace, quotas.countLimits);
-    yield* renderQuotaGauge(metricTable.quotaBytesLimitPerNamespace, quotas.bytesLimits);
-    yield* renderQuotaGauge(metricTable.quotaCountUsagePerNamespace, quotas.countUsages);
-    yield* renderQuotaGauge(metricTable.quotaBytesUsagePerNamespace, quotas.bytesUsages);
+    yield* renderQuotaGauge(treeMetrics.quotaCountLimitPerNamespace, quotas.countLimits);
+    yield* renderQuotaGauge(treeMetrics.quotaBytesLimitPerNamespace, quotas.bytesLimits);
+    yield* renderQuotaGauge(treeMetrics.quotaCountUsagePerNamespace, quotas.countUsages);
+    yield* renderQuotaGauge(treeMetrics.quotaBytesUsagePerNamespace, quotas.bytesUsages);
   }
 }
 

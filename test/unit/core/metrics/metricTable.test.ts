@@ -2,7 +2,6 @@ import { execFileSync } from "node:child_process";
 import { expect } from "chai";
 import { metricSections } from "../../../../scripts/docs/metrics.ts";
 import { define, sortInMntrOrder } from "../../../../src/core/metrics/metricDefinition.ts";
-import { metricTable } from "../../../../src/core/metrics/metricTable.ts";
 import { OpCounters } from "../../../../src/core/metrics/serverMetrics.ts";
 import { exportedMetrics, jvmOnlyMetrics, recordedMetrics } from "../../../harness/metricNames.ts";
 
@@ -21,7 +20,7 @@ describe("the metric tables", () => {
   });
 
   it("keep ZooKeeper's order, however many metrics Zabra adds", () => {
-    const counters = Object.values(metricTable).filter(({ type }) => type === "counter");
+    const counters = exportedMetrics.filter(({ type }) => type === "counter");
     const added = Array.from({ length: 200 }, (_, i) =>
       define("counter", `added_${i}`, "zabra", { description: "" }),
     );
