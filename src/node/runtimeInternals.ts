@@ -23,6 +23,15 @@ export function replaceSecureContext(tlsServer: object, context: object): boolea
   );
 }
 
+/**
+ * Makes a tls.Server emit `secureConnection` for a socket in a handshake, even if the peer's certificate is
+ * untrusted. Node would otherwise destroy the socket before the certificate can be read. OpenSSL still sends
+ * an alert if the certificate is missing.
+ */
+export function keepUnauthorizedSocket(tlsSocket: object): void {
+  Reflect.set(tlsSocket, "_rejectUnauthorized", false);
+}
+
 /** Prevents a stream from coalescing buffered writes. */
 export function disableWritev(stream: object): void {
   Reflect.defineProperty(stream, "_writev", { value: null });

@@ -8,6 +8,8 @@ import tls, { type SecureContextOptions } from "node:tls";
  *   signatures.
  */
 export function withSecurityLevel(options: SecureContextOptions, level: number): SecureContextOptions {
+  // BoringSSL, which Bun and Electron use, has no security levels and rejects a cipher list that sets one.
+  if ("bun" in process.versions || "electron" in process.versions) return options;
   const { ciphers = tls.DEFAULT_CIPHERS } = options;
   const isTls13Only = ciphers.split(":").every((suite) => suite.startsWith("TLS_"));
   // The security level takes effect only if the list includes a TLS 1.2 suite in addition to the TLS 1.3

@@ -4,6 +4,7 @@ import { wallMs } from "../../node/realTime.ts";
 import type { EnsembleConfig } from "../../server/config/serverConfig.ts";
 import { readStoreFile } from "../../server/net/clientTlsStores.ts";
 import { selectKeys } from "../../server/tls/keySelection.ts";
+import { formatSubject } from "../../server/tls/keyStore.ts";
 import { isUsableFor } from "../../server/tls/keyUsageAndValidity.ts";
 import { isValidForHost, reverseDnsLookup, verifyPeerHostName } from "../../server/tls/peerVerification.ts";
 import { RevocationChecker } from "../../server/tls/revocation/checker.ts";
@@ -75,21 +76,19 @@ async function checkCertificateRole(
       `use a certificate whose subjectAltName includes ${hosts.join(", ")}, or set ` +
         "ssl.quorum.hostnameVerification=false on all members",
     );
-  const revocationChecker = new RevocationChecker(settings, { hedgeDelayMs: 1000 });
-  if (revocationChecker.isEnabled)
-    try {
-      await revocationChecker.check(certificate, trustedCertificates);
-    } catch (error) {
-      return createFinding(
-        getErrorMessage(error),
-        "install a new certificate in the key store, or check the revocation settings",
-      );
-    }
+  try {
+    await new RevocationChecker(settings, { hedgeDelayMs: 1000 }).check(entry.chain, trustedCertificates);
+  } catch (error) {
+    return createFinding(
+      getErrorMessage(error),
+      "install a new certificate in the key store, or check the revocation settings",
+    );
+  }
   if (isTrusted(entry.chain, trustedCertificates)) return null;
   return {
     kind: "certificate",
     weight: "todo",
-    cause: `${entry.label}: the certificate issuer ${toSingleLine(certificate.issuer)} is not in ssl.quorum.${trustStoreName}`,
+    cause: `${entry.label}: the certificate issuer ${formatSubject(certificate.issuer)} is not in ssl.quorum.${trustStoreName}`,
     loss:
       "none, but if the other members use the same trust store, they will reject this server and it " +
       "cannot join a quorum",
@@ -141,9 +140,5 @@ function formatCertificateNames({ subjectAltName, subject }: X509Certificate): s
     (subjectAltName ?? "").matchAll(/(?:^|, )(?:DNS|IP Address):([^,]+)/g),
     ([, name]) => name,
   );
-  return names.length === 0 ? toSingleLine(subject) : names.join(", ");
-}
-
-function toSingleLine(name: string): string {
-  return name.replaceAll("\n", ", ");
+  return names.length === 0 ? formatSubject(subject) : names.join(", ");
 }

@@ -2,6 +2,7 @@ import { request as requestHttp, type IncomingMessage } from "node:http";
 import { request as requestHttps, type RequestOptions } from "node:https";
 import { parseHex } from "../../../protocol/zxidAndHex.ts";
 import { delay } from "../../node/realTime.ts";
+import { checkServerIdentity } from "../../node/tlsHostNames.ts";
 import { withClientSecurityLevel } from "../../node/tlsSecurityLevel.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -71,7 +72,7 @@ export async function requestSnapshot(
     agent: false,
     signal,
     ...withClientSecurityLevel(tlsOptions),
-    ...(shouldSkipHostnameCheck === true ? { checkServerIdentity: () => undefined } : {}),
+    checkServerIdentity: shouldSkipHostnameCheck === true ? () => undefined : checkServerIdentity,
   };
   const failures: string[] = [];
   const addressList = addresses.split(",").filter((address) => address.trim() !== "");

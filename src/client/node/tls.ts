@@ -1,8 +1,5 @@
-import {
-  checkServerIdentity as defaultCheckServerIdentity,
-  createSecureContext,
-  type SecureContext,
-} from "node:tls";
+import { createSecureContext, type SecureContext } from "node:tls";
+import { checkServerIdentity } from "../../node/tlsHostNames.ts";
 import { withClientSecurityLevel } from "../../node/tlsSecurityLevel.ts";
 import { getErrorCode, inferErrorCode, toError } from "../../util/errorInspection.ts";
 import { booleanRule, checkOptions, type OptionRule, type OptionRules } from "../../util/optionValidation.ts";
@@ -28,7 +25,7 @@ export type TlsOptions =
 /** TLS settings shared by all connections. */
 export interface TlsSettings {
   readonly secureContext: SecureContext;
-  readonly checkServerIdentity: typeof defaultCheckServerIdentity;
+  readonly checkServerIdentity: typeof checkServerIdentity;
 }
 
 /** Returns true for PEM content. Node would silently treat a file path as PEM data without certificates. */
@@ -65,7 +62,7 @@ export function createTlsSettings(tls: TlsOptions): TlsSettings {
     // Node accepts any byte view, but its typings allow only Buffer.
     const pemOptions: object = { ca, cert, key };
     const secureContext = createSecureContext(withClientSecurityLevel(pemOptions));
-    return { secureContext, checkServerIdentity: anyName ? () => undefined : defaultCheckServerIdentity };
+    return { secureContext, checkServerIdentity: anyName ? () => undefined : checkServerIdentity };
   } catch (error) {
     throw new TypeError(`invalid tls option: ${toError(error).message}`, { cause: error });
   }

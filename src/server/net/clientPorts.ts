@@ -146,7 +146,7 @@ export class ClientPorts {
     const tlsAcceptor = this.#tlsAcceptor;
     if (kind === "plain") {
       if (tlsAcceptor === null || !portUnification)
-        this.#onReady(socket, { socket, isSecure: false, chain: [], identities: [] });
+        this.#onReady(socket, { socket, isSecure: false, identities: [] });
       else
         this.#startHandshake(socket, (callbacks) =>
           tlsAcceptor.acceptUnified(socket, callbacks.onReady, callbacks.onError),

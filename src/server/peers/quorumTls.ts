@@ -3,11 +3,12 @@ import { isIP, type Socket } from "node:net";
 import { connect, createSecureContext, type SecureContext } from "node:tls";
 import { clearTimeout, setTimeout, wallMs } from "../../node/realTime.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
-import type { ZabraError } from "../../util/zabraError.ts";
+import { ZabraError } from "../../util/zabraError.ts";
 import type { QuorumTlsConfig } from "../config/serverConfig.ts";
 import { readStoreFile } from "../net/clientTlsStores.ts";
 import { TlsAcceptor } from "../tls/acceptor.ts";
 import { StoreMonitor } from "../tls/certificateReload.ts";
+import { CertificateVerifier } from "../tls/certificateVerifier.ts";
 import { describeEarlyClose, describeHandshakeFailure, type ConnectionInfo } from "../tls/handshakeErrors.ts";
 import { selectStores } from "../tls/keyStore.ts";
 import {
@@ -16,10 +17,8 @@ import {
   reverseDnsLookup,
   verifyPeerHostName,
 } from "../tls/peerVerification.ts";
-import { RevocationChecker } from "../tls/revocation/checker.ts";
 import { buildSecureContextOptions, SecureContextCache } from "../tls/secureContext.ts";
 import type { TlsLog, TlsServerOptions } from "../tls/types.ts";
-import { checkKeyLengths } from "../tls/weakCertificates.ts";
 import { findHostsByAddress } from "./hostResolver.ts";
 import { destroySocket, type HandshakeListener } from "./unidentifiedConnections.ts";
 
@@ -56,9 +55,8 @@ export class QuorumTls {
   readonly #connectionInfo: ConnectionInfo;
   /** Contexts for connections that this server opens. */
   readonly #secureContextCache: SecureContextCache<SecureContext>;
-  readonly #revocationChecker: RevocationChecker;
+  readonly #outboundVerifier: CertificateVerifier;
   readonly #getKnownHosts: KnownHostsProvider;
-  #trustedCertificates: readonly X509Certificate[];
 
   /** Throws ZabraError if a key or trust store is unusable. */
   constructor(config: QuorumTlsConfig, log: TlsLog, getKnownHosts: KnownHostsProvider) {
@@ -77,8 +75,12 @@ export class QuorumTls {
       [...options.warnings, ...outboundOptions.warnings].map((warning) => [warning.text, warning]),
     );
     for (const [text, warning] of warnings) log.warn(text, warning);
-    this.#trustedCertificates = outboundOptions.trustedCertificates;
-    this.#revocationChecker = new RevocationChecker(config.settings, revocationOptions);
+    this.#outboundVerifier = new CertificateVerifier(
+      settings,
+      outboundOptions.trustedCertificates,
+      this.#connectionInfo,
+      revocationOptions,
+    );
     this.#secureContextCache = new SecureContextCache(outboundOptions, "client", (context) =>
       createSecureContext(context),
     );
@@ -94,7 +96,7 @@ export class QuorumTls {
     });
     const applyOutbound = (newOptions: TlsServerOptions): void => {
       this.#secureContextCache.replaceStores(newOptions);
-      this.#trustedCertificates = newOptions.trustedCertificates;
+      this.#outboundVerifier.setTrustStore(newOptions.trustedCertificates);
     };
     const applyInbound = (newOptions: TlsServerOptions): void => {
       if (hasSharedStores) applyOutbound(newOptions);
@@ -124,10 +126,18 @@ export class QuorumTls {
       socket: rawSocket,
       secureContext: this.#secureContextCache.get(),
       ...(isIP(host) === 0 ? { servername: host } : {}),
-      rejectUnauthorized: true,
+      // `readCertificates` rejects an untrusted certificate, and names it in the error.
+      rejectUnauthorized: false,
       // The host name is verified below, because resolving an address to a name is asynchronous.
       checkServerIdentity: () => undefined,
     });
+    const readCertificates = this.#outboundVerifier.createHandshakeReader();
+    const checkCertificate = async (): Promise<void> => {
+      const certificates = readCertificates(socket);
+      if (certificates === undefined) throw new Error("the peer presented no certificate");
+      await this.#checkHostname(certificates.chain[0], host, address);
+      await this.#outboundVerifier.authenticate(certificates);
+    };
     let isDone = false;
     const cleanup = (): void => {
       isDone = true;
@@ -148,7 +158,7 @@ export class QuorumTls {
       fail(createHandshakeError(error, socket, this.#connectionInfo).message);
     const onClose = (): void => fail(describeEarlyClose(this.#connectionInfo));
     const onSecure = (): void => {
-      this.#checkCertificate(socket.getPeerX509Certificate(), host, address).then(
+      checkCertificate().then(
         () => {
           if (isDone) return;
           cleanup();
@@ -163,25 +173,9 @@ export class QuorumTls {
     return cancel;
   }
 
-  async #checkCertificate(
-    certificate: X509Certificate | undefined,
-    host: string,
-    address: string,
-  ): Promise<void> {
-    checkKeyLengths(certificate, this.#trustedCertificates);
-    await this.#checkHostname(certificate, host, address);
-    if (certificate !== undefined)
-      await this.#revocationChecker.check(certificate, this.#trustedCertificates);
-  }
-
-  async #checkHostname(
-    certificate: X509Certificate | undefined,
-    host: string,
-    address: string,
-  ): Promise<void> {
+  async #checkHostname(certificate: X509Certificate, host: string, address: string): Promise<void> {
     const { hostnameVerification, allowReverseDnsLookup } = this.#config.settings;
     if (!hostnameVerification) return;
-    if (certificate === undefined) throw new Error("the peer presented no certificate");
     if (isValidForHost(certificate, host)) return;
     // A joining server is dialed back by IP address, not by name.
     const getHostNames =
@@ -196,8 +190,9 @@ export class QuorumTls {
         getHostNames,
       );
     } catch (error) {
-      const reason = isIP(host) === 0 ? `${getErrorMessage(error)}, nor for ${host}` : getErrorMessage(error);
-      throw new Error(`${reason} (ssl.quorum.hostnameVerification)`, { cause: error });
+      if (!(error instanceof ZabraError)) throw error;
+      const reason = isIP(host) === 0 ? `${error.reason}, nor for ${host}` : error.reason;
+      throw new ZabraError(`${reason} (ssl.quorum.hostnameVerification)`, error.advice, { cause: error });
     }
   }
 

@@ -1,29 +1,29 @@
-import type { X509Certificate } from "node:crypto";
+import { constants, type X509Certificate } from "node:crypto";
 import { Socket } from "node:net";
 import { createSecureContext, Server as TlsServer, TLSSocket, type SecureContextOptions } from "node:tls";
 import { clearTimeout, setImmediate, setTimeout, wallMs } from "../../node/realTime.ts";
-import { getWrappedSocket, replaceSecureContext } from "../../node/runtimeInternals.ts";
+import {
+  getWrappedSocket,
+  keepUnauthorizedSocket,
+  replaceSecureContext,
+} from "../../node/runtimeInternals.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import { CertificateVerifier, type PeerCertificates, type TlsIdentity } from "./certificateVerifier.ts";
 import { readClientHello, TLS_HANDSHAKE, type ClientHello } from "./clientHello.ts";
-import { describeEarlyClose, type ConnectionInfo } from "./handshakeErrors.ts";
+import { describeEarlyClose, describeHandshakeFailure, type ConnectionInfo } from "./handshakeErrors.ts";
+import { getStablePeriod, getValidityPeriod } from "./keyUsageAndValidity.ts";
 import {
   createHandshakeError,
-  getCertificateChain,
-  getTrustedCertificate,
-  getX509Identities,
   reverseDnsLookup,
   verifyPeerHostName,
   type HostNamesLookup,
   type ReverseLookup,
-  type TlsIdentity,
 } from "./peerVerification.ts";
-import { RevocationChecker, type RevocationOptions } from "./revocation/checker.ts";
+import type { RevocationOptions } from "./revocation/checker.ts";
 import { SecureContextCache } from "./secureContext.ts";
-import { SessionExpiryChecker } from "./sessionResumption.ts";
 import type { TlsSettings } from "./settings.ts";
 import type { ClientAuth, TlsLog, TlsServerOptions } from "./types.ts";
-import { checkKeyLengths } from "./weakCertificates.ts";
 
 /** Callbacks for the result of peeking at a connection's first bytes. Exactly one of them is called, once. */
 interface PeekListener<Result> {
@@ -107,12 +107,9 @@ export interface AcceptedSocket {
   readonly socket: Socket;
   /** False for a plaintext connection on a port with port unification. */
   readonly isSecure: boolean;
-  /**
-   * The peer's DER-encoded certificates, leaf first. Empty if the peer sent none. A resumed session has only
-   * the leaf.
-   */
-  readonly chain: readonly Uint8Array[];
-  /** The identities to add to the connection, in order. */
+  /** Undefined if the peer sent no certificate. */
+  readonly certificates?: PeerCertificates | undefined;
+  /** The identities that the certificate has under this port's trust store, in order. */
   readonly identities: readonly TlsIdentity[];
 }
 
@@ -127,6 +124,8 @@ export interface TlsAcceptorOptions {
   readonly log: Pick<TlsLog, "warn">;
   /** For an HTTP port, the setting that allows clients without a certificate. Used in log messages. */
   readonly noClientAuthSetting?: string;
+  /** Disables session resumption, because a resumed session has only the leaf certificate. */
+  readonly needsFullChain?: boolean;
   /** Handshake timeout. Defaults to 10 s, as in Netty. */
   readonly handshakeTimeoutMs?: number;
   /**
@@ -154,9 +153,22 @@ type ErrorCallback = (error: ZabraError) => void;
 interface PendingConnection {
   readonly rawSocket: Socket;
   readonly address: string;
+  /** Wall-clock time at which the connection was accepted. */
+  readonly acceptedMs: number;
   readonly onReady: ReadyCallback;
   readonly onError: ErrorCallback;
   readonly onClose: () => void;
+}
+
+/** A TLS server with its own session ticket keys. */
+interface HandshakeServer {
+  readonly tlsServer: TlsServer;
+  readonly readCertificates: (socket: TLSSocket) => PeerCertificates | undefined;
+  /**
+   * When the first certificate that a peer presented to this server expires. OpenSSL does not validate
+   * certificates when it resumes a session, so the server is then replaced, which forces full handshakes.
+   */
+  resumableUntilMs: number;
 }
 
 const DEFAULT_HANDSHAKE_TIMEOUT_MS = 10_000;
@@ -169,8 +181,10 @@ const ENDPOINT_FIELDS = ["remotePort", "remoteAddress", "localPort", "localAddre
  * the affected connection and logs one short line.
  */
 export class TlsAcceptor {
+  /** Decides which certificates this port accepts. */
+  readonly verifier: CertificateVerifier;
   /** Cached TLS servers, one for each set of private keys that may be selected for a handshake. */
-  readonly #serverCache: SecureContextCache<TlsServer>;
+  readonly #serverCache: SecureContextCache<HandshakeServer>;
   readonly #settings: TlsSettings;
   readonly #clientAuth: ClientAuth;
   readonly #handshakeLimit: number;
@@ -178,12 +192,10 @@ export class TlsAcceptor {
   readonly #handshakeTimeoutMs: number;
   readonly #now: () => number;
   readonly #connectionInfo: ConnectionInfo;
-  readonly #sessionExpiryChecker: SessionExpiryChecker;
   readonly #log: Pick<TlsLog, "warn">;
   readonly #reverseLookup: ReverseLookup;
   readonly #lookupNames: HostNamesLookup | undefined;
   readonly #expectedHosts: (() => Iterable<string>) | undefined;
-  readonly #revocationChecker: RevocationChecker;
   #trustedCertificates: readonly X509Certificate[];
   readonly #pendingBySocket = new Map<Socket, PendingConnection>();
   #unsuccessfulHandshakeCount = 0;
@@ -204,7 +216,6 @@ export class TlsAcceptor {
     this.#handshakeTimeoutMs = options.handshakeTimeoutMs ?? DEFAULT_HANDSHAKE_TIMEOUT_MS;
     this.#now = options.now ?? wallMs;
     this.#trustedCertificates = server.trustedCertificates;
-    this.#revocationChecker = new RevocationChecker(settings, options.revocation);
     this.#connectionInfo = {
       peer:
         settings.prefix === "ssl.quorum." && options.noClientAuthSetting === undefined
@@ -214,16 +225,23 @@ export class TlsAcceptor {
       trustStoreName: server.trustStoreName ?? "trustStore",
       noClientAuthSetting: options.noClientAuthSetting,
     };
-    this.#sessionExpiryChecker = new SessionExpiryChecker(this.#connectionInfo);
+    this.verifier = new CertificateVerifier(
+      settings,
+      server.trustedCertificates,
+      this.#connectionInfo,
+      options.revocation,
+    );
+    const ticketOption = options.needsFullChain === true ? constants.SSL_OP_NO_TICKET : 0;
     this.#serverCache = new SecureContextCache(
       server,
       "server",
-      (context) => this.#createServer(context),
+      (context) =>
+        this.#createServer({ ...context, secureOptions: (context.secureOptions ?? 0) | ticketOption }),
       this.#now,
     );
   }
 
-  #createServer(context: SecureContextOptions): TlsServer {
+  #createServer(context: SecureContextOptions): HandshakeServer {
     const server = new TlsServer({
       requestCert: this.#clientAuth !== "NONE",
       rejectUnauthorized: this.#clientAuth === "NEED",
@@ -236,13 +254,17 @@ export class TlsAcceptor {
       !replaceSecureContext(server, createSecureContext(context))
     )
       server.setSecureContext({ ...context, ca: this.#trustedCertificates.map(formatTrustAnchor) });
-    server.on("secureConnection", (socket) => void this.#onSecureConnection(socket));
+    const readCertificates = this.verifier.createHandshakeReader();
+    const handshakeServer = { tlsServer: server, readCertificates, resumableUntilMs: Infinity };
+    // Only this event exposes the socket before the end of every handshake. The key material is not used.
+    if (this.#clientAuth === "NEED") server.on("keylog", (_line, socket) => keepUnauthorizedSocket(socket));
+    server.on("secureConnection", (socket) => void this.#onSecureConnection(socket, handshakeServer));
     server.on("tlsClientError", (error, socket) => {
       const pending = this.#findPendingConnection(socket);
       if (pending !== undefined)
         this.#failConnection(pending, createHandshakeError(error, socket, this.#connectionInfo));
     });
-    return server;
+    return handshakeServer;
   }
 
   /** Number of connections in a handshake, or waiting for their first byte (`outstanding_tls_handshake`). */
@@ -267,6 +289,7 @@ export class TlsAcceptor {
   setContext(serverOptions: TlsServerOptions): void {
     this.#serverCache.replaceStores(serverOptions);
     this.#trustedCertificates = serverOptions.trustedCertificates;
+    this.verifier.setTrustStore(serverOptions.trustedCertificates);
   }
 
   /** Accepts a connection on secureClientPort, where the client must start with a TLS handshake. */
@@ -287,7 +310,7 @@ export class TlsAcceptor {
       onTls: () => this.#startHandshake(pending),
       onPlaintext: () => {
         this.#removePendingConnection(pending);
-        onReady({ socket, isSecure: false, chain: [], identities: [] });
+        onReady({ socket, isSecure: false, identities: [] });
       },
       onClose: () =>
         this.#failConnection(
@@ -316,7 +339,12 @@ export class TlsAcceptor {
 
   #startTls(pending: PendingConnection, hello?: ClientHello): void {
     try {
-      this.#serverCache.get(hello).emit("connection", pending.rawSocket);
+      let server = this.#serverCache.get(hello);
+      if (this.#now() >= server.resumableUntilMs) {
+        this.#serverCache.clear();
+        server = this.#serverCache.get(hello);
+      }
+      server.tlsServer.emit("connection", pending.rawSocket);
     } catch (error) {
       this.#failConnection(
         pending,
@@ -360,6 +388,7 @@ export class TlsAcceptor {
     };
     const pending = {
       rawSocket,
+      acceptedMs: this.#now(),
       address: (rawSocket.remoteAddress ?? "unknown address").replace(/^::ffff:(?=\d+\.)/, ""),
       onReady,
       onError,
@@ -402,7 +431,7 @@ export class TlsAcceptor {
     );
   }
 
-  async #onSecureConnection(socket: TLSSocket): Promise<void> {
+  async #onSecureConnection(socket: TLSSocket, server: HandshakeServer): Promise<void> {
     const pending = this.#findPendingConnection(socket);
     if (pending === undefined) {
       socket.destroy();
@@ -411,29 +440,19 @@ export class TlsAcceptor {
     socket.on("error", ignoreError);
     let acceptedSocket: AcceptedSocket;
     try {
-      const certificate = getTrustedCertificate(socket, this.#clientAuth, this.#connectionInfo);
-      const certificates = getCertificateChain(certificate);
-      checkKeyLengths(certificate, this.#trustedCertificates);
-      if (certificate !== undefined && this.#shouldVerifyHostName()) {
+      const certificates = this.#readCertificates(socket, server, pending);
+      if (certificates !== undefined && this.#shouldVerifyHostName()) {
         const expectedHosts = this.#expectedHosts?.();
         await verifyPeerHostName(
-          certificate,
+          certificates.chain[0],
           pending.address,
           this.#getReverseLookup(),
           this.#lookupNames,
           expectedHosts,
         );
       }
-      if (certificate !== undefined && this.#revocationChecker.isEnabled)
-        await this.#revocationChecker.check(certificate, this.#trustedCertificates);
-      if (certificates.length > 0) this.#sessionExpiryChecker.check(certificates, this.#now());
-      const chain = certificates.map(({ raw }) => raw);
-      acceptedSocket = {
-        socket,
-        isSecure: true,
-        chain,
-        identities: getX509Identities(chain[0], this.#settings.superUser),
-      };
+      const identities = certificates === undefined ? [] : await this.verifier.authenticate(certificates);
+      acceptedSocket = { socket, isSecure: true, certificates, identities };
     } catch (error) {
       socket.destroy();
       this.#failConnection(
@@ -451,6 +470,28 @@ export class TlsAcceptor {
     socket.off("error", ignoreError);
   }
 
+  /** Returns the certificates that OpenSSL accepted, if any. Throws if the connection must be rejected. */
+  #readCertificates(
+    socket: TLSSocket,
+    server: HandshakeServer,
+    pending: PendingConnection,
+  ): PeerCertificates | undefined {
+    if (this.#clientAuth === "NONE") return undefined;
+    const certificates = server.readCertificates(socket);
+    if (certificates === undefined) {
+      if (this.#clientAuth === "WANT") return undefined;
+      throw new Error(describeHandshakeFailure("peer did not return a certificate", this.#connectionInfo));
+    }
+    if (!socket.isSessionReused()) {
+      const { untilMs } = getStablePeriod(certificates.chain.map(getValidityPeriod), pending.acceptedMs);
+      server.resumableUntilMs = Math.min(server.resumableUntilMs, untilMs);
+    } else if (this.#now() >= server.resumableUntilMs)
+      throw new Error(
+        "its TLS session expired during the handshake; the next connection starts a new session",
+      );
+    return certificates;
+  }
+
   #shouldVerifyHostName(): boolean {
     return this.#settings.hostnameVerification && this.#settings.clientHostnameVerification;
   }
@@ -458,8 +499,7 @@ export class TlsAcceptor {
   /**
    * Returns the reverse DNS lookup for host name verification, or undefined if it is disabled. The lookup is
    * always disabled on the client port in fips-mode, because ZooKeeper then uses Java's built-in verifier,
-   * which never queries DNS. DIFFERS: In fips-mode (the default), ZooKeeper skips host name verification
-   * between servers, whereas Zabra applies ZooKeeper's non-FIPS rules.
+   * which never queries DNS.
    */
   #getReverseLookup(): ReverseLookup | undefined {
     const { allowReverseDnsLookup, fipsMode, prefix } = this.#settings;

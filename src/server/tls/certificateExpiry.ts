@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import { clearInterval, setInterval, wallMs } from "../../node/realTime.ts";
 import { Notice } from "../../util/zabraError.ts";
-import type { KeyStoreEntry } from "./keyStore.ts";
+import { formatSubject, type KeyStoreEntry } from "./keyStore.ts";
 import {
   getChainValidityPeriod,
   getValidityPeriod,
@@ -55,7 +55,7 @@ function getTrustStoreWarnings(stores: MonitoredStores, prefix: TlsPrefix, nowMs
         other.subject === certificate.subject && isWithinPeriod(getValidityPeriod(other), replacementTimeMs),
     );
     if (problem === null || isReplaced) return [];
-    const name = certificate.subject.replaceAll("\n", ", ");
+    const name = formatSubject(certificate.subject);
     const code = isWithinPeriod(validity, nowMs) ? "ENDING_CERTIFICATE" : "OUTDATED_CERTIFICATE";
     return new Notice(
       "warn",

@@ -142,11 +142,17 @@ function getVerifyErrorHint(code: string, connection: ConnectionInfo): string {
   const { peer } = connection;
   switch (code) {
     case "CERT_HAS_EXPIRED":
-      return `: renew the ${peer}'s certificate, or its issuer's certificate in ${getTrustStoreSetting(connection)}`;
+      return (
+        `: renew the ${peer}'s certificate, or its issuer's certificate in the ${peer}'s ` +
+        `key store or in ${getTrustStoreSetting(connection)}`
+      );
     case "CERT_NOT_YET_VALID":
       return ": the certificate is not valid yet, or the clock on one side is wrong";
     case "INVALID_PURPOSE":
-      return `: the certificate's extendedKeyUsage does not allow the ${peer} to present it`;
+      return (
+        `: the certificate's extendedKeyUsage does not allow the ${peer} to present it; ` +
+        `reissue it for ${connection.isOutbound === true ? "serverAuth" : "clientAuth"}`
+      );
     case "CERT_SIGNATURE_FAILURE":
       return (
         `: ${getTrustStoreSetting(connection)} contains a different CA with the same name as the ` +
@@ -157,15 +163,21 @@ function getVerifyErrorHint(code: string, connection: ConnectionInfo): string {
     case "CA_MD_TOO_WEAK":
       return (
         ": OpenSSL rejected the certificate, most likely because of a SHA-1 signature; reissue it with " +
-        "SHA-256, and check that its keys are long enough"
+        "SHA-256, and check its key lengths, its critical extensions and the name constraints of its CAs"
       );
     case "DEPTH_ZERO_SELF_SIGNED_CERT":
     case "SELF_SIGNED_CERT_IN_CHAIN":
     case "UNABLE_TO_GET_ISSUER_CERT":
     case "UNABLE_TO_GET_ISSUER_CERT_LOCALLY":
     case "UNABLE_TO_VERIFY_LEAF_SIGNATURE":
-      return `: ${getTrustStoreSetting(connection)} does not contain its issuer`;
+      return (
+        `: ${getTrustStoreSetting(connection)} does not contain its issuer; add the CA to that store, ` +
+        `or missing intermediates to the ${peer}'s key store`
+      );
+    case "INVALID_CA":
+    case "PATH_LENGTH_EXCEEDED":
+      return ": the constraints of an issuer do not allow this certificate; reissue it from a suitable CA";
     default:
-      return "";
+      return ": check the chain with openssl verify, and reissue the certificate that fails";
   }
 }

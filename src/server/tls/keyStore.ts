@@ -3,6 +3,7 @@ import { extname } from "node:path";
 import { createFileError, decodeText, readTextFile, trimBlanks } from "../../node/textFile.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
+import { hasSigned } from "./certificationPath.ts";
 import { JKS_MAGIC, parseJks } from "./jks.ts";
 import { decodePemKey, parsePem } from "./pem.ts";
 import { parsePkcs12 } from "./pkcs12.ts";
@@ -146,14 +147,6 @@ function buildChain(leaf: X509Certificate, certificates: readonly X509Certificat
   return chain;
 }
 
-function hasSigned(issuer: X509Certificate, child: X509Certificate): boolean {
-  try {
-    return child.verify(issuer.publicKey);
-  } catch {
-    return false;
-  }
-}
-
 /**
  * Loads the trusted certificates of a store as PEM. In a PEM file, all certificates are trusted. In JKS and
  * PKCS12 files, only trusted certificate entries are loaded, because Java does not trust the certificates of
@@ -261,7 +254,8 @@ function parseCertificate(der: Uint8Array, label: string): X509Certificate {
   }
 }
 
-function formatSubject(subject: string): string {
+/** Formats a subject from Node, which is undefined if the subject is empty, on one line. */
+export function formatSubject(subject = "(empty subject)"): string {
   return subject.replaceAll("\n", ", ");
 }
 

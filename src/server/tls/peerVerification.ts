@@ -1,7 +1,8 @@
-import { X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import { lookup, lookupService } from "node:dns/promises";
 import { isIP } from "node:net";
 import type { TLSSocket } from "node:tls";
+import { hasHostAltNames, matchesHostName } from "../../node/tlsHostNames.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import {
   describeEarlyClose,
@@ -9,64 +10,7 @@ import {
   describeUntrustedCertificate,
   type ConnectionInfo,
 } from "./handshakeErrors.ts";
-import type { ClientAuth } from "./types.ts";
-import { findCommonName, formatSubjectName } from "./x500Name.ts";
-
-/** An identity that a connection obtains from its TLS certificate. */
-export interface TlsIdentity {
-  readonly scheme: "x509" | "super";
-  readonly id: string;
-}
-
-/**
- * Returns the identities of a connection with a trusted certificate, as ZooKeeper's
- * X509AuthenticationProvider does: an `x509` identity for the subject, preceded by a `super` identity if the
- * subject equals `X509AuthenticationProvider.superUser`. A connection without a certificate (clientAuth WANT
- * or NONE) has no identities but is still served.
- *
- * @param certificate The peer's DER-encoded leaf certificate, already verified.
- */
-export function getX509Identities(
-  certificate: Uint8Array | undefined,
-  superUser: string | undefined,
-): TlsIdentity[] {
-  if (certificate === undefined) return [];
-  const id = formatSubjectName(certificate);
-  const identity: TlsIdentity = { scheme: "x509", id };
-  return id === superUser ? [{ scheme: "super", id }, identity] : [identity];
-}
-
-/** Maximum number of certificates returned from a peer's chain. */
-const maxChainLength = 10;
-
-/** Returns a peer's leaf certificate, followed by its known issuers. */
-export function getCertificateChain(certificate: X509Certificate | undefined): X509Certificate[] {
-  const chain: X509Certificate[] = [];
-  for (
-    let current = certificate;
-    current !== undefined && chain.length < maxChainLength;
-    current = current.issuerCertificate
-  ) {
-    chain.push(current);
-  }
-  return chain;
-}
-
-/**
- * Returns the peer's certificate, if any. Throws if the certificate is untrusted, which OpenSSL does not
- * enforce with clientAuth=WANT.
- */
-export function getTrustedCertificate(
-  socket: TLSSocket,
-  clientAuth: ClientAuth,
-  connectionInfo: ConnectionInfo,
-): X509Certificate | undefined {
-  if (clientAuth === "NONE") return undefined;
-  const certificate = socket.getPeerX509Certificate();
-  if (certificate !== undefined && socket.authorized) return certificate;
-  if (certificate === undefined && clientAuth === "WANT") return undefined;
-  throw createCertificateError(socket, connectionInfo);
-}
+import { findCommonName, quoteSubject } from "./x500Name.ts";
 
 /** Returns an error that explains why the peer's certificate was rejected, including OpenSSL's error code. */
 function createCertificateError(socket: TLSSocket, connectionInfo: ConnectionInfo): ZabraError {
@@ -109,12 +53,14 @@ export type HostNamesLookup = (address: string) => Promise<readonly string[]>;
  * Otherwise the common name is checked. `*` matches one label.
  */
 export function isValidForHost(certificate: X509Certificate, host: string): boolean {
-  const hasAltNames = /(^|, )(DNS|IP Address):/.test(certificate.subjectAltName ?? "");
+  const hasAltNames = hasHostAltNames(certificate.subjectAltName);
   if (isIP(host) !== 0) {
-    if (hasAltNames) return certificate.checkIP(host) !== undefined;
+    if (hasAltNames) return certificate.checkIP(host.replace(/%.*/, "")) !== undefined;
     return findCommonName(certificate.raw)?.toLowerCase() === host.toLowerCase();
   }
-  return certificate.checkHost(host, { subject: hasAltNames ? "never" : "always" }) !== undefined;
+  if (matchesHostName(host, certificate.subjectAltName, findCommonName(certificate.raw))) return true;
+  // OpenSSL also tries the other common names of a subject that has several.
+  return !hasAltNames && certificate.checkHost(host, { subject: "always" }) !== undefined;
 }
 
 /**
@@ -142,13 +88,16 @@ export async function verifyPeerHostName(
   const coveredHosts = [...new Set(expectedHosts)].filter(
     (name) => isIP(name) === 0 && isValidForHost(certificate, name),
   );
+  const altNames = certificate.subjectAltName?.slice(0, 200) ?? "no alternative names";
+  const details = `(subject ${quoteSubject(certificate.raw)}, ${altNames})`;
   const message =
     coveredHosts.length === 0
-      ? `its certificate is not valid for ${[...checkedNames].join(" or ")}`
+      ? `its certificate is not valid for ${[...checkedNames].join(" or ")} ${details}`
       : `its certificate is valid for ${coveredHosts.join(", ")}, but no such name resolves to its ` +
         `address ${address}; if that server's address has changed, the server will be accepted once DNS ` +
-        "returns the new address";
-  throw new ZabraError(message, "", { code: "ERR_TLS_PEER", key: "hostnameVerification" });
+        `returns the new address ${details}`;
+  const hint = coveredHosts.length === 0 ? "add the host to the certificate's subjectAltName" : "";
+  throw new ZabraError(message, hint, { code: "ERR_TLS_PEER", key: "hostnameVerification" });
 }
 
 /**

@@ -208,6 +208,11 @@ export class SecureContextCache<Context> {
     this.#contexts.clear();
   }
 
+  /** Discards all contexts, so that earlier TLS sessions cannot be resumed. */
+  clear(): void {
+    this.#contexts.clear();
+  }
+
   /** Whether key selection depends on the ClientHello, which is the case if there are multiple keys. */
   get requiresClientHello(): boolean {
     return this.#serverOptions.keys.length > 1;

@@ -6,6 +6,7 @@ import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { DerReader } from "./derReader.ts";
 import type { KeyStoreEntry } from "./keyStore.ts";
 import { hasWeakHash } from "./revocation/signature.ts";
+import { quoteSubject } from "./x500Name.ts";
 
 /** Minimum RSA key size. The JVM also rejects shorter keys. */
 const minRsaBits = 1024;
@@ -108,16 +109,13 @@ function hasShortKeyInChain(certificate: X509Certificate, candidates: readonly X
  * sent, so `trustedCertificates` is also searched for issuers.
  */
 export function checkKeyLengths(
-  certificate: X509Certificate | undefined,
+  [leaf, ...issuers]: readonly X509Certificate[],
   trustedCertificates: readonly X509Certificate[],
 ): void {
-  const candidates = [...trustedCertificates];
-  for (let issuer = certificate?.issuerCertificate; issuer !== undefined; issuer = issuer.issuerCertificate)
-    candidates.push(issuer);
-  if (certificate === undefined || !hasShortKeyInChain(certificate, candidates)) return;
+  if (!hasShortKeyInChain(leaf, [...trustedCertificates, ...issuers])) return;
   throw new ZabraError(
     `the certificate chain contains a key shorter than ${minRsaBits} bits (RSA) or ${minEcBits} ` +
-      "bits (EC)",
+      `bits (EC) (subject ${quoteSubject(leaf.raw)})`,
     "use keys of at least 2048 bits (RSA) or 256 bits (EC) for the certificate and its CAs",
     { code: "ERR_TLS_PEER" },
   );

@@ -58,6 +58,16 @@ export function formatSubjectName(certificate: Uint8Array): string {
   return formatDistinguishedName(readSubject(certificate));
 }
 
+/** Quotes and shortens a DER Name for a message, because an unauthenticated peer may have chosen the name. */
+export function quoteName(name: Uint8Array): string {
+  return JSON.stringify(formatDistinguishedName(name).slice(0, 200));
+}
+
+/** Like `quoteName`, for the subject of a DER certificate. */
+export function quoteSubject(certificate: Uint8Array): string {
+  return quoteName(readSubject(certificate));
+}
+
 /** Returns a view of the subject Name of a DER certificate. */
 export function readSubject(certificate: Uint8Array): Uint8Array {
   const tbs = new DerReader(certificate).enter().enter();

@@ -33,6 +33,7 @@ export interface CertificateFields {
   readonly canSignCrls: boolean;
   readonly distributionPoints: readonly DistributionPoint[];
   readonly ocspUrls: readonly string[];
+  readonly extensions: readonly DerExtension[];
 }
 
 /** An extension of a certificate or a CRL. */
@@ -83,6 +84,7 @@ export function parseCertificateFields(certificate: Uint8Array): CertificateFiel
     issuer,
     subject,
     publicKey,
+    extensions,
     isCa: isDerTrue(getExtension("2.5.29.19")?.enter().readOptional(DER_BOOLEAN)),
     // Bit 6 is cRLSign (RFC 5280, 4.2.1.3). Without the keyUsage extension, the key may sign anything.
     canSignCrls: keyUsage === undefined || ((keyUsage.at(1) ?? 0) & 0x02) !== 0,
@@ -130,7 +132,7 @@ export function areBytesEqual(a: Uint8Array, b: Uint8Array): boolean {
 
 /** Tags of GeneralName (RFC 5280, 4.2.1.6). */
 const DNS_NAME_TAG = 0x82;
-const DIRECTORY_NAME_TAG = 0xa4;
+export const DIRECTORY_NAME_TAG = 0xa4;
 const URI_TAG = 0x86;
 
 /** The names of a CRL distribution point, normalized for comparison, and its URLs. */

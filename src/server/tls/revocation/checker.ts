@@ -2,9 +2,9 @@ import type { KeyObject, X509Certificate } from "node:crypto";
 import { clearTimeout, setTimeout, wallMs } from "../../../node/realTime.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { ZabraError } from "../../../util/zabraError.ts";
-import { getCertificateChain } from "../peerVerification.ts";
+import { findPath, isValidAt, type CertificateChain } from "../certificationPath.ts";
 import type { TlsSettings } from "../settings.ts";
-import { formatDistinguishedName, normalizeDistinguishedName } from "../x500Name.ts";
+import { formatDistinguishedName, normalizeDistinguishedName, quoteSubject } from "../x500Name.ts";
 import {
   parseCertificateFields,
   type CertificateFields,
@@ -74,6 +74,9 @@ const defaultTimeoutMs = 30_000;
 /** How long to wait for a CRL or an OCSP responder before also querying the next source. */
 const defaultHedgeDelayMs = 5_000;
 
+const unknownStatusHint =
+  "the certificate must name a current CRL or OCSP responder that this server can reach";
+
 /** Timeouts and test hooks. */
 export interface RevocationOptions {
   readonly fetchUrl?: FetchUrl;
@@ -104,25 +107,22 @@ export class RevocationChecker {
     this.#crlCache = new CrlCache(this.#fetchUrl);
   }
 
-  /** Whether any revocation check is enabled. */
-  get isEnabled(): boolean {
-    return this.#settings.crl || this.#settings.ocsp;
-  }
-
   /**
    * Resolves if no certificate in the peer's chain is revoked. Rejects with a `ZabraError` if a certificate
    * is revoked or its status cannot be determined.
    */
-  async check(certificate: X509Certificate, trustedCertificates: readonly X509Certificate[]): Promise<void> {
-    if (!this.isEnabled) return;
-    const [leaf, ...intermediates] = getCertificateChain(certificate);
-    const path = buildCertificationPath(leaf, intermediates, trustedCertificates);
+  async check(chain: CertificateChain, trustedCertificates: readonly X509Certificate[]): Promise<void> {
+    if (!this.#settings.crl && !this.#settings.ocsp) return;
+    const path = buildCertificationPath(chain, trustedCertificates, this.#now());
     let rejectOnTimeout: (error: ZabraError) => void = () => undefined;
     const timeoutPromise = new Promise<never>((_resolve, reject) => (rejectOnTimeout = reject));
     const timer = setTimeout(
       () =>
         rejectOnTimeout(
-          this.#createError(`timed out after ${this.#timeoutMs / 1000} s waiting for the revocation status`),
+          this.#createError(
+            `timed out after ${this.#timeoutMs / 1000} s waiting for the revocation status of ` +
+              `${quoteSubject(chain[0].raw)}; ${unknownStatusHint}`,
+          ),
         ),
       this.#timeoutMs,
     );
@@ -153,7 +153,7 @@ export class RevocationChecker {
       const name = formatDistinguishedName(fields.subject);
       return result.status === "revoked"
         ? `${name} was revoked at ${formatUtcTime(result.revokedAtMs)} (${result.reason}): ${getRevocationHint(result.reason)}`
-        : `cannot determine whether ${name} is revoked: ${result.detail}`;
+        : `cannot determine whether ${name} is revoked: ${result.detail}; ${unknownStatusHint}`;
     } catch (error) {
       return `cannot parse the certificate: ${getErrorMessage(error)}`;
     }
@@ -271,9 +271,6 @@ function createUnknownStatusSource(detail: string): StatusSource {
   return () => Promise.resolve({ status: "unknown", detail });
 }
 
-/** Maximum length of the path to a trusted certificate. */
-const maxPathLength = 10;
-
 /** A certificate and its issuer. */
 interface CertificationPathLink {
   readonly certificate: X509Certificate;
@@ -285,26 +282,18 @@ interface CertificationPathLink {
 /**
  * Returns the certification path from the peer's certificate to its trust anchor. Throws if there is no path.
  * If the peer's certificate is itself trusted, the path is empty and, as in Java, revocation is not checked.
- *
- * @param intermediates The certificates that the peer sent, in any order.
  */
 function buildCertificationPath(
-  leaf: X509Certificate,
-  intermediates: readonly X509Certificate[],
+  chain: CertificateChain,
   trustedCertificates: readonly X509Certificate[],
+  nowMs: number,
 ): CertificationPathLink[] {
-  const path: CertificationPathLink[] = [];
-  const isTrusted = ({ fingerprint256 }: X509Certificate): boolean =>
-    trustedCertificates.some((candidate) => candidate.fingerprint256 === fingerprint256);
-  for (let certificate = leaf; !isTrusted(certificate);) {
-    const hasIssued = (candidate: X509Certificate): boolean =>
-      certificate.checkIssued(candidate) && certificate.verify(candidate.publicKey);
-    const anchor = trustedCertificates.find(hasIssued);
-    const issuer = anchor ?? intermediates.find(hasIssued);
-    if (issuer === undefined || path.length === maxPathLength)
-      throw new Error("the certificate's issuer is unknown");
-    path.push({ certificate, issuer, isIssuerTrusted: anchor !== undefined });
-    certificate = issuer;
-  }
-  return path;
+  // The chain may still contain the expired certificate of a CA that has been renewed.
+  const path =
+    findPath(chain, trustedCertificates, (certificate) => isValidAt(certificate, nowMs)) ??
+    findPath(chain, trustedCertificates);
+  if (path === undefined) throw new Error(`the issuer of ${quoteSubject(chain[0].raw)} is unknown`);
+  return path
+    .slice(1)
+    .map((issuer, index) => ({ certificate: path[index], issuer, isIssuerTrusted: issuer === path.at(-1) }));
 }

@@ -188,7 +188,7 @@ describe("quorum TLS", () => {
     const wrongHostSettings = { keyStore: { location: `${fixturesDir}elsewhere.pem` } };
     const server = await startEchoServer(createTransport(wrongHostSettings));
     expect(await dial(createTransport(), server.port, "localhost")).to.match(
-      /^warn TLS: its certificate is not valid for 127\.0\.0\.1.* nor for localhost \(ssl\.quorum\.hostnameVerification\)$/,
+      /^warn TLS: its certificate is not valid for 127\.0\.0\.1.* nor for localhost \(ssl\.quorum\.hostnameVerification\); add the host/,
     );
     const strictServer = await startEchoServer(createTransport());
     const dialResult = await dial(createTransport(wrongHostSettings), strictServer.port);

@@ -176,7 +176,7 @@ describe("TlsAcceptor", () => {
     const acceptedSocket = await fixture.expectAccepted();
     expect(acceptedSocket.isSecure).to.equal(true);
     expect(acceptedSocket.identities).to.deep.equal([{ scheme: "x509", id: clientSubject }]);
-    expect(acceptedSocket.chain[0]).to.deep.equal(client.getX509Certificate()?.raw);
+    expect(acceptedSocket.certificates?.chain[0].raw).to.deep.equal(client.getX509Certificate()?.raw);
     expect(acceptedSocket.socket.remoteAddress).to.equal("127.0.0.1");
     expect(await echo(client, "hello")).to.equal("hello");
     expect(client.getProtocol()).to.equal("TLSv1.3");
@@ -264,7 +264,7 @@ describe("TlsAcceptor", () => {
       const error = await fixture.expectRejected();
       expect(error.message).to.include(text);
       expect(fixture.log).to.deep.equal([`rejected TLS connection from 127.0.0.1: ${error.message}`]);
-      expect(fixture.log[0].length).to.be.lessThan(250);
+      expect(fixture.log[0].replace(/ \(subject .*/, "").length).to.be.lessThan(250);
       expect(fixture.acceptor.unsuccessfulHandshakes).to.equal(1);
       expect(fixture.acceptor.outstandingHandshakes).to.equal(0);
       fixture.acceptor.setContext(
@@ -463,7 +463,7 @@ describe("TlsAcceptor", () => {
       plainClient.write("ruok");
       const acceptedSocket = await fixture.expectAccepted();
       expect(acceptedSocket.isSecure).to.equal(false);
-      expect(acceptedSocket.chain).to.deep.equal([]);
+      expect(acceptedSocket.certificates).to.equal(undefined);
       expect(String((await once(plainClient, "data"))[0])).to.equal("ruok");
       const longText = "x".repeat(300_000);
       expect(await echo(plainClient, longText)).to.equal(longText);

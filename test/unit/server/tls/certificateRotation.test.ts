@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
+import { createServer, createConnection, type AddressInfo, type Server, type Socket } from "node:net";
 import { connect, type ConnectionOptions, type TLSSocket } from "node:tls";
 import { expect } from "chai";
 import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
@@ -113,32 +113,47 @@ describe("TlsAcceptor certificate selection and expiration", () => {
   });
 
   for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
-    /** Connects, advances the clock to `resumeTimeMs`, and reconnects by resuming the first TLS session. */
-    const resumeSession = async (clientCert: TestCertificate, resumeTimeMs: number): Promise<string> => {
+    /** Connects, advances the clock to `resumeTimeMs`, and returns whether the TLS session is resumed. */
+    const resumeSession = async (clientCert: TestCertificate, resumeTimeMs: number): Promise<boolean> => {
       const clientOptions = { key: clientCert.keyPem, cert: clientCert.pem, maxVersion };
       await dial(clientOptions);
       const firstSession = await sessionPromise;
       expect(await outcomePromise).to.equal("CN=client");
       nowMs = resumeTimeMs;
       const resumedSocket = await dial({ ...clientOptions, session: firstSession });
-      expect(resumedSocket.isSessionReused()).to.equal(true);
-      return outcomePromise;
+      // OpenSSL validates a full handshake with the real clock.
+      expect(await outcomePromise).to.equal("CN=client");
+      return resumedSocket.isSessionReused();
     };
 
     it(`allows session resumption only until the client certificate expires (${maxVersion})`, async () => {
       nowMs = Date.parse("2030-06-01");
       const clientCert = createCertificate({ name: "client", issuer: ca, notAfter: "2031" });
       await start([createCertificate()]);
-      expect(await resumeSession(clientCert, Date.parse("2030-12-31"))).to.equal("CN=client");
-      expect(await resumeSession(clientCert, Date.parse("2031-01-02"))).to.include("CERT_HAS_EXPIRED");
+      expect(await resumeSession(clientCert, Date.parse("2030-12-31"))).to.equal(true);
+      expect(await resumeSession(clientCert, Date.parse("2031-01-02"))).to.equal(false);
     });
 
-    it(`rejects a resumed session after the client certificate's issuer expires (${maxVersion})`, async () => {
+    it(`rejects a resumed session that expires during the handshake (${maxVersion})`, async () => {
+      nowMs = Date.parse("2030-06-01");
+      const { pem } = createCertificate({ name: "client", issuer: ca, notAfter: "2031" });
+      await start([createCertificate()]);
+      await dial({ key: pem, cert: pem, maxVersion });
+      const session = await sessionPromise;
+      await outcomePromise;
+      const socket = createConnection((server.address() as AddressInfo).port, "127.0.0.1");
+      await once(server, "connection");
+      nowMs = Date.parse("2031-01-02");
+      await dial({ socket, session, maxVersion });
+      expect(await outcomePromise).to.include("expired during the handshake");
+    });
+
+    it(`requires a full handshake after the client certificate's issuer expires (${maxVersion})`, async () => {
       nowMs = Date.parse("2030-06-01");
       const intermediateCa = createCertificate({ name: "above", issuer: ca, isCa: true, notAfter: "2031" });
       await start([createCertificate()]);
       const clientCert = createCertificate({ name: "client", issuer: intermediateCa, notAfter: "2040" });
-      expect(await resumeSession(clientCert, Date.parse("2031-01-02"))).to.include("CERT_HAS_EXPIRED");
+      expect(await resumeSession(clientCert, Date.parse("2031-01-02"))).to.equal(false);
     });
   }
 });

@@ -1,6 +1,8 @@
+import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
-import { getX509Identities } from "../../../../src/server/tls/peerVerification.ts";
+import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
+import { CertificateVerifier } from "../../../../src/server/tls/certificateVerifier.ts";
 import { parsePem } from "../../../../src/server/tls/pem.ts";
 import {
   findCommonName,
@@ -45,16 +47,19 @@ describe("x500Name", () => {
     }
   });
 
-  it("returns the same IDs as ZooKeeper's X.509 authentication provider", () => {
+  it("returns the same IDs as ZooKeeper's X.509 authentication provider", async () => {
+    const chain = [new X509Certificate(loadCertificate("client"))];
+    const authenticate = (superUser: string | undefined) => {
+      const settings = { ...getDefaultTlsSettings("ssl."), superUser };
+      const verifier = new CertificateVerifier(settings, chain, { peer: "client", prefix: "ssl." });
+      return verifier.authenticate({ chain, handshakeTrustStore: chain });
+    };
     const subject = formatSubjectName(loadCertificate("client"));
-    expect(getX509Identities(loadCertificate("client"), undefined)).to.deep.equal([
-      { scheme: "x509", id: subject },
-    ]);
-    expect(getX509Identities(loadCertificate("client"), subject)).to.deep.equal([
+    expect(await authenticate(undefined)).to.deep.equal([{ scheme: "x509", id: subject }]);
+    expect(await authenticate(subject)).to.deep.equal([
       { scheme: "super", id: subject },
       { scheme: "x509", id: subject },
     ]);
-    expect(getX509Identities(loadCertificate("client"), "CN=zk client")).to.have.length(1);
-    expect(getX509Identities(undefined, subject)).to.deep.equal([]);
+    expect(await authenticate("CN=zk client")).to.have.length(1);
   });
 });

@@ -35,7 +35,7 @@ async function checkRevocation(
     { prefix: "ssl.", crl: false, ocsp: false, ...settings },
     { fetchUrl, now: () => nowMs },
   );
-  return checker.check(loadCertificate(name), [loadCertificate("inter")]).then(
+  return checker.check([loadCertificate(name)], [loadCertificate("inter")]).then(
     () => "good",
     (error: Error) => error.message,
   );
@@ -136,7 +136,7 @@ describe("revocation", () => {
       { prefix: "ssl.", crl: false, ocsp: true },
       { fetchUrl, now: () => nowMs },
     );
-    await checker.check(loadCertificate("good"), [loadCertificate("inter")]);
+    await checker.check([loadCertificate("good")], [loadCertificate("inter")]);
     expect(requests).to.deep.equal([readFileSync(`${fixturesDir}good.request`)]);
   });
 
@@ -177,7 +177,7 @@ describe("revocation", () => {
       { prefix: "ssl.", crl: true, ocsp: false },
       { fetchUrl: failOnFetch },
     );
-    await checker.check(loadCertificate("revoked"), [loadCertificate("revoked")]);
+    await checker.check([loadCertificate("revoked")], [loadCertificate("revoked")]);
   });
 
   it("times out concurrent checks that share one stalled CRL download", async () => {
@@ -191,7 +191,7 @@ describe("revocation", () => {
       { fetchUrl, timeoutMs: 1 },
     );
     const outcomes = [1, 2].map(() =>
-      checker.check(loadCertificate("good"), [loadCertificate("inter")]).then(
+      checker.check([loadCertificate("good")], [loadCertificate("inter")]).then(
         () => "good",
         (error: Error) => error.message,
       ),

@@ -62,7 +62,7 @@ async function checkRevocation(
   const checker = new RevocationChecker({ prefix: "ssl.", crl: true, ocsp }, hooks);
   try {
     await checker.check(
-      cert.x509,
+      [cert.x509],
       trusted.map(({ x509 }) => x509),
     );
     return "good";
