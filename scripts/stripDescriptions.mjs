@@ -4,18 +4,20 @@ import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseAst } from "rolldown/parseAst";
 
-const commandsDir = "src/server/admin/commands";
+function listModules(dir) {
+  return readdirSync(new URL(`../${dir}`, import.meta.url))
+    .filter((file) => file.endsWith(".ts"))
+    .map((file) => `${dir}/${file}`);
+}
 
 /** The modules that lose their `description` fields. Bundled code must not read these fields. */
 export const declarationModules = [
   "src/cli/observe/metrics.ts",
   "src/core/metrics/metricTable.ts",
-  ...readdirSync(new URL(`../${commandsDir}`, import.meta.url))
-    .filter((file) => file.endsWith(".ts"))
-    .map((file) => `${commandsDir}/${file}`),
+  ...listModules("src/server/admin/commands"),
   "src/server/admin/fourLetter/namesAndWhitelist.ts",
   "src/server/admin/prometheus/metricTable.ts",
-  "src/server/config/settingsTable.ts",
+  ...listModules("src/server/config/settings"),
 ].map((path) => fileURLToPath(new URL(`../${path}`, import.meta.url)));
 
 /** Returns the parts of a string literal or of literals joined with `+`. Any other expression gives null. */

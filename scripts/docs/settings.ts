@@ -2,28 +2,145 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { ConfigInput } from "../../src/server/config/defaultsAndOverrides.ts";
+import {
+  argumentsDefaultOrigin,
+  zeroConfigOrigin,
+  type ConfigInput,
+} from "../../src/server/config/defaultsAndOverrides.ts";
 import { loadConfig } from "../../src/server/config/loadConfig.ts";
 import type { ServerConfig } from "../../src/server/config/serverConfig.ts";
+import { authSettings, quorumAuthSettings, saslSettings } from "../../src/server/config/settings/auth.ts";
 import {
-  APACHE_SPECS,
-  DOCUMENTED_ALIASES,
-  getServerSettingNames,
-  getSettingSpec,
-  isZabraSetting,
-  type SettingSpec,
-  type ValueKind,
-} from "../../src/server/config/settingsTable.ts";
+  connectionSettings,
+  limitSettings,
+  sessionSettings,
+  throttleSettings,
+} from "../../src/server/config/settings/clients.ts";
+import { storageSettings, znodeSettings } from "../../src/server/config/settings/data.ts";
+import type {
+  SettingDeclaration,
+  SettingDeclarations,
+  SettingType,
+} from "../../src/server/config/settings/declaration.ts";
+import {
+  electionSettings,
+  ensembleSettings,
+  observerSettings,
+} from "../../src/server/config/settings/ensemble.ts";
+import {
+  adminSettings,
+  loggingSettings,
+  metricsSettings,
+} from "../../src/server/config/settings/operations.ts";
+import { otherProperties } from "../../src/server/config/settings/otherProperties.ts";
+import { clientTlsSettings, quorumTlsSettings } from "../../src/server/config/settings/tls.ts";
+import {
+  ignoredSettings,
+  ineffectiveSettings,
+  rejectedSettings,
+} from "../../src/server/config/settings/unsupported.ts";
+import { defaultOrigin } from "../../src/server/config/settingsStore.ts";
+import { SETTING_SPECS, type SettingName } from "../../src/server/config/settingsTable.ts";
 import { DEFAULT_CIPHERSUITES } from "../../src/server/tls/protocolsAndCiphers.ts";
 import { formatNotice, formatTable, type GeneratedPages } from "./markdown.ts";
-import {
-  describedDefaults,
-  otherProperties,
-  settingTopics,
-  silentlyIgnoredSettings,
-  type SettingDescription,
-  type SettingTopic,
-} from "./settingDescriptions.ts";
+
+/** A section of the page. */
+interface SettingTopic {
+  readonly title: string;
+  readonly introduction?: string;
+  readonly settings: SettingDeclarations;
+}
+
+const settingTopics: readonly SettingTopic[] = [
+  {
+    title: "Client connections",
+    introduction:
+      "A standalone server needs `clientPort` or `secureClientPort`. A member can take both ports from its " +
+      "`server.N` line instead.",
+    settings: connectionSettings,
+  },
+  { title: "Sessions", settings: sessionSettings },
+  { title: "Storage", settings: storageSettings },
+  { title: "Znodes", settings: znodeSettings },
+  {
+    title: "Request limits",
+    introduction: "See [Limits](limits.md) for the limits that you cannot configure.",
+    settings: limitSettings,
+  },
+  {
+    title: "Throttling",
+    introduction:
+      "Both throttles are off by default. The connection throttle is a token bucket: a connect request " +
+      "that finds too few tokens is disconnected.",
+    settings: throttleSettings,
+  },
+  {
+    title: "Ensemble",
+    introduction: "A member reads its own server ID from the file `myid` in `dataDir`.",
+    settings: ensembleSettings,
+  },
+  {
+    title: "Leader election and synchronization",
+    introduction: "A learner is a follower or an observer.",
+    settings: electionSettings,
+  },
+  { title: "Observers", settings: observerSettings },
+  {
+    title: "Authentication and ACLs",
+    introduction: "See [Security](../securing.md) for complete examples.",
+    settings: authSettings,
+  },
+  { title: "SASL and Kerberos", settings: saslSettings },
+  {
+    title: "Quorum authentication",
+    introduction:
+      "These settings control SASL between members. See [Security](../securing.md) for the rollout order.",
+    settings: quorumAuthSettings,
+  },
+  {
+    title: "Client TLS",
+    introduction:
+      "These settings apply to `secureClientPort`, and to `clientPort` with `client.portUnification`.",
+    settings: clientTlsSettings,
+  },
+  {
+    title: "Quorum TLS",
+    introduction:
+      "These settings apply to connections between members. The AdminServer uses " +
+      "`ssl.quorum.keyStore.location` and `ssl.quorum.trustStore.location` for HTTPS.",
+    settings: quorumTlsSettings,
+  },
+  {
+    title: "AdminServer",
+    introduction:
+      "See the [HTTP API](http-api.md) for the commands, and [Security](../securing.md) for who may run " +
+      "them.",
+    settings: adminSettings,
+  },
+  {
+    title: "Metrics",
+    introduction: "See [Monitoring](../monitoring/README.md) for the Prometheus setup.",
+    settings: metricsSettings,
+  },
+  {
+    title: "Logging",
+    introduction:
+      "See [Logging](../logging.md) for the formats, and [Other properties](#other-properties) for the log " +
+      "level. `startServer` ignores `log.file` and `log.format`.",
+    settings: loggingSettings,
+  },
+];
+
+type Setting = SettingDeclaration & { readonly name: SettingName };
+
+function listSettings(declarations: SettingDeclarations): Setting[] {
+  return SETTING_SPECS.filter(({ name }) => name in declarations).map(({ name }) => ({
+    ...declarations[name],
+    name,
+  }));
+}
+
+const activeSettings = settingTopics.flatMap(({ settings }) => listSettings(settings));
 
 /** Setting values by name. */
 type SettingValues = ReadonlyMap<string, string>;
@@ -83,28 +200,29 @@ export function loadSampleConfig(lines: readonly string[]): ServerConfig {
 /** Returns the defaults that the loader reports for a server with a zoo.cfg. */
 function loadDefaults(): SettingValues {
   const defaults = new Map<string, string>();
-  for (const { source, disk } of SAMPLE_CONFIGS.map(loadSampleConfig))
+  for (const { source } of SAMPLE_CONFIGS.map(loadSampleConfig))
     for (const [name, { value, origin }] of source.effective)
-      if (origin === "default" && !defaults.has(name))
-        defaults.set(name, value === disk.dataDir ? "<dataDir>" : value);
+      if (origin === defaultOrigin && !defaults.has(name)) defaults.set(name, value);
   return defaults;
 }
 
-/** Returns the Default cell of a setting. Throws if the table, the loader and the description disagree. */
-function formatDefault({ name, defaultText }: SettingSpec, defaults: SettingValues): string {
-  const loaded = defaults.get(name);
-  if (Object.hasOwn(describedDefaults, name)) {
-    const described = describedDefaults[name];
-    if (described.declared === defaultText && described.loaded === loaded) return described.text;
-  } else if (loaded === defaultText) {
-    return `\`${loaded}\``;
-  } else if (loaded === undefined && (defaultText === "none" || defaultText === "by extension")) {
-    return name.endsWith("Store.type") ? "from the file extension" : "none";
+/** Throws if a reader applies a default that the page would not show. */
+function checkDefaults(defaults: SettingValues): void {
+  for (const { name, default: declared, documentedDefault } of activeSettings) {
+    const loaded = defaults.get(name);
+    const isDerived = declared === undefined && documentedDefault !== undefined;
+    if (loaded !== undefined && !isDerived && loaded !== String(declared ?? ""))
+      throw new Error(
+        `the reader of ${name} applies the default "${loaded}", which is not declared; remove the ` +
+          "reader's fallback, or declare a documentedDefault instead of a default",
+      );
   }
-  throw new Error(
-    `the default of ${name} is "${defaultText}" in settingsTable.ts and "${loaded}" when loaded; update ` +
-      "describedDefaults in settingDescriptions.ts, or SAMPLE_CONFIGS in settings.ts",
-  );
+}
+
+function formatDefault({ name, default: value = "", documentedDefault }: Setting): string {
+  if (documentedDefault !== undefined) return documentedDefault;
+  if (name.endsWith("Store.type")) return "from the file extension";
+  return value === "" ? "none" : `\`${value}\``;
 }
 
 /** The ways to start a server without a zoo.cfg, by column title. */
@@ -116,38 +234,45 @@ const INPUTS_WITHOUT_FILE: Readonly<Record<string, ConfigInput>> = {
 };
 
 /** Returns the table cells of the settings whose defaults differ without a zoo.cfg, one cell per input. */
-function loadDefaultsWithoutFile(defaults: SettingValues): ReadonlyMap<string, readonly string[]> {
+function loadDefaultsWithoutFile(defaults: SettingValues): ReadonlyMap<SettingName, readonly string[]> {
   // In memory, the loader does not inspect the data directory.
   const configs = Object.values(INPUTS_WITHOUT_FILE).map(
     (input) => loadConfig({ ...input, overrides: { ...input.overrides, memory: true } }).config,
   );
-  const formatCell = ({ source, network }: ServerConfig, name: string, input: ConfigInput): string => {
+  const formatCell = (
+    { source, network }: ServerConfig,
+    declaration: Setting,
+    input: ConfigInput,
+  ): string => {
+    const { name } = declaration;
     // startServer passes these two as options, in src/server/startServer.ts.
     if (input.keys !== undefined && name === "dataDir") return "none (in memory)";
     if (input.keys !== undefined && name === "clientPort") return "a free port";
     const setting = source.effective.get(name);
-    if (setting === undefined) return formatDefault(getSettingSpec(name), defaults);
-    if (!setting.origin.startsWith("default")) return "as given";
+    if (setting === undefined) return formatDefault(declaration);
+    if (![defaultOrigin, zeroConfigOrigin, argumentsDefaultOrigin].includes(setting.origin))
+      return "as given";
     return `\`${name === "clientPortAddress" ? network.clientAddress?.host : setting.value}\``;
   };
   const inputs = Object.values(INPUTS_WITHOUT_FILE);
-  const cellsByName = new Map<string, readonly string[]>();
-  for (const name of settingTopics.flatMap(({ settings }) => Object.keys(settings))) {
+  const cellsByName = new Map<SettingName, readonly string[]>();
+  for (const declaration of activeSettings) {
+    const { name, documentedDefault } = declaration;
     const isDifferent = configs.some(({ source }) => {
       const setting = source.effective.get(name);
-      const isDerived = setting?.origin === "default" && Object.hasOwn(describedDefaults, name);
+      const isDerived = setting?.origin === defaultOrigin && documentedDefault !== undefined;
       return setting !== undefined && !isDerived && setting.value !== defaults.get(name);
     });
     if (isDifferent)
       cellsByName.set(
         name,
-        configs.map((config, index) => formatCell(config, name, inputs[index])),
+        configs.map((config, index) => formatCell(config, declaration, inputs[index])),
       );
   }
   return cellsByName;
 }
 
-const TYPE_NAMES: Readonly<Record<ValueKind, string>> = {
+const TYPE_NAMES: Readonly<Record<SettingType, string>> = {
   int: "integer",
   long: "integer",
   double: "number",
@@ -163,46 +288,43 @@ const TYPE_NAMES: Readonly<Record<ValueKind, string>> = {
   secret: "secret",
 };
 
-function formatType({ name, valueKind }: SettingSpec, description: SettingDescription): string {
+function formatType({ name, type, unit }: Setting): string {
   if (name === "zabra.console") return "boolean or `read`";
   if (name === "weight.N") return "integer";
-  return typeof description === "string" ? TYPE_NAMES[valueKind] : `integer (${description[0]})`;
+  return unit === undefined ? TYPE_NAMES[type] : `${TYPE_NAMES[type]} (${unit})`;
 }
 
-function formatLocation({ kind }: SettingSpec): string {
+function formatLocation({ kind }: Setting): string {
   if (kind === "cfg") return "file";
   return kind === "jvm" ? "file, `-D`" : "file, `-Dzookeeper.`";
 }
 
-function formatName(name: string): string {
-  const alias = [...DOCUMENTED_ALIASES].find(([, canonicalName]) => canonicalName === name)?.[0];
+function formatName({ name, alias }: Setting): string {
   return alias === undefined ? `\`${name}\`` : `\`${name}\` (alias \`${alias}\`)`;
 }
 
 /** Returns the label of a setting that ZooKeeper 3.9 does not have, or an empty string. */
-function formatOriginLabel(spec: SettingSpec): string {
+function formatOriginLabel({ name, addedIn }: Setting): string {
   // The JVM itself reads java.security.krb5.conf, so the property also works in ZooKeeper.
-  if (APACHE_SPECS.includes(spec) || spec.name === "java.security.krb5.conf") return "";
-  return isZabraSetting(spec.name) ? "*Zabra only.* " : "*ZooKeeper 3.10.* ";
+  if (addedIn === undefined || name === "java.security.krb5.conf") return "";
+  return addedIn === "Zabra" ? "*Zabra only.* " : "*ZooKeeper 3.10.* ";
 }
 
 function formatTopic(
   { title, introduction, settings }: SettingTopic,
-  defaults: SettingValues,
-  defaultsWithoutFile: ReadonlyMap<string, readonly string[]>,
+  defaultsWithoutFile: ReadonlyMap<SettingName, readonly string[]>,
 ): string {
-  const rows = Object.entries(settings).map(([name, description]) => {
-    const spec = getSettingSpec(name);
-    const alternative = defaultsWithoutFile.get(name)?.[0];
-    const defaultText = formatDefault(spec, defaults);
+  const rows = listSettings(settings).map((setting) => {
+    const alternative = defaultsWithoutFile.get(setting.name)?.[0];
+    const defaultText = formatDefault(setting);
     const noteText = alternative === defaultText ? "depends on how you start it" : alternative;
     const note = noteText === undefined ? "" : ` ([without a file](#defaults-without-a-zoocfg): ${noteText})`;
     return [
-      formatName(name),
-      formatType(spec, description),
+      formatName(setting),
+      formatType(setting),
       defaultText + note,
-      formatLocation(spec),
-      formatOriginLabel(spec) + (typeof description === "string" ? description : description[1]),
+      formatLocation(setting),
+      formatOriginLabel(setting) + formatDescription(setting),
     ];
   });
   const table = formatTable(["Setting", "Type", "Default", "Set in", "Description"], rows);
@@ -214,67 +336,53 @@ function wrap(text: string): string {
   return text.replaceAll(/(.{1,120})(?: |$)/g, "$1\n").trimEnd();
 }
 
-/** Formats settings without an effect, each with the reason from the settings table or from `getReason`. */
-function formatUnsupported(
-  specs: readonly SettingSpec[],
-  getReason: (spec: SettingSpec) => string = ({ reason = "" }) =>
-    `${reason.charAt(0).toUpperCase()}${reason.slice(1).replaceAll(/ssl\.[\w.]+\*/g, "`$&`")}.`,
-): string {
+function formatDescription({ description, reason }: Setting): string {
+  return (
+    description ?? `${reason.charAt(0).toUpperCase()}${reason.slice(1).replaceAll(/ssl\.[\w.]+\*/g, "`$&`")}.`
+  );
+}
+
+function formatUnsupported(declarations: SettingDeclarations): string {
   return formatTable(
     ["Setting", "ZooKeeper's default", "Reason"],
-    specs.map((spec) => [
-      formatName(spec.name),
-      spec.defaultText === "none" ? "none" : `\`${spec.defaultText}\``,
-      getReason(spec),
+    listSettings(declarations).map((setting) => [
+      formatName(setting),
+      setting.zooKeeperDefault === undefined ? formatDefault(setting) : `\`${setting.zooKeeperDefault}\``,
+      formatDescription(setting),
     ]),
   );
 }
 
-/** Throws unless `describedNames` lists each of `specs` exactly once and nothing else. */
-function checkCoverage(
-  listName: string,
-  describedNames: readonly string[],
-  specs: readonly SettingSpec[],
-): void {
-  const names = specs.map(({ name }) => name);
-  const missingNames = names.filter((name) => !describedNames.includes(name));
-  const extraNames = describedNames.filter(
-    (name, index) => !names.includes(name) || describedNames.indexOf(name) !== index,
-  );
-  if (missingNames.length > 0 || extraNames.length > 0)
-    throw new Error(
-      `${listName} in settingDescriptions.ts does not match settingsTable.ts: ` +
-        `add [${missingNames.join(", ")}], remove [${extraNames.join(", ")}]`,
-    );
+/** Throws unless each setting is declared exactly once, in a group that matches how Zabra treats it. */
+function checkGroups(): void {
+  const topicGroups = settingTopics.map(({ settings }) => settings);
+  const allGroups = [...topicGroups, ineffectiveSettings, ignoredSettings, rejectedSettings];
+  for (const { name, support, reason } of SETTING_SPECS) {
+    const validGroups: readonly SettingDeclarations[] = {
+      supported: reason === undefined ? topicGroups : [ineffectiveSettings],
+      unimplemented: [ineffectiveSettings],
+      ignored: [ignoredSettings],
+      rejected: [rejectedSettings],
+    }[support];
+    const groups = allGroups.filter((group) => name in group);
+    if (groups.length !== 1 || !validGroups.includes(groups[0]))
+      throw new Error(
+        `${name} is in the wrong group or in several; declare it once, in a group of settingTopics ` +
+          "if it has an effect, and otherwise in the matching group of unsupported.ts",
+      );
+  }
 }
 
 export function generateSettingsReference(): GeneratedPages {
-  const specs = [...getServerSettingNames()].map((name) => getSettingSpec(name));
-  const activeSpecs = specs.filter(
-    ({ settingClass, reason }) => settingClass === "H" && reason === undefined,
-  );
-  const silentSpecs = specs.filter(({ settingClass }) => settingClass === "N");
-  const rejectedSpecs = specs.filter(({ settingClass }) => settingClass === "R");
-  const warnedSpecs = specs.filter((spec) =>
-    [activeSpecs, silentSpecs, rejectedSpecs].every((group) => !group.includes(spec)),
-  );
-  const silentReasons = new Map(
-    silentlyIgnoredSettings.flatMap(([reason, names]) => names.map((name) => [name, reason] as const)),
-  );
-  const describedNames = settingTopics.flatMap(({ settings }) => Object.keys(settings));
-  checkCoverage("settingTopics", describedNames, activeSpecs);
-  checkCoverage("silentlyIgnoredSettings", [...silentReasons.keys()], silentSpecs);
-  checkCoverage(
-    "describedDefaults",
-    Object.keys(describedDefaults),
-    activeSpecs.filter(({ name }) => Object.hasOwn(describedDefaults, name)),
-  );
-
+  checkGroups();
   const defaults = loadDefaults();
+  checkDefaults(defaults);
   const defaultsWithoutFile = loadDefaultsWithoutFile(defaults);
-  const unprintedNames = Object.entries(describedDefaults)
-    .filter(([, { text, loaded }]) => loaded === undefined && !/^(none|required)/.test(text))
-    .map(([name]) => `\`${name}\``);
+  const unprintedNames = activeSettings
+    .filter(({ name, documentedDefault }) => documentedDefault !== undefined && !defaults.has(name))
+    // test/golden/keys.tsv marks the settings that have no default as `required` or `required-in-quorum`.
+    .filter(({ zooKeeperDefault = "" }) => !zooKeeperDefault.startsWith("required"))
+    .map(({ name }) => `\`${name}\``);
   const sectionTitles = [
     ...settingTopics.map(({ title }) => title),
     "Other properties",
@@ -288,7 +396,7 @@ export function generateSettingsReference(): GeneratedPages {
     `- [${title}](#${title.toLowerCase().replace(".", "").replaceAll(" ", "-")})`;
 
   const blocks = [
-    formatNotice("src/server/config/settingsTable.ts and scripts/docs/settingDescriptions.ts"),
+    formatNotice("src/server/config/settings/ and scripts/docs/settings.ts"),
     "# Settings",
     `This page lists every server setting. See [Configuration](../configuration.md) for the file syntax, precedence and JVM
 options.`,
@@ -310,37 +418,37 @@ options.`,
 An alias is a name from ZooKeeper's documentation that Zabra accepts but ZooKeeper does not read.`,
     `Settings marked *Zabra only* do not exist in ZooKeeper, and those marked *ZooKeeper 3.10* do not exist in 3.9. Where the
 two versions have different defaults, Zabra follows 3.9. See [Differences](../differences.md) for details.`,
-    ...settingTopics.map((topic) => formatTopic(topic, defaults, defaultsWithoutFile)),
+    ...settingTopics.map((topic) => formatTopic(topic, defaultsWithoutFile)),
     "## Other properties",
     "Set these system properties with `-D` and the full name.",
     formatTable(
       ["Property", "Default", "Description"],
-      Object.entries(otherProperties).map(([name, cells]) => [`\`${name}\``, ...cells]),
+      Object.entries(otherProperties).map(([name, { documentedDefault, description }]) => [
+        `\`${name}\``,
+        documentedDefault,
+        description,
+      ]),
     ),
     "## Defaults without a zoo.cfg",
     `Without a configuration file, these defaults depend on how you start the server. The column for \`--host 0.0.0.0\` applies
 to any address other than loopback.`,
     formatTable(
       ["Setting", "With a `zoo.cfg`", ...Object.keys(INPUTS_WITHOUT_FILE)],
-      [...defaultsWithoutFile].map(([name, cells]) => [
-        `\`${name}\``,
-        formatDefault(getSettingSpec(name), defaults),
-        ...cells,
-      ]),
+      activeSettings.flatMap((setting) => {
+        const cells = defaultsWithoutFile.get(setting.name);
+        return cells === undefined ? [] : [[`\`${setting.name}\``, formatDefault(setting), ...cells]];
+      }),
     ),
     `If you pass \`startServer\` a \`host\` other than loopback, \`maxClientCnxns\` and \`4lw.commands.whitelist\` have the same
 defaults as with a \`zoo.cfg\`. Setting \`admin.serverPort\` or \`zabra.console\` also enables the AdminServer.`,
     "## Ignored settings",
     "These ZooKeeper settings have no effect. A value other than the default causes a warning.",
-    formatUnsupported(warnedSpecs),
+    formatUnsupported(ineffectiveSettings),
     "These settings tune ZooKeeper's Java implementation. Zabra ignores them without a warning.",
-    formatUnsupported(
-      [...silentReasons.keys()].map((name) => getSettingSpec(name)),
-      ({ name }) => silentReasons.get(name) ?? "",
-    ),
+    formatUnsupported(ignoredSettings),
     "## Rejected settings",
     "Ignoring these settings would be unsafe. With a value other than the default, the server exits with code 2.",
-    formatUnsupported(rejectedSpecs),
+    formatUnsupported(rejectedSettings),
     "The server also rejects [unknown settings that concern security](../configuration.md#warnings-and-errors).",
     "## Defaults that --print-config omits",
     wrap(

@@ -14,6 +14,7 @@ import { AdminTls } from "./admin/tls.ts";
 import { getAdminClaims, getPortClaims } from "./config/configuredPorts.ts";
 import { isWildcardHost } from "./config/hostNames.ts";
 import type { AdminConfig, ServerConfig } from "./config/serverConfig.ts";
+import { defaultOrigin } from "./config/settingsStore.ts";
 import type { Log } from "./log/logger.ts";
 import { isAdminPortClaimed } from "./net/conflictingPortSettings.ts";
 import { createListenError } from "./net/listenErrors.ts";
@@ -113,7 +114,7 @@ function createAdminTls({ tls }: AdminConfig, log: Log): AdminTls | null | undef
 
 function describeListenError(config: ServerConfig, error: unknown): string {
   const [claim] = getAdminClaims(config);
-  const isDefaultPort = config.source.effective.get("admin.serverPort")?.origin === "default";
+  const isDefaultPort = config.source.effective.get("admin.serverPort")?.origin === defaultOrigin;
   // Two servers on the same machine usually conflict because both use the default port.
   if (isDefaultPort && getErrorCode(error) === "EADDRINUSE")
     return `port ${claim.port} is already in use; set admin.serverPort to a free port`;

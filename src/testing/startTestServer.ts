@@ -2,6 +2,7 @@ import "../cli/launch/throwOnOldNode.ts";
 import "../util/disposePolyfill.ts";
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
+import { getDefault } from "../server/config/settingsTable.ts";
 import { LazyListener } from "../server/net/lazyListener.ts";
 import {
   createIntegerRule,
@@ -55,9 +56,6 @@ const optionRules: OptionRules<TestServerOptions> = {
   token: { ...stringRule, isSecret: true },
 };
 
-/** Default maximum request size of a server. */
-const defaultJuteMaxBuffer = 0xfffff;
-
 /**
  * Starts an in-process ZooKeeper test server with fault injection: either a standalone server or an ensemble
  * that elects a leader. All data is kept in memory. Resolves when the server accepts writes. Rejects with an
@@ -87,7 +85,7 @@ export async function startTestServer(options: TestServerOptions = {}): Promise<
   });
   // The console is served by the first server that is serving clients.
   const consoleListener = new LazyListener("127.0.0.1", 0, (socket) => serveConsole(cluster, socket));
-  const maxRequestBytes = Number(clusterOptions.config?.["jute.maxbuffer"] ?? defaultJuteMaxBuffer);
+  const maxRequestBytes = Number(clusterOptions.config?.["jute.maxbuffer"] ?? getDefault("jute.maxbuffer"));
   const isConsoleEnabled = clusterOptions.console === true;
   const server = new TestServer(
     cluster,

@@ -1,15 +1,16 @@
 // Verifies the configuration guide, and the parts of the settings reference that its generator cannot check.
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { otherProperties } from "../../scripts/docs/settingDescriptions.ts";
 import { loadSampleConfig } from "../../scripts/docs/settings.ts";
 import { formatConfig } from "../../src/cli/serve/printConfigCommand.ts";
 import { QuorumConfig } from "../../src/core/zab/quorum/quorumConfig.ts";
 import { loadConfig } from "../../src/server/config/loadConfig.ts";
 import { isPeerAuthRequired } from "../../src/server/config/quorumSecurityConfig.ts";
+import { otherProperties } from "../../src/server/config/settings/otherProperties.ts";
+import { SETTING_SPECS } from "../../src/server/config/settingsTable.ts";
 import { getDefaultTlsSettings } from "../../src/server/config/tlsConfig.ts";
 import { buildProtocolOptions } from "../../src/server/tls/protocolsAndCiphers.ts";
 
@@ -18,16 +19,10 @@ const serverLines = [1, 2, 3].map((sid) => `server.${sid}=127.0.0.1:${2887 + sid
 const ensembleLines = ["clientPort=2181", "initLimit=10", "syncLimit=5", ...serverLines];
 
 describe("the settings reference", () => {
-  it("lists every property that the server reads by name outside the settings table", () => {
-    const names = ["src/server", "src/cli/serve", "src/cli/config"].flatMap((dir) =>
-      readdirSync(join(root, dir), { recursive: true, encoding: "utf8" })
-        .filter((file) => file.endsWith(".ts"))
-        .flatMap((file) => [
-          ...readFileSync(join(root, dir, file), "utf8").matchAll(/properties\.get\("([^"]+)"\)/g),
-        ])
-        .map(([, name]) => name),
-    );
-    expect([...new Set(names)]).to.have.members(Object.keys(otherProperties));
+  it("has a row for every declared setting and property", () => {
+    const page = readFileSync(join(root, "docs/reference/settings.md"), "utf8");
+    const names = [...SETTING_SPECS.map(({ name }) => name), ...Object.keys(otherProperties)];
+    expect(names.filter((name) => !page.includes(`\n| \`${name}\` `))).to.deep.equal([]);
   });
 
   it("states that the client ports listen on all addresses", () => {

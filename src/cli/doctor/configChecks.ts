@@ -6,6 +6,7 @@ import { getPortClaims } from "../../server/config/configuredPorts.ts";
 import { checkWriteAccess } from "../../server/config/dataDirChecks.ts";
 import { loadConfig, type LoadedConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
+import { getDefault } from "../../server/config/settingsTable.ts";
 import { checkStartScripts } from "../../server/config/startScriptChecks.ts";
 import { readPropertiesFile } from "../../server/config/zooCfgParser.ts";
 import { resolveListenAddresses } from "../../server/net/addresses.ts";
@@ -34,7 +35,7 @@ import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";
 export async function checkPorts(config: ServerConfig): Promise<Finding[]> {
   const { ensemble, disk } = config;
   const findings: Finding[] = [];
-  for (const { host, port, setting } of getPortClaims(config)) {
+  for (const { host, port, setting, isFromServerLine = false } of getPortClaims(config)) {
     const addresses = await resolveListenAddresses(host).catch(() => []);
     let isInUse = false;
     for (const address of addresses) isInUse ||= await isPortInUse(address, port);
@@ -46,7 +47,7 @@ export async function checkPorts(config: ServerConfig): Promise<Finding[]> {
       loss: "none",
       next:
         `stop that process or choose another port. To find the process, run: ${formatFindListenerCommand(port)}` +
-        (/server\.\d+=/.test(setting) && ensemble !== null
+        (isFromServerLine && ensemble !== null
           ? `; if the process is another member, both servers have myid ${ensemble.sid}, so correct ${join(disk.dataDir, "myid")} on one of them`
           : ""),
     });
@@ -248,7 +249,10 @@ function parseDataLocation(file: string, args: string): DataLocation | null {
 function buildSuggestedCommands(
   entries: readonly { readonly key: string; readonly value: string }[],
 ): Partial<DataLocation> {
-  const defaults = { "admin.enableServer": "true", "admin.serverPort": "8080" };
+  const defaults = {
+    "admin.enableServer": "true",
+    "admin.serverPort": String(getDefault("admin.serverPort")),
+  };
   const listenerEntries = entries.filter(({ key }) => /^(client|secureClient|admin\.|ssl\.)/.test(key));
   const settings = {
     ...defaults,

@@ -21,6 +21,8 @@ import {
   getPropertyName,
   getSettingSpec,
   isNonServerSetting,
+  isSettingName,
+  type SettingName,
   type SettingSpec,
 } from "../../server/config/settingsTable.ts";
 import { getJavaSecurityHint, isSecuritySetting } from "../../server/config/unknownSettings.ts";
@@ -115,8 +117,8 @@ export function compareSettings(
 }
 
 function compareSetting(name: string, apache: ApacheServer, zabra: LoadedConfig): Notice | null {
-  const spec = findSettingSpec(name);
-  if (spec === undefined) return null;
+  if (!isSettingName(name)) return null;
+  const spec = getSettingSpec(name);
   const property = getPropertyName(spec, name);
   const [apacheSetting, zabraSetting] = [apache.settings, zabra].map(
     ({ byName, properties }) =>
@@ -135,13 +137,13 @@ function compareSetting(name: string, apache: ApacheServer, zabra: LoadedConfig)
     return `${spec.isSecret ? "a secret value" : setting.value} (${setting.origin})`;
   };
   const isNoncritical =
-    spec.settingClass === "N" || spec.settingClass === "W" || NONCRITICAL_SETTING_PATTERN.test(name);
+    spec.support === "ignored" || spec.support === "unimplemented" || NONCRITICAL_SETTING_PATTERN.test(name);
   let hint = `set -D${property} to the same value in java.env (SERVER_JVMFLAGS)`;
   if (apacheSetting === undefined) hint = "remove the setting, or enable it for Apache ZooKeeper first";
   else if (apacheSetting.value === REDACTED)
     hint = "the AdminServer redacts the value, so it cannot be compared; set it in zoo.cfg for both servers";
   else if (spec.kind === "cfg" || zabraSetting !== undefined) hint = "use the same value for both servers";
-  const isRelative = spec.valueKind === "path" && apacheSetting?.value === zabraSetting?.value;
+  const isRelative = spec.type === "path" && apacheSetting?.value === zabraSetting?.value;
   return new Notice(
     isNoncritical ? "warn" : "error",
     `${name} differs: Apache ZooKeeper uses ${formatValue(apacheSetting)}, but Zabra would use ` +
@@ -156,9 +158,9 @@ function normalizeForComparison(
   rawValue: string | undefined,
   directory: string,
 ): string | undefined {
-  if (rawValue === undefined && /^(none|-)$/.test(spec.defaultText)) return undefined;
-  const value = rawValue ?? spec.defaultText;
-  switch (spec.valueKind) {
+  if (rawValue === undefined && /^(none|-)$/.test(spec.zooKeeperDefault)) return undefined;
+  const value = rawValue ?? spec.zooKeeperDefault;
+  switch (spec.type) {
     case "int":
     case "long":
     case "port":
@@ -382,13 +384,13 @@ const DERIVED_PROPERTY_PATTERN =
   /^zookeeper\.authProvider\.x509$|\.(checkRevocation|enableCRLDP|enableStatusRequestExtension)$/;
 const APACHE_3_10_JAR_PATTERN = /\bzookeeper-3\.10\.[^/:]*\.jar/;
 /** Defaults that changed in ZooKeeper 3.10. Zabra keeps the 3.9 defaults. */
-const APACHE_3_10_DEFAULTS = {
-  "multiRead.maxOps": "1000",
-  "multiRead.maxResponseBytes": "67108864",
-  "znode.container.maxNeverUsedIntervalMs": "300000",
-  "admin.enableServer": "false",
-  "ssl.quorum.allowReverseDnsLookup": "false",
-};
+const APACHE_3_10_DEFAULTS: ReadonlyMap<SettingName, string> = new Map([
+  ["multiRead.maxOps", "1000"],
+  ["multiRead.maxResponseBytes", "67108864"],
+  ["znode.container.maxNeverUsedIntervalMs", "300000"],
+  ["admin.enableServer", "false"],
+  ["ssl.quorum.allowReverseDnsLookup", "false"],
+]);
 const adminRequestTimeoutMs = 5000;
 /** Maximum number of symbolic links that Linux follows when resolving a path. */
 const maxSymlinks = 40;
@@ -479,7 +481,7 @@ function readJaasProperties(jvm: JvmProcess, settings: Settings): Map<string, st
 
 function applyVersion310Defaults(settings: Settings): void {
   const hasQuorumTls = settings.find("ssl.quorum.keyStore.location") !== undefined;
-  for (const [name, value] of Object.entries(APACHE_3_10_DEFAULTS))
+  for (const [name, value] of APACHE_3_10_DEFAULTS)
     if (settings.find(name) === undefined && (hasQuorumTls || !name.startsWith("ssl.")))
       settings.properties.set(getPropertyName(getSettingSpec(name)), { value, origin: "the 3.10 default" });
 }
@@ -510,7 +512,7 @@ async function applyAdminProperties(
     .getString("admin.serverAddress", "0.0.0.0")
     .replace(/^(0\.0\.0\.0|::|)$/, "127.0.0.1");
   const host = /^[^[].*:|^:/.test(address) ? `[${address}]` : address;
-  const path = settings.getString("admin.commandURL", "/commands");
+  const path = settings.getString("admin.commandURL");
   const url = `http://${host}:${settings.getInt("admin.serverPort")}${path}/system_properties`;
   let reportedProperties: Map<string, unknown>;
   try {

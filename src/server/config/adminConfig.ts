@@ -2,6 +2,7 @@ import type { TlsSettings } from "../tls/settings.ts";
 import { zeroConfigOrigin } from "./defaultsAndOverrides.ts";
 import { isLoopback, toListenHost, type ListenAddress } from "./hostNames.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
+import { getDefault, type SettingName } from "./settingsTable.ts";
 import { readTlsSettings } from "./tlsConfig.ts";
 
 /** AdminServer configuration (`admin.*`). */
@@ -49,9 +50,6 @@ export interface AdminTlsConfig {
   readonly shouldReload: boolean;
 }
 
-/** The AdminServer's default address when admin.serverAddress is not set. */
-const defaultAdminHost = "127.0.0.1";
-const defaultCommandUrl = "/commands";
 const maxPort = 65_535;
 
 /**
@@ -60,8 +58,8 @@ const maxPort = 65_535;
  * configured. Invalid values produce only a warning because the server can run without the AdminServer.
  */
 export function buildAdminConfig(settings: Settings, hasConfigFile: boolean): AdminConfig | null {
-  const host = settings.getString("admin.serverAddress", defaultAdminHost);
-  const isConsoleReadOnly = settings.getString("zabra.console")?.toLowerCase() === "read";
+  const host = settings.getString("admin.serverAddress");
+  const isConsoleReadOnly = settings.getConfiguredText("zabra.console")?.toLowerCase() === "read";
   const hasConsole = isConsoleReadOnly || isConsoleEnabled(settings, host);
   const hasPort = settings.find("admin.serverPort") !== undefined;
   const isEnabledByDefault = hasConfigFile || hasPort || hasConsole;
@@ -134,9 +132,10 @@ export function readHostNames(settings: Settings): readonly string[] {
 
 /** Returns the command path without a trailing slash. */
 function readCommandUrl(settings: Settings): string {
-  const configuredUrl = settings.getString("admin.commandURL", defaultCommandUrl);
+  const configuredUrl = settings.getString("admin.commandURL");
   const path = `/${configuredUrl.replace(/^\/+|(?<!\/)\/+$/g, "")}`;
   if (/^[\w\-./~]+$/.test(path)) return path === "/" ? "" : path;
+  const defaultCommandUrl = getDefault("admin.commandURL");
   warnAboutSetting(
     settings,
     "admin.commandURL",
@@ -178,7 +177,7 @@ function checkHttpVersion(settings: Settings): void {
     );
 }
 
-function warnAboutSetting(settings: Settings, name: string, reason: string, hint = ""): void {
+function warnAboutSetting(settings: Settings, name: SettingName, reason: string, hint = ""): void {
   const setting = settings.find(name);
   if (setting !== undefined) settings.notices.warn(`${describeSetting(name, setting)} ${reason}`, hint);
 }

@@ -1,5 +1,6 @@
 import { findCharset, isApproximatedCharset } from "../../node/jvmCharsets.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
+import { isSettingName, type NameOfType } from "./settingsTable.ts";
 
 /** Supported authentication schemes. */
 export type AuthProviderScheme = "ip" | "digest" | "x509" | "sasl" | "ensemble" | "key";
@@ -69,7 +70,7 @@ export function buildAuthConfig(settings: Settings, ports: CertificatePorts): Au
     skipAcl: settings.isSetToYes("skipACL"),
     enableEagerAclCheck: settings.getBoolean("enableEagerACLCheck"),
     schemes,
-    digestAlg: settings.getString("DigestAuthenticationProvider.digestAlg", "SHA1"),
+    digestAlg: settings.getString("DigestAuthenticationProvider.digestAlg"),
     fileEncoding: readFileEncoding(settings),
     superDigest: settings.getString("DigestAuthenticationProvider.superDigest"),
     x509SuperUser: settings.getString("X509AuthenticationProvider.superUser"),
@@ -107,7 +108,7 @@ function readProviderSchemes(settings: Settings, hasSecurePort: boolean): Set<Au
   const configuredProviders = new Set<string>();
   for (const [property, { value }] of settings.properties) {
     if (!property.startsWith(prefix)) continue;
-    const name = property.slice("zookeeper.".length);
+    const name = `authProvider.${property.slice(prefix.length)}` as const;
     const scheme = findProviderScheme(value);
     if (scheme === undefined) {
       const supportedClasses = [...SCHEME_BY_CLASS.keys()].join(", ");
@@ -134,7 +135,7 @@ function addTlsScheme(
   configuredProviders: ReadonlySet<string>,
   schemes: Set<AuthProviderScheme>,
 ): void {
-  const providerName = settings.getString("ssl.authProvider", "x509");
+  const providerName = settings.getString("ssl.authProvider");
   if (configuredProviders.has(providerName)) return;
   const key = "ssl.authProvider";
   if (providerName !== "x509" && settings.find(`authProvider.${providerName}`) === undefined)
@@ -181,7 +182,7 @@ function readEnforceAuthSettings(
  * Splits a setting at commas and trims each part. Returns null if it is not set. As with Java's
  * `String.split`, an empty value yields `[""]`.
  */
-function readCommaSeparatedList(settings: Settings, name: string): readonly string[] | null {
+function readCommaSeparatedList(settings: Settings, name: NameOfType<"list">): readonly string[] | null {
   return (
     settings
       .getString(name)
@@ -194,7 +195,8 @@ function readSaslSuperUsers(settings: Settings): readonly string[] {
   const users: string[] = [];
   for (const [property, { value }] of settings.properties) {
     if (property !== "zookeeper.superUser" && !property.startsWith("zookeeper.superUser.")) continue;
-    settings.recordEffective(property.slice("zookeeper.".length), value);
+    const name = property.slice("zookeeper.".length);
+    if (isSettingName(name)) settings.recordEffective(name, value);
     users.push(value);
   }
   return users;

@@ -3,6 +3,7 @@ import { zeroConfigOrigin } from "./defaultsAndOverrides.ts";
 import { toListenHost, type ListenAddress } from "./hostNames.ts";
 import type { Membership } from "./serverList.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
+import type { NameOfType } from "./settingsTable.ts";
 import { explainMissingSetting } from "./zooCfgParser.ts";
 
 /**
@@ -96,8 +97,8 @@ function resolveClientAddress(
       "use the same address in both settings",
     );
   }
-  settings.recordEffective(portKey, String(serverLineAddress.port), `server.${membership.myid}`);
-  settings.recordEffective(hostKey, serverLineAddress.host ?? "0.0.0.0", `server.${membership.myid}`);
+  settings.recordFromServerLine(portKey, String(serverLineAddress.port), `server.${membership.myid}`);
+  settings.recordFromServerLine(hostKey, serverLineAddress.host ?? "0.0.0.0", `server.${membership.myid}`);
   return serverLineAddress;
 }
 
@@ -113,7 +114,11 @@ function areDifferentHosts(configuredHost: string | null, serverLineHost: string
   return secondHost === null || (isIP(firstHost) !== 0 && isIP(secondHost) !== 0);
 }
 
-function readListenAddress(settings: Settings, portKey: string, hostKey: string): ListenAddress | null {
+function readListenAddress(
+  settings: Settings,
+  portKey: NameOfType<"port">,
+  hostKey: NameOfType<"host">,
+): ListenAddress | null {
   const host = settings.getString(hostKey);
   if (settings.find(portKey) === undefined) {
     if (host !== undefined)

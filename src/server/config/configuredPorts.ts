@@ -1,4 +1,5 @@
 import type { ServerConfig } from "./serverConfig.ts";
+import type { SettingName } from "./settingsTable.ts";
 
 /** The purpose of a port: plaintext clients, TLS clients, peers, observers, metrics, or the AdminServer. */
 export type PortKind = "plain" | "tls" | "peers" | "observers" | "admin" | "metrics";
@@ -13,6 +14,8 @@ export interface PortClaim {
   readonly setting: string;
   /** The setting that specifies the host. Same as `setting` if the address comes from a server.N line. */
   readonly hostSetting: string;
+  /** True if this server's server.N line specifies the port. */
+  readonly isFromServerLine?: boolean;
 }
 
 /**
@@ -39,9 +42,9 @@ export function getClientClaims(config: ServerConfig): readonly PortClaim[] {
   ] as const) {
     if (address === null) continue;
     const setting = formatSetting(config, portKey);
-    const isFromServerLine = config.source.effective.get(portKey)?.origin.startsWith("server.") === true;
+    const isFromServerLine = config.source.effective.get(portKey)?.serverKey !== undefined;
     const hostSetting = isFromServerLine ? setting : formatSetting(config, `${portKey}Address`);
-    claims.push({ kind, ...address, setting, hostSetting });
+    claims.push({ kind, ...address, setting, hostSetting, isFromServerLine });
   }
   return claims;
 }
@@ -60,7 +63,14 @@ function getPeerClaims(config: ServerConfig): readonly PortClaim[] {
   for (const { host, quorumPort } of ensemble.addresses) {
     const bindHost = ensemble.listenOnAllIps ? null : host;
     const setting = `${serverLine} (quorum port)`;
-    claims.push({ kind: "peers", host: bindHost, port: quorumPort, setting, hostSetting: serverLine });
+    claims.push({
+      kind: "peers",
+      host: bindHost,
+      port: quorumPort,
+      setting,
+      hostSetting: serverLine,
+      isFromServerLine: true,
+    });
     const { observerMasterPort: port } = ensemble;
     if (port !== null && port !== quorumPort)
       claims.push({
@@ -84,6 +94,7 @@ export function getElectionClaims({ ensemble, source }: ServerConfig): PortClaim
     port: electionPort,
     setting: `${hostSetting} (election port)`,
     hostSetting,
+    isFromServerLine: true,
   }));
 }
 
@@ -111,18 +122,18 @@ export function getMetricsClaims(config: ServerConfig): readonly PortClaim[] {
  * Formats a setting as `origin: name=value`. If a client port comes from a server.N line, formats that line
  * instead.
  */
-function formatSetting({ source }: Pick<ServerConfig, "source">, name: string): string {
+function formatSetting({ source }: Pick<ServerConfig, "source">, name: SettingName): string {
   const setting = source.effective.get(name);
   if (setting === undefined) return name;
-  if (setting.origin.startsWith("server."))
-    return `${formatServerLine({ source }, setting.origin)} (client port)`;
+  if (setting.serverKey !== undefined)
+    return `${formatServerLine({ source }, setting.serverKey)} (client port)`;
   return `${setting.origin}: ${name}=${setting.value}`;
 }
 
 /**
  * Formats a server.N line with its source. If the line is not available, includes only the file name and key.
  */
-function formatServerLine({ source }: Pick<ServerConfig, "source">, name: string): string {
+function formatServerLine({ source }: Pick<ServerConfig, "source">, name: SettingName): string {
   const setting = source.effective.get(name);
   if (setting !== undefined) return `${setting.origin}: ${name}=${setting.value}`;
   const file = source.effective.get("dynamicConfigFile")?.value;

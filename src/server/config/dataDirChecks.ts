@@ -6,6 +6,7 @@ import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ServerConfig } from "./serverConfig.ts";
 import type { Settings } from "./settingsStore.ts";
+import type { SettingName } from "./settingsTable.ts";
 
 /**
  * Validates the data directories before anything is written. Failures exit with code 3, like ZooKeeper's
@@ -54,7 +55,7 @@ function getMissingDirHint({ ensemble, disk }: ServerConfig): string {
   );
 }
 
-function checkDirectory(config: ServerConfig, settings: Settings, key: string, dir: string): void {
+function checkDirectory(config: ServerConfig, settings: Settings, key: SettingName, dir: string): void {
   const label = formatDirSetting(settings, key, dir);
   for (const path of [dir, join(dir, "version-2")]) {
     const kind = getPathKind(path, label);
@@ -77,7 +78,7 @@ function checkDirectory(config: ServerConfig, settings: Settings, key: string, d
   }
 }
 
-function formatDirSetting(settings: Settings, key: string, dir: string): string {
+function formatDirSetting(settings: Settings, key: SettingName, dir: string): string {
   return `${settings.find(key)?.origin ?? key}: ${key}=${dir}`;
 }
 

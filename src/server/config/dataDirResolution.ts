@@ -5,6 +5,7 @@ import { getErrorCode } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ExplicitConfig } from "./defaultsAndOverrides.ts";
 import type { ConfigEntry, Settings } from "./settingsStore.ts";
+import type { SettingName } from "./settingsTable.ts";
 import { escapePath } from "./zooCfgParser.ts";
 
 /**
@@ -14,7 +15,7 @@ import { escapePath } from "./zooCfgParser.ts";
  * directories contain data, or if the value is invalid.
  */
 export function resolveDataDirs(settings: Settings, { entries, literalValues }: ExplicitConfig): void {
-  const findEntry = (key: string): ConfigEntry | undefined =>
+  const findEntry = (key: SettingName): ConfigEntry | undefined =>
     entries.findLast((entry) => entry.key === key && entry.origin === settings.find(key)?.origin);
   const dataDir = findEntry("dataDir");
   const literalDataDir =
@@ -127,7 +128,7 @@ export function resolveLogDir(settings: Settings, dataDir: string): string {
 
 /** The legacy and current interpretations of a directory setting. */
 interface LegacyDirCandidates {
-  readonly key: string;
+  readonly key: SettingName;
   /** The directory that the earlier release used. */
   readonly legacyDir: string;
   /** The directory that the current release would use. */

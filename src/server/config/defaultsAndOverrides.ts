@@ -1,5 +1,6 @@
 import { ZabraError, type MessageParts } from "../../util/zabraError.ts";
 import { isLoopback } from "./hostNames.ts";
+import type { SettingType } from "./settings/declaration.ts";
 import {
   applyEntries,
   describeSetting,
@@ -7,6 +8,7 @@ import {
   type ConfigEntry,
   type Environment,
 } from "./settingsStore.ts";
+import { getDefault, type NameOfType, type SettingName } from "./settingsTable.ts";
 import { readPropertiesFile } from "./zooCfgParser.ts";
 
 /**
@@ -84,6 +86,9 @@ function readConfigFile(file: string, env: Environment): ExplicitConfig {
   return { ...parsedConfig, initialConfig: text };
 }
 
+/** The source label for default values that apply with positional arguments. */
+export const argumentsDefaultOrigin = "default with arguments";
+
 /**
  * Parses `<port> <dataDir> [tickTime] [maxClientCnxns]`. As in ZooKeeper's ServerConfig, maxClientCnxns
  * defaults to unlimited.
@@ -102,13 +107,13 @@ export function parsePositionalArgs(args: readonly string[]): ConfigEntry[] {
       "run zabra <zoo.cfg> or zabra <port> <dataDir> to start a server, or zabra --help to list the " +
         "commands",
     );
-  const settingNames = ["clientPort", "dataDir", "tickTime", "maxClientCnxns"];
+  const settingNames: SettingName[] = ["clientPort", "dataDir", "tickTime", "maxClientCnxns"];
   const entries = args.map((value, index) => ({
     key: settingNames[index],
     value,
     origin: `argument ${index + 1}`,
   }));
-  if (args.length < 4) entries.push({ key: "maxClientCnxns", value: "0", origin: "default with arguments" });
+  if (args.length < 4) entries.push({ key: "maxClientCnxns", value: "0", origin: argumentsDefaultOrigin });
   return entries;
 }
 
@@ -120,7 +125,7 @@ export function getOverrideEntries({
   const getOrigin = (option: string, name: string): string =>
     keys === undefined ? option : `startServer option ${name}`;
   const entries: ConfigEntry[] = [];
-  const addEntry = (key: string, value: string | undefined, origin: string): void => {
+  const addEntry = (key: SettingName, value: string | undefined, origin: string): void => {
     if (value !== undefined) entries.push({ key, value: value.trim(), origin });
   };
   addEntry("clientPort", overrides.port, getOrigin("--port", "port"));
@@ -148,16 +153,16 @@ export function getZeroConfigDefaults(
   explicitEntries: readonly ConfigEntry[],
   isCli: boolean,
 ): ConfigEntry[] {
-  const getLastValue = (key: string): string | undefined =>
+  const getLastValue = (key: SettingName): string | undefined =>
     explicitEntries.findLast((entry) => entry.key === key)?.value;
   const host = getLastValue("clientPortAddress") ?? "127.0.0.1";
-  const defaults: Record<string, string> = {
+  const defaults: Partial<Record<NameOfType<SettingType>, string>> = {
     dataDir: "./zabra-data",
     clientPort: "2181",
     clientPortAddress: host,
     tickTime: "2000",
     "autopurge.purgeInterval": "1",
-    "autopurge.snapRetainCount": "3",
+    "autopurge.snapRetainCount": String(getDefault("autopurge.snapRetainCount")),
   };
   if (isLoopback(host)) {
     defaults["4lw.commands.whitelist"] = "*";

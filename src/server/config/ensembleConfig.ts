@@ -161,15 +161,15 @@ export function buildEnsembleConfig(
     initLimit,
     syncLimit,
     connectLimit: toPositiveOrNull(settings.getInt("connectToLearnerMasterLimit")) ?? initLimit,
-    connectDelayMs: readIntAtLeast(settings, "leaderConnectDelayDuringRetryMs", 100, 0),
+    connectDelayMs: readIntAtLeast(settings, "leaderConnectDelayDuringRetryMs", 0),
     handshakeTimeoutMs: handshakeTimeoutMs > 0 ? handshakeTimeoutMs : tickTimeMs * syncLimit,
     electionPortBindRetry: settings.getInt("electionPortBindRetry"),
     tcpKeepAlive: settings.getBoolean("tcpKeepAlive"),
     cnxTimeoutMs: settings.getInt("cnxTimeout"),
     forceSnapshotSync: settings.getBoolean("forceSnapshotSync"),
     maxConcurrentSyncs: {
-      SNAP: readIntAtLeast(settings, "leader.maxConcurrentSnapSyncs", 10, 1),
-      DIFF: readIntAtLeast(settings, "leader.maxConcurrentDiffSyncs", 100, 1),
+      SNAP: readIntAtLeast(settings, "leader.maxConcurrentSnapSyncs", 1),
+      DIFF: readIntAtLeast(settings, "leader.maxConcurrentDiffSyncs", 1),
     },
     ackLoggingFrequency: settings.getInt("leader.ackLoggingFrequency"),
     linearizableReads: settings.getBoolean("zabra.linearizableReads"),
@@ -200,7 +200,7 @@ function readPeerSettings(
   isAuthRequired: boolean,
 ): Pick<EnsembleConfig, "addresses" | "isParticipant" | "listenOnAllIps" | "observerMasterPort"> {
   const { addresses = [], isParticipant } = localServer ?? {};
-  const isVoter = settings.getString("peerType", "participant").toLowerCase() !== "observer";
+  const isVoter = settings.getString("peerType").toLowerCase() !== "observer";
   if (isParticipant === !isVoter) {
     const peerType = isParticipant ? "participant" : "observer";
     settings.notices.warn(
@@ -297,7 +297,7 @@ function parseQuorumConfig(entries: readonly ConfigEntry[]): QuorumConfig {
  * are more than two voters.
  */
 function readOraclePath(settings: Settings, config: QuorumConfig, origin: string): string | null {
-  const path = settings.getString("oraclePath", "");
+  const path = settings.getString("oraclePath");
   if (path === "") return null;
   if (config.hierarchy !== null)
     throw settings.createError(
@@ -333,7 +333,7 @@ function readTickLimit(settings: Settings, name: "initLimit" | "syncLimit"): num
 export function validateQuorumSettings(settings: Settings): void {
   if (settings.getInt("electionAlg") !== 3)
     throw settings.createError("electionAlg", "must be 3", "remove the setting");
-  const peerType = settings.getString("peerType", "participant").toLowerCase();
+  const peerType = settings.getString("peerType").toLowerCase();
   if (peerType !== "participant" && peerType !== "observer") {
     throw settings.createError("peerType", "must be participant or observer");
   }

@@ -18,8 +18,11 @@ import type { ConfigNotices, Settings, SourcedValue } from "./settingsStore.ts";
 import {
   findSettingSpec,
   getPropertyName,
-  getServerSettingNames,
+  getSettingSpec,
   isNonServerSetting,
+  isSettingName,
+  SETTING_SPECS,
+  type SettingName,
 } from "./settingsTable.ts";
 import { normalizeName } from "./spellingSuggestions.ts";
 import { isSecuritySetting } from "./unknownSettings.ts";
@@ -440,7 +443,7 @@ const IMAGE_VARIABLE_PREFIX = /^(ZOO|ZOOKEEPER)_/;
  * Maps image variables to settings where the names differ. Keys omit the prefix and are normalized with
  * {@link normalizeName}.
  */
-const SETTING_BY_VARIABLE: ReadonlyMap<string, string> = new Map([
+const SETTING_BY_VARIABLE: ReadonlyMap<string, SettingName> = new Map([
   ["port", "clientPort"],
   ["portnumber", "clientPort"],
   ["adminserverenabled", "admin.enableServer"],
@@ -494,18 +497,18 @@ function suggestConfigLines(settings: Settings, name: string, value: string): st
   if (name === "cfgextra") return findMissingLines(settings, value);
   const lines = LINES_BY_FLAG.get(name);
   if (lines !== undefined) {
-    const isAlreadySet = settings.find(lines[0].split("=")[0]) !== undefined;
+    const isAlreadySet = findMissingLines(settings, lines[0]) === null;
     return isAlreadySet || !/^(yes|true|1)$/i.test(value) ? null : lines.join(", ");
   }
   const key =
     SETTING_BY_VARIABLE.get(name) ??
-    [...getServerSettingNames()].find((candidate) => normalizeName(candidate) === name);
+    SETTING_SPECS.find((candidate) => normalizeName(candidate.name) === name)?.name;
   const spec = key === undefined ? undefined : findSettingSpec(key);
-  if (key === undefined || spec?.settingClass !== "H") return null;
+  if (key === undefined || spec?.support !== "supported") return null;
   // Skip settings that this server does not read, such as initLimit on a standalone server.
   const effectiveValue = settings.getEffectiveValues().get(key)?.value;
   const intendedValue =
-    spec.valueKind === "boolean" ? value.replace(/^yes$/i, "true").replace(/^no$/i, "false") : value;
+    spec.type === "boolean" ? value.replace(/^yes$/i, "true").replace(/^no$/i, "false") : value;
   const isConfigured = settings.find(key)?.value === value;
   if (
     effectiveValue === undefined ||
@@ -522,9 +525,8 @@ function suggestConfigLines(settings: Settings, name: string, value: string): st
 function findMissingLines(settings: Settings, text: string): string | null {
   const missingLines = text.split(/\s+/).flatMap((line) => {
     const key = line.split("=")[0];
-    const spec = findSettingSpec(key);
-    if (spec === undefined || settings.find(key) !== undefined) return [];
-    return [spec.isSecret ? `${key}=…` : line];
+    if (!isSettingName(key) || settings.find(key) !== undefined) return [];
+    return [getSettingSpec(key).isSecret ? `${key}=…` : line];
   });
   return missingLines.length === 0 ? null : missingLines.join(", ");
 }

@@ -38,7 +38,7 @@ export interface QuorumKerberosConfig extends KerberosConfig {
 export function buildKerberosConfig(settings: Settings): KerberosConfig {
   return {
     krb5Config: settings.getNonEmptyString("java.security.krb5.conf") ?? null,
-    authToLocal: settings.getString("security.auth_to_local", "DEFAULT"),
+    authToLocal: settings.getString("security.auth_to_local"),
     shouldRemoveHost: settings.getBoolean("kerberos.removeHostFromPrincipal"),
     shouldRemoveRealm: settings.getBoolean("kerberos.removeRealmFromPrincipal"),
     isRealmRequired: settings.getBoolean("requireKerberosConfig"),
@@ -57,9 +57,9 @@ export function buildQuorumKerberosConfig(
   learner: Krb5LoginOptions | null,
 ): QuorumKerberosConfig | null {
   const baseConfig = buildKerberosConfig(settings);
-  const servicePrincipal = settings.getString("quorum.auth.kerberos.servicePrincipal", "zkquorum/localhost");
+  const servicePrincipal = settings.getString("quorum.auth.kerberos.servicePrincipal");
   const canonicalizeHostNames = settings.getBoolean("kerberos.canonicalizeHostNames");
-  const kinit = settings.getString("kinit", "/usr/bin/kinit");
+  const kinit = settings.getString("kinit");
   const minRenewalMs = settings.getLong("kerberos.minReLoginTimeMs");
   if (server === null && learner === null) return null;
   const serverRealm = settings.properties.get("zookeeper.server.realm")?.value ?? null;

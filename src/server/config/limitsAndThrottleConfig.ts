@@ -1,6 +1,5 @@
-import { defaultConnectionWeights } from "../../core/requests/limits/connectionLimits.ts";
-import { defaultLargeRequestMaxBytes } from "../../core/requests/limits/outstandingAndLargeRequests.ts";
 import type { Settings } from "./settingsStore.ts";
+import { getDefault, type NameWithDefault } from "./settingsTable.ts";
 
 /** Limits on connections and requests. */
 export interface LimitsConfig {
@@ -41,8 +40,8 @@ export function buildLimitsConfig(settings: Settings): LimitsConfig {
   };
 }
 
-function readNonNegativeInt(settings: Settings, name: string): number {
-  const value = settings.getInt(name, 0);
+function readNonNegativeInt(settings: Settings, name: NameWithDefault<"int">): number {
+  const value = settings.getInt(name);
   return value < 0 ? settings.replaceInvalidValue(name, 0, "must not be negative") : value;
 }
 
@@ -56,7 +55,7 @@ function readLargeRequestLimits(
       maxBytes <= 0
         ? settings.replaceInvalidValue(
             "largeRequestMaxBytes",
-            defaultLargeRequestMaxBytes,
+            getDefault("largeRequestMaxBytes"),
             "must be positive",
           )
         : maxBytes,
@@ -134,14 +133,8 @@ const LOCAL_WEIGHT_KEY = "connection_throttle_local_session_weight";
  */
 function buildConnectionThrottleConfig(settings: Settings): ConnectionThrottleConfig {
   const weightEnabled = settings.getBoolean("connection_throttle_weight_enabled");
-  const defaultWeights = defaultConnectionWeights;
-  const localWeight = settings.getInt(LOCAL_WEIGHT_KEY, defaultWeights.local);
-  const globalSessionWeight = readSessionWeight(
-    settings,
-    GLOBAL_WEIGHT_KEY,
-    defaultWeights.global,
-    localWeight,
-  );
+  const localWeight = settings.getInt(LOCAL_WEIGHT_KEY);
+  const globalSessionWeight = readSessionWeight(settings, GLOBAL_WEIGHT_KEY, localWeight);
   const tokenMultiplier = weightEnabled ? globalSessionWeight : 1;
   return {
     tokens: tokenMultiplier * settings.getInt("connection_throttle_tokens"),
@@ -153,17 +146,17 @@ function buildConnectionThrottleConfig(settings: Settings): ConnectionThrottleCo
     decreaseRatio: readStrictDouble(settings, "connection_throttle_decrease_ratio"),
     weightEnabled,
     globalSessionWeight,
-    renewSessionWeight: readSessionWeight(settings, RENEW_WEIGHT_KEY, defaultWeights.renew, localWeight),
+    renewSessionWeight: readSessionWeight(settings, RENEW_WEIGHT_KEY, localWeight),
     localSessionWeight:
       localWeight <= 0
-        ? settings.replaceInvalidValue(LOCAL_WEIGHT_KEY, defaultWeights.local, "must be positive")
+        ? settings.replaceInvalidValue(LOCAL_WEIGHT_KEY, getDefault(LOCAL_WEIGHT_KEY), "must be positive")
         : localWeight,
   };
 }
 
-function readSessionWeight(settings: Settings, name: string, fallback: number, localWeight: number): number {
-  const value = settings.getInt(name, fallback);
-  if (value <= 0) return settings.replaceInvalidValue(name, fallback, "must be positive");
+function readSessionWeight(settings: Settings, name: NameWithDefault<"int">, localWeight: number): number {
+  const value = settings.getInt(name);
+  if (value <= 0) return settings.replaceInvalidValue(name, getDefault(name), "must be positive");
   if (value < localWeight)
     return settings.replaceInvalidValue(name, localWeight, "must not be less than the local session weight");
   return value;
@@ -173,7 +166,7 @@ function readSessionWeight(settings: Settings, name: string, fallback: number, l
  * Reads a floating-point setting and throws if it is not a number. ZooKeeper also fails to start in this
  * case, although it ignores invalid values for most properties.
  */
-function readStrictDouble(settings: Settings, name: string): number {
+function readStrictDouble(settings: Settings, name: NameWithDefault<"double">): number {
   if (settings.find(name) !== undefined && Number.isNaN(settings.getDouble(name, Number.NaN)))
     throw settings.createError(name, "must be a number");
   return settings.getDouble(name);

@@ -27,6 +27,7 @@ import {
   ConfigNotices,
   Settings,
   type SourcedValue,
+  type SystemProperties,
 } from "./settingsStore.ts";
 import {
   checkSettingSupport,
@@ -53,7 +54,7 @@ export interface LoadedConfig {
    */
   readonly byName: ReadonlyMap<string, SourcedValue>;
   /** System properties by full name, including those that zoo.cfg sets. */
-  readonly properties: ReadonlyMap<string, SourcedValue>;
+  readonly properties: SystemProperties;
 }
 
 /**

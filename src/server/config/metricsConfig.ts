@@ -2,6 +2,7 @@ import type { TlsSettings } from "../tls/settings.ts";
 import { readHostNames, type AdminTlsConfig } from "./adminConfig.ts";
 import { toListenHost, type ListenAddress } from "./hostNames.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
+import { getDefault } from "./settingsTable.ts";
 import { getDefaultTlsSettings, readStoreSettings } from "./tlsConfig.ts";
 
 /** PrometheusMetricsProvider settings. */
@@ -45,12 +46,12 @@ export function buildMetricsConfig(settings: Settings): MetricsConfig | null {
 function isPrometheusProvider(settings: Settings): boolean {
   const name = "metricsProvider.className";
   const setting = settings.find(name);
-  const className = settings.getString(name, "");
+  const className = settings.getString(name);
   // The default and null providers export nothing, but `mntr` still reports all metrics.
   if (setting === undefined || /(^|\.)(Default|Null)MetricsProvider$/.test(className)) return false;
   if (/(^|\.)PrometheusMetricsProvider$/.test(className)) return true;
   // For an unknown class, open a port only if one was configured explicitly.
-  const hasPort = ["httpPort", "httpsPort"].some(
+  const hasPort = (["httpPort", "httpsPort"] as const).some(
     (key) => settings.find(`metricsProvider.${key}`) !== undefined,
   );
   const isExporter = hasPort && /prometheus/i.test(className);
@@ -67,9 +68,9 @@ function isPrometheusProvider(settings: Settings): boolean {
  * 3.10, setting only httpsPort disables plain HTTP.
  */
 function buildMetricsPorts(settings: Settings): readonly MetricsPortConfig[] {
-  const host = toListenHost(settings.getString("metricsProvider.httpHost", "0.0.0.0"));
-  const httpsPort = readMetricsPort(settings, "metricsProvider.httpsPort", -1);
-  const httpPort = readMetricsPort(settings, "metricsProvider.httpPort", httpsPort === -1 ? 7000 : -1);
+  const host = toListenHost(settings.getString("metricsProvider.httpHost"));
+  const httpsPort = readMetricsPort(settings, "metricsProvider.httpsPort");
+  const httpPort = readMetricsPort(settings, "metricsProvider.httpPort", httpsPort === -1 ? undefined : -1);
   const ports: MetricsPortConfig[] = [];
   if (httpPort !== -1 && httpPort !== httpsPort)
     ports.push({ key: "metricsProvider.httpPort", address: { host, port: httpPort }, tls: null });
@@ -93,7 +94,11 @@ function buildMetricsPorts(settings: Settings): readonly MetricsPortConfig[] {
   return ports;
 }
 
-function readMetricsPort(settings: Settings, name: MetricsPortConfig["key"], fallback: number): number {
+function readMetricsPort(
+  settings: Settings,
+  name: MetricsPortConfig["key"],
+  fallback = getDefault(name),
+): number {
   const port = settings.getInt(name, fallback);
   if (port < -1 || port > 65_535)
     throw settings.createError(name, "must be a port from 0 to 65535, or -1 to disable it");
@@ -102,8 +107,8 @@ function readMetricsPort(settings: Settings, name: MetricsPortConfig["key"], fal
 
 function readMetricsTls(settings: Settings): TlsSettings {
   const prefix = "metricsProvider.ssl.";
-  const isClientAuthRequired = settings.getBoolean(`${prefix}need.client.auth`, true);
-  const isClientAuthWanted = settings.getBoolean(`${prefix}want.client.auth`, true);
+  const isClientAuthRequired = settings.getBoolean(`${prefix}need.client.auth`);
+  const isClientAuthWanted = settings.getBoolean(`${prefix}want.client.auth`);
   const trustStore = readStoreSettings(settings, `${prefix}trustStore`);
   if (isClientAuthRequired && trustStore === undefined)
     throw settings.createError(

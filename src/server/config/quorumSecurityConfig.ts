@@ -72,8 +72,8 @@ export function buildQuorumTlsConfig(settings: Settings): QuorumTlsConfig | null
  * quorum.auth.enableSasl is set.
  */
 export function buildQuorumSaslConfig(settings: Settings): QuorumSaslConfig | null {
-  const learnerSection = settings.getString("quorum.auth.learner.saslLoginContext", "QuorumLearner");
-  const serverSection = settings.getString("quorum.auth.server.saslLoginContext", "QuorumServer");
+  const learnerSection = settings.getString("quorum.auth.learner.saslLoginContext");
+  const serverSection = settings.getString("quorum.auth.server.saslLoginContext");
   const shouldAuthenticate = settings.getBoolean("quorum.auth.learnerRequireSasl");
   const isRequired = settings.getBoolean("quorum.auth.serverRequireSasl");
   if (!settings.getBoolean("quorum.auth.enableSasl")) return null;

@@ -211,7 +211,7 @@ export function buildSaslConfig(settings: Settings): SaslConfig {
   return {
     jaasFile: getJaasPath(settings),
     properties: getJaasProperties(settings),
-    section: settings.getString("sasl.serverconfig", "Server"),
+    section: settings.getString("sasl.serverconfig"),
     isSectionConfigured: settings.find("sasl.serverconfig") !== undefined,
     superPassword: settings.getString("SASLAuthenticationProvider.superPassword"),
     users: readSaslUsers(settings),
@@ -224,8 +224,8 @@ function readSaslUsers(settings: Settings): ReadonlyMap<string, string> {
   const users = new Map<string, string>();
   for (const [property, { value }] of settings.properties) {
     if (!property.startsWith(saslUserPrefix)) continue;
-    const key = property.slice("zookeeper.".length);
     const user = property.slice(saslUserPrefix.length);
+    const key = `sasl.user.${user}` as const;
     // An unset template variable leaves the password empty, which would let anyone authenticate.
     if (user === "" || value === "")
       throw settings.createError(

@@ -15,8 +15,8 @@ import { buildMetricsConfig, type MetricsConfig } from "./metricsConfig.ts";
 import { buildSaslConfig, type SaslConfig } from "./saslAndJaasConfig.ts";
 import type { Membership } from "./serverList.ts";
 import { buildSessionsConfig, type SessionsConfig } from "./sessionsConfig.ts";
-import type { Settings } from "./settingsStore.ts";
-import { getSettingSpec } from "./settingsTable.ts";
+import type { EffectiveValue, Settings } from "./settingsStore.ts";
+import type { SettingName } from "./settingsTable.ts";
 import { buildDiskConfig, type DiskConfig } from "./storageConfig.ts";
 import { buildClientTlsConfig, type ClientTlsConfig } from "./tlsConfig.ts";
 
@@ -66,7 +66,7 @@ interface ConfigSource {
   /** Contents of zoo.cfg, for the initial_configuration admin command. Null if there is no file. */
   readonly initialConfig: string | null;
   /** Effective values by setting name, ordered by settings group. Includes secrets. */
-  readonly effective: ReadonlyMap<string, { readonly value: string; readonly origin: string }>;
+  readonly effective: ReadonlyMap<SettingName, EffectiveValue>;
 }
 
 /** Data tree feature flags. */
@@ -176,14 +176,13 @@ export function buildServerConfig(settings: Settings, input: ServerConfigInput):
 function readWhitelist(settings: Settings): string | null {
   const name = "4lw.commands.whitelist";
   const whitelist = settings.getString(name);
-  if (whitelist === undefined) settings.recordEffective(name, getSettingSpec(name).defaultText);
-  return whitelist ?? null;
+  return settings.find(name) === undefined ? null : whitelist;
 }
 
 /** Reads the container check interval. As in ZooKeeper, startup fails if the interval is 0 or negative. */
 function readContainerCheckInterval(settings: Settings): number {
   const name = "znode.container.checkIntervalMs";
-  const intervalMs = settings.getInt(name, 60_000);
+  const intervalMs = settings.getInt(name);
   if (intervalMs <= 0) throw settings.createError(name, "must be a positive number of milliseconds");
   return intervalMs;
 }

@@ -14,6 +14,7 @@ import { buildEnsembleConfig, type EnsembleConfig } from "./ensembleConfig.ts";
 import { toListenHost, type ListenAddress } from "./hostNames.ts";
 import { readMyid } from "./myid.ts";
 import { describeSetting, type ConfigEntry, type Settings } from "./settingsStore.ts";
+import { isSettingName } from "./settingsTable.ts";
 import { readPropertiesFile } from "./zooCfgParser.ts";
 
 /**
@@ -87,7 +88,7 @@ export function readMembership(
       ? findNonMemberEntry(settings, configFile, dataDir, serverLines, storedList !== null, dynamicFile ?? "")
       : null;
   for (const entry of entries) {
-    settings.recordEffective(entry.key, entry.value, entry.origin);
+    if (isSettingName(entry.key)) settings.recordEffective(entry.key, entry.value, entry.origin);
     warnAboutEmptyHost(settings, entry);
   }
   // A server that is not in the list must not run standalone, or it would continue serving a copy of the
@@ -141,7 +142,7 @@ function findNonMemberEntry(
     isSuperseded ? readRawMemberEntries(settings) : [],
   );
   if (entry === null) return null;
-  settings.recordEffective(entry.key, entry.value, entry.origin);
+  if (isSettingName(entry.key)) settings.recordEffective(entry.key, entry.value, entry.origin);
   settings.notices.info(
     `the member list in ${listFile} does not include ${entry.key}, so this server runs as a non-voting ` +
       "follower until a reconfiguration adds it",

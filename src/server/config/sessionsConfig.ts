@@ -1,4 +1,5 @@
 import type { Settings } from "./settingsStore.ts";
+import type { NameOfType } from "./settingsTable.ts";
 
 /** Tick time and session settings. */
 export interface SessionsConfig {
@@ -34,7 +35,7 @@ export function buildSessionsConfig(settings: Settings): SessionsConfig {
 }
 
 /** Reads a session timeout. Returns `fallback` if the setting is absent or -1. */
-function readSessionTimeout(settings: Settings, name: string, fallback: number): number {
+function readSessionTimeout(settings: Settings, name: NameOfType<"int">, fallback: number): number {
   const value = settings.getInt(name, -1);
   if (value !== -1) return value;
   settings.recordEffective(name, String(fallback));

@@ -9,23 +9,28 @@ import {
   Settings,
   type SourcedValue,
 } from "./settingsStore.ts";
-import { findSettingSpec, resolveAlias, type SettingSpec } from "./settingsTable.ts";
+import {
+  getSettingSpec,
+  isSettingName,
+  resolveAlias,
+  SETTING_SPECS,
+  type SettingName,
+  type SettingSpec,
+} from "./settingsTable.ts";
 
 /** An explicitly configured setting and its source. */
 interface ExplicitSetting {
-  readonly name: string;
+  readonly name: SettingName;
   readonly spec: SettingSpec;
   readonly setting: SourcedValue;
 }
 
-/**
- * Rejects unsupported settings (class R in the settings table) and warns about settings that have no effect.
- */
+/** Throws if a rejected setting is configured, and warns about settings that have no effect. */
 export function checkSettingSupport(settings: Settings): void {
   for (const { name, spec, setting } of getExplicitSettings(settings)) {
     if (isDefaultValue(spec, setting.value)) continue;
-    if (spec.settingClass === "R") throw settings.createError(name, `not supported: ${spec.reason}`);
-    // Even an honored (class H) setting has a `reason` if its value has no effect in Zabra.
+    if (spec.support === "rejected") throw settings.createError(name, `not supported: ${spec.reason}`);
+    // Even a supported setting has a `reason` if its value has no effect in Zabra.
     if (spec.reason !== undefined) {
       settings.notices.warn(`${describeSetting(name, setting)} has no effect: ${spec.reason}`);
     }
@@ -41,10 +46,10 @@ export function checkUnreadValues(settings: Settings): void {
   for (const { name, spec, setting } of getExplicitSettings(settings)) {
     if (settings.getEffectiveValues().has(name)) continue;
     const isReadByName = settings.byName.has(name);
-    const expectedFormat = checkValueFormat(spec.valueKind, setting.value, !isReadByName);
+    const expectedFormat = checkValueFormat(spec.type, setting.value, !isReadByName);
     if (expectedFormat !== null && isReadByName)
       throw settings.createError(name, `must be ${expectedFormat}${formatSuggestion(name, setting.value)}`);
-    if (expectedFormat !== null && spec.settingClass === "H") {
+    if (expectedFormat !== null && spec.support === "supported") {
       settings.notices.warn(
         `${describeSetting(name, setting)} is not ${expectedFormat}${formatSuggestion(name, setting.value)}`,
       );
@@ -56,14 +61,14 @@ export function checkUnreadValues(settings: Settings): void {
 function getExplicitSettings(settings: Settings): ExplicitSetting[] {
   const explicitSettings: ExplicitSetting[] = [];
   for (const [name, setting] of settings.byName) {
-    const spec = findSettingSpec(name);
-    if (spec !== undefined) explicitSettings.push({ name, spec, setting });
+    if (isSettingName(name)) explicitSettings.push({ name, spec: getSettingSpec(name), setting });
   }
   for (const [property, setting] of settings.properties) {
     const name = property.replace(/^zookeeper\./, "");
-    const spec = findSettingSpec(name);
+    if (!isSettingName(name)) continue;
+    const spec = getSettingSpec(name);
     const isJvmProperty = property === name;
-    if (spec === undefined || spec.kind === "cfg" || (spec.kind === "jvm") !== isJvmProperty) continue;
+    if (spec.kind === "cfg" || (spec.kind === "jvm") !== isJvmProperty) continue;
     if (!settings.byName.has(name)) explicitSettings.push({ name, spec, setting });
   }
   return explicitSettings;
@@ -71,8 +76,8 @@ function getExplicitSettings(settings: Settings): ExplicitSetting[] {
 
 /** Returns true if the value only restates the default, such as `ssl.crl=false`. */
 function isDefaultValue(spec: SettingSpec, value: string): boolean {
-  if (value === "" || value === spec.defaultText) return true;
-  return spec.valueKind === "boolean" && spec.defaultText === "false" && value.toLowerCase() !== "true";
+  if (value === "" || value === spec.zooKeeperDefault) return true;
+  return spec.type === "boolean" && spec.zooKeeperDefault === "false" && value.toLowerCase() !== "true";
 }
 
 /**
@@ -84,7 +89,8 @@ export function reportValueProblems(settings: Settings, { entries }: ExplicitCon
     if (warning === undefined && problem === undefined) continue;
     // `resolveDataDirs` reports these two settings, because the outcome depends on the directories' contents.
     if (key === "dataDir" || key === "dataLogDir") continue;
-    if (settings.find(resolveAlias(key))?.origin !== origin) continue;
+    const name = resolveAlias(key);
+    if (!isSettingName(name) || settings.find(name)?.origin !== origin) continue;
     if (problem !== undefined) throw new ZabraError(`${origin}: ${problem[0]}`, problem[1]);
     if (warning !== undefined) settings.notices.warn(`${origin}: ${warning[0]}`, warning[1]);
   }
@@ -97,23 +103,19 @@ function isBooleanLike(value: string): boolean {
   return value === "" || TRUTHY_PATTERN.test(value) || FALSY_PATTERN.test(value);
 }
 
-/** Flags that ZooKeeper compares against `yes` or `no`, so the values `true` and `false` have no effect. */
-const FLAGS_ENABLED_BY_YES = ["skipACL"];
-const FLAGS_DISABLED_BY_NO = ["forceSync", "leaderServes"];
-
 /**
  * Warns about values that do not work as expected, such as `skipACL=true`, and suggests the correct value.
  */
 export function warnAboutIneffectiveValues(settings: Settings): void {
-  const warn = (name: string, reason: string, hint: string): void =>
+  const warn = (name: SettingName, reason: string, hint: string): void =>
     settings.notices.warn(`${describeSetting(name, settings.find(name))} ${reason}`, hint);
-  for (const name of FLAGS_ENABLED_BY_YES) {
+  for (const { name } of SETTING_SPECS.filter(({ type }) => type === "yes")) {
     const value = settings.find(name)?.value.trim() ?? "";
     if (value !== "yes" && TRUTHY_PATTERN.test(value))
       warn(name, "has no effect", `set ${name}=yes to enable it`);
     else if (!isBooleanLike(value)) warn(name, "must be yes or no", 'using "no", as ZooKeeper does');
   }
-  for (const name of FLAGS_DISABLED_BY_NO) {
+  for (const { name } of SETTING_SPECS.filter(({ type }) => type === "notNo")) {
     const value = settings.find(name)?.value.trim() ?? "";
     if (value !== "no" && FALSY_PATTERN.test(value))
       warn(name, "has no effect", `set ${name}=no to disable it`);
@@ -165,7 +167,7 @@ function getHashSizeBytes(algorithm: string): number | undefined {
 function warnAboutInvalidSuperDigest(settings: Settings): void {
   const name = "DigestAuthenticationProvider.superDigest";
   const setting = settings.find(name);
-  const algorithm = settings.find("DigestAuthenticationProvider.digestAlg")?.value ?? "SHA1";
+  const algorithm = settings.getString("DigestAuthenticationProvider.digestAlg");
   const hashSizeBytes = getHashSizeBytes(algorithm);
   if (setting === undefined || setting.value === "" || hashSizeBytes === undefined) return;
   const hash = setting.value.slice(setting.value.indexOf(":") + 1);
@@ -179,6 +181,7 @@ function warnAboutInvalidSuperDigest(settings: Settings): void {
 
 /** Describes a setting that is often specified in the wrong unit. */
 interface UnitMistake {
+  readonly name: SettingName;
   readonly unit: string;
   /** Values in this range are implausible in the setting's actual unit. */
   readonly min: number;
@@ -190,34 +193,36 @@ interface UnitMistake {
 
 const secondsMistake = { unit: "milliseconds", min: 1, intendedUnit: "seconds", factor: 1000 };
 
-const UNIT_MISTAKES: Readonly<Record<string, UnitMistake>> = {
-  tickTime: { ...secondsMistake, max: 9 },
-  maxSessionTimeout: { ...secondsMistake, max: 300 },
+const UNIT_MISTAKES: readonly UnitMistake[] = [
+  { name: "tickTime", ...secondsMistake, max: 9 },
+  { name: "maxSessionTimeout", ...secondsMistake, max: 300 },
   // 720 hours is one month.
-  "autopurge.purgeInterval": {
+  {
+    name: "autopurge.purgeInterval",
     unit: "hours",
     min: 720,
     max: Infinity,
     intendedUnit: "seconds",
     factor: 1 / 3600,
   },
-  "jute.maxbuffer": { unit: "bytes", min: 1, max: 99, intendedUnit: "megabytes", factor: 1024 ** 2 },
+  { name: "jute.maxbuffer", unit: "bytes", min: 1, max: 99, intendedUnit: "megabytes", factor: 1024 ** 2 },
   // A value this large would preallocate at least 4 GB for each log file.
-  preAllocSize: {
+  {
+    name: "preAllocSize",
     unit: "kilobytes",
     min: 4 * 1024 ** 2,
     max: Infinity,
     intendedUnit: "bytes",
     factor: 1 / 1024,
   },
-};
+];
 
 /**
  * Warns about values that are plausible only in a different unit, such as `tickTime=2`, which would limit
  * session timeouts to a few milliseconds. As in ZooKeeper, the values are still used as written.
  */
 export function warnAboutImplausibleValues(settings: Settings): void {
-  for (const [name, { unit, min, max, intendedUnit, factor }] of Object.entries(UNIT_MISTAKES)) {
+  for (const { name, unit, min, max, intendedUnit, factor } of UNIT_MISTAKES) {
     const setting = settings.find(name);
     const value = Number(setting?.value);
     if (setting === undefined || !(value >= min && value <= max)) continue;

@@ -6,14 +6,18 @@ import {
   parseJavaInt,
   parseJavaLong,
 } from "./javaNumberParser.ts";
+import type { SettingType, StringType } from "./settings/declaration.ts";
+import type { otherProperties } from "./settings/otherProperties.ts";
 import {
   DOCUMENTED_ALIASES,
   findSettingSpec,
+  getDefault,
   getPropertyName,
   getSettingSpec,
-  isZabraSetting,
+  type NameOfType,
+  type NameWithDefault,
+  type SettingName,
   type SettingSpec,
-  type ValueKind,
 } from "./settingsTable.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -58,14 +62,18 @@ const MS_BY_UNIT: Readonly<Record<string, number>> = {
 const BYTES_BY_UNIT: Readonly<Record<string, number>> = { k: 1024, m: 1024 ** 2, g: 1024 ** 3 };
 
 /** Settings for which 0 means unlimited or disabled. */
-const SETTINGS_DISABLED_BY_ZERO = new Set(["maxClientCnxns", "maxCnxns", "autopurge.purgeInterval"]);
+const SETTINGS_DISABLED_BY_ZERO = new Set<SettingName>([
+  "maxClientCnxns",
+  "maxCnxns",
+  "autopurge.purgeInterval",
+]);
 
 /**
  * Returns the unit suffixes (time or size) that apply to a setting, and the setting's native unit in
  * milliseconds or bytes. Returns null for unitless settings, such as tick counts.
  */
 function getSettingUnit(
-  name: string,
+  name: SettingName,
 ): { readonly units: Readonly<Record<string, number>>; readonly unitSize: number } | null {
   if (name === "autopurge.purgeInterval") return { units: MS_BY_UNIT, unitSize: 3_600_000 };
   if (/InKb$|^preAllocSize$/.test(name)) return { units: BYTES_BY_UNIT, unitSize: 1024 };
@@ -80,7 +88,7 @@ function getSettingUnit(
  * Infers the intended number from a value with a unit (2000 for `tickTime=2s`) or from a keyword such as
  * `unlimited`. Returns null if it cannot be inferred.
  */
-function inferNumber(name: string, text: string): number | null {
+function inferNumber(name: SettingName, text: string): number | null {
   if (
     SETTINGS_DISABLED_BY_ZERO.has(name) &&
     /^(unlimited|infinite|none|off|no|never|disabled|false)$/i.test(text)
@@ -104,18 +112,33 @@ export interface SourcedValue {
 }
 
 /** The source label for default values. */
-const DEFAULT_ORIGIN = "default";
+export const defaultOrigin = "default";
+
+/** The value that the server uses for a setting. */
+export interface EffectiveValue extends SourcedValue {
+  /** The key of the server.N line from which a client port or address was taken. */
+  readonly serverKey?: SettingName;
+}
+
+/** System properties by full name. A literal name compiles only if `otherProperties` declares it. */
+export interface SystemProperties extends ReadonlyMap<string, SourcedValue> {
+  get<Name extends string>(
+    name: string extends Name ? Name : keyof typeof otherProperties,
+  ): SourcedValue | undefined;
+}
 
 /**
  * Provides typed access to configuration values. As in ZooKeeper, settings that are parsed directly from
  * zoo.cfg (`byName`) are stored separately from system properties. Each read records the effective value and
  * its source for `--print-config`.
+ *
+ * Each getter accepts only the settings that are declared with its type, and applies the declared default.
+ * Pass a `fallback` only if the default depends on other settings, or if the declaration has none.
  */
 export class Settings {
   /** Settings that ZooKeeper parses directly from zoo.cfg rather than from system properties. */
   readonly byName = new Map<string, SourcedValue>();
-  /** System properties by full name. */
-  readonly properties: Map<string, SourcedValue>;
+  readonly properties: SystemProperties & Pick<Map<string, SourcedValue>, "set" | "delete" | "clear">;
   readonly notices: ConfigNotices;
   readonly environment: Environment;
   /** Path to zoo.cfg, or null if there is none. */
@@ -124,7 +147,7 @@ export class Settings {
    * Escaped replacement values for settings that the server must not copy verbatim when it rewrites zoo.cfg.
    */
   readonly rewrittenValues = new Map<string, string>();
-  readonly #effectiveValues = new Map<string, SourcedValue>();
+  readonly #effectiveValues = new Map<SettingName, EffectiveValue>();
 
   constructor(
     properties: ReadonlyMap<string, SourcedValue>,
@@ -139,43 +162,52 @@ export class Settings {
   }
 
   /** Returns a setting's explicitly configured value. `byName` takes precedence over system properties. */
-  find(name: string): SourcedValue | undefined {
+  find(name: SettingName): SourcedValue | undefined {
     const spec = getSettingSpec(name);
     if (spec.kind === "cfg") return this.byName.get(name);
     return this.byName.get(name) ?? this.properties.get(getPropertyName(spec, name));
   }
 
-  getString(name: string, fallback: string): string;
-  getString(name: string, fallback?: string): string | undefined;
-  getString(name: string, fallback?: string): string | undefined {
-    const value = this.find(name)?.value ?? fallback;
-    if (value !== undefined) this.recordEffective(name, value);
-    return value;
+  getString(name: NameWithDefault<StringType>): string;
+  getString(name: NameOfType<StringType>, fallback: string): string;
+  getString(name: NameOfType<StringType>, fallback?: string): string | undefined;
+  getString(name: SettingName, fallback?: string): string | undefined {
+    return this.#getText(name, fallback);
   }
 
-  /** Returns a string setting, or undefined if it is unset or empty. */
-  getNonEmptyString(name: string): string | undefined {
-    return this.find(name)?.value === "" ? undefined : this.getString(name);
+  /** Returns the unparsed value of a setting of any type, or undefined instead of the default. */
+  getConfiguredText(name: SettingName): string | undefined {
+    return this.find(name) === undefined ? undefined : this.#getText(name);
   }
 
-  /** Reads an integer. If `fallback` is omitted, the default from the settings table is used. */
-  getInt(name: string, fallback = getDefaultNumber(name)): number {
-    return this.#getNumber(name, fallback, parseJavaInt, decodeJavaInt);
+  /** Returns a string setting that has no default, or undefined if it is unset or empty. */
+  getNonEmptyString(name: Exclude<NameOfType<StringType>, NameWithDefault<StringType>>): string | undefined {
+    return this.find(name)?.value === "" ? undefined : this.#getText(name);
   }
 
-  getLong(name: string, fallback = getDefaultNumber(name)): number {
-    return this.#getNumber(name, fallback, parseJavaLong, decodeJavaLong);
+  getInt(name: NameWithDefault<"int" | "port">): number;
+  getInt(name: NameOfType<"int" | "port">, fallback: number): number;
+  getInt(name: SettingName, fallback?: number): number {
+    return this.#getNumber(name, parseJavaInt, decodeJavaInt, fallback);
   }
 
-  getDouble(name: string, fallback = getDefaultNumber(name)): number {
-    return this.#getNumber(name, fallback, parseJavaDouble, parseJavaDouble);
+  getLong(name: NameWithDefault<"long">): number;
+  getLong(name: NameOfType<"long">, fallback: number): number;
+  getLong(name: SettingName, fallback?: number): number {
+    return this.#getNumber(name, parseJavaLong, decodeJavaLong, fallback);
+  }
+
+  getDouble(name: NameWithDefault<"double">): number;
+  getDouble(name: NameOfType<"double">, fallback: number): number;
+  getDouble(name: SettingName, fallback?: number): number {
+    return this.#getNumber(name, parseJavaDouble, parseJavaDouble, fallback);
   }
 
   /**
    * Reads a boolean. As in Java's `Boolean.parseBoolean`, a system property with an invalid value is false
    * regardless of the default, but Zabra also warns.
    */
-  getBoolean(name: string, fallback = getSettingSpec(name).defaultText === "true"): boolean {
+  getBoolean(name: NameOfType<"boolean">, fallback: boolean = getDefault(name)): boolean {
     const setting = this.find(name);
     const value =
       setting === undefined ? fallback : this.#parseValue(name, setting, parseStrictBoolean, false);
@@ -184,20 +216,20 @@ export class Settings {
   }
 
   /** Reads a flag that is enabled only by the value "yes". */
-  isSetToYes(name: string): boolean {
-    return this.getString(name, "no") === "yes";
+  isSetToYes(name: NameOfType<"yes">): boolean {
+    return this.#getText(name) === "yes";
   }
 
   /** Reads a flag that is disabled only by the value "no". */
-  isEnabledUnlessNo(name: string): boolean {
-    return this.getString(name, "yes") !== "no";
+  isEnabledUnlessNo(name: NameOfType<"notNo">): boolean {
+    return this.#getText(name) !== "no";
   }
 
   /**
    * Replaces an invalid setting with `value` and returns `value`. If the setting was configured explicitly,
    * adds a warning that states the violated `rule`.
    */
-  replaceInvalidValue<T extends string | number | boolean>(name: string, value: T, rule: string): T {
+  replaceInvalidValue<T extends string | number | boolean>(name: SettingName, value: T, rule: string): T {
     const setting = this.find(name);
     if (setting !== undefined) {
       this.notices.warn(
@@ -213,26 +245,42 @@ export class Settings {
 
   /** Records a setting's effective value. */
   recordEffective(
-    name: string,
+    name: SettingName,
     value: string,
-    origin: string = this.find(name)?.origin ?? DEFAULT_ORIGIN,
+    origin: string = this.find(name)?.origin ?? defaultOrigin,
   ): void {
     this.#effectiveValues.set(name, { value, origin });
   }
 
+  /** Records a client port or address that comes from a server.N line. */
+  recordFromServerLine(name: SettingName, value: string, serverKey: SettingName): void {
+    this.#effectiveValues.set(name, { value, origin: serverKey, serverKey });
+  }
+
   /** Returns the effective values and sources of all settings read so far, keyed by name. */
-  getEffectiveValues(): ReadonlyMap<string, SourcedValue> {
+  getEffectiveValues(): ReadonlyMap<SettingName, EffectiveValue> {
     return this.#effectiveValues;
   }
 
   /** Creates an error whose message includes the setting's source and value. */
-  createError(name: string, problem: string, hint = ""): ZabraError {
+  createError(name: SettingName, problem: string, hint = ""): ZabraError {
     const setting = this.find(name);
     const prefix = setting === undefined && this.file !== null ? `${this.file}: ` : "";
     return new ZabraError(`${prefix}${describeSetting(name, setting)}: ${problem}`, hint);
   }
 
-  #getNumber(name: string, fallback: number, parse: NumberParser, parseProperty: NumberParser): number {
+  #getText(name: SettingName, fallback = getSettingSpec(name).default?.toString()): string | undefined {
+    const value = this.find(name)?.value ?? fallback;
+    if (value !== undefined) this.recordEffective(name, value);
+    return value;
+  }
+
+  #getNumber(
+    name: SettingName,
+    parse: NumberParser,
+    parseProperty: NumberParser,
+    fallback = Number(getSettingSpec(name).default),
+  ): number {
     const setting = this.find(name);
     const value =
       setting === undefined
@@ -247,7 +295,7 @@ export class Settings {
    * `fallback` as in ZooKeeper, but with a warning.
    */
   #parseValue<T>(
-    name: string,
+    name: SettingName,
     setting: SourcedValue,
     parse: (text: string) => T | undefined,
     fallback: T,
@@ -257,7 +305,7 @@ export class Settings {
     const expectedFormat = describeExpectedValue(getSettingSpec(name), setting.value, !this.byName.has(name));
     const suggestion = formatSuggestion(name, setting.value);
     if (this.byName.has(name)) throw this.createError(name, `must be ${expectedFormat}${suggestion}`);
-    const apacheNote = isZabraSetting(name) ? "" : ", as ZooKeeper does";
+    const apacheNote = getSettingSpec(name).addedIn === "Zabra" ? "" : ", as ZooKeeper does";
     this.notices.warn(
       `${describeSetting(name, setting)} is not ${expectedFormat}`,
       `using ${String(fallback)}${apacheNote}${suggestion}`,
@@ -266,19 +314,10 @@ export class Settings {
   }
 }
 
-/**
- * Returns the numeric default from the settings table. Throws if the default is symbolic, such as `cores`.
- */
-function getDefaultNumber(name: string): number {
-  const value = Number(getSettingSpec(name).defaultText);
-  if (Number.isNaN(value)) throw new Error(`bug: the default of ${name} is not a number`);
-  return value;
-}
-
 type NumberParser = (text: string) => number | undefined;
 
 /** Formats a setting with its source, for example `zoo.cfg line 3: tickTime=abc`. Secrets are redacted. */
-export function describeSetting(name: string, setting: SourcedValue | undefined): string {
+export function describeSetting(name: SettingName, setting: SourcedValue | undefined): string {
   if (setting === undefined) return name;
   return `${setting.origin}: ${name}=${getSettingSpec(name).isSecret ? "…" : setting.value}`;
 }
@@ -287,14 +326,14 @@ export function describeSetting(name: string, setting: SourcedValue | undefined)
  * Returns a message suffix that suggests the intended value, such as `; set tickTime=2000`, or "" if no value
  * can be inferred.
  */
-export function formatSuggestion(name: string, text: string): string {
+export function formatSuggestion(name: SettingName, text: string): string {
   if (name === "zabra.console") return `; for read-only access, set ${name}=read`;
-  const intendedValue = /^(int|long)$/.test(getSettingSpec(name).valueKind) ? inferNumber(name, text) : null;
+  const intendedValue = /^(int|long)$/.test(getSettingSpec(name).type) ? inferNumber(name, text) : null;
   return intendedValue === null ? "" : `; set ${name}=${intendedValue}`;
 }
 
 function describeExpectedValue(spec: SettingSpec, text: string, isProperty: boolean): string {
-  return checkValueFormat(spec.valueKind, text, isProperty) ?? "valid";
+  return checkValueFormat(spec.type, text, isProperty) ?? "valid";
 }
 
 /** Parses true or false, ignoring case. Returns undefined for anything else. */
@@ -309,8 +348,8 @@ function parseStrictBoolean(text: string): boolean | undefined {
  * is true for system properties, which Java reads with `Integer.getInteger`. Other settings are read with
  * `Integer.parseInt`.
  */
-export function checkValueFormat(kind: ValueKind, text: string, isProperty: boolean): string | null {
-  switch (kind) {
+export function checkValueFormat(type: SettingType, text: string, isProperty: boolean): string | null {
+  switch (type) {
     case "int":
       return (isProperty ? decodeJavaInt(text) : parseJavaInt(text)) === undefined
         ? "a 32-bit integer"
@@ -390,9 +429,10 @@ function applyZabraOnlyEntry(settings: Settings, { key, value, origin }: ConfigE
 /** Renames properties that use an alias (see `DOCUMENTED_ALIASES`) to the name that ZooKeeper reads. */
 export function applyAliasProperties(settings: Settings): void {
   for (const alias of DOCUMENTED_ALIASES.keys()) {
-    const setting = settings.properties.get(`zookeeper.${alias}`);
+    const property = `zookeeper.${alias}`;
+    const setting = settings.properties.get(property);
     if (setting === undefined) continue;
-    settings.properties.delete(`zookeeper.${alias}`);
+    settings.properties.delete(property);
     applyZabraOnlyEntry(settings, { key: alias, ...setting });
   }
 }

@@ -1,10 +1,22 @@
-import { getServerSettingNames } from "./settingsTable.ts";
+import { SETTING_SPECS, type SettingName } from "./settingsTable.ts";
 
 /** Maximum name length for suggestions. Longer names cannot resemble any setting and are slow to compare. */
 const maxNameLength = 200;
 
+let candidates: readonly SettingName[] | undefined;
+
+/** Returns the names in the order that breaks ties: the basic zoo.cfg settings, then the rest by name. */
+function getCandidates(): readonly SettingName[] {
+  return (candidates ??= [
+    ...SETTING_SPECS.filter(({ kind }) => kind === "cfg").map(({ name }) => name),
+    ...SETTING_SPECS.filter(({ kind }) => kind !== "cfg")
+      .map(({ name }) => name)
+      .sort(),
+  ]);
+}
+
 /** Returns the known setting that a misspelled name most likely refers to, if any. */
-export function findSimilarName(name: string): string | undefined {
+export function findSimilarName(name: string): SettingName | undefined {
   if (name.length > maxNameLength) return undefined;
   return findByNormalizedName(name) ?? findByEditDistance(name) ?? findByWords(name);
 }
@@ -13,15 +25,14 @@ export function findSimilarName(name: string): string | undefined {
  * Returns the known setting that matches the name, ignoring case and separators. Names of ten or more
  * characters also match within an edit distance of two.
  */
-export function findMisspelledSetting(name: string): string | undefined {
+export function findMisspelledSetting(name: string): SettingName | undefined {
   const normalizedName = normalizeName(name);
-  for (const candidate of getServerSettingNames())
-    if (normalizeName(candidate) === normalizedName) return candidate;
+  for (const candidate of getCandidates()) if (normalizeName(candidate) === normalizedName) return candidate;
   return normalizedName.length < 10 ? undefined : findByEditDistance(name);
 }
 
 /** Common incorrect names for ZooKeeper settings, normalized with {@link normalizeName}. */
-const SYNONYMS: ReadonlyMap<string, string> = new Map([
+const SYNONYMS: ReadonlyMap<string, SettingName> = new Map([
   ["port", "clientPort"],
   ["listenport", "clientPort"],
   ["bindaddress", "clientPortAddress"],
@@ -46,12 +57,12 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
  * Returns the setting that matches the name ignoring case and separators (such as max_client_cnxns), or that
  * ends with the name (such as purgeInterval). Returns undefined if there is no match.
  */
-function findByNormalizedName(name: string): string | undefined {
+function findByNormalizedName(name: string): SettingName | undefined {
   const normalizedName = normalizeName(name);
   const synonym = SYNONYMS.get(normalizedName);
   if (synonym !== undefined) return synonym;
-  let suffixMatch: string | undefined;
-  for (const candidate of getServerSettingNames()) {
+  let suffixMatch: SettingName | undefined;
+  for (const candidate of getCandidates()) {
     if (normalizeName(candidate) === normalizedName) return candidate;
     const isSuffix =
       normalizedName.length > 5 &&
@@ -69,10 +80,10 @@ export function normalizeName(name: string): string {
 }
 
 /** Returns the closest setting within an edit distance of two. */
-function findByEditDistance(name: string): string | undefined {
+function findByEditDistance(name: string): SettingName | undefined {
   const lowercaseName = name.toLowerCase();
-  let bestMatch: { name: string; distance: number } | undefined;
-  for (const candidate of getServerSettingNames()) {
+  let bestMatch: { name: SettingName; distance: number } | undefined;
+  for (const candidate of getCandidates()) {
     const distance = computeEditDistance(lowercaseName, candidate.toLowerCase());
     if (distance <= 2 && distance < (bestMatch?.distance ?? 3)) bestMatch = { name: candidate, distance };
   }
@@ -80,8 +91,7 @@ function findByEditDistance(name: string): string | undefined {
 }
 
 /**
- * Returns the Levenshtein distance between two strings, or 3 if their lengths differ by more than 2. The
- * leven package (4.1.0) is not used because it would add 2 KB to the startup code to save 13 lines.
+ * Returns the Levenshtein distance between two strings, or 3 if their lengths differ by more than 2.
  */
 function computeEditDistance(a: string, b: string): number {
   if (Math.abs(a.length - b.length) > 2) return 3;
@@ -132,11 +142,11 @@ function isSameWord(a: string, b: string): boolean {
  * Returns the setting that has the same words as `name` in any order (dataDirLog matches dataLogDir). Allows
  * up to two extra words in the setting (admin.port matches admin.serverPort), or one extra word in `name`.
  */
-function findByWords(name: string): string | undefined {
+function findByWords(name: string): SettingName | undefined {
   const nameWords = splitIntoWords(name);
   if (nameWords.length === 0) return undefined;
-  let bestMatch: { name: string; cost: number } | undefined;
-  for (const candidate of getServerSettingNames()) {
+  let bestMatch: { name: SettingName; cost: number } | undefined;
+  for (const candidate of getCandidates()) {
     const unmatchedWords = splitIntoWords(candidate);
     const hasSameLastWord = isSameWord(
       unmatchedWords[unmatchedWords.length - 1],

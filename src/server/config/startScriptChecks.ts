@@ -100,7 +100,7 @@ export function checkStartScripts({ config, properties }: LoadedConfig, env: Env
     const unappliedProperties = (hasScriptRun ? scanner.scanExports(script) : scanner.scan(script)).filter(
       ({ property }) =>
         !properties.has(property) &&
-        findSettingSpec(property.replace(/^zookeeper\./, ""))?.settingClass === "H",
+        findSettingSpec(property.replace(/^zookeeper\./, ""))?.support === "supported",
     );
     if (unappliedProperties.length === 0) continue;
     const options = [...new Set(unappliedProperties.map(({ property }) => `-D${property}`))];

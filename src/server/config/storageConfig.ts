@@ -1,6 +1,7 @@
 import { resolveLogDir } from "./dataDirResolution.ts";
 import { parseJavaInt } from "./javaNumberParser.ts";
 import { formatSuggestion, type Settings } from "./settingsStore.ts";
+import { getDefault, type NameWithDefault } from "./settingsTable.ts";
 
 /** Data directory and persistence settings. */
 export interface DiskConfig {
@@ -50,7 +51,7 @@ export function buildDiskConfig(settings: Settings, dataDir: string, isMemoryOnl
     dataLogDir: isMemoryOnly ? dataDir : resolveLogDir(settings, dataDir),
     datadirAutocreate: settings.getBoolean("datadir.autocreate"),
     dbAutocreate: settings.getBoolean("db.autocreate"),
-    snapCount: readIntAtLeast(settings, "snapCount", 100_000, 2),
+    snapCount: readIntAtLeast(settings, "snapCount", 2),
     snapSizeLimitBytes: settings.getLong("snapSizeLimitInKb") * KIB,
     txnLogSizeLimitBytes: txnLogSizeLimitKib > 0 ? txnLogSizeLimitKib * KIB : -1,
     preAllocSizeBytes: settings.getLong("preAllocSize") * KIB,
@@ -62,12 +63,12 @@ export function buildDiskConfig(settings: Settings, dataDir: string, isMemoryOnl
   settings.getLong("maxWriteQueuePollTime", Math.trunc(flushDelayMs / 3));
   return {
     ...baseConfig,
-    commitLogCount: readIntAtLeast(settings, "commitLogCount", 500, 500),
+    commitLogCount: readIntAtLeast(settings, "commitLogCount", 500),
     snapshotSizeFactor: readSnapshotSizeFactor(settings),
     snapshotCompression: readSnapshotCompression(settings),
     snapshotTrustEmpty: settings.getBoolean("snapshot.trust.empty"),
     serializeLastProcessedZxid: settings.getBoolean("serializeLastProcessedZxid.enabled"),
-    autopurgeSnapRetainCount: readIntAtLeast(settings, "autopurge.snapRetainCount", 3, 3),
+    autopurgeSnapRetainCount: readIntAtLeast(settings, "autopurge.snapRetainCount", 3),
     autopurgePurgeIntervalHours: readPurgeIntervalHours(settings),
   };
 }
@@ -87,7 +88,7 @@ const MS_BY_UNIT: Readonly<Record<string, number>> = {
  */
 function readPurgeIntervalHours(settings: Settings): number {
   const name = "autopurge.purgeInterval";
-  const text = settings.getString(name, "0");
+  const text = settings.getConfiguredText(name) ?? String(settings.getInt(name));
   const [, digits = "", unit = "h"] = /^([+-]?\d+)(ms|[smhd])?$/i.exec(text) ?? [];
   const count = parseJavaInt(digits);
   if (count === undefined)
@@ -99,8 +100,8 @@ function readPurgeIntervalHours(settings: Settings): number {
   return (count * MS_BY_UNIT[unit.toLowerCase()]) / MS_BY_UNIT["h"];
 }
 
-export function readIntAtLeast(settings: Settings, name: string, fallback: number, minimum: number): number {
-  const value = settings.getInt(name, fallback);
+export function readIntAtLeast(settings: Settings, name: NameWithDefault<"int">, minimum: number): number {
+  const value = settings.getInt(name);
   return value < minimum ? settings.replaceInvalidValue(name, minimum, `must be at least ${minimum}`) : value;
 }
 
@@ -110,22 +111,26 @@ export function readIntAtLeast(settings: Settings, name: string, fallback: numbe
  */
 function readFsyncWarningThreshold(settings: Settings): number {
   const name = "fsync.warningthresholdms";
-  const unprefixedSetting = settings.properties.get(name);
+  const unprefixedSetting = settings.properties.get<string>(name);
   if (settings.find(name) === undefined && unprefixedSetting !== undefined)
     settings.properties.set(`zookeeper.${name}`, unprefixedSetting);
-  return settings.getLong(name, 1000);
+  return settings.getLong(name);
 }
 
 function readSnapshotSizeFactor(settings: Settings): number {
   const value = settings.getDouble("snapshotSizeFactor");
   return value > 1
-    ? settings.replaceInvalidValue("snapshotSizeFactor", 0.33, "must not be greater than 1")
+    ? settings.replaceInvalidValue(
+        "snapshotSizeFactor",
+        getDefault("snapshotSizeFactor"),
+        "must not be greater than 1",
+      )
     : value;
 }
 
 function readSnapshotCompression(settings: Settings): SnapshotCompression {
   const name = "snapshot.compression.method";
-  const method = settings.getString(name, "").toLowerCase();
+  const method = settings.getString(name).toLowerCase();
   if (method === "gz" || method === "snappy") return method;
   if (method !== "") settings.replaceInvalidValue(name, "", "must be gz, snappy or empty");
   return "none";

@@ -1,5 +1,6 @@
 import type { StoreSettings, TlsPrefix, TlsSettings } from "../tls/settings.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
+import { getDefault, type SettingName } from "./settingsTable.ts";
 
 /** TLS settings for client connections. */
 export interface ClientTlsConfig {
@@ -20,7 +21,7 @@ export function buildClientTlsConfig(settings: Settings, hasTlsPort: boolean): C
   return {
     settings: {
       ...readTlsSettings(settings, "ssl."),
-      authProvider: settings.getString("ssl.authProvider"),
+      authProvider: settings.getConfiguredText("ssl.authProvider"),
       superUser: settings.getString("X509AuthenticationProvider.superUser"),
     },
     certReload: settings.getBoolean("client.certReload"),
@@ -32,7 +33,7 @@ export function buildClientTlsConfig(settings: Settings, hasTlsPort: boolean): C
  * use TLS.
  */
 export function warnAboutUnusedKeyStore(settings: Settings, prefix: TlsPrefix, reason: string): void {
-  const name = `${prefix}keyStore.location`;
+  const name = `${prefix}keyStore.location` as const;
   const setting = settings.find(name);
   if (setting !== undefined && setting.value !== "")
     settings.notices.warn(`${describeSetting(name, setting)} has no effect: ${reason}`);
@@ -43,8 +44,8 @@ export function warnAboutUnusedKeyStore(settings: Settings, prefix: TlsPrefix, r
  * leaves the operator believing that the checks are performed.
  */
 function rejectUnusedRevocationChecks(settings: Settings): void {
-  for (const name of ["ssl.crl", "ssl.ocsp"])
-    if (settings.getBoolean(name, false))
+  for (const name of ["ssl.crl", "ssl.ocsp"] as const)
+    if (settings.getBoolean(name))
       throw settings.createError(
         name,
         "would have no effect because no client port uses TLS",
@@ -53,9 +54,7 @@ function rejectUnusedRevocationChecks(settings: Settings): void {
 }
 
 /** Reads the TLS settings with the given prefix. */
-export function readTlsSettings(settings: Settings, prefix: TlsPrefix): TlsSettings {
-  const defaults = getDefaultTlsSettings(prefix);
-  const readFlag = (name: string, fallback: boolean): boolean => settings.getBoolean(prefix + name, fallback);
+export function readTlsSettings(settings: Settings, prefix: "ssl." | "ssl.quorum."): TlsSettings {
   return {
     prefix,
     keyStore: readStoreSettings(settings, `${prefix}keyStore`),
@@ -66,21 +65,21 @@ export function readTlsSettings(settings: Settings, prefix: TlsPrefix): TlsSetti
     enabledProtocols: settings.getNonEmptyString(`${prefix}enabledProtocols`),
     ciphersuites: settings.getNonEmptyString(`${prefix}ciphersuites`),
     clientAuth: settings.getNonEmptyString(`${prefix}clientAuth`),
-    hostnameVerification: readFlag("hostnameVerification", defaults.hostnameVerification),
-    clientHostnameVerification: readFlag("clientHostnameVerification", defaults.clientHostnameVerification),
-    allowReverseDnsLookup: readFlag("allowReverseDnsLookup", defaults.allowReverseDnsLookup),
-    crl: readFlag("crl", false),
-    ocsp: readFlag("ocsp", false),
-    fipsMode: settings.getBoolean("fips-mode", defaults.fipsMode),
-    handshakeDetectionTimeoutMs: settings.getInt(
-      `${prefix}handshakeDetectionTimeoutMillis`,
-      defaults.handshakeDetectionTimeoutMs,
-    ),
+    hostnameVerification: settings.getBoolean(`${prefix}hostnameVerification`),
+    clientHostnameVerification: settings.getBoolean(`${prefix}clientHostnameVerification`),
+    allowReverseDnsLookup: settings.getBoolean(`${prefix}allowReverseDnsLookup`),
+    crl: settings.getBoolean(`${prefix}crl`),
+    ocsp: settings.getBoolean(`${prefix}ocsp`),
+    fipsMode: settings.getBoolean("fips-mode"),
+    handshakeDetectionTimeoutMs: settings.getInt(`${prefix}handshakeDetectionTimeoutMillis`),
   };
 }
 
+/** The common prefix of the settings of a key store or trust store. */
+type StoreName<Name = SettingName> = Name extends `${infer Store}.location` ? Store : never;
+
 /** Reads the settings for one store, such as `ssl.keyStore`. Returns undefined if its location is not set. */
-export function readStoreSettings(settings: Settings, name: string): StoreSettings | undefined {
+export function readStoreSettings(settings: Settings, name: StoreName): StoreSettings | undefined {
   const location = settings.getNonEmptyString(`${name}.location`);
   const password = settings.getNonEmptyString(`${name}.password`);
   const passwordPath = settings.getNonEmptyString(`${name}.passwordPath`);
@@ -88,20 +87,17 @@ export function readStoreSettings(settings: Settings, name: string): StoreSettin
   return location === undefined ? undefined : { location, password, passwordPath, type };
 }
 
-/**
- * Returns ZooKeeper's defaults for a prefix. Client host names are verified only on connections between
- * peers.
- */
+/** Returns the defaults for a prefix. The metrics port has the same defaults as the client ports. */
 export function getDefaultTlsSettings(prefix: TlsPrefix): TlsSettings {
-  const isQuorum = prefix === "ssl.quorum.";
+  const declaredPrefix = prefix === "ssl.quorum." ? prefix : "ssl.";
   return {
     prefix,
-    hostnameVerification: true,
-    clientHostnameVerification: isQuorum,
-    allowReverseDnsLookup: isQuorum,
-    crl: false,
-    ocsp: false,
-    fipsMode: true,
-    handshakeDetectionTimeoutMs: 5000,
+    hostnameVerification: getDefault(`${declaredPrefix}hostnameVerification`),
+    clientHostnameVerification: getDefault(`${declaredPrefix}clientHostnameVerification`),
+    allowReverseDnsLookup: getDefault(`${declaredPrefix}allowReverseDnsLookup`),
+    crl: getDefault(`${declaredPrefix}crl`),
+    ocsp: getDefault(`${declaredPrefix}ocsp`),
+    fipsMode: getDefault("fips-mode"),
+    handshakeDetectionTimeoutMs: getDefault(`${declaredPrefix}handshakeDetectionTimeoutMillis`),
   };
 }

@@ -3,7 +3,14 @@ import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
 import { isUsedByJaas } from "./saslAndJaasConfig.ts";
 import { Settings, type SourcedValue } from "./settingsStore.ts";
-import { findSettingSpec, getPropertyName, getSettingSpec, isNonServerSetting } from "./settingsTable.ts";
+import {
+  findSettingSpec,
+  getPropertyName,
+  getSettingSpec,
+  isNonServerSetting,
+  isSettingName,
+  type SettingName,
+} from "./settingsTable.ts";
 import { findMisspelledSetting, findSimilarName, splitIntoWords } from "./spellingSuggestions.ts";
 
 /** Terms that mark a setting as security-related wherever they occur in its name. */
@@ -100,7 +107,7 @@ export function checkUnknownSettings(settings: Settings, input: ConfigInput): vo
  * Maps incorrect setting names from widely copied guides to the correct names. No ZooKeeper release reads the
  * incorrect names.
  */
-const COMMON_MISNOMERS: ReadonlyMap<string, string> = new Map([
+const COMMON_MISNOMERS: ReadonlyMap<string, SettingName> = new Map([
   ["quorum.auth.learner.loginContext", "quorum.auth.learner.saslLoginContext"],
   ["quorum.auth.server.loginContext", "quorum.auth.server.saslLoginContext"],
 ]);
@@ -112,12 +119,13 @@ const COMMON_MISNOMERS: ReadonlyMap<string, string> = new Map([
 function isUnsafeToIgnore(settings: Settings, name: string, value: string): boolean {
   if (value === "" || !isSecuritySetting(name) || getForeignSettingHint(settings, name, value) !== undefined)
     return false;
-  const intendedName =
-    findSettingSpec(name) === undefined ? (COMMON_MISNOMERS.get(name) ?? findMisspelledSetting(name)) : name;
+  const intendedName = isSettingName(name)
+    ? name
+    : (COMMON_MISNOMERS.get(name) ?? findMisspelledSetting(name));
   if (intendedName === undefined) return true;
-  const { defaultText, valueKind } = getSettingSpec(intendedName);
-  const actualValue = settings.find(intendedName)?.value ?? defaultText;
-  return actualValue !== (valueKind === "boolean" ? value.toLowerCase() : value);
+  const { zooKeeperDefault, type } = getSettingSpec(intendedName);
+  const actualValue = settings.find(intendedName)?.value ?? zooKeeperDefault;
+  return actualValue !== (type === "boolean" ? value.toLowerCase() : value);
 }
 
 /** Matches properties that ZooKeeper's start scripts and logging configuration use, and Zabra's log level. */
@@ -240,7 +248,7 @@ export function getForeignSettingHint(
  * but no ZooKeeper release reads it.
  */
 function getAuthSchemeHint(settings: Settings, scheme: string): string | null {
-  const isEnabled = (name: string): boolean => settings.find(name)?.value.toLowerCase() === "true";
+  const isEnabled = (name: SettingName): boolean => settings.find(name)?.value.toLowerCase() === "true";
   if (isEnabled("sessionRequireClientSASLAuth") || isEnabled("enforce.auth.enabled")) return null;
   if (scheme !== "sasl")
     return (

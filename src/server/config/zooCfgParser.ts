@@ -12,14 +12,18 @@ import {
   type PropertyEntry,
 } from "./propertiesFileParser.ts";
 import type { ConfigEntry, Environment, Settings } from "./settingsStore.ts";
-import { findSettingSpec, resolveAlias, type SettingSpec } from "./settingsTable.ts";
+import { findSettingSpec, resolveAlias, type SettingName, type SettingSpec } from "./settingsTable.ts";
 import { findSimilarName } from "./spellingSuggestions.ts";
 
 /**
  * Returns the likely reason that a required setting is missing, such as a misspelled name or the wrong file
  * format. Returns null if the reason is unknown.
  */
-export function explainMissingSetting(key: string, settings: Settings, text: string | null): string | null {
+export function explainMissingSetting(
+  key: SettingName,
+  settings: Settings,
+  text: string | null,
+): string | null {
   if (text !== null && detectUnsupportedFormat(text) !== null) return describeFormatProblem(text);
   for (const [property, { origin }] of settings.properties) {
     const name = property.replace(/^zookeeper\./, "");
@@ -139,7 +143,7 @@ function toConfigEntry(
   if (spec === undefined) return { key, value: trimBlanks(entry.value), origin };
   const normalizedValue = normalizeValue(spec, entry, env);
   if (
-    spec.valueKind === "path" &&
+    spec.type === "path" &&
     !dataDirKeys.has(key) &&
     literalValue !== undefined &&
     isOnlyLiteralPathPresent(literalValue, normalizedValue)
@@ -167,8 +171,8 @@ function toConfigEntry(
 }
 
 /** Returns true if the server can run without this setting, so an invalid value should not abort startup. */
-function isOptionalSetting({ name, settingClass }: SettingSpec): boolean {
-  return settingClass === "N" || settingClass === "W" || /^(ssl\.|oraclePath$)/.test(name);
+function isOptionalSetting({ name, support }: SettingSpec): boolean {
+  return support === "ignored" || support === "unimplemented" || /^(ssl\.|oraclePath$)/.test(name);
 }
 
 /**
@@ -420,17 +424,13 @@ export function normalizeValue(spec: SettingSpec, entry: PropertyEntry, env: Env
     return parseFreeText(entry, spec.isSecret, env);
   const reasons: string[] = [];
   const trimmed = trimBlanks(entry.rawValue);
-  let text = stripCommentAndQuotes(
-    spec.valueKind === "path" ? trimmed : toAscii(trimmed, reasons),
-    spec,
-    reasons,
-  );
+  let text = stripCommentAndQuotes(spec.type === "path" ? trimmed : toAscii(trimmed, reasons), spec, reasons);
   if (spec.name !== "java.security.auth.login.config") {
     const expansion = expandVariables(text, spec, env, reasons);
     if (expansion.problem !== null) return { value: trimBlanks(entry.value), reason: null, ...expansion };
     text = expansion.text;
   }
-  if (spec.valueKind === "path") return normalizePath(text, getHomeDirectory(env), reasons);
+  if (spec.type === "path") return normalizePath(text, getHomeDirectory(env), reasons);
   const value = spec.name === "server.N" ? stripWhitespace(text, reasons) : unescape(text, entry.line);
   return { value, reason: reasons.length === 0 ? null : reasons.join(", "), problem: null };
 }
@@ -467,7 +467,7 @@ function stripCommentAndQuotes(text: string, spec: SettingSpec, reasons: string[
     return trimBlanks(quotedContent);
   }
   const isMemberSetting = /^(server|group|weight)\./.test(spec.name);
-  const isSingleToken = !["path", "list", "text", "class", "secret"].includes(spec.valueKind);
+  const isSingleToken = !["path", "list", "text", "class", "secret"].includes(spec.type);
   const commentIndex = /(?<!\\)\s+(?:#|\/[/*]|!\s)(?:\s.*|[^/]*)$/.exec(text)?.index;
   // In a server.N line, a semicolon may introduce the client port rather than a comment.
   const iniCommentIndex = (isMemberSetting ? /\s+;\s[^\d:]*$/ : /(?<!\\)\s+;\s.*$/).exec(text)?.index;
@@ -493,7 +493,7 @@ function expandVariables(
   reasons: string[],
 ): { text: string; problem: MessageParts | null } {
   // Do not treat the $ in a nested Java class name, such as `Outer$Inner`, as a variable.
-  if (spec.valueKind === "class" && !text.includes("${")) return { text, problem: null };
+  if (spec.type === "class" && !text.includes("${")) return { text, problem: null };
   let unsetVariable: string | null = null;
   const expandedText = text.replace(VARIABLE_REFERENCE, (match, ...groups: (string | undefined)[]) => {
     const [bracedName, fallback, bareName, windowsName] = groups;

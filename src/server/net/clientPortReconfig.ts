@@ -111,7 +111,7 @@ export class ClientPortReconfig {
       ["plain", "clientPort"],
       ["tls", "secureClientPort"],
     ] as const)
-      if (/^server\.-?\d+$/.test(context.config.source.effective.get(settingName)?.origin ?? ""))
+      if (context.config.source.effective.get(settingName)?.serverKey !== undefined)
         this.#dynamicPorts.add(kind);
   }
 

@@ -20,7 +20,7 @@ function shouldEmitZooKeeperLines({ source, log }: ServerConfig): boolean {
 export function logStarted({ config, log }: ServerContext, boundAddress: ServerAddress): void {
   if (!shouldEmitZooKeeperLines(config)) return;
   const { clientAddress, secureClientAddress } = config.network;
-  const isFromServerLine = config.source.effective.get("clientPort")?.origin.startsWith("server.") === true;
+  const isFromServerLine = config.source.effective.get("clientPort")?.serverKey !== undefined;
   for (const [address, port] of [
     [clientAddress, boundAddress.port],
     [secureClientAddress, boundAddress.securePort],

@@ -1,6 +1,7 @@
 import { arch, endianness, EOL } from "node:os";
 import { delimiter, sep } from "node:path";
 import type { ServerConfig } from "../../config/serverConfig.ts";
+import { defaultOrigin } from "../../config/settingsStore.ts";
 import { findSettingSpec, getPropertyName } from "../../config/settingsTable.ts";
 import { listEnvironment } from "../fourLetter/environment.ts";
 import type { JsonField } from "../json.ts";
@@ -86,7 +87,7 @@ function getConfiguredProperties({ source }: ServerConfig): JsonField[] {
   const fields: JsonField[] = [];
   for (const [name, { value, origin }] of source.effective) {
     const spec = findSettingSpec(name);
-    if (origin === "default" || spec === undefined || spec.kind === "cfg") continue;
+    if (origin === defaultOrigin || spec === undefined || spec.kind === "cfg") continue;
     fields.push([getPropertyName(spec, name), redactValue(name, value)]);
   }
   return fields;

@@ -6,7 +6,7 @@ import { expect } from "chai";
 import { runPreflightChecks } from "../../../../src/cli/config/preflightChecks.ts";
 import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
 import type { ServerConfig } from "../../../../src/server/config/serverConfig.ts";
-import { APACHE_SPECS } from "../../../../src/server/config/settingsTable.ts";
+import { SETTING_SPECS } from "../../../../src/server/config/settingsTable.ts";
 import { runServer } from "../../../../src/server/server.ts";
 import { getExitCode } from "../../../../src/util/exitCodes.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
@@ -320,8 +320,8 @@ describe("runPreflightChecks", function () {
         ),
       );
     for (let remaining = random.nextInt(4); remaining > 0; remaining--) {
-      const { name, valueKind } = candidateSettings[random.nextInt(candidateSettings.length)];
-      lines.push(`${name.replace(/X$/, "sasl")}=${(generators[valueKind] ?? (() => pick(numberValues)))()}`);
+      const { name, type } = candidateSettings[random.nextInt(candidateSettings.length)];
+      lines.push(`${name.replace(/X$/, "sasl")}=${(generators[type] ?? (() => pick(numberValues)))()}`);
     }
     return lines;
   }
@@ -331,8 +331,8 @@ describe("runPreflightChecks", function () {
  * The settings that `generateConfig` picks from at random. Excludes the settings that `generateConfig` sets
  * explicitly. Also excludes preAllocSize, which could create a multi-gigabyte log file.
  */
-const candidateSettings = APACHE_SPECS.filter(
-  ({ name, kind }) =>
-    ["cfg", "prop", "jvm", "cfg+prop"].includes(kind) &&
+const candidateSettings = SETTING_SPECS.filter(
+  ({ name, addedIn }) =>
+    addedIn === undefined &&
     !/^(dataDir|server\.N|group|weight|clientPort|electionPortBindRetry|preAllocSize)/.test(name),
 );

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
+import { getClientClaims } from "../../../../src/server/config/configuredPorts.ts";
 import type { ConfigInput } from "../../../../src/server/config/defaultsAndOverrides.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/server/config/loadConfig.ts";
 import { loadClientKerberosOptions } from "../../../../src/server/config/saslAndJaasConfig.ts";
@@ -36,6 +37,12 @@ describe("loadConfig", () => {
     }
     throw new Error(`expected the configuration to be rejected: ${text}`);
   }
+
+  it("does not take a file named server.cfg for a server.N line", () => {
+    const entries = [{ key: "clientPort", value: "2181", origin: "server.cfg line 1" }];
+    const { config } = loadConfig({ entries, overrides: { memory: true } });
+    expect(getClientClaims(config)[0].setting).to.equal("server.cfg line 1: clientPort=2181");
+  });
 
   describe("with a secure client port in server.N", () => {
     beforeEach(() => {

@@ -1,13 +1,15 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect } from "chai";
 import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
+import { nonServerSettings } from "../../../../src/server/config/settings/otherProperties.ts";
+import { ConfigNotices, Settings } from "../../../../src/server/config/settingsStore.ts";
 import {
-  APACHE_SPECS,
   DOCUMENTED_ALIASES,
   findSettingSpec,
   getPropertyName,
   getSettingSpec,
   isNonServerSetting,
+  SETTING_SPECS,
 } from "../../../../src/server/config/settingsTable.ts";
 
 const goldenRows = readFileSync(new URL("../../../golden/keys.tsv", import.meta.url), "utf8")
@@ -17,30 +19,49 @@ const goldenRows = readFileSync(new URL("../../../golden/keys.tsv", import.meta.
 
 describe("the settings table", () => {
   it("matches the names, kinds and defaults in keys.tsv", () => {
-    const rows = APACHE_SPECS.map((setting) => [setting.name, setting.kind, setting.defaultText].join("\t"));
+    const nonServerSpecs = Object.entries(nonServerSettings).map(([name, setting]) => ({ ...setting, name }));
+    const rows = [...SETTING_SPECS, ...nonServerSpecs]
+      .filter(({ addedIn }) => addedIn === undefined)
+      .map(({ name, kind, zooKeeperDefault }) => [name, kind, zooKeeperDefault].join("\t"));
     expect(rows.toSorted()).to.deep.equal(goldenRows.toSorted());
   });
 
   it("gives a reason for every setting that is rejected or has no effect", () => {
-    const settingsWithoutReason = APACHE_SPECS.filter(
+    const settingsWithoutReason = SETTING_SPECS.filter(
       (setting) =>
-        (setting.settingClass === "W" || setting.settingClass === "R") && setting.reason === undefined,
+        (setting.support === "unimplemented" || setting.support === "rejected") &&
+        setting.reason === undefined,
     );
     expect(settingsWithoutReason.map((setting) => setting.name)).to.deep.equal([]);
   });
 
+  it("lets the compiler check the name, type and default of a read", () => {
+    const settings = new Settings(new Map(), new ConfigNotices());
+    expect(settings.getInt("tickTime")).to.equal(3000);
+    // @ts-expect-error The name is misspelled.
+    expect(() => settings.getInt("ticktime")).to.throw("not in the settings table");
+    // @ts-expect-error The name is misspelled.
+    expect(() => settings.find("ticktime")).to.throw("not in the settings table");
+    // @ts-expect-error The setting is a long.
+    settings.getInt("preAllocSize");
+    // @ts-expect-error The setting has no default.
+    settings.getInt("initLimit");
+    // @ts-expect-error The property is not declared.
+    settings.properties.get("file.encodng");
+  });
+
   it("marks a setting as supported only if the source code reads it", () => {
     const srcDir = new URL("../../../../src/", import.meta.url);
-    const tableFilePattern = /config\/knownSettings\.ts$/;
+    const tableFilePattern = /config[/\\]settings[/\\]/;
     const source = readdirSync(srcDir, { recursive: true, encoding: "utf8" })
       .filter((name) => name.endsWith(".ts") && !tableFilePattern.test(name))
       .map((name) => readFileSync(new URL(name, srcDir), "utf8"))
       .join("\n");
-    const unusedSettings = APACHE_SPECS.filter(({ name, settingClass, reason }) => {
-      if (settingClass !== "H" || reason !== undefined) return false;
+    const unusedSettings = SETTING_SPECS.filter(({ name, support, reason }) => {
+      if (support !== "supported" || reason !== undefined) return false;
       // Skip names that the source builds dynamically: those that contain an ID or a provider name, and the
-      // TLS settings shared by the client and quorum ports.
-      return !/\.[NX]$|^ssl\.|^superUser$/.test(name) && !source.includes(`"${name}"`);
+      // TLS settings, whose prefix depends on the port.
+      return !/\.[NX]$|\bssl\.|^superUser$/.test(name) && !source.includes(`"${name}"`);
     });
     expect(unusedSettings.map(({ name }) => name)).to.deep.equal([]);
   });
@@ -56,7 +77,8 @@ describe("the settings table", () => {
       .map((name) => readFileSync(new URL(`server/config/${name}`, srcDir), "utf8"))
       .join("\n");
     // The excluded interfaces are intermediate results of loading, not parts of ServerConfig.
-    const interfacePattern = /^(?:export )?interface (?!Loaded|Logback|Explicit|Sasl)\w+Config \{$.*?^\}$/gms;
+    const interfacePattern =
+      /^(?:export )?interface (?!Loaded|Logback|Explicit|Sasl)\w+Config (?:extends \w+ )?\{$.*?^\}$/gms;
     const interfaceSource = [...configSource.matchAll(interfacePattern)].join("\n");
     const fields = [...interfaceSource.matchAll(/^ *readonly (\w+)\??:/gm)].map(([, field]) => field);
     expect(fields).to.include("dataLogDir");
@@ -80,7 +102,9 @@ describe("the settings table", () => {
   });
 
   it("marks only passwords and digests as secret", () => {
-    const secretNames = APACHE_SPECS.filter((setting) => setting.isSecret).map((setting) => setting.name);
+    const secretNames = SETTING_SPECS.filter(
+      (setting) => setting.isSecret && setting.addedIn === undefined,
+    ).map((setting) => setting.name);
     expect(secretNames.toSorted()).to.deep.equal([
       "DigestAuthenticationProvider.superDigest",
       "SASLAuthenticationProvider.superPassword",
