@@ -1,4 +1,5 @@
-import { parseCommand, type Command } from "./cli/parseCommand.ts";
+import { parseCommand } from "./cli/parseCommand.ts";
+import type { Command } from "./cli/parsedCommand.ts";
 import { setServerProcessTitle } from "./cli/serve/processTitle.ts";
 import { runAndExit, shutdownFlushTimeoutMs, stopSignals } from "./cli/signals.ts";
 

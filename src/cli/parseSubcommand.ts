@@ -10,7 +10,7 @@ import {
   type CommandName,
 } from "./arguments/commandTable.ts";
 import { parseArguments, tokenize, type OptionToken } from "./arguments/parser.ts";
-import type { Command } from "./parseCommand.ts";
+import type { Command } from "./parsedCommand.ts";
 import type { ToolName } from "./toolNames.ts";
 
 type ProgramCommandName = Exclude<CommandName, ToolName>;

@@ -1,7 +1,7 @@
 import { parseConnectString, type ConnectString } from "../../client/connectString.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
-import type { BenchOptions } from "../parseCommand.ts";
+import type { BenchOptions } from "../parsedCommand.ts";
 import { getRootCauseMessage, LoadRun, type LoadResult } from "./loadRun.ts";
 import { isWorkload, workloads, type Workload } from "./workloads.ts";
 

@@ -8,7 +8,7 @@ import {
 import { loadConfig, type LoadedConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
-import type { Command } from "../parseCommand.ts";
+import type { Command } from "../parsedCommand.ts";
 import { applyLogback, isUsedByLogback } from "./logbackXml.ts";
 
 type ServeCommand = Extract<Command, { kind: "serve" }> & Pick<ConfigInput, "isReadOnly">;

@@ -19,11 +19,12 @@ import { getSession, type ZooKeeper } from "../../client/zooKeeper.ts";
 import type { GatewayInfo } from "../../console/messages/environment.ts";
 import type { ProbeResult } from "../../console/messages/probe.ts";
 import { clearTimeout, monotonicMs, setTimeout } from "../../node/realTime.ts";
+import { formatAddress } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { buildConnectOptions, explainConnectionError, NoServerError } from "../connection/openConnection.ts";
 import type { ConsoleOptions } from "./options.ts";
-import { formatAddress, isServing, ServerProber } from "./serverProber.ts";
+import { isServing, ServerProber } from "./serverProber.ts";
 import type { RelayTarget } from "./sessionRelay.ts";
 
 /**

@@ -5,7 +5,7 @@ import type { ProbedServer, ProbeResult } from "../../console/messages/probe.ts"
 import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { isWildcardHost } from "../../server/config/hostNames.ts";
-import { formatHostPort } from "../../server/runtime/serverAddress.ts";
+import { formatAddress } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
 
@@ -93,10 +93,6 @@ const servingRoles = ["leader", "follower", "observer", "standalone"] as const;
 /** Returns whether the server's role accepts writes. */
 export function isServing({ role }: ProbedServer): boolean {
   return servingRoles.some((servingRole) => servingRole === role);
-}
-
-export function formatAddress({ host, port }: ServerAddress): string {
-  return formatHostPort(host, port);
 }
 
 /** Probes the servers of one ensemble with `srvr`, which every ZooKeeper version supports. */

@@ -8,8 +8,8 @@ import type { SendRequest } from "../../client/session/clientSession.ts";
 import { Call } from "../../client/session/pendingRequest.ts";
 import { ServerConnection } from "../../client/session/serverConnection.ts";
 import { ReadOnlyFilter } from "../../console/feed/readOnlyFilter.ts";
+import { formatAddress } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage, toError } from "../../util/errorInspection.ts";
-import { formatAddress } from "./serverProber.ts";
 
 /** Maximum frame size, and maximum number of buffered bytes, in each direction. */
 export const maxRelayBytes = 256 * 1024 * 1024;

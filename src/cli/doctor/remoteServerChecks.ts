@@ -2,6 +2,7 @@ import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { parseConnectString } from "../../client/connectString.ts";
 import { connect } from "../../client/node/nodeClient.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
+import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { buildConnectOptions } from "../connection/openConnection.ts";
@@ -67,15 +68,11 @@ export async function diagnoseServers(connectionArgs: ConnectionArgs): Promise<D
 function parseServerList(connectString: string): string[] {
   try {
     return parseConnectString(connectString).servers.map(
-      ({ host, port, url }) => url ?? formatAddress(host, port),
+      ({ host, port, url }) => url ?? formatHostPort(host, port),
     );
   } catch (error) {
     throw new ZabraError(getErrorMessage(error));
   }
-}
-
-function formatAddress(host: string, port: number): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 /** Returns the members' client addresses. A wildcard address is replaced with the member's quorum host. */
@@ -86,7 +83,7 @@ function getClientAddresses(members: QuorumConfig, usesTls: boolean): string[] {
     const clientAddress = (usesTls ? secureClientAddress : undefined) ?? server.clientAddress;
     if (clientAddress === null || clientAddress.port === 0) return [];
     const isWildcard = ["0.0.0.0", "::", "0:0:0:0:0:0:0:0"].includes(clientAddress.host);
-    return [formatAddress(isWildcard ? addresses[0].host : clientAddress.host, clientAddress.port)];
+    return [formatHostPort(isWildcard ? addresses[0].host : clientAddress.host, clientAddress.port)];
   });
 }
 

@@ -13,7 +13,7 @@ import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
-import type { Command } from "../parseCommand.ts";
+import type { Command } from "../parsedCommand.ts";
 import { connectAsClient, formatListenAddress, getClientAddress } from "./statusCommand.ts";
 
 type HealthcheckCommand = Extract<Command, { kind: "healthcheck" }>;

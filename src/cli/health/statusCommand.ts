@@ -9,7 +9,7 @@ import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
-import type { Command } from "../parseCommand.ts";
+import type { Command } from "../parsedCommand.ts";
 
 const responseTimeoutMs = 5000;
 /** Error message for a server that accepts the connection but does not respond. */

@@ -124,7 +124,7 @@ async function compareZnode(
   if (
     !isSameData ||
     !isSameStat(localZnode.stat, aclResult.stat) ||
-    !isSameAcl(localZnode.acl, aclResult.acl)
+    !matchesMaskedAcl(localZnode.acl, aclResult.acl)
   )
     return "different";
   const isMasked = aclResult.acl.some(({ scheme, id }) => scheme === "digest" && id.endsWith(":x"));
@@ -141,7 +141,7 @@ function classifyError(error: unknown): "missing" | "hidden" {
  * Compares two ACLs, allowing for password hashes that the server masks as `x` for a session without the
  * ADMIN permission.
  */
-function isSameAcl(localAcl: readonly AclEntry[], remoteAcl: readonly AclEntry[]): boolean {
+function matchesMaskedAcl(localAcl: readonly AclEntry[], remoteAcl: readonly AclEntry[]): boolean {
   return (
     localAcl.length === remoteAcl.length &&
     localAcl.every(({ scheme, id, perms }, i) => {

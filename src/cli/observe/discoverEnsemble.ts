@@ -9,7 +9,7 @@ import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quor
 import { isLoopback, isWildcardHost } from "../../server/config/hostNames.ts";
 import { describeConnectError } from "../../server/net/addresses.ts";
 import type { DialTarget } from "../../server/peers/transport.ts";
-import { formatHostPort } from "../../server/runtime/serverAddress.ts";
+import { formatAddress, formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorCode, getErrorMessage, toError } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
@@ -247,10 +247,6 @@ async function runFourLetterCommand(
   });
   if (bytes.length === 0 && error !== null) throw error;
   return bytes.toString("latin1");
-}
-
-function formatAddress({ host, port }: DialTarget): string {
-  return formatHostPort(host, port);
 }
 
 /**

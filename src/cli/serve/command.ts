@@ -12,7 +12,7 @@ import { ExitCode, getExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { resolveLogFormat, resolveLogLevel } from "../config/logLevelAndFormat.ts";
-import type { Command } from "../parseCommand.ts";
+import type { Command } from "../parsedCommand.ts";
 import { installShutdownHandlers, type RunningServer } from "../signals.ts";
 import { deferIncrementalMarking, keepYoungGenerationSmall } from "./gcTuning.ts";
 import { notifySystemd } from "./systemdNotify.ts";

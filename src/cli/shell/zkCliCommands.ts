@@ -7,6 +7,7 @@ import { loadInOrder } from "../../client/subtree/concurrency.ts";
 import { walkDescendants } from "../../client/subtree/traversal.ts";
 import { formatPerms, parsePermLetter } from "../../core/auth/aclFormat.ts";
 import { FULL_VERSION } from "../../core/metrics/apacheVersion.ts";
+import { formatJavaDate } from "../../server/admin/fourLetter/javaDate.ts";
 import { getChildPath } from "../../util/znodePaths.ts";
 import {
   createUsageError,
@@ -124,9 +125,9 @@ const toHex = (value: bigint): string => `0x${BigInt.asUintN(64, value).toString
 export function formatStat(stat: Stat): string {
   return [
     `cZxid = ${toHex(stat.czxid)}`,
-    `ctime = ${formatJavaDate(stat.ctime)}`,
+    `ctime = ${formatJavaDate(Number(stat.ctime))}`,
     `mZxid = ${toHex(stat.mzxid)}`,
-    `mtime = ${formatJavaDate(stat.mtime)}`,
+    `mtime = ${formatJavaDate(Number(stat.mtime))}`,
     `pZxid = ${toHex(stat.pzxid)}`,
     `cversion = ${stat.cversion}`,
     `dataVersion = ${stat.version}`,
@@ -135,32 +136,6 @@ export function formatStat(stat: Stat): string {
     `dataLength = ${stat.dataLength}`,
     `numChildren = ${stat.numChildren}`,
   ].join("\n");
-}
-
-/**
- * The locales to search for a time zone abbreviation such as CET. Each locale has only the abbreviations for
- * its own region.
- */
-const timeZoneLocales = ["en-US", "en-GB", "en-AU", "en-IN", "ja-JP", "en-ZA"];
-
-/** Formats a timestamp in ms like `java.util.Date.toString`: `Wed Dec 23 22:27:07 UTC 2026`. */
-function formatJavaDate(timeMs: bigint): string {
-  const date = new Date(Number(timeMs));
-  const [weekday, month, day, year, time] = date.toString().split(" ");
-  return `${weekday} ${month} ${day} ${time} ${getTimeZoneName(date)} ${year}`;
-}
-
-function getTimeZoneName(date: Date): string {
-  // Skip Intl for UTC, which most servers use, because loading Intl takes longer than the rest of a command.
-  if (process.env["TZ"] === "UTC" || date.toString().includes("(Coordinated Universal Time)")) return "UTC";
-  const names = timeZoneLocales.map(
-    (locale) =>
-      new Intl.DateTimeFormat(locale, { timeZoneName: "short" })
-        .formatToParts(date)
-        .find(({ type }) => type === "timeZoneName")?.value ?? "",
-  );
-  const abbreviation = names.find((name) => /^[A-Z]{3,5}$/.test(name));
-  return abbreviation ?? date.toString().replace(/^.*(GMT[+-]\d\d)(\d\d).*$/, "$1:$2");
 }
 
 /** Parses `scheme:id:perms,…`. Like `AclParser`, warns about invalid entries and skips them. */

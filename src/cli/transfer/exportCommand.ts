@@ -12,6 +12,7 @@ import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { rename } from "../../server/disk/platformFileOps.ts";
+import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
@@ -79,7 +80,7 @@ function formatZnodeTypeWarning(
   outputPath: string | undefined,
 ): string {
   const host = parseConnectStringOrSrv(server).servers.at(0)?.host ?? "<server>";
-  const args = [`http://${host.includes(":") ? `[${host}]` : host}:8080`];
+  const args = [`http://${formatHostPort(host, 8080)}`];
   if (path !== "/") args.push("--path", quoteShellArg(path));
   if (outputPath !== undefined) args.push("--output", quoteShellArg(outputPath));
   args.push(

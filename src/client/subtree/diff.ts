@@ -2,6 +2,7 @@ import { Perms } from "../../../protocol/flags.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
+import { isSameAcl } from "../../core/auth/aclFormat.ts";
 import { limitNodeName, StatsTrack } from "../../core/tree/quota/statsTrack.ts";
 import { getAncestorPaths, getChildPath, getParentPath } from "../../util/znodePaths.ts";
 import {
@@ -23,7 +24,6 @@ import {
 } from "./systemPaths.ts";
 import {
   computeSequenceAfterChild,
-  isSameAcl,
   isSameData,
   walkZnodes,
   type Znode,

@@ -1,5 +1,5 @@
 import type { ACL } from "../../../protocol/records/client.ts";
-import { formatPerms, parsePermLetter } from "../../core/auth/aclFormat.ts";
+import { formatPerms, isSameAcl, parsePermLetter } from "../../core/auth/aclFormat.ts";
 import { limitNodeName, statNodeName } from "../../core/tree/quota/statsTrack.ts";
 import { maxTtlMs } from "../../core/tree/znode/ephemeralOwner.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
@@ -7,14 +7,7 @@ import { getChildPath, getParentPath, isValidPath } from "../../util/znodePaths.
 import { openAcl } from "./batchOps.ts";
 import type { DesiredState, PreservedField } from "./diff.ts";
 import { builtinPaths, isQuotaStatsPath, isServerManaged, quotaRoot, withQuotaRoot } from "./systemPaths.ts";
-import {
-  decodeText,
-  emptyZnode,
-  isSameAcl,
-  walkZnodes,
-  type Znode,
-  type ZnodeSource,
-} from "./znodeSource.ts";
+import { decodeText, emptyZnode, walkZnodes, type Znode, type ZnodeSource } from "./znodeSource.ts";
 
 /**
  * Stores the znodes parsed from an import file, parents first. Must initially contain `/`, `/zookeeper` and

@@ -196,15 +196,3 @@ export function readChildNames(tree: Tree, ref: NodeRef): string[] {
 export function isRedactedAcl(acl: readonly ACL[]): boolean {
   return acl.some(({ id }) => id.scheme === "digest" && id.id?.endsWith(":x") === true);
 }
-
-/** Returns true if two ACLs have the same entries in the same order. */
-export function isSameAcl(a: readonly ACL[], b: readonly ACL[]): boolean {
-  if (a === b) return true;
-  return (
-    a.length === b.length &&
-    a.every(({ perms, id }, i) => {
-      const { perms: otherPerms, id: otherId } = b[i];
-      return perms === otherPerms && id.scheme === otherId.scheme && id.id === otherId.id;
-    })
-  );
-}

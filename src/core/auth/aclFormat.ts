@@ -29,3 +29,15 @@ export function parsePermLetter(letter: string): number {
 export function formatAcl(acl: readonly ACL[]): string {
   return acl.map(({ perms, id }) => `${id.scheme}:${id.id}:${formatPerms(perms)}`).join("");
 }
+
+/** Returns true if two ACLs have the same entries in the same order. */
+export function isSameAcl(a: readonly ACL[], b: readonly ACL[]): boolean {
+  if (a === b) return true;
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) {
+    if (a[i] === b[i]) continue;
+    if (a[i].perms !== b[i].perms || a[i].id.scheme !== b[i].id.scheme || a[i].id.id !== b[i].id.id)
+      return false;
+  }
+  return true;
+}

@@ -16,3 +16,8 @@ export function javaLongHashCode(value: bigint): number {
 export function spreadHashCode(hash: number): number {
   return hash ^ (hash >>> 16);
 }
+
+/** Returns the hash by which java.util.HashMap selects the bucket of a string key. */
+export function hashString(key: string): number {
+  return spreadHashCode(javaHashCode(key));
+}

@@ -1,4 +1,4 @@
-import { javaHashCode, spreadHashCode } from "./hashCode.ts";
+import { hashString, javaHashCode, spreadHashCode } from "./hashCode.ts";
 import { TreeBin, TreeEntry } from "./treeBin.ts";
 
 const emptyLinks = new Int32Array(0);
@@ -118,10 +118,6 @@ class StringTable implements HashEntries {
   setNext(entry: number, next: number): void {
     this.#links[entry * 2 - 1] = next;
   }
-}
-
-function hashString(key: string): number {
-  return spreadHashCode(javaHashCode(key));
 }
 
 /**

@@ -1,4 +1,4 @@
-import { javaHashCode, spreadHashCode } from "./hashCode.ts";
+import { hashString } from "./hashCode.ts";
 
 const initialBinCount = 16;
 
@@ -15,10 +15,6 @@ export function sortInPropertiesOrder(keys: Iterable<string>): string[] {
     if (++size >= bins.length * 0.75) bins = resizeBins(bins);
   }
   return bins.flat();
-}
-
-function hashString(key: string): number {
-  return spreadHashCode(javaHashCode(key));
 }
 
 /**

@@ -43,7 +43,7 @@ export interface RecoveredState {
 }
 
 /**
- * The state shared by all server components. The subclasses `ServerContext` and `ZooKeeperServer` add the
+ * The state shared by all server components. The subclasses `CoreContext` and `ZooKeeperServer` add the
  * components, each of which can access this state and the components constructed before it.
  *
  * Inheritance lets the compiler enforce this order. A single class would form an import cycle with every

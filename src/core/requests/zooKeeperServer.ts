@@ -3,6 +3,7 @@ import type { GssResult } from "../auth/sasl/gssapi.ts";
 import type { Clock } from "../clock.ts";
 import type { SnapshotSource } from "../storage/types.ts";
 import type { ClientConnection, ConnectionOrigin } from "./clients/clientConnection.ts";
+import { CoreContext } from "./coreContext.ts";
 import type { Effects } from "./effects.ts";
 import type { MemoryState } from "./limits/lowMemory.ts";
 import { SessionCloseLimiter } from "./limits/sessionCloseLimiter.ts";
@@ -20,7 +21,6 @@ import { ReadOnlyWriteHandler } from "./pipeline/readOnlyWriteHandler.ts";
 import { RequestDispatcher } from "./pipeline/requestDispatcher.ts";
 import { LinearizableReads, SyncTracker } from "./pipeline/syncAndLinearizableReads.ts";
 import { WritePipeline } from "./pipeline/writePipeline.ts";
-import { ServerContext } from "./serverContext.ts";
 import type { ServerOptions } from "./serverOptions.ts";
 import type { Role } from "./serverRole.ts";
 import type { RecoveredState } from "./serverState.ts";
@@ -40,7 +40,7 @@ const maxExpirationsPerTick = 250;
  *
  * The constructor builds the components in this order: state, clients, request pipeline, periodic tasks.
  */
-export class ZooKeeperServer extends ServerContext {
+export class ZooKeeperServer extends CoreContext {
   readonly connectHandler: ConnectHandler;
   readonly reads: ReadHandler;
   /** Null unless this server is a leader or a learner. */

@@ -1,6 +1,7 @@
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { AclList, type ACL } from "../../../protocol/records/client.ts";
 import { assert } from "../../util/assert.ts";
+import { isSameAcl } from "../auth/aclFormat.ts";
 
 /**
  * ID of the open ACL, which grants all permissions to everyone. It is never stored in the table
@@ -150,16 +151,6 @@ export class AclTable {
 }
 
 const denyAllAcl: readonly ACL[] = [{ perms: 0, id: { scheme: "world", id: "anyone" } }];
-
-function isSameAcl(a: readonly ACL[], b: readonly ACL[]): boolean {
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) {
-    if (a[i] === b[i]) continue;
-    if (a[i].perms !== b[i].perms || a[i].id.scheme !== b[i].id.scheme || a[i].id.id !== b[i].id.id)
-      return false;
-  }
-  return true;
-}
 
 function toAclKey(acl: readonly ACL[]): string {
   return JSON.stringify(acl.map((entry) => [entry.perms, entry.id.scheme, entry.id.id]));

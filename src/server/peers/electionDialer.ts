@@ -2,6 +2,7 @@ import { isIP, type Socket } from "node:net";
 import { ElectionProtocol, InitialMessage } from "../../../protocol/records/election.ts";
 import { shouldKeepOutgoingConnection } from "../../core/zab/election/connectionRules.ts";
 import { clearInterval, monotonicMs, setInterval } from "../../node/realTime.ts";
+import { formatAddress } from "../runtime/serverAddress.ts";
 import type { DialTarget, PeerTransport } from "./transport.ts";
 import { destroySocket, type FailureLevel } from "./unidentifiedConnections.ts";
 
@@ -238,9 +239,7 @@ export class ElectionDialer {
 
   #createInitialMessage(): InitialMessage {
     const { sid } = this.#options;
-    const formattedAddresses = this.addresses.map(
-      ({ host, port }) => `${host.includes(":") ? `[${host}]` : host}:${port}`,
-    );
+    const formattedAddresses = this.addresses.map(formatAddress);
     const isMultiAddress = this.#options.isMultiAddress === true;
     const protocolVersion = isMultiAddress ? ElectionProtocol.V2 : ElectionProtocol.V1;
     return {

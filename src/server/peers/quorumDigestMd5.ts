@@ -146,6 +146,15 @@ export interface SaslListener extends Omit<HandshakeListener, "onReady"> {
   onReady(): void;
 }
 
+/** An authentication mechanism for connections between servers. */
+export interface PeerAuthenticator {
+  /** Authenticates to the server that was dialed as `host`. */
+  authenticate(socket: Socket, listener: SaslListener, host: string): void;
+  /** Authenticates a server that has connected. */
+  verifyPeer(socket: Socket, listener: SaslListener): void;
+  close?(): void;
+}
+
 /**
  * DIGEST-MD5 authentication between servers. The connecting server authenticates using QuorumAuthPackets.
  *
@@ -258,6 +267,6 @@ export class QuorumSasl {
   }
 }
 
-function sendAuthPacket(socket: Socket, status: number, token: Uint8Array): void {
+export function sendAuthPacket(socket: Socket, status: number, token: Uint8Array | null): void {
   socket.write(QuorumAuthPacket.encode({ magic: quorumAuthMagic, status, token }));
 }

@@ -1,14 +1,19 @@
 import { promises as dns } from "node:dns";
 import { isIP, type Socket } from "node:net";
-import { quorumAuthMagic, QuorumAuthPacket, QuorumAuthStatus } from "../../../protocol/records/quorum.ts";
+import { QuorumAuthStatus } from "../../../protocol/records/quorum.ts";
 import { GssapiClient, GssapiServer, type GssAction, type GssResult } from "../../core/auth/sasl/gssapi.ts";
 import { GssAuthenticator, type GssExchange } from "../../node/gss/authenticator.ts";
 import type { QuorumKerberosConfig } from "../config/kerberosConfig.ts";
 import { buildKerberosEnv, type DataDirConfig } from "../kerberos/krb5ConfAndReplayCache.ts";
 import { TicketRenewer } from "../kerberos/ticketRenewal.ts";
-import { AuthPacketReader, type QuorumSasl, type SaslListener } from "./quorumDigestMd5.ts";
+import {
+  AuthPacketReader,
+  sendAuthPacket,
+  type PeerAuthenticator,
+  type QuorumSasl,
+  type SaslListener,
+} from "./quorumDigestMd5.ts";
 import type { KnownHostsProvider } from "./quorumTls.ts";
-import type { PeerAuthenticator } from "./transport.ts";
 
 /** Maximum number of cached host names. */
 const maxCachedNames = 1000;
@@ -313,10 +318,6 @@ function addSaslHint(reason: string): string {
   return reason === "the peer did not authenticate"
     ? "the peer did not respond with a token; check that quorum.auth.enableSasl is enabled on the peer"
     : reason;
-}
-
-function sendAuthPacket(socket: Socket, status: number, token: Uint8Array | null): void {
-  socket.write(QuorumAuthPacket.encode({ magic: quorumAuthMagic, status, token }));
 }
 
 /**

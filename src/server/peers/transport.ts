@@ -9,22 +9,13 @@ import { describeConnectError } from "../net/addresses.ts";
 import type { PortServer } from "../net/portListener.ts";
 import type { TlsLog } from "../tls/types.ts";
 import { AddressWatcher } from "./hostResolver.ts";
-import type { SaslListener } from "./quorumDigestMd5.ts";
+import type { PeerAuthenticator } from "./quorumDigestMd5.ts";
 import type { KnownHostsProvider, QuorumTls } from "./quorumTls.ts";
 import { destroySocket, type HandshakeListener } from "./unidentifiedConnections.ts";
 
 export interface DialTarget {
   readonly host: string;
   readonly port: number;
-}
-
-/** An authentication mechanism for connections between servers. */
-export interface PeerAuthenticator {
-  /** Authenticates to the server that was dialed as `host`. */
-  authenticate(socket: Socket, listener: SaslListener, host: string): void;
-  /** Authenticates a server that has connected. */
-  verifyPeer(socket: Socket, listener: SaslListener): void;
-  close?(): void;
 }
 
 /**

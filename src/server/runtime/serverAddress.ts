@@ -1,3 +1,5 @@
+import { formatHost } from "../../core/zab/quorum/quorumServer.ts";
+
 /**
  * The addresses that a running server listens on. A port configured as 0 is reported as the actual bound
  * port. -1 means that the port is not open.
@@ -20,5 +22,10 @@ export function formatServerAddress({ host, port, securePort }: ServerAddress): 
 
 /** Returns `host:port`, with brackets around an IPv6 address. */
 export function formatHostPort(host: string, port: number): string {
-  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
+  return `${formatHost(host)}:${port}`;
+}
+
+/** Like `formatHostPort`, for an address object. */
+export function formatAddress({ host, port }: Pick<ServerAddress, "host" | "port">): string {
+  return formatHostPort(host, port);
 }

@@ -21,12 +21,12 @@ import {
 } from "../../client/subtree/systemPaths.ts";
 import {
   computeSequenceAfterChild,
-  isSameAcl,
   isSameData,
   readStoredZnode,
   walkTree,
   type Znode,
 } from "../../client/subtree/znodeSource.ts";
+import { isSameAcl } from "../../core/auth/aclFormat.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { StatOffset } from "../../core/tree/znode/statLayout.ts";

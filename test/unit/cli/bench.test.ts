@@ -6,7 +6,8 @@ import { expect } from "chai";
 import { runBench } from "../../../src/cli/bench/command.ts";
 import { LoadClient } from "../../../src/cli/bench/loadClient.ts";
 import { buildChildrenRequest, buildCreateRequest } from "../../../src/cli/bench/workloads.ts";
-import { parseCommand, type BenchOptions } from "../../../src/cli/parseCommand.ts";
+import { parseCommand } from "../../../src/cli/parseCommand.ts";
+import type { BenchOptions } from "../../../src/cli/parsedCommand.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 import { zabraArgs } from "../../harness/zabraCommand.ts";
 

@@ -25,6 +25,7 @@ function listFiles(dirs: readonly string[], suffix: string): string[] {
 
 const readText = (file: string): string => readFileSync(join(repoRoot, file), "utf8");
 const sourceFiles = listFiles(["protocol", "src"], ".ts");
+const sourceAndViewFiles = [...sourceFiles, ...listFiles(["src"], ".tsx")];
 const markdownFiles = [
   "README.md",
   "CHANGELOG.md",
@@ -113,15 +114,26 @@ function listSiblingFiles(markdownFile: string, suffix: string): string[] {
 
 describe("the repository", () => {
   it("has no imports that violate the layer order", () => {
-    const files = [...sourceFiles, ...listFiles(["src"], ".tsx")];
     const getLayerIndex = (file: string): number => layerOrder.indexOf(getLayer(file));
-    const violations = files.flatMap((file) =>
+    const violations = sourceAndViewFiles.flatMap((file) =>
       listImports(file)
         .filter((importedFile) => getLayerIndex(importedFile) > getLayerIndex(file))
         .map((importedFile) => `${file} > ${importedFile}`),
     );
     expect(violations).to.deep.equal([]);
-    expect([...new Set(files.map(getLayer))].toSorted()).to.deep.equal(layerOrder.toSorted());
+    expect([...new Set(sourceAndViewFiles.map(getLayer))].toSorted()).to.deep.equal(layerOrder.toSorted());
+  });
+
+  // The linter rejects cycles of static imports, but does not follow `import()`.
+  it("has no import cycles, even through dynamic imports", () => {
+    const visitedFiles = new Set<string>();
+    const findCycles = (file: string, importers: readonly string[]): string[] => {
+      if (importers.includes(file)) return [[...importers.slice(importers.indexOf(file)), file].join(" > ")];
+      if (visitedFiles.has(file)) return [];
+      visitedFiles.add(file);
+      return listImports(file).flatMap((target) => findCycles(target, [...importers, file]));
+    };
+    expect(sourceAndViewFiles.flatMap((file) => findCycles(file, []))).to.deep.equal([]);
   });
 
   it("has no broken links in its Markdown files", () => {

@@ -146,7 +146,7 @@ export function readRecord(dir: string): { number: number; zxid: bigint; record:
   try {
     const fields: Record<string, unknown> = JSON.parse(readFileSync(getBackupRecordPath(dir), "utf8"));
     sequenceNumber = parseInteger(fields["number"]);
-    zxid = parseLong(fields["zxid"]);
+    zxid = parseZxid(fields["zxid"]);
     return { number: sequenceNumber, zxid, record: parseRecord(fields, sequenceNumber) };
   } catch (error) {
     if (!isError(error)) throw error;
@@ -166,10 +166,10 @@ function parseRecord(fields: Record<string, unknown>, sequenceNumber: number): B
     isExact: fields["isExact"] === true,
     bytes: parseInteger(fields["bytes"]),
     checksum,
-    zxid: parseLong(fields["zxid"]),
+    zxid: parseZxid(fields["zxid"]),
     root: parseSample(fields["root"]),
     marks: parseArray(fields["marks"]).map(parseSample),
-    completeAfter: parseLong(fields["completeAfter"]),
+    completeAfter: parseZxid(fields["completeAfter"]),
   };
 }
 
@@ -178,9 +178,9 @@ function parseSample(value: unknown): ZnodeSample {
   return {
     path: String(path),
     ctimeMs: Number(ctimeMs),
-    czxid: parseLong(czxid),
-    mzxid: parseLong(mzxid),
-    pzxid: parseLong(pzxid),
+    czxid: parseZxid(czxid),
+    mzxid: parseZxid(mzxid),
+    pzxid: parseZxid(pzxid),
     mtimeMs: Number(mtimeMs),
     version: parseInteger(version),
     childrenCreated: parseInteger(childrenCreated),
@@ -197,7 +197,7 @@ function parseInteger(value: unknown): number {
   throw new Error(`${String(value)} is not an integer`);
 }
 
-function parseLong(value: unknown): bigint {
+function parseZxid(value: unknown): bigint {
   const parsedValue = parseHex(String(value));
   if (parsedValue === null) throw new Error(`${String(value)} is not a hexadecimal number`);
   return parsedValue;

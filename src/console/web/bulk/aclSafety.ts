@@ -1,8 +1,8 @@
 import { Perms } from "../../../../protocol/flags.ts";
 import type { ACL } from "../../../../protocol/records/client.ts";
 import type { Change } from "../../../client/subtree/diff.ts";
-import { isRedactedAcl, isSameAcl, type ZnodeSource } from "../../../client/subtree/znodeSource.ts";
-import { formatPerms } from "../../../core/auth/aclFormat.ts";
+import { isRedactedAcl, type ZnodeSource } from "../../../client/subtree/znodeSource.ts";
+import { formatPerms, isSameAcl } from "../../../core/auth/aclFormat.ts";
 import { ipProvider } from "../../../core/auth/providers/ip.ts";
 import { getParentPath } from "../../../util/znodePaths.ts";
 import { formatCount, formatPath } from "../format.ts";

@@ -6,7 +6,8 @@ import { batchOps, estimateOpBytes, getOpPath, sendBatch } from "../../../client
 import { maxSkippedSequences, maxTransactionBytes } from "../../../client/subtree/copy.ts";
 import { changesToOps, maxRequestBytes, type Change } from "../../../client/subtree/diff.ts";
 import { isQuotaStatsPath } from "../../../client/subtree/systemPaths.ts";
-import { isSameAcl, isSameData } from "../../../client/subtree/znodeSource.ts";
+import { isSameData } from "../../../client/subtree/znodeSource.ts";
+import { isSameAcl } from "../../../core/auth/aclFormat.ts";
 import { getParentPath } from "../../../util/znodePaths.ts";
 import { formatNumber } from "../format.ts";
 import { isOutcomeUnknown } from "../writeErrors.ts";

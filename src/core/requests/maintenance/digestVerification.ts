@@ -2,7 +2,7 @@ import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { charsetHint } from "../../jvm/strings.ts";
 import type { LogMessage } from "../../logMessage.ts";
 import type { DigestMismatch } from "../../tree/nodeRef.ts";
-import type { ServerContext } from "../serverContext.ts";
+import type { CoreContext } from "../coreContext.ts";
 
 /** Returns the log message for a mismatch between a digest on disk and the tree's digest. */
 export function toMismatchLogMessage({ zxid, expected, actual }: DigestMismatch): LogMessage {
@@ -30,10 +30,10 @@ const verifyIntervalMs = 2;
  * check was deferred at startup.
  */
 export class DigestVerifier {
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   #nextRunMs: number;
 
-  constructor(server: ServerContext) {
+  constructor(server: CoreContext) {
     this.#server = server;
     this.#nextRunMs = server.clock.monotonicMs + verifyIntervalMs;
   }

@@ -8,7 +8,7 @@ import type { GssAction, GssResult } from "../../auth/sasl/gssapi.ts";
 import type { SaslDecision } from "../../auth/sasl/negotiation.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply, frameLengthBytes } from "../clients/replySender.ts";
-import type { ServerContext } from "../serverContext.ts";
+import type { CoreContext } from "../coreContext.ts";
 
 /**
  * Handles auth and sasl requests, which are answered immediately with zxid 0, out of order with other
@@ -16,9 +16,9 @@ import type { ServerContext } from "../serverContext.ts";
  * #sasl and #enforced-auth).
  */
 export class AuthHandler {
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
 
-  constructor(server: ServerContext) {
+  constructor(server: CoreContext) {
     this.#server = server;
   }
 

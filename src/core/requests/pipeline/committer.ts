@@ -7,8 +7,8 @@ import { isDigestDue } from "../../metrics/digestLog.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply } from "../clients/replySender.ts";
+import type { CoreContext } from "../coreContext.ts";
 import type { SessionCloseLimiter } from "../limits/sessionCloseLimiter.ts";
-import type { ServerContext } from "../serverContext.ts";
 import { applySessionTxn } from "../sessions/sessionTracker.ts";
 import { applyTxn, writeChangedStat, writeCreatedStat } from "../writes/applyTxn.ts";
 import type { TxnOp } from "../writes/txnOp.ts";
@@ -21,7 +21,7 @@ import type { ReadHandler } from "./readHandler.ts";
  * (FinalRequestProcessor).
  */
 export class Committer {
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #readHandler: ReadHandler;
   readonly #closeLimiter: SessionCloseLimiter;
   /** Null unless this server is a leader or standalone. */
@@ -29,7 +29,7 @@ export class Committer {
   readonly #multiResults = new JuteWriter(1024);
 
   constructor(
-    server: ServerContext,
+    server: CoreContext,
     readHandler: ReadHandler,
     closeLimiter: SessionCloseLimiter,
     sessionValidator: SessionValidator | null,

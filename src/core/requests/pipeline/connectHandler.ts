@@ -8,8 +8,8 @@ import { generateSessionPassword } from "../../jvm/sessionPassword.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import { isPasswordValid, readHandshake } from "../clients/connectCodec.ts";
 import { beginReply, endReply } from "../clients/replySender.ts";
+import type { CoreContext } from "../coreContext.ts";
 import { ConnectionThrottle, getConnectCost } from "../limits/connectionLimits.ts";
-import type { ServerContext } from "../serverContext.ts";
 import type { LeaderLink, ReadBarrier } from "../serverRole.ts";
 import type { ServerState } from "../serverState.ts";
 import { negotiateTimeout, SessionIdGenerator, type Session } from "../sessions/sessionTracker.ts";
@@ -26,7 +26,7 @@ const globalSessionRejectedReason = "cannot resume a global session on a read-on
  */
 export class ConnectHandler {
   readonly throttle: ConnectionThrottle;
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #localSessionHandler: LocalSessionHandler | null;
   readonly #writes: WriteHandler;
   readonly #sessionIdGenerator: SessionIdGenerator;
@@ -39,7 +39,7 @@ export class ConnectHandler {
   readonly #pendingResumes = new Map<bigint, ClientConnection>();
 
   constructor(
-    server: ServerContext,
+    server: CoreContext,
     localSessionHandler: LocalSessionHandler | null,
     writes: WriteHandler,
     sessionValidator: SessionValidator | null,
@@ -427,7 +427,7 @@ type ValidationCallback = (isValid: boolean) => void;
 export class SessionRevalidator {
   /** Called when a client starts resuming its session on this server. Used to notify the observer master. */
   onResume: (sessionId: bigint) => void = () => undefined;
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #leader: LeaderLink;
   readonly #syncs: SyncTracker;
   /** The handlers for each session's REVALIDATE responses, in request order. */
@@ -435,7 +435,7 @@ export class SessionRevalidator {
   /** The value of `ConnectionManager.orphanedWriteCount` when the last completed sync was sent. */
   #syncedOrphanCount = 0;
 
-  constructor(server: ServerContext, leader: LeaderLink, syncs: SyncTracker) {
+  constructor(server: CoreContext, leader: LeaderLink, syncs: SyncTracker) {
     this.#server = server;
     this.#leader = leader;
     this.#syncs = syncs;

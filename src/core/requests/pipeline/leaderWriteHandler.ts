@@ -9,8 +9,8 @@ import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import type { AuthId } from "../../auth/authId.ts";
 import { StatOffset } from "../../tree/znode/statLayout.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
+import type { CoreContext } from "../coreContext.ts";
 import type { SessionCloseLimiter } from "../limits/sessionCloseLimiter.ts";
-import type { ServerContext } from "../serverContext.ts";
 import type { ExpiryListener, Session } from "../sessions/sessionTracker.ts";
 import { Submission } from "../writes/prepContext.ts";
 import type { SessionValidator } from "./connectHandler.ts";
@@ -26,7 +26,7 @@ import type { WritePipeline } from "./writePipeline.ts";
  * and internal writes.
  */
 export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientConnection> {
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #readHandler: ReadHandler;
   readonly #localSessionHandler: LocalSessionHandler | null;
   readonly #closeLimiter: SessionCloseLimiter;
@@ -38,7 +38,7 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
   #cachedTxnTime = 0n;
 
   constructor(
-    server: ServerContext,
+    server: CoreContext,
     readHandler: ReadHandler,
     localSessionHandler: LocalSessionHandler | null,
     writePath: WritePipeline,

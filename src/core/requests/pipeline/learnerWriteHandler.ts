@@ -3,7 +3,7 @@ import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { copyBytes } from "../../../util/slabAllocator.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
-import type { ServerContext } from "../serverContext.ts";
+import type { CoreContext } from "../coreContext.ts";
 import type { LeaderLink } from "../serverRole.ts";
 import type { DecodedTxn } from "../writes/txnOp.ts";
 import type { Committer } from "./committer.ts";
@@ -61,7 +61,7 @@ export function isGeneratedCxid(cxid: number): boolean {
  */
 export class LearnerWriteHandler implements WriteHandler {
   readonly syncs: SyncTracker;
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #readHandler: ReadHandler;
   readonly #localSessionHandler: LocalSessionHandler | null;
   readonly #leader: LeaderLink;
@@ -70,7 +70,7 @@ export class LearnerWriteHandler implements WriteHandler {
   readonly #cxidGenerator: CxidGenerator;
 
   constructor(
-    server: ServerContext,
+    server: CoreContext,
     readHandler: ReadHandler,
     localSessionHandler: LocalSessionHandler | null,
     leader: LeaderLink,

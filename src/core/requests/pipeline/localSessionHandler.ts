@@ -8,7 +8,7 @@ import { CreateRequest } from "../../../../protocol/records/client.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply } from "../clients/replySender.ts";
-import type { ServerContext } from "../serverContext.ts";
+import type { CoreContext } from "../coreContext.ts";
 import type { ExpiryListener, Session, UpgradeableSessionTracker } from "../sessions/sessionTracker.ts";
 import { readMultiOps } from "../writes/prepareMulti.ts";
 import { isEphemeral } from "../writes/prepareZnodeOps.ts";
@@ -21,10 +21,10 @@ import type { WriteHandler } from "./readOnlyWriteHandler.ts";
  */
 export class LocalSessionHandler implements ExpiryListener<ClientConnection> {
   readonly sessions: UpgradeableSessionTracker<ClientConnection>;
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #reader = new JuteReader(allocateBytes(0));
 
-  constructor(server: ServerContext, sessions: UpgradeableSessionTracker<ClientConnection>) {
+  constructor(server: CoreContext, sessions: UpgradeableSessionTracker<ClientConnection>) {
     this.#server = server;
     this.sessions = sessions;
     this.#reader.lengthMax = this.#server.options.maxJuteLength;

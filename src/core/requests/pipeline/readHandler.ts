@@ -13,8 +13,8 @@ import { noNode } from "../../tree/nodeRef.ts";
 import type { Tree } from "../../tree/tree.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply, endReplyWithError } from "../clients/replySender.ts";
+import type { CoreContext } from "../coreContext.ts";
 import { ExpensiveReadLimiter } from "../limits/expensiveReadLimiter.ts";
-import type { ServerContext } from "../serverContext.ts";
 import { NamespaceCounter } from "../telemetry/namespaceMetrics.ts";
 import { WatcherMode, type WatchManager, type WatchTables } from "../watches/watchManager.ts";
 import { writeMultiHeader } from "../writes/applyTxn.ts";
@@ -38,7 +38,7 @@ const statOverheadBytes = 68;
 
 /** Executes reads and writes their reply bodies. */
 class ReadExecutor {
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #tree: Tree;
   readonly #watchTables: WatchTables<ClientConnection>;
   readonly #access: AccessControl;
@@ -51,7 +51,7 @@ class ReadExecutor {
   /** Total length of the names in the most recently written child list. */
   #lastChildNamesLength = 0;
 
-  constructor(server: ServerContext, expensiveReads: ExpensiveReadLimiter) {
+  constructor(server: CoreContext, expensiveReads: ExpensiveReadLimiter) {
     this.#server = server;
     this.#tree = server.tree;
     this.#watchTables = server.watches;
@@ -312,7 +312,7 @@ export class ReadHandler {
    * `LinearizableReads`.
    */
   completedTicket = 0;
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #localSessionHandler: LocalSessionHandler | null;
   readonly #executor: ReadExecutor;
   readonly #watchRestorer: WatchRestorer;
@@ -321,7 +321,7 @@ export class ReadHandler {
   readonly #pendingSetWatches = new Map<ClientConnection, PendingSetWatches>();
   readonly #heldRequestReader = new JuteReader(new Uint8Array(0));
 
-  constructor(server: ServerContext, localSessionHandler: LocalSessionHandler | null) {
+  constructor(server: CoreContext, localSessionHandler: LocalSessionHandler | null) {
     const { tree, watches, options, metrics } = server;
     this.#server = server;
     this.#opCounters = metrics.ops;

@@ -2,7 +2,7 @@ import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import type { JuteReader } from "../../../../protocol/jute/reader.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply } from "../clients/replySender.ts";
-import type { ServerContext } from "../serverContext.ts";
+import type { CoreContext } from "../coreContext.ts";
 
 /**
  * Handles writes. A leader or standalone server prepares them (`LeaderWriteHandler`), a learner forwards them
@@ -27,9 +27,9 @@ export interface WriteHandler {
  * ZooKeeper 3.9.6). Nothing is logged, so nothing can end up in the next leader's history (ZOOKEEPER-3526).
  */
 export class ReadOnlyWriteHandler implements WriteHandler {
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
 
-  constructor(server: ServerContext) {
+  constructor(server: CoreContext) {
     this.#server = server;
   }
 

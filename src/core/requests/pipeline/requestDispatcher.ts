@@ -7,8 +7,8 @@ import type { GssResult } from "../../auth/sasl/gssapi.ts";
 import { OpCodeTable } from "../../opCodeTable.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply, frameLengthBytes, replyHeaderBytes } from "../clients/replySender.ts";
+import type { CoreContext } from "../coreContext.ts";
 import { maxHeldRequests } from "../limits/outstandingAndLargeRequests.ts";
-import type { ServerContext } from "../serverContext.ts";
 import { AuthHandler } from "./authHandler.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
 import type { ReadHandler } from "./readHandler.ts";
@@ -24,7 +24,7 @@ export function getRequestKind(type: number): RequestKind {
 
 /** Validates each request and routes it to the read, write or authentication handler. */
 export class RequestDispatcher {
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #readHandler: ReadHandler;
   /** Null unless this server is a leader or a learner. */
   readonly #linearizableReads: LinearizableReads | null;
@@ -35,7 +35,7 @@ export class RequestDispatcher {
   readonly #heldRequestReader = new JuteReader(new Uint8Array(0));
 
   constructor(
-    server: ServerContext,
+    server: CoreContext,
     readHandler: ReadHandler,
     linearizableReads: LinearizableReads | null,
     writes: WriteHandler,

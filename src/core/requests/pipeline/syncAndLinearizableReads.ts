@@ -2,7 +2,7 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import { SyncRequest } from "../../../../protocol/records/client.ts";
 import { Fifo } from "../../../util/fifo.ts";
 import type { ClientConnection, HeldRequest } from "../clients/clientConnection.ts";
-import type { ServerContext } from "../serverContext.ts";
+import type { CoreContext } from "../coreContext.ts";
 import type { LeaderLink, ReadBarrier } from "../serverRole.ts";
 import type { ReadHandler } from "./readHandler.ts";
 
@@ -12,14 +12,14 @@ import type { ReadHandler } from "./readHandler.ts";
  * learner.
  */
 export class LinearizableReads {
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #readHandler: ReadHandler;
   readonly #readBarrier: ReadBarrier;
   readonly #isEnabledForReads: boolean;
   /** Connections waiting for a read barrier, in ticket order. */
   readonly #waiters = new Fifo<{ readonly ticket: number; readonly connection: ClientConnection }>();
 
-  constructor(server: ServerContext, readHandler: ReadHandler, readBarrier: ReadBarrier) {
+  constructor(server: CoreContext, readHandler: ReadHandler, readBarrier: ReadBarrier) {
     this.#server = server;
     this.#readHandler = readHandler;
     this.#readBarrier = readBarrier;

@@ -9,7 +9,7 @@ import { noNode } from "../../tree/nodeRef.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import { writeEvent, type WatchNotifier } from "../clients/watchNotifier.ts";
-import type { ServerContext } from "../serverContext.ts";
+import type { CoreContext } from "../coreContext.ts";
 import {
   WatcherMode,
   type Watcher,
@@ -129,7 +129,7 @@ function addWatchOrNotify<W extends Watcher>(
  * null or invalid.
  */
 export function handleWatchRequest(
-  { watches, memory }: ServerContext,
+  { watches, memory }: CoreContext,
   connection: ClientConnection,
   type: number,
   reader: JuteReader,

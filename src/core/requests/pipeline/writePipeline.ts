@@ -6,7 +6,7 @@ import { assert } from "../../../util/assert.ts";
 import { copyToSlab } from "../../../util/slabAllocator.ts";
 import { MajorityQuorum, type QuorumVerifier } from "../../zab/quorum/quorumConfig.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
-import type { ServerContext } from "../serverContext.ts";
+import type { CoreContext } from "../coreContext.ts";
 import type { BroadcastListener } from "../serverRole.ts";
 import type { Prep } from "../writes/prep.ts";
 import type { Submission } from "../writes/prepContext.ts";
@@ -29,13 +29,13 @@ const standaloneSid = 0n;
  */
 export class WritePipeline {
   readonly prep: Prep;
-  readonly #server: ServerContext;
+  readonly #server: CoreContext;
   readonly #broadcast: ProposalAckTracker<Proposal>;
   readonly #sid: bigint;
   readonly #learners: BroadcastListener | null;
   #isClosed = false;
 
-  constructor(server: ServerContext, committer: Committer) {
+  constructor(server: CoreContext, committer: Committer) {
     this.prep = server.prep;
     this.#server = server;
     const leader = server.role.kind === "leader" ? server.role : null;

@@ -173,7 +173,7 @@ function parseRole(text: string): boolean | null {
   return roleName === "participant" ? true : roleName === "observer" ? false : null;
 }
 
-function formatHost(host: string): string {
+export function formatHost(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
 

@@ -57,6 +57,8 @@ export function formatJavaDate(timeMs: number): string {
 }
 
 function getZoneName(date: Date): string {
+  // Skip Intl for UTC, which most servers use, because loading Intl takes longer than a shell command.
+  if (process.env["TZ"] === "UTC" || date.toString().includes("(Coordinated Universal Time)")) return "UTC";
   const zone = new Intl.DateTimeFormat("en-US").resolvedOptions().timeZone;
   const isDaylightTime = date.getTimezoneOffset() < getStandardOffsetMinutes(date.getFullYear());
   const javaAbbreviations = javaAbbreviationsByZone.get(zone);

@@ -17,7 +17,7 @@ import { Prep } from "./writes/prep.ts";
  * Extends the server state with the components that manage client connections and their output. These
  * components are shared by all request paths.
  */
-export class ServerContext extends ServerState {
+export class CoreContext extends ServerState {
   readonly prep: Prep;
   readonly recorder: RequestRecorder;
   readonly rejectionLog: RejectionLog;
