@@ -2,6 +2,9 @@ import type { Socket } from "node:net";
 import type { Link, LinkListener } from "../client/platform.ts";
 import { clearTimeout, setTimeout } from "../node/realTime.ts";
 
+/** The server did not finish its response in time. */
+export class ResponseTimeoutError extends Error {}
+
 export interface FourLetterLimits {
   readonly timeoutMs: number;
   /** The error message for a server that does not finish its response in time. */
@@ -44,7 +47,7 @@ export function sendFourLetterCommand(
       bytesReceived += chunk.length;
       if (bytesReceived > maxBytes) finish(new Error(`the response exceeds ${maxBytes} bytes`), true);
     };
-    const timer = setTimeout(() => finish(new Error(timeoutMessage), true), timeoutMs);
+    const timer = setTimeout(() => finish(new ResponseTimeoutError(timeoutMessage), true), timeoutMs);
     let link: Link;
     if (typeof connection === "function")
       link = connection({ onBytes: onData, onFrame: () => undefined, onClose: finish });

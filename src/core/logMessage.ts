@@ -7,3 +7,6 @@ export interface LogMessage {
 
 /** Identifies a peer's log message for code that reacts to the event, such as the simulator. */
 export type PeerLogCode = "DIGEST_MISMATCH";
+
+/** The messages for a session that has timed out. Test servers track expirations through them. */
+export const sessionExpiryMessages = { global: "session expired", local: "local session expired" };

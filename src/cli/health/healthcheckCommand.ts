@@ -12,7 +12,7 @@ import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
-import { sendFourLetterCommand } from "../fourLetterClient.ts";
+import { ResponseTimeoutError, sendFourLetterCommand } from "../fourLetterClient.ts";
 import type { Command } from "../parsedCommand.ts";
 import { connectAsClient, formatListenAddress, getClientAddress } from "./statusCommand.ts";
 
@@ -96,7 +96,7 @@ async function probeServer(command: HealthcheckCommand, config: ServerConfig): P
 
 function describeProbeError(error: unknown): string {
   const text = getErrorCode(error) === "ECONNREFUSED" ? "connection refused" : getErrorMessage(error);
-  return text === timeoutMessage ? text : `${text}. Is the server running?`;
+  return error instanceof ResponseTimeoutError ? text : `${text}. Is the server running?`;
 }
 
 /**
@@ -147,7 +147,10 @@ async function httpGet(admin: AdminAddress, path: string): Promise<{ status: num
       response.on("error", reject);
       response.on("end", () => resolve({ status: response.statusCode ?? 0, body }));
     });
-    const timer = setTimeout(() => request.destroy(new Error(timeoutMessage)), responseTimeoutMs);
+    const timer = setTimeout(
+      () => request.destroy(new ResponseTimeoutError(timeoutMessage)),
+      responseTimeoutMs,
+    );
     request.on("close", () => clearTimeout(timer));
     request.on("error", reject);
     request.end();

@@ -8,7 +8,7 @@ import { getErrorMessage, isError } from "../../util/errorInspection.ts";
 import { ExitCode } from "../../util/exitCodes.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
-import { sendFourLetterCommand } from "../fourLetterClient.ts";
+import { ResponseTimeoutError, sendFourLetterCommand } from "../fourLetterClient.ts";
 import type { Command } from "../parsedCommand.ts";
 
 const responseTimeoutMs = 5000;
@@ -46,10 +46,11 @@ export async function runStatus(
       stdout.write(`${modeLine}\n`);
       return ExitCode.EXECUTION_FINISHED;
     }
+    // Installed systemd units (deploy/zookeeper.service) wait for the words "no leader", so keep them.
     stderr.write(`the server at ${hostPort} is running but has no leader; see its log for details\n`);
   } catch (error) {
     if (error instanceof ZabraError) stderr.write(`zabra: ${error.message}\n`);
-    else if (isError(error) && error.message === timeoutMessage)
+    else if (error instanceof ResponseTimeoutError)
       stderr.write(`no response from ${hostPort}: ${timeoutMessage}\n`);
     else
       stderr.write(

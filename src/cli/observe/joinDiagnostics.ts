@@ -11,6 +11,7 @@ import {
 } from "../../../protocol/records/quorum.ts";
 import { delay, monotonicMs } from "../../node/realTime.ts";
 import type { EnsembleConfig } from "../../server/config/serverConfig.ts";
+import type { ElectionFailure } from "../../server/peers/electionDialer.ts";
 import type { DialTarget } from "../../server/peers/transport.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
@@ -31,7 +32,7 @@ const probeTimeoutMs = 3000;
 async function diagnoseElectionPorts(
   ports: readonly (DialTarget & { readonly sid: bigint })[],
   { sid, tls, sasl }: EnsembleConfig,
-  errorsBySid: ReadonlyMap<bigint, string>,
+  errorsBySid: ReadonlyMap<bigint, ElectionFailure>,
 ): Promise<ZabraError | null> {
   const closedPorts = await findClosedPorts(ports);
   const openPort = ports.find((port) => !closedPorts.has(port));
@@ -52,15 +53,15 @@ async function diagnoseElectionPorts(
   if (error === undefined || (tls === null && sasl === null))
     return closedPorts.size > 0 ? createUnreachableError("election", closedPorts) : null;
   // In TLS 1.3, a server checks the certificate only after the connecting side has finished the handshake.
-  if (tls !== null && error.includes(" is gone: "))
+  if (tls !== null && error.closeReason !== undefined)
     return createFailure(
       `server ${openPort.sid} at ${address} closed the connection after the TLS handshake, probably ` +
-        `because it rejected this observer's certificate (${error.replace(/^.*? is gone: /, "")})`,
+        `because it rejected this observer's certificate (${error.closeReason})`,
       "in the --config file, set ssl.quorum.keyStore to a key store whose certificate is valid for " +
         "this host and trusted by the members",
     );
   return createFailure(
-    error,
+    error.message,
     "check that the TLS and SASL settings in the --config file match those of the members",
   );
 }
@@ -172,7 +173,7 @@ export async function waitForInitialSync(
     await delay(pollIntervalMs);
     if (observer.leaderLink.hasReceivedData || monotonicMs() - lastDiagnosisMs < diagnosisDelayMs) continue;
     const hasTimedOut = monotonicMs() - startMs >= joinTimeoutMs;
-    const error = await diagnoseJoinFailure(observer, log);
+    const error = await diagnoseJoinFailure(observer);
     lastDiagnosisMs = monotonicMs() + diagnosisDelayMs;
     if (hasLeaderResponded(observer)) continue;
     if (error !== null) throw error;
@@ -198,7 +199,7 @@ function hasLeaderResponded({ leaderLink }: Observer): boolean {
   return leaderLink.hasReceivedData;
 }
 
-async function diagnoseJoinFailure(observer: Observer, log: ObserverLog): Promise<ZabraError | null> {
+async function diagnoseJoinFailure(observer: Observer): Promise<ZabraError | null> {
   const { context, member } = observer.server;
   const { ensemble } = context.config;
   const { lastDialed } = observer.leaderLink;
@@ -216,7 +217,7 @@ async function diagnoseJoinFailure(observer: Observer, log: ObserverLog): Promis
     );
     const responseCount = observer.responsiveVoters.size;
     const error =
-      ports.length === 0 ? null : await diagnoseElectionPorts(ports, ensemble, log.connectionErrors);
+      ports.length === 0 ? null : await diagnoseElectionPorts(ports, ensemble, observer.electionFailures);
     // Discard the diagnosis if a voter responded in the meantime, because that voter was merely slow.
     return observer.responsiveVoters.size === responseCount && observer.leaderLink.lastDialed === null
       ? error

@@ -10,8 +10,6 @@ export class ObserverLog {
   readonly log: Log;
   /** The last warning or error; empty if there was none. */
   lastWarning = "";
-  /** The last message about a failed or lost election connection, by server ID. */
-  readonly connectionErrors = new Map<bigint, string>();
   /** The reason why the server stopped unexpectedly. */
   fatalMessage = "the server stopped unexpectedly";
   readonly #file: LogFile;
@@ -26,11 +24,6 @@ export class ObserverLog {
     const write = (line: string): void => {
       file.write(line);
       const { level, msg } = JSON.parse(line) as { readonly level: string; readonly msg: string };
-      const match =
-        /^(?:cannot (?:reach|authenticate to) server (\d+)|(?:election connection to )?server (\d+) is gone)/.exec(
-          msg,
-        );
-      if (match !== null) this.connectionErrors.set(BigInt(match[1] ?? match[2]), msg);
       if (level === "fatal") this.fatalMessage = msg;
       else if (level !== "info") this.lastWarning = msg;
     };

@@ -8,6 +8,7 @@ import type { MasterConnection } from "../../core/zab/peer/peerIo.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { ProposedTxn } from "../../core/zab/roleInterfaces.ts";
 import { wallMs } from "../../node/realTime.ts";
+import type { ElectionFailure } from "../../server/peers/electionDialer.ts";
 import type { ObserverServer, UnlistedObserver } from "../../server/peers/memberDeps.ts";
 import type { PacketStream } from "../../server/peers/packetSocket.ts";
 import { formatHostPort } from "../../server/runtime/serverAddress.ts";
@@ -54,6 +55,8 @@ export function getElectionAddresses({ voters }: MemberList): string[] {
 export class Observer implements UnlistedObserver {
   /** Voters that have responded on their election ports. */
   readonly responsiveVoters = new Set<bigint>();
+  /** The last failed or lost election connection to each voter. */
+  readonly electionFailures = new Map<bigint, ElectionFailure>();
   /** A leader that the voters report but that is not in the member list. Null if there is none. */
   unknownLeader: bigint | null = null;
   /**
@@ -171,6 +174,10 @@ export class Observer implements UnlistedObserver {
 
   onApplied(proposedTxn: ProposedTxn, isExact: boolean): void {
     this.verifier.onApplied(proposedTxn, isExact);
+  }
+
+  onElectionFailure(failure: ElectionFailure): void {
+    this.electionFailures.set(failure.sid, failure);
   }
 
   onNotification(sid: bigint, { state, leader, config: configText }: Notification): void {

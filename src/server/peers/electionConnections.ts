@@ -5,7 +5,7 @@ import { Notification, notificationBytesMax } from "../../../protocol/records/el
 import { shouldKeepOutgoingConnection, VoteSendQueue } from "../../core/zab/election/connectionRules.ts";
 import { setImmediate } from "../../node/realTime.ts";
 import { assert } from "../../util/assert.ts";
-import { ElectionDialer, formatAddresses, RedialTimer } from "./electionDialer.ts";
+import { ElectionDialer, formatAddresses, RedialTimer, type ElectionFailure } from "./electionDialer.ts";
 import { ElectionPort, type ElectionPortListener, type ElectionPortOptions } from "./electionListener.ts";
 import type { DialTarget } from "./transport.ts";
 
@@ -127,6 +127,7 @@ export interface ElectionConnectionsListener {
   onConnectionLost?(sid: bigint): void;
   /** Writes a message to the server log. */
   report(level: "debug" | "info" | "warn" | "error", message: string): void;
+  onElectionFailure?(failure: ElectionFailure): void;
 }
 
 /** Timeout for the reachability check, as in ZooKeeper's SendWorker. */
@@ -163,7 +164,10 @@ export class ElectionConnections {
       onConnect: (sid, socket) => this.#addConnection(sid, socket),
       report: (level, message) => listener.report(level, message),
     };
-    this.#dialer = new ElectionDialer(options, portListener);
+    this.#dialer = new ElectionDialer(options, {
+      ...portListener,
+      onFailure: (failure) => listener.onElectionFailure?.(failure),
+    });
     this.#electionPort = new ElectionPort(options, this.#dialer, portListener);
     this.#redialTimer = new RedialTimer(
       () => options.isLooking?.() === true,
@@ -308,7 +312,9 @@ export class ElectionConnections {
     if (this.#connections.get(connection.sid) !== connection) return;
     this.#connections.delete(connection.sid);
     this.#previousConnections.delete(connection.sid);
-    this.#listener.report("info", `election connection to server ${connection.sid} is gone: ${reason}`);
+    const message = `election connection to server ${connection.sid} is gone: ${reason}`;
+    this.#listener.report("info", message);
+    this.#listener.onElectionFailure?.({ sid: connection.sid, message, closeReason: reason });
     if (previousConnection?.hasDuplicateSid === true) {
       this.#connections.set(connection.sid, previousConnection);
       return;

@@ -55,10 +55,20 @@ export interface ElectionDialerOptions {
   readonly handshakeTimeoutMs: number;
 }
 
+/** A failed or lost election connection. */
+export interface ElectionFailure {
+  readonly sid: bigint;
+  /** The logged message. */
+  readonly message: string;
+  /** Why the connection closed. Absent if it was never established. */
+  readonly closeReason?: string;
+}
+
 interface ElectionDialerListener {
   /** Called when a connection to a server is ready for votes. The listener takes ownership of the socket. */
   onConnect(sid: bigint, socket: Socket): void;
   report(level: FailureLevel, message: string): void;
+  onFailure?(failure: ElectionFailure): void;
 }
 
 const maxAdvertisedAddresses = 64;
@@ -77,7 +87,7 @@ export class ElectionDialer {
   /**
    * The last failure reason for each unreachable server address, used to avoid repeating the same warning.
    */
-  readonly #lastFailures = new Map<string, string>();
+  readonly #lastFailures = new Map<bigint, Map<string, string>>();
   /** Addresses of servers that connected but are not members, or that advertise a new address. */
   readonly #advertisedAddresses = new Map<bigint, DialTarget>();
   /** For each server that has not dialed back yet, the monotonic time at which it was first dialed. */
@@ -204,7 +214,7 @@ export class ElectionDialer {
         },
         onError: (reason, level) => {
           untrack(cancel);
-          this.#reportUnreachable(`server ${sid} at ${address.host}:${address.port}`, reason, level);
+          this.#reportUnreachable(sid, `${address.host}:${address.port}`, reason, level);
           if (cancelCallbacks.size === 0) onFailure();
         },
       });
@@ -213,15 +223,24 @@ export class ElectionDialer {
     }
   }
 
-  #reportUnreachable(target: string, reason: string, level: FailureLevel): void {
-    const isNewReason = this.#lastFailures.get(target) !== reason;
-    this.#lastFailures.set(target, reason);
-    this.#listener.report(isNewReason ? level : "debug", `cannot reach ${target}: ${reason}`);
+  #reportUnreachable(sid: bigint, address: string, reason: string, level: FailureLevel): void {
+    const reasonByAddress = this.#lastFailures.get(sid) ?? new Map<string, string>();
+    const isNewReason = reasonByAddress.get(address) !== reason;
+    this.#lastFailures.set(sid, reasonByAddress.set(address, reason));
+    this.#reportFailure(
+      sid,
+      isNewReason ? level : "debug",
+      `cannot reach server ${sid} at ${address}: ${reason}`,
+    );
+  }
+
+  #reportFailure(sid: bigint, level: FailureLevel, message: string): void {
+    this.#listener.report(level, message);
+    if (level !== "debug") this.#listener.onFailure?.({ sid, message });
   }
 
   #onDialed(sid: bigint, socket: Socket): void {
-    for (const target of this.#lastFailures.keys())
-      if (target.startsWith(`server ${sid} at `)) this.#lastFailures.delete(target);
+    this.#lastFailures.delete(sid);
     // Send the message in a single write, because ZooKeeper reads the addresses with a single read.
     socket.write(Buffer.from(InitialMessage.encode(this.#createInitialMessage())));
     this.#options.transport.authenticate(socket, {
@@ -232,7 +251,7 @@ export class ElectionDialer {
       onError: (reason) => {
         this.#dialingSids.delete(sid);
         this.#dropSocket(socket);
-        this.#listener.report("warn", `cannot authenticate to server ${sid}: ${reason}`);
+        this.#reportFailure(sid, "warn", `cannot authenticate to server ${sid}: ${reason}`);
       },
     });
   }

@@ -29,6 +29,7 @@ import type { RestoreResult } from "../disk/snapshotAndRestore.ts";
 import { createElectionListenError } from "../net/listenErrors.ts";
 import type { ServerContext } from "../runtime/context.ts";
 import { ElectionConnections, type ElectionConnectionsListener } from "./electionConnections.ts";
+import type { ElectionFailure } from "./electionDialer.ts";
 import { LeaderConnection } from "./leaderSocket.ts";
 import type { MemberDeps, MemberInput, MemberOptions, UnlistedObserver } from "./memberDeps.ts";
 import { LearnerAcceptor } from "./quorumPortListener.ts";
@@ -213,6 +214,10 @@ export class EnsembleMember
 
   onConnectionLost(sid: bigint): void {
     this.#deps.electionHistory.recordConnectionLoss(sid);
+  }
+
+  onElectionFailure(failure: ElectionFailure): void {
+    this.#options.unlistedObserver?.onElectionFailure(failure);
   }
 
   report(level: "debug" | "info" | "warn" | "error", message: string): void {

@@ -14,6 +14,7 @@ import type { Log } from "../log/logger.ts";
 import type { PortSpec } from "../net/listenErrors.ts";
 import type { ServerContext } from "../runtime/context.ts";
 import type { DescriptorReserve } from "../runtime/limits/fileDescriptors.ts";
+import type { ElectionFailure } from "./electionDialer.ts";
 import type { ElectionHistory } from "./electionHistory.ts";
 import type { PacketStream } from "./packetSocket.ts";
 import type { RestoreHandler } from "./restoreForwarder.ts";
@@ -107,4 +108,5 @@ export interface UnlistedObserver extends UnlistedObserverHooks {
   wrapSocket(socket: Socket): PacketStream;
   /** Called with each voter's notification, before leader election processes it. */
   onNotification(sid: bigint, notification: Notification): void;
+  onElectionFailure(failure: ElectionFailure): void;
 }

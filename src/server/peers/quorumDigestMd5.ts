@@ -22,8 +22,11 @@ const maxDigestTokenBytes = 4096;
 interface AuthPacketListener {
   /** Called for each packet. The token is a view that is only valid during the call. */
   onPacket(packet: QuorumAuthPacket): void;
-  /** Called if the peer sends something other than an auth packet, closes the connection, or times out. */
-  onAuthMissing(reason: string): void;
+  /**
+   * Called if the peer closes the connection, times out, or sends something other than an auth packet.
+   * `hasSentOtherData` is true in the last case.
+   */
+  onAuthMissing(reason: string, hasSentOtherData?: boolean): void;
   /**
    * Called after `finish`. The socket is paused, and any bytes received after authentication have been pushed
    * back onto it.
@@ -92,7 +95,7 @@ export class AuthPacketReader {
     const bytes = this.#buffer;
     if (bytes.length < magicBytes) return false;
     if (!nextIsQuorumAuth(new JuteReader(bytes))) {
-      this.#listener.onAuthMissing("the peer did not authenticate");
+      this.#listener.onAuthMissing("the peer did not authenticate", true);
       return false;
     }
     if (bytes.length < authHeaderBytes) return false;
@@ -196,9 +199,9 @@ export class QuorumSasl {
         hasResponded = true;
         sendAuthPacket(socket, QuorumAuthStatus.IN_PROGRESS, response);
       },
-      onAuthMissing: (reason) =>
+      onAuthMissing: (reason, hasSentOtherData) =>
         reader.fail(
-          reason === "the peer did not authenticate"
+          hasSentOtherData
             ? "the peer did not respond with a challenge; check that quorum.auth.enableSasl is enabled " +
                 "on the peer"
             : reason,

@@ -151,8 +151,10 @@ export class QuorumKerberos implements PeerAuthenticator {
           if (status === QuorumAuthStatus.SUCCESS) reader.finish();
           else reader.fail("the peer continued the exchange after authentication completed");
         },
-        onAuthMissing: (reason) =>
-          reader.fail(driver.isCallPending ? describeKdcTimeout(learner) : addSaslHint(reason)),
+        onAuthMissing: (reason, hasSentOtherData) =>
+          reader.fail(
+            driver.isCallPending ? describeKdcTimeout(learner) : addSaslHint(reason, hasSentOtherData),
+          ),
         onReady: () => {
           driver.stop();
           listener.onReady();
@@ -314,8 +316,8 @@ function describeKdcTimeout(learner: KerberosCredentials): string {
   );
 }
 
-function addSaslHint(reason: string): string {
-  return reason === "the peer did not authenticate"
+function addSaslHint(reason: string, hasSentOtherData = false): string {
+  return hasSentOtherData
     ? "the peer did not respond with a token; check that quorum.auth.enableSasl is enabled on the peer"
     : reason;
 }

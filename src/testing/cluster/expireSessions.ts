@@ -1,4 +1,5 @@
 import { parseHex } from "../../../protocol/zxidAndHex.ts";
+import { sessionExpiryMessages } from "../../core/logMessage.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import type { Log, LogMethod } from "../../server/log/logger.ts";
 import type { ClusterMember } from "./clusterMember.ts";
@@ -42,8 +43,7 @@ export async function expireSessions(
   } while (!areAllExpired());
 }
 
-/** The messages that a server logs when a session times out. */
-const expiryMessages: readonly string[] = ["session expired", "local session expired"];
+const expiryMessages = Object.values(sessionExpiryMessages);
 
 /** Wraps a logger so that `onExpired` is called for each session that a server expires after a timeout. */
 export function createExpiryTrackingLog(log: Log, onExpired: (sessionId: bigint) => void): Log {

@@ -37,6 +37,8 @@ interface DialogState {
    */
   readonly plan?: OperationPlan | undefined;
   readonly actionLabel?: string | undefined;
+  /** True if the plan was interrupted and can continue, so its inputs must not change. */
+  readonly isResumable?: boolean;
   /** True if the operation has ended, in which case the Cancel button is labeled Close. */
   readonly isFinished?: boolean;
   readonly hasSucceeded?: boolean;
@@ -78,7 +80,7 @@ async function applyPlan(plan: OperationPlan, task: BulkTask): Promise<DialogSta
     if (maxBufferHint) lines.splice(1, 0, { text: maxBufferHint, tone: "warning" });
     if (canResume(error)) {
       lines.push({ text: `Select “${resumeLabel}” to check which changes were applied and continue.` });
-      return { lines, plan, actionLabel: resumeLabel, isFinished: true };
+      return { lines, plan, actionLabel: resumeLabel, isResumable: true, isFinished: true };
     }
     if (steps[0].state !== "todo" && steps.at(-1)?.state !== "done") lines.push({ text: recoveryHint });
     return { lines, actionLabel: refreshLabel, isFinished: true };
@@ -165,7 +167,7 @@ function OperationForm({ operation, state, task, submit, reset, dismiss }: Opera
       }}
     >
       <h2>{title}</h2>
-      <fieldset disabled={task !== null || actionLabel === resumeLabel}>{fields}</fieldset>
+      <fieldset disabled={task !== null || state.isResumable === true}>{fields}</fieldset>
       {task !== null && (
         <label>
           {task.isStopped

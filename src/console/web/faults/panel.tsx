@@ -108,13 +108,12 @@ function FaultButton({
 }): JSX.Element {
   const [label, className] = buttonSpecByAction[command.do];
   const isLinkFault = "other" in command;
+  const isDiskFault = command.do === "slow" || command.do === "quicken";
   return (
     <button
       type="button"
       class={className}
-      aria-label={
-        isLinkFault ? undefined : `${label}${label.endsWith("disk") ? " of" : ""} member ${command.id}`
-      }
+      aria-label={isLinkFault ? undefined : `${label}${isDiskFault ? " of" : ""} member ${command.id}`}
       aria-disabled={isDisabled}
       title={command.do === "slow" ? `Delay each fsync by ${slowDiskDelayMs} ms` : undefined}
       onClick={() => sendFaultCommand(command)}

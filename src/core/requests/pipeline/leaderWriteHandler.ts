@@ -7,6 +7,7 @@ import type { LearnerRequest } from "../../../../protocol/records/quorum.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
 import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import type { AuthId } from "../../auth/authId.ts";
+import { sessionExpiryMessages } from "../../logMessage.ts";
 import { StatOffset } from "../../tree/znode/statLayout.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import type { CoreContext } from "../coreContext.ts";
@@ -342,7 +343,7 @@ export class LeaderWriteHandler implements WriteHandler, ExpiryListener<ClientCo
     this.#server.hooks.sessions?.onExpire(session.id);
     this.#server.effects.report({
       level: "info",
-      message: "session expired",
+      message: sessionExpiryMessages.global,
       details: { session: formatHex(session.id), timeoutMs: session.timeoutMs },
     });
     // The client may hold a lock, so disconnect it before other clients can see its ephemeral znodes

@@ -6,6 +6,7 @@ import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { CreateRequest } from "../../../../protocol/records/client.ts";
 import { formatHex } from "../../../../protocol/zxidAndHex.ts";
+import { sessionExpiryMessages } from "../../logMessage.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import { beginReply, endReply } from "../clients/replySender.ts";
 import type { CoreContext } from "../coreContext.ts";
@@ -62,7 +63,7 @@ export class LocalSessionHandler implements ExpiryListener<ClientConnection> {
     this.#server.metrics.counters.staleSessionsExpired.add(1);
     this.#server.effects.report({
       level: "info",
-      message: "local session expired",
+      message: sessionExpiryMessages.local,
       details: { session: formatHex(session.id), timeoutMs: session.timeoutMs },
     });
     const { connection } = session;
