@@ -1,5 +1,5 @@
 import type { LoadRun } from "../src/cli/bench/loadRun.ts";
-import { waitUntilIdle } from "./serverProcess.ts";
+import { waitUntilIdle } from "./servers.ts";
 
 /** A server or ensemble under test, together with its prepared load generator run. */
 export interface Trial<Candidate> {

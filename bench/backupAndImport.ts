@@ -3,19 +3,17 @@
 //
 //   npx tsx bench/backupAndImport.ts [--nodes 1000000]
 import { execFileSync } from "node:child_process";
-import { createWriteStream, mkdtempSync, rmSync } from "node:fs";
+import { createWriteStream, mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { findFreePort } from "../test/harness/freePorts.ts";
-import { SpawnedServer, writeConfig } from "../test/harness/spawnedServer.ts";
+import { zabraBin } from "../compat/harness/paths.ts";
+import { startStandalone, superUser, superUserSettings } from "../compat/harness/server.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 
 const { values } = parseArgs({ options: { nodes: { type: "string", default: "1000000" } } });
-const zabraScript = fileURLToPath(new URL("../dist/bin/zabra.js", import.meta.url));
 const dir = mkdtempSync(join(tmpdir(), "zabra-bench-"));
 const nodesPerParent = 1000;
 
@@ -39,32 +37,10 @@ function* generateLines(): Generator<string> {
   }
 }
 
-/**
- * Starts a server on an empty directory. Once the server is serving, resolves with a function that stops it.
- */
-async function startServer(name: string, port: number, adminPort: number): Promise<() => Promise<void>> {
-  const configFile = join(dir, `${name}.cfg`);
-  const settings = {
-    dataDir: join(dir, name),
-    clientPort: port,
-    "admin.serverPort": adminPort,
-    // The digest of the credentials "super:secret".
-    "DigestAuthenticationProvider.superDigest": "super:lK75jTNcA+U9vtVEw5vB51mj/w4=",
-    extendedTypesEnabled: true,
-  };
-  writeConfig(configFile, settings);
-  const server = new SpawnedServer([process.execPath, zabraScript, configFile]);
-  server.child.stderr?.pipe(process.stderr);
-  await server.waitForReadyLine();
-  return async () => {
-    await server.stop();
-  };
-}
-
 function measureCommand(...args: string[]): void {
   const reportFile = join(dir, "report");
   const timeArgs = ["-o", reportFile, "-f", "%e s elapsed, %U s user CPU, %M KB"];
-  execFileSync("time", [...timeArgs, process.execPath, zabraScript, ...args], {
+  execFileSync("time", [...timeArgs, process.execPath, zabraBin, ...args], {
     stdio: ["ignore", "ignore", "ignore"],
   });
   const [command] = args;
@@ -72,24 +48,28 @@ function measureCommand(...args: string[]): void {
 }
 
 reportConditionsOnExit();
-const port = await findFreePort();
-const adminPort = await findFreePort();
 const importFile = join(dir, "znodes.jsonl");
 const backupDir = join(dir, "backups");
 await pipeline(Readable.from(generateLines()), createWriteStream(importFile));
-const adminUrl = `http://127.0.0.1:${adminPort}`;
-const serverArgs = ["--server", `127.0.0.1:${port}`, "--auth", "digest:super:secret"];
-let stopServer = await startServer("first", port, adminPort);
+const server = await startStandalone("zabra", {
+  dir,
+  command: [process.execPath, zabraBin],
+  profile: "plain",
+  hasAdminServer: true,
+  settings: { tickTime: undefined, extendedTypesEnabled: true, ...superUserSettings },
+});
+const { adminUrl } = server;
+const serverArgs = ["--server", server.connectString, "--auth", `digest:${superUser}`];
 try {
   measureCommand("import", importFile, "--yes", ...serverArgs);
   measureCommand("backup", backupDir, "--from", adminUrl, ...serverArgs);
   measureCommand("export", adminUrl, "--output", join(dir, "out.jsonl"), ...serverArgs);
   measureCommand("export", "--output", join(dir, "out.jsonl"), ...serverArgs);
-  await stopServer();
-  stopServer = await startServer("second", port, adminPort);
+  await server.stop();
+  server.wipe();
+  await server.start();
   measureCommand("restore", backupDir, "--yes", ...serverArgs);
   measureCommand("restore", backupDir, "--yes", ...serverArgs);
 } finally {
-  await stopServer();
-  rmSync(dir, { recursive: true });
+  await server.destroy();
 }

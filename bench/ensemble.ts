@@ -7,15 +7,15 @@
 // --cut runs only the partitioned leader scenario. Each server then runs in its own network namespace, and
 // the partition drops packets silently.
 import { parseArgs } from "node:util";
-import type { EnsembleMember } from "../compat/faults/ensemble/members.ts";
+import type { Ensemble, Member } from "../compat/harness/ensemble.ts";
 import { enterNamespace, SimulatedHosts } from "../compat/harness/networkNamespaces.ts";
 import { LoadClient, type LoadRequest } from "../src/cli/bench/loadClient.ts";
 import { buildCreateRequest } from "../src/cli/bench/workloads.ts";
-import { encodeCreateBody, RawClient } from "../test/harness/rawClient.ts";
+import { RawClient } from "../test/harness/rawClient.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import { raceWithRetries } from "./retry.ts";
-import { waitForLeader, withThreeServers } from "./threeServers.ts";
+import { createBenchEnsemble } from "./servers.ts";
 import { znodeData } from "./treeFixture.ts";
 
 reportConditionsOnExit();
@@ -30,9 +30,8 @@ const { values, positionals } = parseArgs({
   },
 });
 if (values.cut) enterNamespace();
-const hosts = values.cut ? new SimulatedHosts([1, 2, 3]) : null;
+const hosts = values.cut ? new SimulatedHosts([1, 2, 3]) : undefined;
 const serverNames = values.servers.split(",");
-const createOpCode = 1;
 const attemptTimeoutMs = 1000;
 let znodeCount = 0;
 
@@ -42,8 +41,7 @@ async function attemptWrite(port: number): Promise<void> {
   const timer = setTimeout(() => client.close(), attemptTimeoutMs);
   try {
     if (!(await client.connect(10_000))) throw new Error("failed to establish a session");
-    const { err } = await client.request(1, createOpCode, encodeCreateBody(`/n${znodeCount++}`));
-    if (err !== 0) throw new Error(`write failed with error ${err}`);
+    await client.create(`/n${znodeCount++}`);
   } finally {
     clearTimeout(timer);
     client.close();
@@ -51,10 +49,7 @@ async function attemptWrite(port: number): Promise<void> {
 }
 
 /** Waits until one of the servers acknowledges a write, and returns the time since `startMs`, in ms. */
-async function waitForWrite(
-  members: readonly EnsembleMember[],
-  startMs = performance.now(),
-): Promise<number> {
+async function waitForWrite(members: readonly Member[], startMs = performance.now()): Promise<number> {
   await raceWithRetries(
     members.map(
       ({ port }) =>
@@ -70,7 +65,7 @@ async function waitForWrite(
  * running.
  */
 async function measureLongestOutage(
-  members: readonly EnsembleMember[],
+  members: readonly Member[],
   action: () => Promise<unknown>,
 ): Promise<number> {
   let isDone = false;
@@ -83,9 +78,9 @@ async function measureLongestOutage(
 }
 
 /** Returns all members, with the leader last. */
-async function sortLeaderLast(members: readonly EnsembleMember[]): Promise<EnsembleMember[]> {
-  const leader = await waitForLeader(members);
-  return [...members.filter((member) => member !== leader), leader];
+async function sortLeaderLast(ensemble: Ensemble): Promise<Member[]> {
+  const leader = await ensemble.waitUntilFormed();
+  return [...ensemble.getMembersExcept(leader), leader];
 }
 
 /**
@@ -93,42 +88,36 @@ async function sortLeaderLast(members: readonly EnsembleMember[]): Promise<Ensem
  * Returns the longest write outage.
  */
 async function measureLeaderFailure(
-  members: readonly EnsembleMember[],
-  injectFault: (leader: EnsembleMember) => void,
+  ensemble: Ensemble,
+  injectFault: (leader: Member) => void,
 ): Promise<number> {
-  const [firstFollower, secondFollower, leader] = await sortLeaderLast(members);
+  const [firstFollower, secondFollower, leader] = await sortLeaderLast(ensemble);
   const outageMs = await measureLongestOutage([firstFollower, secondFollower], () => {
     injectFault(leader);
-    return waitForLeader([firstFollower, secondFollower]);
+    return ensemble.waitUntilFormed([firstFollower, secondFollower]);
   });
-  await leader.server?.kill();
+  await leader.kill();
   hosts?.heal();
   await leader.launch();
   return outageMs;
 }
 
-const createSignalSender =
-  (signal: NodeJS.Signals) =>
-  ({ server }: EnsembleMember): void => {
-    if (server !== null) process.kill(server.pid, signal);
-  };
-
-async function measureFollowerFailure(members: readonly EnsembleMember[]): Promise<number> {
-  const [follower, ...otherMembers] = await sortLeaderLast(members);
+async function measureFollowerFailure(ensemble: Ensemble): Promise<number> {
+  const [follower, ...otherMembers] = await sortLeaderLast(ensemble);
   const startMs = performance.now();
-  await follower.server?.kill();
+  await follower.kill();
   const elapsedMs = await waitForWrite(otherMembers, startMs);
   await follower.launch();
   return elapsedMs;
 }
 
-async function measureRollingRestart(members: readonly EnsembleMember[]): Promise<number> {
-  const restartOrder = await sortLeaderLast(members);
-  return measureLongestOutage(members, async () => {
+async function measureRollingRestart(ensemble: Ensemble): Promise<number> {
+  const restartOrder = await sortLeaderLast(ensemble);
+  return measureLongestOutage(ensemble.members, async () => {
     for (const member of restartOrder) {
-      await member.server?.stop();
+      await member.stop();
       await member.launch();
-      await waitForLeader(members);
+      await ensemble.waitUntilFormed();
     }
   });
 }
@@ -137,9 +126,9 @@ async function measureRollingRestart(members: readonly EnsembleMember[]): Promis
  * Returns the time in ms that a follower takes to start serving after missing `count` writes, measured from
  * launch.
  */
-async function measureCatchUp(members: readonly EnsembleMember[], count: number): Promise<number> {
-  const [follower, , leader] = await sortLeaderLast(members);
-  await follower.server?.kill();
+async function measureCatchUp(ensemble: Ensemble, count: number): Promise<number> {
+  const [follower, , leader] = await sortLeaderLast(ensemble);
+  await follower.kill();
   const client = await LoadClient.open({ host: "127.0.0.1", port: leader.port });
   const path = `/missed${znodeCount++}`;
   await client.request(buildCreateRequest(path, znodeData));
@@ -151,38 +140,34 @@ async function measureCatchUp(members: readonly EnsembleMember[], count: number)
   return waitForWrite([follower], startMs);
 }
 
-type Scenario = readonly [
-  key: string,
-  title: string,
-  measure: (members: readonly EnsembleMember[]) => Promise<number>,
-];
+type Scenario = readonly [key: string, title: string, measure: (ensemble: Ensemble) => Promise<number>];
 const scenarios: readonly Scenario[] = [
   [
     "kill",
     "leader killed (SIGKILL)",
-    (members) => measureLeaderFailure(members, createSignalSender("SIGKILL")),
+    (ensemble) => measureLeaderFailure(ensemble, (leader) => leader.signal("SIGKILL")),
   ],
   [
     "term",
     "leader stopped (SIGTERM)",
-    (members) => measureLeaderFailure(members, createSignalSender("SIGTERM")),
+    (ensemble) => measureLeaderFailure(ensemble, (leader) => leader.signal("SIGTERM")),
   ],
   [
     "pause",
     "leader paused (SIGSTOP)",
-    (members) => measureLeaderFailure(members, createSignalSender("SIGSTOP")),
+    (ensemble) => measureLeaderFailure(ensemble, (leader) => leader.signal("SIGSTOP")),
   ],
   ["follower", "follower killed (SIGKILL), write through another server", measureFollowerFailure],
   ["rolling", "rolling restart, longest outage", measureRollingRestart],
   ...values.behind.split(",").map((count): Scenario => {
     const title = `follower catches up on ${count} transactions`;
-    return ["behind", title, (members) => measureCatchUp(members, Number(count))];
+    return ["behind", title, (ensemble) => measureCatchUp(ensemble, Number(count))];
   }),
 ];
 const partitionScenario: Scenario = [
   "cut",
   "leader partitioned",
-  (members) => measureLeaderFailure(members, ({ sid }) => hosts?.isolate([sid])),
+  (ensemble) => measureLeaderFailure(ensemble, ({ sid }) => hosts?.isolate([sid])),
 ];
 const selectedScenarios = values.cut
   ? [partitionScenario]
@@ -191,18 +176,12 @@ const results = new Comparison(serverNames);
 
 for (let round = 0; round < Number(values.rounds); round++) {
   for (const name of serverNames) {
-    await withThreeServers(
-      name,
-      {},
-      async (members) => {
-        const startMs = performance.now();
-        await Promise.all(members.map((member) => member.launch()));
-        results.record("cold start", name, await waitForWrite(members, startMs));
-        for (const [, title, measure] of selectedScenarios)
-          results.record(title, name, await measure(members));
-      },
-      hosts,
-    );
+    await using ensemble = await createBenchEnsemble(name, {}, hosts);
+    const startMs = performance.now();
+    await ensemble.launch();
+    results.record("cold start", name, await waitForWrite(ensemble.members, startMs));
+    for (const [, title, measure] of selectedScenarios) results.record(title, name, await measure(ensemble));
+
     process.stderr.write(`round ${round + 1}: ${name} done\n`);
   }
 }

@@ -6,11 +6,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import type { EnsembleMember } from "../compat/faults/ensemble/members.ts";
+import type { Member } from "../compat/harness/ensemble.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { createBenchEnsemble } from "./servers.ts";
 import { StormClient } from "./stormClient.ts";
-import { waitForLeader, withThreeServers } from "./threeServers.ts";
 
 reportConditionsOnExit();
 
@@ -27,9 +27,9 @@ const seconds = Number(values.seconds);
 const results = new Comparison(serverNames);
 
 /** Returns the CPU time of each thread, in nanoseconds. */
-function readThreadCpuTimes(members: readonly EnsembleMember[]): Map<string, number> {
+function readThreadCpuTimes(members: readonly Member[]): Map<string, number> {
   const cpuNsByThread = new Map<string, number>();
-  for (const taskDir of members.map(({ server }) => `/proc/${server?.pid}/task`))
+  for (const taskDir of members.map(({ pid }) => `/proc/${pid}/task`))
     for (const threadId of readdirSync(taskDir))
       try {
         cpuNsByThread.set(
@@ -42,11 +42,7 @@ function readThreadCpuTimes(members: readonly EnsembleMember[]): Map<string, num
   return cpuNsByThread;
 }
 
-async function measureIdleCpu(
-  title: string,
-  name: string,
-  members: readonly EnsembleMember[],
-): Promise<void> {
+async function measureIdleCpu(title: string, name: string, members: readonly Member[]): Promise<void> {
   // Let JIT compilation and garbage collection settle.
   await delay(Number(values.settle) * 1000);
   const timesBefore = readThreadCpuTimes(members);
@@ -59,17 +55,16 @@ async function measureIdleCpu(
 }
 
 await Promise.all(
-  serverNames.map((name) =>
-    withThreeServers(name, {}, async (members) => {
-      await Promise.all(members.map((member) => member.launch()));
-      await waitForLeader(members);
-      await measureIdleCpu("no clients", name, members);
-      const target = { ports: members.map(({ port }) => port), isTls: false };
-      const clients = Array.from({ length: 30 }, (_, i) => new StormClient(target, i));
-      await measureIdleCpu("30 idle clients", name, members);
-      for (const client of clients) client.close();
-    }),
-  ),
+  serverNames.map(async (name) => {
+    await using ensemble = await createBenchEnsemble(name);
+    await ensemble.start();
+    const { members } = ensemble;
+    await measureIdleCpu("no clients", name, members);
+    const target = { ports: members.map(({ port }) => port), isTls: false };
+    const clients = Array.from({ length: 30 }, (_, i) => new StormClient(target, i));
+    await measureIdleCpu("30 idle clients", name, members);
+    for (const client of clients) client.close();
+  }),
 );
 results.print("three idle servers");
 process.exit(0);

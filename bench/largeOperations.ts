@@ -6,13 +6,7 @@ import { parseArgs } from "node:util";
 import { buildCreateRequest } from "../src/cli/bench/workloads.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import { Probe } from "./probeProcess.ts";
-import {
-  longSessionSettings,
-  parseServerNames,
-  ServerDirectory,
-  ServerProcess,
-  type ServerName,
-} from "./serverProcess.ts";
+import { longSessionSettings, parseServerNames, startBenchServer, type ServerName } from "./servers.ts";
 import { printTable } from "./table.ts";
 import { znodeData } from "./treeFixture.ts";
 import { fourLetterWorkloads } from "./workloads/fourLetterCommands.ts";
@@ -48,11 +42,10 @@ interface Measurement {
 }
 
 async function measure(name: ServerName, workload: Workload, size: number): Promise<Measurement> {
-  const dir = new ServerDirectory();
   // Scan containers often enough to affect the measurement, and prevent snapshots during the run.
   process.env["ZK_PROPS"] = process.env["APACHE_PROPS"] = "-Dznode.container.checkIntervalMs=3000";
   const settings = { ...longSessionSettings, snapCount: "100000000", ...workload.settings };
-  const server = await ServerProcess.start(name, dir, settings);
+  const server = await startBenchServer(name, { settings });
   try {
     const runWorkload = await workload.prepare(server, size);
     await server.client.request(buildCreateRequest("/probe", znodeData));
@@ -73,8 +66,7 @@ async function measure(name: ServerName, workload: Workload, size: number): Prom
       cpuMs: getMax(({ maxCpuMs }) => maxCpuMs),
     };
   } finally {
-    await server.stop("SIGKILL");
-    dir.remove();
+    await server.destroy();
   }
 }
 

@@ -6,6 +6,8 @@
 // ZooKeeper gets a 4 GB heap, which is not enough for ten million znodes. For that size, run:
 //
 //   APACHE_JVM=-Xmx12g npm run bench:million -- --nodes 10000000
+import { closeSync, fstatSync, openSync, readdirSync, readSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { LoadClient } from "../src/cli/bench/loadClient.ts";
 import { buildCreateRequest, buildGetRequest, buildSetRequest } from "../src/cli/bench/workloads.ts";
@@ -13,12 +15,13 @@ import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import { Probe, type ProbeResult } from "./probeProcess.ts";
 import {
+  createBenchDir,
   getMemoryMb,
   parseServerNames,
-  ServerDirectory,
-  ServerProcess,
+  startBenchServer,
+  type BenchServer,
   type ServerName,
-} from "./serverProcess.ts";
+} from "./servers.ts";
 import { createNodes, znodeData } from "./treeFixture.ts";
 
 reportConditionsOnExit();
@@ -58,15 +61,33 @@ async function measureLatencyDuring(
   });
 }
 
+/** Returns whether a snapshot file is complete, that is, whether it ends with the "/" trailer. */
+function isCompleteSnapshot(path: string): boolean {
+  const trailer = Buffer.from([0, 0, 0, 1, 0x2f]);
+  const tail = Buffer.alloc(trailer.length);
+  const fd = openSync(path, "r");
+  readSync(fd, tail, 0, tail.length, Math.max(0, fstatSync(fd).size - tail.length));
+  closeSync(fd);
+  return tail.equals(trailer);
+}
+
+/** Lists the complete snapshots. ZooKeeper writes a snapshot directly under its final name. */
+function listSnapshots(dir: string): string[] {
+  const path = join(dir, "data", "version-2");
+  return readdirSync(path).filter(
+    (name) => /^snapshot\.[0-9a-f]+$/.test(name) && isCompleteSnapshot(join(path, name)),
+  );
+}
+
 /** Waits until a snapshot appears that is not in `knownSnapshots`. */
 async function waitForNewSnapshot(
-  dir: ServerDirectory,
+  dir: string,
   knownSnapshots: readonly string[],
   client: LoadClient,
 ): Promise<void> {
   const startMs = performance.now();
   let lastRequestMs = startMs;
-  while (dir.snapshots.every((snapshot) => knownSnapshots.includes(snapshot))) {
+  while (listSnapshots(dir).every((snapshot) => knownSnapshots.includes(snapshot))) {
     const nowMs = performance.now();
     if (nowMs - startMs > snapshotTimeoutMs) throw new Error("no snapshot was written within five minutes");
     // Keep the session alive. A snapshot of ten million znodes takes longer than the session timeout.
@@ -78,7 +99,7 @@ async function waitForNewSnapshot(
   }
 }
 
-async function measureCreation(record: Recorder, server: ServerProcess, nodeCount: number): Promise<void> {
+async function measureCreation(record: Recorder, server: BenchServer, nodeCount: number): Promise<void> {
   await server.client.request(buildCreateRequest("/probe", znodeData));
   await measureLatencyDuring(
     record,
@@ -95,13 +116,9 @@ async function measureCreation(record: Recorder, server: ServerProcess, nodeCoun
   record("after creation: peak memory, MB", getMemoryMb(server.pid, "VmHWM"));
 }
 
-async function measureSnapshot(
-  record: Recorder,
-  { port, client }: ServerProcess,
-  dir: ServerDirectory,
-): Promise<void> {
+async function measureSnapshot(record: Recorder, { port, client }: BenchServer, dir: string): Promise<void> {
   await measureLatencyDuring(record, "during a snapshot", port, async () => {
-    const knownSnapshots = dir.snapshots;
+    const knownSnapshots = listSnapshots(dir);
     const startMs = performance.now();
     const request = buildSetRequest("/probe", znodeData);
     await client.run({ getRequest: () => request, outstanding: 10, count: writesPerSnapshot });
@@ -110,28 +127,26 @@ async function measureSnapshot(
   });
 }
 
-async function measure(
-  record: Recorder,
-  name: ServerName,
-  nodeCount: number,
-  dir: ServerDirectory,
-): Promise<void> {
+async function measure(record: Recorder, name: ServerName, nodeCount: number, dir: string): Promise<void> {
   // Limit the number of snapshots, which would otherwise fill the disk at ten million znodes.
   const snapCount = String(Math.max(100_000, nodeCount / 10));
-  const initialServer = await ServerProcess.start(name, dir, { snapCount });
+  const initialServer = await startBenchServer(name, { dir, settings: { snapCount } });
   await measureCreation(record, initialServer, nodeCount);
-  await initialServer.stop("SIGKILL");
-  const snapshotsBefore = dir.snapshots;
+  await initialServer.kill();
+  const snapshotsBefore = listSnapshots(dir);
 
   // Use a low snapCount, so that a few writes can trigger a snapshot once the probes are running.
-  const restartedServer = await ServerProcess.start(name, dir, { snapCount: String(writesPerSnapshot) });
+  const restartedServer = await startBenchServer(name, {
+    dir,
+    settings: { snapCount: String(writesPerSnapshot) },
+  });
   record("launch to first session after SIGKILL, ms", restartedServer.launchMs);
   await waitForNewSnapshot(dir, snapshotsBefore, restartedServer.client);
   await measureSnapshot(record, restartedServer, dir);
   await restartedServer.stop();
 
   for (let launchIndex = 0; launchIndex < Number(values.launches); launchIndex++) {
-    const server = await ServerProcess.start(name, dir);
+    const server = await startBenchServer(name, { dir });
     record("launch to first session after a graceful stop, ms", server.launchMs);
     record("after loading: memory, MB", getMemoryMb(server.pid, "VmRSS"));
     record("after loading: peak memory, MB", getMemoryMb(server.pid, "VmHWM"));
@@ -142,11 +157,11 @@ async function measure(
 for (const nodeCount of values.nodes.split(",").map(Number)) {
   const results = new Comparison(serverNames);
   for (const name of serverNames) {
-    const dir = new ServerDirectory();
+    const dir = createBenchDir();
     try {
       await measure((metric, value) => results.record(metric, name, value), name, nodeCount, dir);
     } finally {
-      dir.remove();
+      rmSync(dir, { recursive: true });
     }
   }
   results.print(`${nodeCount} znodes`);

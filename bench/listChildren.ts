@@ -16,10 +16,9 @@ import {
   getCpuSeconds,
   longSessionSettings,
   parseServerNames,
-  ServerDirectory,
-  ServerProcess,
+  startBenchServer,
   waitUntilIdle,
-} from "./serverProcess.ts";
+} from "./servers.ts";
 
 reportConditionsOnExit();
 
@@ -75,14 +74,13 @@ async function runReaders(
 
 const candidates = [];
 for (const name of serverNames) {
-  const dir = new ServerDirectory();
-  const server = await ServerProcess.start(name, dir, longSessionSettings);
+  const server = await startBenchServer(name, { settings: longSessionSettings });
   await server.client.request(buildCreateRequest("/services", emptyData));
   const request = (index: number) => buildCreateRequest(getChildPath(index), emptyData);
   await server.client.run({ getRequest: request, outstanding: 100, count: Number(values.children) });
   const readers = await Promise.all(Array.from({ length: 16 }, () => LoadClient.open(server.address)));
   await runReaders(readers, server.client, Number(values["warm-up"]));
-  candidates.push({ name, dir, server, readers });
+  candidates.push({ name, server, readers });
 }
 
 const results = new Comparison(serverNames);
@@ -101,8 +99,7 @@ for (let round = 0; round < Number(values.rounds); round++)
       );
     }
 results.print(`${values.children} children`);
-for (const { server, dir } of candidates) {
-  await server.stop("SIGKILL");
-  dir.remove();
+for (const { server } of candidates) {
+  await server.destroy();
 }
 process.exit(0);

@@ -15,13 +15,14 @@ import type { Workload } from "../src/cli/bench/workloads.ts";
 import { runAlternating, type Trial } from "./alternatingRuns.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import {
+  createBenchDir,
   getCpuSeconds,
   longSessionSettings,
   parseServerNames,
-  ServerDirectory,
-  ServerProcess,
+  startBenchServer,
+  type BenchServer,
   type ServerName,
-} from "./serverProcess.ts";
+} from "./servers.ts";
 import { createSlowDiskPrefix } from "./slowDisk.ts";
 import { median, printTable } from "./table.ts";
 
@@ -91,16 +92,18 @@ const results = new Map<string, Measurement[]>();
 
 interface Candidate {
   readonly name: ServerName;
-  readonly server: ServerProcess;
-  readonly dir: ServerDirectory;
+  readonly server: BenchServer;
 }
 
 async function startCandidate(name: ServerName, cores: number): Promise<Candidate> {
-  const dir = new ServerDirectory();
+  const dir = createBenchDir();
   const cpuLimitPrefix = cores === 0 ? [] : ["taskset", "-c", `0-${cores - 1}`];
-  const slowDiskPrefix = values["slow-ms"] === "0" ? [] : createSlowDiskPrefix(values["slow-ms"], dir.path);
+  const slowDiskPrefix = values["slow-ms"] === "0" ? [] : createSlowDiskPrefix(values["slow-ms"], dir);
   const prefix = [...cpuLimitPrefix, ...slowDiskPrefix];
-  return { name, server: await ServerProcess.start(name, dir, longSessionSettings, prefix, values.tls), dir };
+  return {
+    name,
+    server: await startBenchServer(name, { dir, settings: longSessionSettings, prefix, hasTls: values.tls }),
+  };
 }
 
 async function measure({ name, server }: Candidate, run: LoadRun, row: BenchmarkCase): Promise<void> {
@@ -134,9 +137,8 @@ for (const cores of coreCounts) {
     await compareCandidates(candidates, row);
     process.stderr.write(`${formatRowName(row)} done\n`);
   }
-  for (const { server, dir } of candidates) {
-    await server.stop("SIGKILL");
-    dir.remove();
+  for (const { server } of candidates) {
+    await server.destroy();
   }
 }
 

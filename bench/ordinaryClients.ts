@@ -14,17 +14,18 @@ import type { Address } from "../src/cli/bench/loadClient.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import type { GeneratorResult, GeneratorSpec } from "./ordinaryGenerator.ts";
 import {
+  createBenchDir,
+  createBenchEnsemble,
   getCpuSeconds,
   longSessionSettings,
   parseServerNames,
-  ServerDirectory,
-  ServerProcess,
+  startBenchServer,
   waitUntilIdle,
+  type BenchServer,
   type ServerName,
-} from "./serverProcess.ts";
+} from "./servers.ts";
 import { createSlowDiskPrefix } from "./slowDisk.ts";
 import { median, printTable } from "./table.ts";
-import { waitForLeader, withThreeServers } from "./threeServers.ts";
 
 reportConditionsOnExit();
 // The launcher's default JVM flags favor startup time over throughput. The heap must hold all created znodes.
@@ -201,13 +202,13 @@ async function measureRow(row: Row, candidates: readonly Candidate[], warmUpFact
 }
 
 async function measureStandaloneServers(): Promise<void> {
-  const started: { name: ServerName; dir: ServerDirectory; server: ServerProcess }[] = [];
+  const started: { name: ServerName; server: BenchServer }[] = [];
   for (const name of serverNames) {
-    const dir = new ServerDirectory();
+    const dir = createBenchDir();
     // With its default backlog of 50, ZooKeeper would drop connection attempts, which then wait for a second.
     const settings = { ...longSessionSettings, clientPortListenBacklog: "4096" };
-    const prefix = values["slow-ms"] === "0" ? [] : createSlowDiskPrefix(values["slow-ms"], dir.path);
-    started.push({ name, dir, server: await ServerProcess.start(name, dir, settings, prefix) });
+    const prefix = values["slow-ms"] === "0" ? [] : createSlowDiskPrefix(values["slow-ms"], dir);
+    started.push({ name, server: await startBenchServer(name, { dir, settings, prefix }) });
   }
   const candidates = started.map(({ name, server }) => ({
     name,
@@ -220,9 +221,8 @@ async function measureStandaloneServers(): Promise<void> {
       row,
       candidates.filter(({ name }) => name !== "floor" || row.workload !== "discovery"),
     );
-  for (const { server, dir } of started) {
-    await server.stop("SIGKILL");
-    dir.remove();
+  for (const { server } of started) {
+    await server.destroy();
   }
 }
 
@@ -236,13 +236,12 @@ async function measureEnsembles(
     return;
   }
   const [name, ...otherNames] = names;
-  await withThreeServers(name, { ...longSessionSettings, maxClientCnxns: "0" }, async (members) => {
-    await Promise.all(members.map((member) => member.launch()));
-    await waitForLeader(members);
-    const servers = members.map(({ port }) => ({ host: "127.0.0.1", port }));
-    const pids = members.map(({ server }) => server?.pid ?? 0);
-    await measureEnsembles(otherNames, [...candidates, { name, servers, pids }]);
-  });
+  await using ensemble = await createBenchEnsemble(name, longSessionSettings);
+  await ensemble.start();
+  const { members } = ensemble;
+  const servers = members.map(({ port }) => ({ host: "127.0.0.1", port }));
+  const pids = members.map(({ pid }) => pid);
+  await measureEnsembles(otherNames, [...candidates, { name, servers, pids }]);
 }
 
 if (standaloneRows.length > 0) await measureStandaloneServers();

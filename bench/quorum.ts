@@ -6,17 +6,17 @@
 //     [set-64x16 ...]
 //
 // --slow-ms adds a delay to every disk sync on the follower that serves the `*-follower` cases.
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { sleep, type EnsembleMember } from "../compat/faults/ensemble/members.ts";
+import type { Ensemble, Member } from "../compat/harness/ensemble.ts";
 import { LoadRun, type LoadResult } from "../src/cli/bench/loadRun.ts";
 import type { Workload } from "../src/cli/bench/workloads.ts";
 import { runAlternating, type Trial } from "./alternatingRuns.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
-import { getCpuSeconds, getMemoryMb, longSessionSettings } from "./serverProcess.ts";
+import { createBenchEnsemble, getCpuSeconds, getMemoryMb, longSessionSettings } from "./servers.ts";
 import { createSlowDiskPrefix } from "./slowDisk.ts";
 import { median, printTable } from "./table.ts";
-import { waitForLeader, withThreeServers } from "./threeServers.ts";
 
 reportConditionsOnExit();
 
@@ -87,8 +87,8 @@ function formatRowName({ workload, at: target, connections, outstanding }: Bench
 }
 
 /** Sums a per-process metric over all three servers. */
-function sumOverMembers(members: readonly EnsembleMember[], getValue: (pid: number) => number): number {
-  return members.reduce((total, { server }) => total + getValue(server?.pid ?? 0), 0);
+function sumOverMembers(members: readonly Member[], getValue: (pid: number) => number): number {
+  return members.reduce((total, { pid }) => total + getValue(pid), 0);
 }
 
 async function measureIdle({ name, members }: Candidate): Promise<void> {
@@ -105,14 +105,15 @@ async function measureIdle({ name, members }: Candidate): Promise<void> {
 
 interface Candidate {
   readonly name: string;
-  readonly members: readonly EnsembleMember[];
+  readonly ensemble: Ensemble;
+  readonly members: readonly Member[];
 }
 
 /** Warms up all three servers with both writes and reads. */
-async function warmUp({ members }: Candidate): Promise<void> {
+async function warmUp({ ensemble, members }: Candidate): Promise<void> {
   // With a slow disk, connect only to the leader. The leader drops a follower that falls too far behind,
   // which would disconnect that follower's clients.
-  const targets = values["slow-ms"] === "0" ? members : [await waitForLeader(members)];
+  const targets = values["slow-ms"] === "0" ? members : [await ensemble.waitUntilFormed()];
   const servers = targets.map(({ port }) => ({ host: "127.0.0.1", port }));
   const loadOptions = { servers, connections: 64, outstanding: 16, bytes: 100, seconds, root: "/warm-up" };
   const run = await LoadRun.start(loadOptions);
@@ -120,8 +121,8 @@ async function warmUp({ members }: Candidate): Promise<void> {
   run.destroy();
 }
 
-async function startLoad({ members }: Candidate, row: BenchmarkCase): Promise<LoadRun> {
-  const leader = await waitForLeader(members);
+async function startLoad({ ensemble, members }: Candidate, row: BenchmarkCase): Promise<LoadRun> {
+  const leader = await ensemble.waitUntilFormed();
   const follower = members[members[0] === leader ? 1 : 0];
   const targets = { leader: [leader], follower: [follower], all: members }[row.at];
   const { connections, outstanding } = row;
@@ -144,7 +145,7 @@ async function measure({ name, members }: Candidate, run: LoadRun, row: Benchmar
 }
 
 async function compareCandidates(candidates: readonly Candidate[], row: BenchmarkCase): Promise<void> {
-  const pids = candidates.flatMap(({ members }) => members.map(({ server }) => server?.pid ?? 0));
+  const pids = candidates.flatMap(({ members }) => members.map(({ pid }) => pid));
   const trials: Trial<Candidate>[] = [];
   for (const candidate of candidates) {
     const run = await startLoad(candidate, row);
@@ -175,15 +176,13 @@ async function startAndMeasure(
       );
     return;
   }
-  await withThreeServers(name, longSessionSettings, async (members) => {
-    // Slow down the server used by the `*-follower` cases. It has the lowest sid, so it never wins the first
-    // election.
-    if (values["slow-ms"] !== "0")
-      members[0].prefix = createSlowDiskPrefix(values["slow-ms"], members[0].dir);
-    await Promise.all(members.map((member) => member.launch()));
-    await waitForLeader(members);
-    await startAndMeasure(otherNames, [...candidates, { name, members }]);
-  });
+  await using ensemble = await createBenchEnsemble(name, longSessionSettings);
+  const { members } = ensemble;
+  // Slow down the server used by the `*-follower` cases. It has the lowest sid, so it never wins the first
+  // election.
+  if (values["slow-ms"] !== "0") members[0].prefix = createSlowDiskPrefix(values["slow-ms"], members[0].dir);
+  await ensemble.start();
+  await startAndMeasure(otherNames, [...candidates, { name, ensemble, members }]);
 }
 
 await startAndMeasure(serverNames, []);

@@ -11,20 +11,19 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { findFreePort } from "../test/harness/freePorts.ts";
+import { allocatePort } from "../compat/harness/server.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import {
+  createBenchEnsemble,
   getCpuSeconds,
   parseServerNames,
-  ServerDirectory,
-  ServerProcess,
+  startBenchServer,
   tlsSettings,
   waitUntilIdle,
   type ServerName,
-} from "./serverProcess.ts";
+} from "./servers.ts";
 import { StormClient, type StormTarget } from "./stormClient.ts";
-import { waitForLeader, withThreeServers } from "./threeServers.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -112,32 +111,28 @@ async function measureStorm(
 }
 
 async function measureStandalone(name: ServerName, record: Recorder): Promise<void> {
-  const dir = new ServerDirectory();
-  const server = await ServerProcess.start(name, dir, {}, [], values.tls);
+  const server = await startBenchServer(name, { hasTls: values.tls });
   await waitUntilIdle([server.pid]);
   await measureStorm({ ports: [server.address.port], isTls: values.tls }, record, async (clients) => {
     for (const client of clients) client.disconnect();
     return Promise.resolve([server.pid]);
   });
-  await server.stop("SIGKILL");
-  dir.remove();
+  await server.destroy();
 }
 
 async function measureEnsemble(name: ServerName, record: Recorder): Promise<void> {
-  const securePorts = [await findFreePort(), await findFreePort(), await findFreePort()];
-  const getSettings = (sid: number): Record<string, string> => ({
-    maxClientCnxns: "0",
-    ...(values.tls ? { ...tlsSettings, secureClientPort: String(securePorts[sid - 1]) } : {}),
-  });
-  await withThreeServers(name, getSettings, async (members) => {
-    await Promise.all(members.map((member) => member.launch()));
-    await waitForLeader(members);
-    const ports = values.tls ? securePorts : members.map(({ port }) => port);
-    await measureStorm({ ports, isTls: values.tls }, record, async () => {
-      const leader = await waitForLeader(members);
-      await leader.server?.kill();
-      return members.filter((member) => member !== leader).map(({ server }) => server?.pid ?? 0);
-    });
+  await using ensemble = await createBenchEnsemble(name);
+  const ports: number[] = [];
+  for (const member of ensemble.members) {
+    const port = values.tls ? await allocatePort() : member.port;
+    if (values.tls) member.configure({ ...tlsSettings, secureClientPort: port });
+    ports.push(port);
+  }
+  await ensemble.start();
+  await measureStorm({ ports, isTls: values.tls }, record, async () => {
+    const leader = await ensemble.waitUntilFormed();
+    await leader.kill();
+    return ensemble.getMembersExcept(leader).map(({ pid }) => pid);
   });
 }
 

@@ -1,4 +1,4 @@
-import { sleep } from "../compat/faults/ensemble/members.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 
 const retryDelayMs = 1;
 const attemptTimeoutMs = 50;

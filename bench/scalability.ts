@@ -12,11 +12,11 @@ import { reportConditionsOnExit } from "./conditions.ts";
 import {
   longSessionSettings,
   parseServerNames,
-  ServerDirectory,
-  ServerProcess,
+  startBenchServer,
+  type BenchServer,
   type ServerName,
-} from "./serverProcess.ts";
-import { createNodes, createWatchRequest, znodeData, getNodePath } from "./treeFixture.ts";
+} from "./servers.ts";
+import { createNodes, createWatchRequest, getNodePath, znodeData } from "./treeFixture.ts";
 
 reportConditionsOnExit();
 
@@ -44,7 +44,7 @@ const scanStride = 7919;
 process.env["APACHE_JVM"] ??= "-Xmx4g";
 
 /** Sets `count` watches in total, from 100 sessions that all watch the same znodes. */
-async function setWatches({ address, client }: ServerProcess, count: number): Promise<void> {
+async function setWatches({ address, client }: BenchServer, count: number): Promise<void> {
   const nodeCount = count / watcherCount;
   await createNodes(client, nodeCount);
   for (let i = 0; i < watcherCount; i++) {
@@ -61,7 +61,7 @@ async function setWatches({ address, client }: ServerProcess, count: number): Pr
  * Returns the getData throughput of one connection that reads znodes across the whole tree. In the other
  * measurements, each connection reads only its own znode.
  */
-async function measureScatteredReads({ client }: ServerProcess, nodeCount: number): Promise<number> {
+async function measureScatteredReads({ client }: BenchServer, nodeCount: number): Promise<number> {
   // The stride is coprime to every tree size, so no znode is repeated until all have been read.
   const requests = Array.from({ length: Math.min(nodeCount, maxDistinctRequests) }, (_, index) =>
     buildGetRequest(getNodePath((index * scanStride) % nodeCount), znodeData),
@@ -75,7 +75,7 @@ async function measureScatteredReads({ client }: ServerProcess, nodeCount: numbe
 
 interface Dimension {
   readonly sizes: readonly number[];
-  readonly prepare: (server: ServerProcess, size: number) => Promise<void>;
+  readonly prepare: (server: BenchServer, size: number) => Promise<void>;
 }
 const dimensions: Readonly<Record<string, Dimension>> = {
   znodes: {
@@ -91,7 +91,7 @@ type Recorder = (metric: string, value: number) => void;
 /** Measures throughput with all connections active, and then latency with a single active connection. */
 async function measure(
   name: ServerName,
-  server: ServerProcess,
+  server: BenchServer,
   connections: number,
   record: Recorder,
 ): Promise<void> {
@@ -121,8 +121,7 @@ for (const [dimension, { sizes, prepare }] of Object.entries(dimensions)) {
   for (let round = 0; round < Number(values.rounds); round++) {
     for (const size of selectedSizes) {
       for (const name of parseServerNames(values.servers)) {
-        const dir = new ServerDirectory();
-        const server = await ServerProcess.start(name, dir, longSessionSettings);
+        const server = await startBenchServer(name, { settings: longSessionSettings });
         await prepare(server, size);
         const connections = dimension === "connections" ? size : defaultConnectionCount;
         const record: Recorder = (metric, value) => results.record(metric, String(size), value);
@@ -132,8 +131,7 @@ for (const [dimension, { sizes, prepare }] of Object.entries(dimensions)) {
             `${name}: get across the tree, single client, 1/s`,
             await measureScatteredReads(server, size),
           );
-        await server.stop("SIGKILL");
-        dir.remove();
+        await server.destroy();
       }
       process.stderr.write(`round ${round + 1}: ${size} ${dimension} done\n`);
     }

@@ -12,9 +12,9 @@ import {
   getMemoryMb,
   longSessionSettings,
   parseServerNames,
-  ServerDirectory,
-  ServerProcess,
-} from "./serverProcess.ts";
+  startBenchServer,
+  type BenchServer,
+} from "./servers.ts";
 import { createNodes, createWatchRequest, znodeData } from "./treeFixture.ts";
 
 reportConditionsOnExit();
@@ -59,7 +59,7 @@ function recordLatencies({ record, maxRecord }: Recorders, label: string, latenc
 }
 
 /** Measures throughput and latency while concurrent clients repeatedly open and close sessions. */
-async function measureChurn({ address }: ServerProcess, recorders: Recorders): Promise<void> {
+async function measureChurn({ address }: BenchServer, recorders: Recorders): Promise<void> {
   const runClient = async (deadlineMs: number, latencies: LatencyHistogram): Promise<void> => {
     for (let startMs = performance.now(); startMs < deadlineMs; startMs = performance.now()) {
       const client = await LoadClient.open(address).catch(() => null);
@@ -85,7 +85,7 @@ async function measureChurn({ address }: ServerProcess, recorders: Recorders): P
 }
 
 /** Repeatedly measures the time from one change to the last of 1,000 notifications. */
-async function measureWatchFanOut({ address, client }: ServerProcess, recorders: Recorders): Promise<void> {
+async function measureWatchFanOut({ address, client }: BenchServer, recorders: Recorders): Promise<void> {
   const paths = Array.from({ length: watchersPerSession }, (_, index) => `/watched${index}`);
   for (const path of paths) await client.request(buildCreateRequest(path, znodeData));
   const sessions = await Promise.all(Array.from({ length: watcherCount }, () => LoadClient.open(address)));
@@ -118,7 +118,7 @@ async function measureWatchFanOut({ address, client }: ServerProcess, recorders:
 }
 
 /** Measures memory usage with many idle sessions. */
-async function measureIdleSessions({ address, pid }: ServerProcess, { record }: Recorders): Promise<void> {
+async function measureIdleSessions({ address, pid }: BenchServer, { record }: Recorders): Promise<void> {
   const sessions: LoadClient[] = [];
   while (sessions.length < idleSessionCount) {
     const batch = Array.from({ length: 100 }, () => LoadClient.open(address));
@@ -131,12 +131,12 @@ async function measureIdleSessions({ address, pid }: ServerProcess, { record }: 
 }
 
 /** Measures memory usage with many 100-byte znodes. */
-async function measureTreeMemory({ client, pid }: ServerProcess, { record }: Recorders): Promise<void> {
+async function measureTreeMemory({ client, pid }: BenchServer, { record }: Recorders): Promise<void> {
   await createNodes(client, nodeCount);
   record(`${nodeCount} znodes of 100 B, MB`, getMemoryMb(pid, "VmRSS"));
 }
 
-type Scenario = (server: ServerProcess, recorders: Recorders) => Promise<void>;
+type Scenario = (server: BenchServer, recorders: Recorders) => Promise<void>;
 const scenarios: Readonly<Record<string, Scenario>> = {
   churn: measureChurn,
   watchers: measureWatchFanOut,
@@ -153,20 +153,15 @@ for (let round = 0; round < Number(values.rounds); round++) {
     for (const measure of selectedScenarios) {
       // The `floor` baseline does not store znodes.
       if (name === "floor" && measure === measureTreeMemory) continue;
-      const dir = new ServerDirectory();
-      const server = await ServerProcess.start(
-        name,
-        dir,
-        measure === measureIdleSessions ? longSessionSettings : {},
-        [],
-        values.tls,
-      );
+      const server = await startBenchServer(name, {
+        settings: measure === measureIdleSessions ? longSessionSettings : {},
+        hasTls: values.tls,
+      });
       await measure(server, {
         record: (title, value) => results.record(title, name, value),
         maxRecord: (title, value) => results.maxRecord(title, name, value),
       });
-      await server.stop("SIGKILL");
-      dir.remove();
+      await server.destroy();
     }
     process.stderr.write(`round ${round + 1}: ${name} done\n`);
   }

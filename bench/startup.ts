@@ -4,8 +4,8 @@
 //   npm run bench:start -- [--times 20] [--apache]
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
-import { ServerDirectory, ServerProcess, type ServerName } from "./serverProcess.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
+import { startBenchServer, type ServerName } from "./servers.ts";
 import { median, printTable, quantile } from "./table.ts";
 
 reportConditionsOnExit();
@@ -22,11 +22,9 @@ for (let round = 0; round < Number(values.times); round++) {
   spawnSync(process.execPath, ["-e", "0"]);
   nodeStartupTimesMs.push(performance.now() - startMs);
   for (const [name, samplesMs] of launchTimesMs) {
-    const dir = new ServerDirectory();
-    const server = await ServerProcess.start(name, dir);
+    const server = await startBenchServer(name);
     samplesMs.push(server.launchMs);
-    await server.stop("SIGKILL");
-    dir.remove();
+    await server.destroy();
   }
 }
 printTable([

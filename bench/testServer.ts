@@ -6,26 +6,26 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
+import { repoRoot, zabraBin } from "../compat/harness/paths.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import { median, printTable } from "./table.ts";
 
 const { values } = parseArgs({
   options: { rounds: { type: "string", default: "5" }, tests: { type: "string", default: "20" } },
 });
-const root = fileURLToPath(new URL("..", import.meta.url));
 const jarDir = join(
   process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
   "zabra",
   "bench-testing-5.9.0",
 );
 const dir = mkdtempSync(join(tmpdir(), "zabra-bench-"));
-const env = { ...process.env, ZABRA: `${process.execPath} ${join(root, "dist", "bin", "zabra.js")}` };
+const env = { ...process.env, ZABRA: `${process.execPath} ${zabraBin}` };
 
 function runCommand(program: string, ...args: string[]): string {
   return execFileSync(program, args, {
-    cwd: root,
+    cwd: repoRoot,
     env,
     encoding: "utf8",
     stdio: ["ignore", "pipe", "inherit"],
@@ -50,7 +50,7 @@ reportConditionsOnExit();
  * Script that prints the test server's startup time in ms, including the import, and the process's RSS in MB.
  */
 const nodeScript = `const startMs = performance.now();
-const { startTestServer } = await import("${pathToFileURL(join(root, "dist", "package", "testing.js")).href}");
+const { startTestServer } = await import("${pathToFileURL(join(repoRoot, "dist", "package", "testing.js")).href}");
 const server = await startTestServer();
 process.stdout.write(\`\${performance.now() - startMs} \${process.memoryUsage.rss() / 2 ** 20}\`);
 await server.stop();`;

@@ -7,14 +7,13 @@ import { WebSocket } from "ws";
 import { FeedReader } from "../test/console/feedReader.ts";
 import { openRawWebSocketClient } from "../test/console/webSocketClient.ts";
 import { findFreePort } from "../test/harness/freePorts.ts";
-import { encodeCreateBody, encodeInt, encodeString, RawClient } from "../test/harness/rawClient.ts";
+import { encodeInt, Op, RawClient, requests, Xid } from "../test/harness/rawClient.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
-import { getCpuSeconds, ServerDirectory, ServerProcess } from "./serverProcess.ts";
+import { getCpuSeconds, startBenchServer, type BenchServer } from "./servers.ts";
 import { median, printTable } from "./table.ts";
 
 reportConditionsOnExit();
 
-const pingOpCode = 11;
 const repetitions = 3;
 /** Number of four-second samples for each console state (open and closed). */
 const sampleCount = 10;
@@ -27,22 +26,21 @@ const frameSizes = [
 /** Number of frames kept in flight, so that the server never waits for this process. */
 const maxInFlightFrames = 50;
 
-async function withServer<T>(action: (server: ServerProcess, adminPort: number) => Promise<T>): Promise<T> {
-  const dir = new ServerDirectory();
+async function withServer<T>(action: (server: BenchServer, adminPort: number) => Promise<T>): Promise<T> {
   const adminPort = await findFreePort();
   const settings = {
     "zabra.console": "true",
     "admin.enableServer": "true",
+    "admin.serverAddress": "127.0.0.1",
     "admin.serverPort": String(adminPort),
   };
-  const server = await ServerProcess.start("zabra", dir, settings);
+  const server = await startBenchServer("zabra", { settings });
   try {
     // The AdminServer port opens after the client port.
     while ((await fetch(`http://127.0.0.1:${adminPort}/`).catch(() => null)) === null) await delay(20);
     return await action(server, adminPort);
   } finally {
-    await server.stop();
-    dir.remove();
+    await server.destroy();
   }
 }
 
@@ -56,7 +54,7 @@ async function measureFrameCosts(): Promise<number[]> {
     await client.connect();
     const cpuTimesUs: number[] = [];
     for (const [frameBytes, count] of frameSizes) {
-      const frame = Buffer.concat([encodeInt(-2), encodeInt(pingOpCode), Buffer.alloc(frameBytes - 8)]);
+      const frame = Buffer.concat([encodeInt(Xid.ping), encodeInt(Op.ping), Buffer.alloc(frameBytes - 8)]);
       const measureOnce = async (): Promise<number> => {
         const cpuBefore = getCpuSeconds(pid);
         for (let sentCount = 0, receivedCount = 0; receivedCount < count; receivedCount++) {
@@ -87,7 +85,7 @@ async function measureConsoleCosts(): Promise<void> {
     const [client, feedClient] = [await RawClient.open(port), await RawClient.open(port)];
     await client.connect();
     await feedClient.connect();
-    await client.request(1, 1, encodeCreateBody("/a"));
+    await client.create("/a");
     for (const writesPerTick of [0, 20]) {
       const cpuPercents: { open: number[]; closed: number[] } = { open: [], closed: [] };
       for (let i = 0; i < 2 * sampleCount; i++) {
@@ -95,8 +93,7 @@ async function measureConsoleCosts(): Promise<void> {
         const cpuBefore = getCpuSeconds(pid);
         const startMs = performance.now();
         for (let tick = 0; tick < 400; tick++) {
-          for (let n = 0; n < writesPerTick; n++)
-            client.send(2, 5, encodeString("/a"), encodeInt(1), Buffer.from("x"), encodeInt(-1));
+          for (let n = 0; n < writesPerTick; n++) client.submit(requests.setData("/a", "x"));
           for (let n = 0; n < writesPerTick; n++) await client.next();
           await delay(startMs + 10 * tick - performance.now());
         }

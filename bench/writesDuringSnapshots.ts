@@ -3,18 +3,19 @@
 // measured.
 //
 //   npx tsx bench/writesDuringSnapshots.ts [--nodes 1000000] [--rounds 40] [--servers zabra,apache]
-import { cpSync } from "node:fs";
+import { cpSync, rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { LoadRun } from "../src/cli/bench/loadRun.ts";
 import { Comparison } from "./comparison.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
 import {
+  createBenchDir,
   longSessionSettings,
   parseServerNames,
-  ServerDirectory,
-  ServerProcess,
+  startBenchServer,
+  type BenchServer,
   type ServerName,
-} from "./serverProcess.ts";
+} from "./servers.ts";
 import { createNodes } from "./treeFixture.ts";
 
 reportConditionsOnExit();
@@ -38,9 +39,9 @@ const warmUpSeconds = 0.3;
 process.env["APACHE_JVM"] ??= "-Xmx4g";
 
 /** Creates a data directory with the configured number of znodes. */
-async function createSeedDataDir(): Promise<ServerDirectory> {
-  const dir = new ServerDirectory();
-  const server = await ServerProcess.start("zabra", dir, { snapCount: unreachableSnapCount });
+async function createSeedDataDir(): Promise<string> {
+  const dir = createBenchDir();
+  const server = await startBenchServer("zabra", { dir, settings: { snapCount: unreachableSnapCount } });
   await createNodes(server.client, Number(values.nodes));
   await server.stop();
   return dir;
@@ -48,24 +49,19 @@ async function createSeedDataDir(): Promise<ServerDirectory> {
 
 interface Candidate {
   readonly name: ServerName;
-  readonly dir: ServerDirectory;
-  readonly server: ServerProcess;
+  readonly server: BenchServer;
   readonly run: LoadRun;
 }
 
-async function startCandidate(
-  name: ServerName,
-  seedDir: ServerDirectory,
-  snapCount: string,
-): Promise<Candidate> {
-  const dir = new ServerDirectory();
-  cpSync(seedDir.path, dir.path, { recursive: true });
-  const server = await ServerProcess.start(name, dir, { ...longSessionSettings, snapCount });
+async function startCandidate(name: ServerName, seedDir: string, snapCount: string): Promise<Candidate> {
+  const dir = createBenchDir();
+  cpSync(seedDir, dir, { recursive: true });
+  const server = await startBenchServer(name, { dir, settings: { ...longSessionSettings, snapCount } });
   const loadOptions = { connections: 1, outstanding: 1, bytes: 100, seconds: 1, root: "/one" };
   const run = await LoadRun.start({ servers: [server.address], ...loadOptions });
   await run.measure("set", initialWarmUpSeconds);
-  process.kill(server.pid, "SIGSTOP");
-  return { name, dir, server, run };
+  server.signal("SIGSTOP");
+  return { name, server, run };
 }
 
 const seedDir = await createSeedDataDir();
@@ -75,20 +71,19 @@ for (const [scenario, snapCount] of Object.entries(snapCountByScenario)) {
   for (const name of implementations) candidates.push(await startCandidate(name, seedDir, snapCount));
   for (let round = 0; round < Number(values.rounds); round++) {
     for (const { name, server, run } of round % 2 === 0 ? candidates : candidates.toReversed()) {
-      process.kill(server.pid, "SIGCONT");
+      server.signal("SIGCONT");
       await run.measure("set", warmUpSeconds);
       const { perSecond, latencies } = await run.measure("set");
-      process.kill(server.pid, "SIGSTOP");
+      server.signal("SIGSTOP");
       results.record("sets, 1/s", name, perSecond);
       results.record("median, ms", name, latencies.getQuantileMs(0.5));
       results.record("p99, ms", name, latencies.getQuantileMs(0.99));
     }
   }
-  for (const { dir, server } of candidates) {
-    await server.stop("SIGKILL");
-    dir.remove();
+  for (const { server } of candidates) {
+    await server.destroy();
   }
   results.print(scenario);
 }
-seedDir.remove();
+rmSync(seedDir, { recursive: true });
 process.exit(0);

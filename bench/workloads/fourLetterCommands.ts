@@ -1,6 +1,6 @@
 import { connect } from "node:net";
 import { buildCreateRequest } from "../../src/cli/bench/workloads.ts";
-import type { ServerProcess } from "../serverProcess.ts";
+import type { BenchServer } from "../servers.ts";
 import { sessionWorkloads } from "./sessions.ts";
 import { watchWorkloads } from "./watches.ts";
 import type { Workload } from "./workload.ts";
@@ -8,7 +8,7 @@ import type { Workload } from "./workload.ts";
 const repetitions = 3;
 
 /** Sends a four-letter command and reads the entire response. */
-function sendCommand({ port }: ServerProcess, command: string): Promise<void> {
+function sendCommand({ port }: BenchServer, command: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect(port, "127.0.0.1", () => socket.write(command));
     socket.on("data", () => undefined);

@@ -1,6 +1,6 @@
 import { CreateMode } from "../../protocol/flags.ts";
 import { buildCreateRequest, buildGetRequest, buildSetRequest } from "../../src/cli/bench/workloads.ts";
-import type { ServerProcess } from "../serverProcess.ts";
+import type { BenchServer } from "../servers.ts";
 import { createWatchRequest, znodeData } from "../treeFixture.ts";
 import { delay, forEachSession, openSessions, type Workload } from "./workload.ts";
 
@@ -18,7 +18,7 @@ const expiryWaitMs = shortSessionTimeoutMs + 6000;
 const shortSessionSettings = { minSessionTimeout: "4000", maxSessionTimeout: String(shortSessionTimeoutMs) };
 
 async function openSessionsWithEphemerals(
-  server: ServerProcess,
+  server: BenchServer,
   count: number,
 ): ReturnType<typeof openSessions> {
   await server.client.request(buildCreateRequest("/owned", emptyData));

@@ -3,8 +3,8 @@ import { OpCode } from "../../protocol/opcodes.ts";
 import { AddWatchRequest, SetWatches2 } from "../../protocol/records/client.ts";
 import { LoadRequest, type LoadClient } from "../../src/cli/bench/loadClient.ts";
 import { buildCreateRequest, buildSetRequest } from "../../src/cli/bench/workloads.ts";
-import type { ServerProcess } from "../serverProcess.ts";
-import { createNodes, createWatchRequest, znodeData, getNodePath } from "../treeFixture.ts";
+import type { BenchServer } from "../servers.ts";
+import { createNodes, createWatchRequest, getNodePath, znodeData } from "../treeFixture.ts";
 import { forEachSession, openSessions, type Workload } from "./workload.ts";
 
 const baseWatchCount = 100_000;
@@ -15,7 +15,7 @@ const pathsPerRequest = 8000;
 const baseDepth = 100;
 
 /** Opens 100 sessions that all watch the same znodes. */
-async function openWatchingSessions(server: ServerProcess, watchCount: number): Promise<LoadClient[]> {
+async function openWatchingSessions(server: BenchServer, watchCount: number): Promise<LoadClient[]> {
   const nodeCount = watchCount / watcherCount;
   await createNodes(server.client, nodeCount);
   const sessions = await openSessions(server, watcherCount);

@@ -1,5 +1,5 @@
 import { LoadClient } from "../../src/cli/bench/loadClient.ts";
-import type { ServerProcess } from "../serverProcess.ts";
+import type { BenchServer } from "../servers.ts";
 
 /**
  * A workload whose cost grows with the amount of data or the number of clients. Two probe clients measure
@@ -15,13 +15,13 @@ export interface Workload {
   /** zoo.cfg settings that the workload requires. */
   readonly settings?: Readonly<Record<string, string>>;
   /** Prepares the server and resolves with a function that runs the workload. */
-  readonly prepare: (server: ServerProcess, size: number) => Promise<() => Promise<void>>;
+  readonly prepare: (server: BenchServer, size: number) => Promise<() => Promise<void>>;
 }
 
 const openBatchSize = 64;
 
 /** Opens `count` sessions, 64 at a time. */
-export async function openSessions({ address }: ServerProcess, count: number): Promise<LoadClient[]> {
+export async function openSessions({ address }: BenchServer, count: number): Promise<LoadClient[]> {
   const sessions: LoadClient[] = [];
   while (sessions.length < count) {
     const batch = Array.from({ length: Math.min(openBatchSize, count - sessions.length) }, () =>

@@ -10,7 +10,7 @@ import {
 import { MultiRequest } from "../../protocol/records/multiRecords.ts";
 import { LoadRequest } from "../../src/cli/bench/loadClient.ts";
 import { buildCreateRequest, buildDeleteRequest, buildSetRequest } from "../../src/cli/bench/workloads.ts";
-import type { ServerProcess } from "../serverProcess.ts";
+import type { BenchServer } from "../servers.ts";
 import { createNodes, znodeData } from "../treeFixture.ts";
 import { delay, openSessions, type Workload } from "./workload.ts";
 
@@ -30,7 +30,7 @@ function createListRequest(path: string): LoadRequest {
   return LoadRequest.create("list", OpCode.getChildren2, GetChildrenRequest, { path, watch: false });
 }
 
-async function createChildren({ client }: ServerProcess, childCount: number): Promise<void> {
+async function createChildren({ client }: BenchServer, childCount: number): Promise<void> {
   await client.request(buildCreateRequest(parentPath, emptyData));
   await client.run({
     getRequest: (index) => buildCreateRequest(`${parentPath}/${index}`, emptyData),

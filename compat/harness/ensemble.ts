@@ -23,10 +23,12 @@ export class Member extends Server {
   readonly sid: number;
   /** The member's IP address. */
   readonly host: string;
-  /** The names by which peers address the member. More than one requires `multiAddress.enabled`. */
-  hostnames: readonly string[];
+  /** The name by which peers address the member. */
+  readonly hostname: string;
   quorumPort: number;
   electionPort: number;
+  /** Addresses in other networks, for `multiAddress.enabled`. */
+  readonly extraAddresses: Pick<Member, "hostname" | "quorumPort" | "electionPort">[] = [];
   role: Role;
   /** The TLS client port in the server line, which ZooKeeper supports from 3.10. */
   securePort: number | null = null;
@@ -49,7 +51,7 @@ export class Member extends Server {
     });
     this.sid = sid;
     this.host = host;
-    this.hostnames = [options.getHostname?.(sid) ?? host];
+    this.hostname = options.getHostname?.(sid) ?? host;
     this.quorumPort = ports.quorumPort;
     this.electionPort = ports.electionPort;
     this.role = options.observerIds?.includes(sid) ? "observer" : "participant";
@@ -58,7 +60,9 @@ export class Member extends Server {
 
   /** The part of the server line with the quorum and election addresses. */
   get peerAddress(): string {
-    return this.hostnames.map((name) => `${name}:${this.quorumPort}:${this.electionPort}`).join("|");
+    return [this, ...this.extraAddresses]
+      .map(({ hostname, quorumPort, electionPort }) => `${hostname}:${quorumPort}:${electionPort}`)
+      .join("|");
   }
 
   /** Returns the complete `server.N=…` line, as in a reconfiguration and in /zookeeper/config. */
@@ -112,6 +116,10 @@ export class Ensemble<M extends Member = Member> {
     return member;
   }
 
+  get voters(): M[] {
+    return this.members.filter(({ role }) => role === "participant");
+  }
+
   getConnectString(host = "127.0.0.1"): string {
     return this.members.map(({ port }) => `${host}:${port}`).join();
   }
@@ -160,7 +168,7 @@ export class Ensemble<M extends Member = Member> {
   }
 
   /** Waits until one of the given voters leads and all others follow, and returns the leader. */
-  waitUntilFormed(voters: readonly M[] = this.members): Promise<M> {
+  waitUntilFormed(voters: readonly M[] = this.voters): Promise<M> {
     return this.#waitFor("a leader that all others follow", voters, async () => {
       const { leader, followers } = await this.getRoles(voters);
       return followers.length === voters.length - 1 ? leader : undefined;
@@ -184,5 +192,9 @@ export class Ensemble<M extends Member = Member> {
   async destroy(): Promise<void> {
     await this.kill();
     rmSync(this.dir, { recursive: true, force: true });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.destroy();
   }
 }

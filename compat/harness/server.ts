@@ -46,7 +46,7 @@ export interface ServerOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** Arguments to prepend to the command, such as `ip netns exec`. */
   readonly prefix?: readonly string[];
-  /** Replaces the launcher. The path of zoo.cfg is appended. */
+  /** Replaces the launcher, so that `kind` only names the log. The path of zoo.cfg is appended. */
   readonly command?: readonly string[] | undefined;
 }
 

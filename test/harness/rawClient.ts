@@ -39,6 +39,7 @@ export const Xid = { watchEvent: -1, ping: -2, auth: -4, setWatches: -8 } as con
 
 export const Code = {
   ok: 0,
+  /** The outcome is unknown: the request may have been applied already, or may be applied later. */
   connectionLoss: -4,
   marshallingError: -5,
   noNode: -101,
@@ -63,10 +64,10 @@ export interface RawRequest {
   readonly xid?: number;
 }
 
-export type Data = string | Buffer;
+export type Data = string | Buffer | null;
 
 /** Encodes a jute string or buffer. */
-export function encodeString(value: Data | null): Buffer {
+export function encodeString(value: Data): Buffer {
   if (value === null) return encodeInt(-1);
   const bytes = typeof value === "string" ? Buffer.from(value) : value;
   return Buffer.concat([encodeInt(bytes.length), bytes]);

@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { waitFor, type PollOptions } from "./poll.ts";
 
@@ -10,11 +10,9 @@ interface SpawnOptions {
   /**
    * Destination of the server's output:
    * - `"lines"` (default): collected in `lines`.
-   * - `"stderr"`: stderr is inherited and stdout is discarded.
    * - `{ logFile }`: appended to the file.
-   * - `{ fd }`: written directly to the file descriptor.
    */
-  readonly output?: "lines" | "stderr" | { readonly logFile: string } | { readonly fd: number };
+  readonly output?: "lines" | { readonly logFile: string };
   /** Kills the server if it is still running when this process exits. */
   readonly shouldKillOnExit?: boolean;
 }
@@ -52,11 +50,10 @@ export class SpawnedServer {
     { cwd, env, output = "lines", shouldKillOnExit }: SpawnOptions = {},
   ) {
     const [file, ...args] = command;
-    const fd = typeof output === "object" && "fd" in output ? output.fd : "pipe";
-    const stdio = output === "stderr" ? (["ignore", "inherit"] as const) : ([fd, fd] as const);
-    const logFile = typeof output === "object" && "logFile" in output ? output.logFile : undefined;
-    if (logFile !== undefined) appendFileSync(logFile, "");
-    const child = spawn(file, args, { cwd, env, stdio: ["ignore", ...stdio] });
+    const logFile = output === "lines" ? undefined : output.logFile;
+    const sink = logFile === undefined ? "pipe" : openSync(logFile, "a");
+    const child = spawn(file, args, { cwd, env, stdio: ["ignore", sink, sink] });
+    if (sink !== "pipe") closeSync(sink);
     this.child = child;
     this.#commandLine = command.join(" ");
     this.#logFile = logFile;
@@ -66,13 +63,11 @@ export class SpawnedServer {
       child.once("exit", () => resolve(null));
       for (const stream of [child.stdout, child.stderr]) {
         if (stream === null) continue;
-        if (logFile !== undefined) stream.on("data", (chunk: Buffer) => appendFileSync(logFile, chunk));
-        else
-          createInterface(stream).on("line", (line) => {
-            this.lines.push(line);
-            if (stream === child.stdout && line.includes('"ready: serving'))
-              resolve((JSON.parse(line) as { port: number }).port);
-          });
+        createInterface(stream).on("line", (line) => {
+          this.lines.push(line);
+          if (stream === child.stdout && line.includes('"ready: serving'))
+            resolve((JSON.parse(line) as { port: number }).port);
+        });
       }
     });
   }

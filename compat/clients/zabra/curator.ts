@@ -3,17 +3,14 @@
 //   npx tsx compat/clients/zabra/curator.ts
 import { deepStrictEqual as deepEqual, ok } from "node:assert";
 import { execFileSync, spawn } from "node:child_process";
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import * as client from "../../../src/client/node/nodeClient.ts";
 import { startServer } from "../../../src/index.ts";
 import { poll } from "../../../test/harness/poll.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { LaunchedServer } from "../../comparisons/fourletter/launchedServer.ts";
+import { startStandalone } from "../../harness/server.ts";
+import * as client from "../../../src/client/node/nodeClient.ts";
 
 const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const jarDir = execFileSync(resolvePath("../curator/suite"), ["--jars"], { encoding: "utf8" }).trim();
@@ -237,9 +234,10 @@ async function runChecks(name: string, server: { port: number; stop(): Promise<v
 }
 
 await runChecks("Zabra", await startServer());
-await runChecks(
-  "Apache",
-  await LaunchedServer.start(resolvePath("../../launch/apache"), "srvr", [], { forceSync: "no" }),
-);
+const apache = await startStandalone("apache", {
+  profile: "plain",
+  settings: { forceSync: "no", "4lw.commands.whitelist": "srvr" },
+});
+await runChecks("Apache", apache);
 curatorProcess.kill();
-finishAndExit(mkdtempSync(join(tmpdir(), "zabra-client-")));
+finishAndExit(apache.dir);

@@ -3,7 +3,7 @@
 //   npx tsx compat/clients/zabra/recipeFaults.ts [--seconds 18] [--seed 1] [--launch compat/launch/apache]
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import {
   connect,
@@ -18,7 +18,7 @@ import {
 } from "../../../src/client/node/nodeClient.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { TcpProxy } from "../../../test/harness/tcpProxy.ts";
-import { LaunchedServer } from "../../comparisons/fourletter/launchedServer.ts";
+import { startStandalone } from "../../harness/server.ts";
 
 const { values } = parseArgs({
   options: {
@@ -31,7 +31,11 @@ const sessionTimeoutMs = 1500;
 const discardDurationMs = 800;
 /** Long enough for the server to expire all sessions. */
 const partitionDurationMs = 2500;
-const server = await LaunchedServer.start(values.launch, "srvr", [], { tickTime: 500 });
+const server = await startStandalone("custom", {
+  command: [resolve(values.launch)],
+  profile: "plain",
+  settings: { tickTime: 500, "4lw.commands.whitelist": "srvr" },
+});
 const proxy = await TcpProxy.start(server.port);
 const directClient = await connect(`127.0.0.1:${server.port}`);
 
@@ -169,5 +173,5 @@ await check("follow() yields values in order and reaches the latest value under 
 );
 await directClient.close();
 await proxy.close();
-await server.stop();
+await server.destroy();
 finishAndExit(mkdtempSync(join(tmpdir(), "zabra-client-")));

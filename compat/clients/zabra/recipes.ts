@@ -5,15 +5,15 @@
 import assert from "node:assert/strict";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import * as client from "../../../src/client/node/nodeClient.ts";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
 import { createWaiter } from "../../../test/harness/poll.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { TcpProxy } from "../../../test/harness/tcpProxy.ts";
-import { LaunchedServer } from "../../comparisons/fourletter/launchedServer.ts";
+import { startStandalone } from "../../harness/server.ts";
+import * as client from "../../../src/client/node/nodeClient.ts";
 
 const { values } = parseArgs({ options: { launch: { type: "string", default: "compat/launch/apache" } } });
 const minorVersion = Number(process.env["APACHE_VERSION"]?.split(".")[1] ?? 9);
@@ -22,7 +22,11 @@ const checkTimeoutMs = 90_000;
 const shortTimeoutMs = 4000;
 
 const settings = { tickTime: 500, maxSessionTimeout: 60_000 };
-const server = await LaunchedServer.start(values.launch, "srvr,wchs", [], settings);
+const server = await startStandalone("custom", {
+  command: [resolve(values.launch)],
+  profile: "plain",
+  settings: { ...settings, "4lw.commands.whitelist": "srvr,wchs" },
+});
 const address = `127.0.0.1:${server.port}`;
 const decodeText = (data: Uint8Array | undefined): string => new TextDecoder().decode(data);
 const connectAs = (user: string, sessionTimeoutMs = 30_000): Promise<client.ZooKeeper> =>
@@ -215,12 +219,16 @@ async function checkLongRestart(): Promise<void> {
   const heldLocks = await acquireAll(await keeper.session());
   await waitFor("a leader", () => terms.length > 0);
   const pendingLocks = acquireAll(competitor);
-  await server.restart(async () => {
+  assert.ok(!server.hasCrashed, "the server exited unexpectedly");
+  await server.kill();
+  try {
     proxy.partition();
     await sleep(2 * shortTimeoutMs);
     for (const heldLock of [...heldLocks, ...terms])
       assert.ok(heldLock.lost.aborted, `${heldLock.path} is still held`);
-  });
+  } finally {
+    await server.start();
+  }
   proxy.heal();
   // The restarted server still has the old session's ephemeral znodes, so the client must delete them.
   for (const [i, heldLock] of (await pendingLocks).entries()) assert.ok(heldLock.token > heldLocks[i].token);
@@ -245,5 +253,5 @@ else {
     checkLongRestart,
   );
 }
-await server.stop();
+await server.destroy();
 finishAndExit(mkdtempSync(join(tmpdir(), "zabra-client-")));

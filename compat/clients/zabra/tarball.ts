@@ -7,15 +7,14 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import type * as Client from "../../../src/client/node/nodeClient.ts";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
+import { repoRoot } from "../../harness/paths.ts";
 import { findChromium, launchChromium } from "../../tools/console/chromium.ts";
 import { checkReconnects } from "./reconnects.ts";
 import { runScenarios, type ScenarioResult } from "./scenarios.mjs";
+import type * as Client from "../../../src/client/node/nodeClient.ts";
 
-const repoRoot = fileURLToPath(new URL("../../..", import.meta.url));
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-client-"));
 
 /** The JSON object that `zabra dev` prints as its first line. */
@@ -50,7 +49,7 @@ function runInRuntime(
   const scenariosUrl = new URL("scenarios.mjs", import.meta.url).href;
   const file = join(projectDir, "scenarios.mjs");
   const code = `import * as client from "zabra/client";
-    import { runScenarios } from ${JSON.stringify(scenariosUrl)};
+    import { runScenarios, type ScenarioResult } from ${JSON.stringify(scenariosUrl)};
     const disconnect = (id) => fetch(${JSON.stringify(serverInfo.control)} + "/sessions/" + id + "/disconnect", { method: "POST" });
     console.log(JSON.stringify(await runScenarios({ client, url: ${JSON.stringify(serverInfo.connectString)}, disconnect })));
     process.exit();`;

@@ -2,18 +2,17 @@
 // must match. Each server then restores a snapshot from the other.
 //   npx tsx compat/comparisons/admin/compare.ts
 import process from "node:process";
-import { fileURLToPath } from "node:url";
 import { parseShape, readRecordedStatuses } from "../../../test/harness/adminGolden.ts";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
 import {
   sendHttpRequest,
   type HttpRequestOptions,
   type HttpResponse,
 } from "../../../test/harness/httpClient.ts";
 import { isAddedMetric } from "../../../test/harness/metricNames.ts";
+import { CreateFlags, RawClient, requests } from "../../../test/harness/rawClient.ts";
 import { printTotals, recordResult } from "../../../test/harness/results.ts";
-import { LaunchedServer } from "../fourletter/launchedServer.ts";
-import { SetupSession } from "../fourletter/setupSession.ts";
+import { withTimeout } from "../../harness/load.ts";
+import { startStandalone, type Server } from "../../harness/server.ts";
 
 /** Requests whose responses differ intentionally. See docs/differences.md for details. */
 const intentionalDifferencePattern =
@@ -24,32 +23,22 @@ const intentionalDifferencePattern =
 const unorderedCommandPattern = /stat|srvr|monitor|mntr/;
 const authHeaders = { authorization: "digest operator:secret" };
 
-interface AdminServer {
-  readonly server: LaunchedServer;
-  readonly port: number;
-}
-
-async function launchServer(implementation: "apache" | "zabra"): Promise<AdminServer> {
-  const port = await findFreePort();
-  const settings = {
-    "admin.enableServer": true,
-    "admin.serverAddress": "127.0.0.1",
-    "admin.serverPort": port,
-    "admin.rateLimiterIntervalInMS": 0,
-  };
-  const launcher = fileURLToPath(new URL(`../../launch/${implementation}`, import.meta.url));
-  const server = await LaunchedServer.start(launcher, "*", [], settings);
-  return { server, port };
+function launchServer(kind: string): Promise<Server> {
+  return startStandalone(kind, {
+    profile: "plain",
+    hasAdminServer: true,
+    settings: { "admin.rateLimiterIntervalInMS": 0 },
+  });
 }
 
 /**
  * Opens a session so that the AdminServer commands have something to report. The client sends no pings, so
  * start both servers first or the session may expire.
  */
-async function openSession({ server }: AdminServer, name: string): Promise<void> {
-  const client = await SetupSession.open(server.port, 40_000);
-  await client.create(`/${name}`, 0);
-  await client.create("/eph", 1);
+async function openSession(server: Server, name: string): Promise<void> {
+  const client = await RawClient.openSession(server.port, 40_000);
+  await client.create(`/${name}`, `/${name}`);
+  await client.create("/eph", "/eph", CreateFlags.ephemeral);
   await client.exists("/none", true);
 }
 
@@ -81,13 +70,13 @@ function check(description: string, isPassing: boolean, details = ""): void {
   if (!isPassing) failures.push(`DIFF ${description}${details}`);
 }
 
-async function compareResponses(apache: AdminServer, zabra: AdminServer): Promise<void> {
+async function compareResponses(apache: Server, zabra: Server): Promise<void> {
   for (const requestLine of readRecordedStatuses("standalone").keys()) {
     if (intentionalDifferencePattern.test(requestLine)) continue;
     const [method = "", command = "", ...extraArgs] = requestLine.split(" ");
     const options: HttpRequestOptions = { method, headers: extraArgs.length > 0 ? authHeaders : {} };
     const [apacheResponse, zabraResponse] = await Promise.all(
-      [apache, zabra].map(({ port }) => sendHttpRequest(port, `/commands/${command}`, options)),
+      [apache, zabra].map(({ adminPort }) => sendHttpRequest(adminPort, `/commands/${command}`, options)),
     );
     const summaries = [apacheResponse, zabraResponse].map((response) =>
       formatResponse(response, unorderedCommandPattern.test(command)),
@@ -104,18 +93,22 @@ async function compareResponses(apache: AdminServer, zabra: AdminServer): Promis
  * Restores a snapshot from server `sourceName` into `target`, and checks that `target` then has the znode
  * `/<sourceName>`.
  */
-async function checkRestore(target: AdminServer, sourceName: string, snapshot: Buffer): Promise<void> {
+async function checkRestore(target: Server, sourceName: string, snapshot: Buffer): Promise<void> {
   const request = { method: "POST", headers: authHeaders, body: snapshot };
-  const { status, body } = await sendHttpRequest(target.port, "/commands/restore", request);
+  const { status, body } = await sendHttpRequest(target.adminPort, "/commands/restore", request);
   check(`restores a snapshot from ${sourceName}`, status === 200, `: ${status} ${body}`);
-  const client = await SetupSession.open(target.server.port, 10_000);
-  const lookupResult = await client.getData(`/${sourceName}`, false).then(() => "found", String);
+  const client = await RawClient.openSession(target.port, 10_000);
+  const lookupResult = await withTimeout(client.execute(requests.getData(`/${sourceName}`))).then(
+    () => "found",
+    String,
+  );
   check(
     `serves the znodes restored from the ${sourceName} snapshot`,
     lookupResult === "found",
     `: ${lookupResult}`,
   );
-  await client.close();
+  await client.closeSession();
+  client.close();
 }
 
 const [apache, zabra] = await Promise.all([launchServer("apache"), launchServer("zabra")]);
@@ -123,12 +116,14 @@ try {
   await Promise.all([openSession(apache, "apache"), openSession(zabra, "zabra")]);
   await compareResponses(apache, zabra);
   const [apacheSnapshot, zabraSnapshot] = await Promise.all(
-    [apache, zabra].map(({ port }) => sendHttpRequest(port, "/commands/snapshot", { headers: authHeaders })),
+    [apache, zabra].map(({ adminPort }) =>
+      sendHttpRequest(adminPort, "/commands/snapshot", { headers: authHeaders }),
+    ),
   );
   await checkRestore(zabra, "apache", apacheSnapshot.bytes);
   await checkRestore(apache, "zabra", zabraSnapshot.bytes);
 } finally {
-  await Promise.all([apache.server.stop(), zabra.server.stop()]);
+  await Promise.all([apache.destroy(), zabra.destroy()]);
 }
 process.stdout.write(`${failures.join("\n")}\n`);
 process.exitCode = printTotals();

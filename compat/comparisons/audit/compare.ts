@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { normalizeAuditLines, runAuditSteps } from "../../../test/harness/auditSteps.ts";
 import { printTotals } from "../../../test/harness/results.ts";
-import { LaunchedServer } from "../fourletter/launchedServer.ts";
+import { startStandalone } from "../../harness/server.ts";
 
 const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const goldenFile = resolvePath("../../../test/golden/audit/standalone.txt");
@@ -26,7 +26,7 @@ async function collectAuditLines(implementation: string): Promise<string[]> {
     `-Daudit.path=${auditLogFile}`,
   ];
   try {
-    const server = await LaunchedServer.start(resolvePath(`../../launch/${implementation}`), "*", jvmArgs);
+    const server = await startStandalone(implementation, { dir, profile: "plain", props: jvmArgs });
     try {
       await runAuditSteps(server.port);
     } finally {

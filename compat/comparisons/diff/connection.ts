@@ -1,13 +1,11 @@
 import { ErrorCode } from "../../../protocol/errorCodes.ts";
-import { encodeInt, encodeString, RawClient } from "../../../test/harness/rawClient.ts";
+import { encodeInt, RawClient, requests, Xid } from "../../../test/harness/rawClient.ts";
 import { encodeBody, getOpCode, type EncodeContext } from "./encodeRequest.ts";
 import type { Request } from "./steps.ts";
 import type { ReceivedItem } from "./trace.ts";
 
 const replyTimeoutMs = 10_000;
 const fenceXid = 0x7ffffff0;
-const notificationXid = -1;
-const syncOpCode = 9;
 
 /** A client connection in a test sequence. Every received frame is passed to `record`, in order. */
 export class Connection {
@@ -57,7 +55,7 @@ export class Connection {
   /** Performs one round trip to ensure that everything the server sent earlier has arrived. */
   async sendFence(): Promise<void> {
     if (this.isClosed) return;
-    this.client.send(fenceXid, syncOpCode, encodeString("/"));
+    this.client.submit({ ...requests.sync(), xid: fenceXid });
     await this.#readUntil((bytes) => {
       if (bytes.readInt32BE(0) !== fenceXid) return this.#handleEvent(bytes);
       this.#updateLastZxid(bytes);
@@ -75,7 +73,7 @@ export class Connection {
   }
 
   #handleReply(request: Request, bytes: Buffer): boolean {
-    if (bytes.readInt32BE(0) === notificationXid) return this.#handleEvent(bytes);
+    if (bytes.readInt32BE(0) === Xid.watchEvent) return this.#handleEvent(bytes);
     // The reply to createSession is a ConnectResponse, which has no header.
     if (request.op !== "createSession") this.#updateLastZxid(bytes);
     this.record({ kind: "reply", request, bytes });
@@ -123,7 +121,7 @@ export class Connection {
 /** Checks whether the server closes the connection after this reply. */
 function isFinalReply(request: Request, bytes: Buffer): boolean {
   if (request.op === "createSession") return false;
-  if (request.op === "closeSession") return bytes.readInt32BE(0) !== notificationXid;
+  if (request.op === "closeSession") return bytes.readInt32BE(0) !== Xid.watchEvent;
   const err = bytes.readInt32BE(12);
   const isUnknownOpCode = err === ErrorCode.UNIMPLEMENTED && bytes.readBigInt64BE(4) === -1n;
   return isUnknownOpCode || err === ErrorCode.AUTHFAILED;

@@ -6,11 +6,11 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import { readTxn } from "../../../src/core/requests/writes/txnOp.ts";
 import { readLog } from "../../../src/core/storage/logReader.ts";
 import { nodeFileSystem } from "../../../src/server/disk/nodeFileSystem.ts";
-import { assertNoDigestMismatch } from "../../faults/data-directories/digestCheck.ts";
-import { dumpTree, type ZnodeDump } from "../../faults/data-directories/dumpTree.ts";
-import { ManagedServer } from "../../faults/data-directories/managedServer.ts";
 import { diffSessions, dumpSessions, type SessionDump } from "../../faults/data-directories/sessionDump.ts";
-import { compareNodes, sharedHistoryOptions } from "./endState.ts";
+import { compareNodes, sharedHistoryOptions } from "../../harness/compareTrees.ts";
+import { assertNoDigestMismatch } from "../../harness/digests.ts";
+import { dumpTree, type ZnodeDump } from "../../harness/dumpTree.ts";
+import { startStandalone, type Server } from "../../harness/server.ts";
 import { findDigestExclusion, type ExclusionName } from "./exclusions.ts";
 
 /** A server started through `compat/launch`, and the location of its files. */
@@ -134,9 +134,9 @@ async function loadState(
   dir: string,
   settings: Readonly<Record<string, string>>,
 ): Promise<LoadedState | string> {
-  let server: ManagedServer | null = null;
+  let server: Server | null = null;
   try {
-    server = await ManagedServer.start(name, dir, { settings });
+    server = await startStandalone(name, { dir, settings });
     // Dump the sessions first, because dumping the tree opens another session.
     const sessions = await dumpSessions(server.port);
     const { nodes } = await dumpTree(server.port);

@@ -1,13 +1,7 @@
-import { createHash } from "node:crypto";
-import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
-import { encodeInt, encodeString, RawClient } from "../../../test/harness/rawClient.ts";
-import { SpawnedServer, writeConfig } from "../../../test/harness/spawnedServer.ts";
-import { superUser } from "../../faults/data-directories/dumpTree.ts";
+import { RawClient } from "../../../test/harness/rawClient.ts";
+import { allocatePorts, Server, superUser, superUserSettings, type Settings } from "../../harness/server.ts";
 
-const superDigest = `super:${createHash("sha1").update(superUser).digest("base64")}`;
-const startTimeoutMs = 60_000;
 const adminTimeoutMs = 600_000;
 
 /** Interval between the server's checks for expired container and TTL nodes. */
@@ -23,7 +17,6 @@ const commonSettings = {
   tickTime: "100",
   minSessionTimeout: String(minSessionTimeoutMs),
   maxSessionTimeout: String(adminTimeoutMs),
-  clientPortAddress: "127.0.0.1",
   maxClientCnxns: "0",
   // Disable this timeout, which would otherwise race with session expiry to close a connection.
   "nio.sessionlessCnxnTimeout": "3600000",
@@ -33,82 +26,35 @@ const commonSettings = {
   forceSync: "no",
   extendedTypesEnabled: "true",
   enforceQuota: "true",
-  "admin.enableServer": "false",
-  "4lw.commands.whitelist": "*",
-  "DigestAuthenticationProvider.superDigest": superDigest,
+  ...superUserSettings,
 };
 
-// Exit normally on a signal, so that servers started with `shouldKillOnExit` are stopped.
+// Exit normally on a signal, so that the servers are killed.
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
 
 /** One of the two servers under comparison: its process and a superuser connection to it. */
-export class DiffServer {
-  readonly name: string;
-  readonly port: number;
-  readonly dir: string;
-  admin: RawClient;
-  readonly #command: readonly string[];
-  #process: SpawnedServer | null = null;
+export class DiffServer extends Server {
+  admin = placeholderClient;
 
-  private constructor(name: string, command: readonly string[], dir: string, port: number) {
-    this.name = name;
-    this.dir = dir;
-    this.port = port;
-    this.#command = command;
-    this.admin = placeholderClient;
-  }
-
-  /**
-   * Starts a server by running `command`, with a dedicated directory under `parentDir`. `settings` are
-   * additional zoo.cfg settings.
-   */
+  /** Starts a server in its own directory under `parentDir`. `settings` extend the common settings. */
   static async start(
-    name: string,
-    command: readonly string[],
+    kind: string,
     parentDir: string,
-    settings: Readonly<Record<string, string>>,
+    settings: Settings,
+    command?: readonly string[],
   ): Promise<DiffServer> {
-    const dir = join(parentDir, name);
-    mkdirSync(dir, { recursive: true });
-    const server = new DiffServer(name, command, dir, await findFreePort());
-    const allSettings = {
-      ...commonSettings,
-      ...settings,
-      dataDir: server.dataDir,
-      clientPort: String(server.port),
-    };
-    writeConfig(server.#configFile, allSettings);
-    await server.launch();
-    return server;
+    return new DiffServer(kind, await allocatePorts(), {
+      dir: join(parentDir, kind),
+      profile: "plain",
+      settings: { ...commonSettings, ...settings },
+      props: [`-Dznode.container.checkIntervalMs=${containerCheckIntervalMs}`],
+      command,
+    }).start();
   }
 
-  get dataDir(): string {
-    return join(this.dir, "data");
-  }
-
-  get #configFile(): string {
-    return join(this.dir, "zoo.cfg");
-  }
-
-  get logFile(): string {
-    return join(this.dir, "log.txt");
-  }
-
-  get isRunning(): boolean {
-    return this.#process?.isRunning ?? false;
-  }
-
-  /** Starts the process and opens the superuser's session, or resumes the previous session. */
-  async launch(): Promise<void> {
-    this.#process = new SpawnedServer([...this.#command, this.#configFile], {
-      env: { ...process.env, ZK_PROPS: `-Dznode.container.checkIntervalMs=${containerCheckIntervalMs}` },
-      output: { logFile: this.logFile },
-      shouldKillOnExit: true,
-    });
-    await this.#process.waitUntilReady(() => this.#connectAdmin(), {
-      timeoutMs: startTimeoutMs,
-      intervalMs: 20,
-    });
+  /** Opens the superuser's session, or resumes the previous session. */
+  override waitUntilServing(): Promise<void> {
+    return this.waitUntil(() => this.#connectAdmin());
   }
 
   async #connectAdmin(): Promise<boolean> {
@@ -120,26 +66,12 @@ export class DiffServer {
       clearTimeout(timer);
       if (!isConnected || admin.sessionId === 0n) return false;
       this.admin = admin;
-      const authReply = await admin.request(
-        -4,
-        100,
-        encodeInt(0),
-        encodeString("digest"),
-        encodeString(superUser),
-      );
-      return authReply.err === 0;
+      await admin.addAuth("digest", superUser);
+      return true;
     } catch {
       // The server is not listening yet, or has only just started.
       return false;
     }
-  }
-
-  getLogTail(): string {
-    return this.#process?.tail() ?? "";
-  }
-
-  async kill(signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
-    await this.#process?.stop(signal);
   }
 }
 

@@ -1,7 +1,7 @@
 import { Create2Response, Stat } from "../../../protocol/records/client.ts";
 import { MultiResponse } from "../../../protocol/records/multiRecords.ts";
 import { poll } from "../../../test/harness/poll.ts";
-import { encodeString, RawClient } from "../../../test/harness/rawClient.ts";
+import { RawClient, requests } from "../../../test/harness/rawClient.ts";
 import type { MultiOp, Request } from "./steps.ts";
 
 /**
@@ -9,7 +9,6 @@ import type { MultiOp, Request } from "./steps.ts";
  */
 export const maxShortTtlMs = 10_000;
 
-const existsOpCode = 3;
 const timeoutMs = 10_000;
 const pollIntervalMs = 10;
 
@@ -52,7 +51,7 @@ export class ExpiringNodes {
 
   async #hasDueNodes(admin: RawClient): Promise<boolean> {
     const entries = [...this.#kindByPath];
-    for (const [path] of entries) admin.send(1, existsOpCode, encodeString(path), Buffer.of(0));
+    for (const [path] of entries) admin.submit(requests.exists(path));
     let hasDueNode = false;
     for (const [path, kind] of entries) {
       const reply = await admin.next();

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { poll } from "../../../test/harness/poll.ts";
-import { encodeInt, encodeString, openAcl, RawClient } from "../../../test/harness/rawClient.ts";
+import { CreateFlags, encodeInt, RawClient, requests } from "../../../test/harness/rawClient.ts";
 import { Connection } from "./connection.ts";
 import { minSessionTimeoutMs, type DiffServer } from "./diffServer.ts";
 import type { EncodeContext } from "./encodeRequest.ts";
@@ -63,7 +63,7 @@ export class SequenceRunner implements EncodeContext {
   async #createRoot(): Promise<void> {
     const { admin } = this.#server;
     for (const path of [this.base, this.root, getQuotaPath(this.base)])
-      await admin.request(2, 1, encodeString(path), encodeInt(0), openAcl, encodeInt(0));
+      await admin.call(requests.create(path));
   }
 
   async #runStep(step: Step): Promise<void> {
@@ -169,7 +169,7 @@ export class SequenceRunner implements EncodeContext {
     if (conn === null) return;
     const markerPath = `/expiry-of-${this.base.slice(1)}-${connId}`;
     if (!keepOpen) {
-      await conn.client.request(1, 1, encodeString(markerPath), encodeInt(0), openAcl, encodeInt(1));
+      await conn.client.call(requests.create(markerPath, "", CreateFlags.ephemeral));
       this.#removeConnection(conn);
       await this.#waitForDeletion(markerPath);
       return;
@@ -182,20 +182,20 @@ export class SequenceRunner implements EncodeContext {
   }
 
   async #readLastZxid(): Promise<bigint> {
-    return (await this.#server.admin.request(1, 3, encodeString("/"), Buffer.of(0))).zxid;
+    return (await this.#server.admin.call(requests.exists("/"))).zxid;
   }
 
   async #waitForDeletion(path: string): Promise<void> {
     const isDeleted = async (): Promise<boolean> =>
-      (await this.#server.admin.request(1, 3, encodeString(path), Buffer.of(0))).err !== 0;
+      (await this.#server.admin.call(requests.exists(path))).err !== 0;
     await poll(isDeleted, { timeoutMs: expirationTimeoutMs, intervalMs: 10 });
   }
 
   async #restart(signal: "SIGKILL" | "SIGTERM"): Promise<void> {
-    await this.#server.kill(signal);
+    await this.#server.stop(signal);
     await Promise.all([...this.#conns.values()].map((conn) => conn.waitForClose()));
     this.#removeClosedConnections();
-    await this.#server.launch();
+    await this.#server.start();
   }
 
   /** Closes the session through a recorded step, so that the resulting watch events are also compared. */

@@ -1,15 +1,10 @@
-import { fileURLToPath } from "node:url";
+import { compareEndState, type EndStateOptions } from "../../harness/compareTrees.ts";
 import { findFirstDifference, type Difference } from "./compare.ts";
 import { crossOpen, type CrossOpenResult } from "./crossOpen.ts";
 import { DiffServer } from "./diffServer.ts";
-import { compareEndState, type EndStateOptions } from "./endState.ts";
 import { normalizeTrace, type StepLines } from "./normalize.ts";
 import { getQuotaPath, SequenceRunner } from "./sequenceRunner.ts";
 import type { Step } from "./steps.ts";
-
-const getLaunchCommand = (name: string): string[] => [
-  fileURLToPath(new URL(`../../launch/${name}`, import.meta.url)),
-];
 
 /** Maps zoo.cfg setting names to their values. */
 export type Settings = Readonly<Record<string, string>>;
@@ -69,8 +64,8 @@ export class ServerPair {
     settings: Settings,
   ): Promise<ServerPair> {
     const servers = await Promise.all([
-      DiffServer.start("apache", getLaunchCommand("apache"), parentDir, settings),
-      DiffServer.start("zabra", command ?? getLaunchCommand("zabra"), parentDir, settings),
+      DiffServer.start("apache", parentDir, settings),
+      DiffServer.start("zabra", parentDir, settings, command ?? undefined),
     ]);
     return new ServerPair(servers, settings);
   }
@@ -84,7 +79,7 @@ export class ServerPair {
       return await this.#run(steps, `/${rootPrefix}${createCollidingName(this.#sequenceCount++)}`);
     } catch (error) {
       const logTails = this.servers.map(
-        (server) => `${server.name}: ${server.isRunning ? "running" : server.getLogTail()}`,
+        (server) => `${server.kind}: ${server.process.isRunning ? "running" : server.process.tail()}`,
       );
       const failure = `${String(error)}\n${logTails.join("\n")}`;
       return { steps, lines: [[], []], difference: null, endState: [], failure };
@@ -135,7 +130,7 @@ export class ServerPair {
       name: names[i],
       dataDir: server.dataDir,
       dataLogDir: server.dataDir,
-      stop: () => server.kill("SIGKILL"),
+      stop: () => server.kill(),
     }));
     const { differences, excused: appliedExclusions } = await crossOpen(dataDirs, {
       enforceQuota: "true",

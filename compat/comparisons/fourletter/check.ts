@@ -1,11 +1,13 @@
 import { readFileSync } from "node:fs";
-import process from "node:process";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
+import { CreateFlags, RawClient, requests } from "../../../test/harness/rawClient.ts";
 import { printTotals } from "../../../test/harness/results.ts";
+import { withTimeout } from "../../harness/load.ts";
+import { startStandalone, type Server } from "../../harness/server.ts";
 import { findFirstDifference, type LineDifference } from "./compareTexts.ts";
-import { LaunchedServer } from "./launchedServer.ts";
-import { SetupSession } from "./setupSession.ts";
+import process from "node:process";
 
 const USAGE = "usage: tsx compat/comparisons/fourletter/check.ts --launch <launcher> [--json]\n";
 const SESSION_TIMEOUT_MS = 10_000;
@@ -27,12 +29,12 @@ interface CommandResult {
  * Recreates the server state in which the golden files were recorded: an ephemeral znode, a watch on an
  * existing znode and a watch on a missing znode.
  */
-async function prepareRecordedState(port: number): Promise<SetupSession> {
-  const client = await SetupSession.open(port, SESSION_TIMEOUT_MS);
-  for (const path of ["/rec", "/rec/s0", "/rec/s0/a"]) await client.create(path, 0);
-  await client.create("/rec/s0/eph", 1);
+async function prepareRecordedState(port: number): Promise<RawClient> {
+  const client = await RawClient.openSession(port, SESSION_TIMEOUT_MS);
+  for (const path of ["/rec", "/rec/s0", "/rec/s0/a"]) await client.create(path, path);
+  await client.create("/rec/s0/eph", "/rec/s0/eph", CreateFlags.ephemeral);
   await client.exists("/rec/s0/none", true);
-  await client.getData("/rec/s0/a", true);
+  await client.execute(requests.getData("/rec/s0/a", true));
   return client;
 }
 
@@ -51,24 +53,33 @@ async function checkAllCommands(port: number, role: string): Promise<CommandResu
   return results;
 }
 
+function startServer(launcher: string, whitelist: string): Promise<Server> {
+  return startStandalone("custom", {
+    command: [resolve(launcher)],
+    profile: "plain",
+    settings: { "4lw.commands.whitelist": whitelist },
+  });
+}
+
 async function checkStandalone(launcher: string): Promise<CommandResult[]> {
-  const server = await LaunchedServer.start(launcher, "*");
+  const server = await startServer(launcher, "*");
   try {
-    const client = await prepareRecordedState(server.port);
+    const client = await withTimeout(prepareRecordedState(server.port));
     const results = await checkAllCommands(server.port, "standalone");
-    await client.close();
+    await withTimeout(client.closeSession());
+    client.close();
     return results;
   } finally {
-    await server.stop();
+    await server.destroy();
   }
 }
 
 async function checkWhitelist(launcher: string): Promise<CommandResult[]> {
-  const server = await LaunchedServer.start(launcher, "ruok");
+  const server = await startServer(launcher, "ruok");
   try {
     return await checkAllCommands(server.port, "whitelist-ruok");
   } finally {
-    await server.stop();
+    await server.destroy();
   }
 }
 

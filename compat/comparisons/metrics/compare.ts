@@ -3,14 +3,14 @@
 //
 //   npx tsx compat/comparisons/metrics/compare.ts
 import { execFileSync, spawnSync } from "node:child_process";
-import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { isAddedMetric, jvmOnlyMetrics } from "../../../test/harness/metricNames.ts";
-import { encodeCreateBody, encodeInt, encodeString, RawClient } from "../../../test/harness/rawClient.ts";
+import { CreateFlags, RawClient, requests, type RawRequest } from "../../../test/harness/rawClient.ts";
 import { fail, printTotals, recordResult } from "../../../test/harness/results.ts";
-import { LaunchedServer } from "../fourletter/launchedServer.ts";
+import { startStandalone } from "../../harness/server.ts";
+import process from "node:process";
 
 const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const pythonEnv = getPythonEnv();
@@ -68,42 +68,31 @@ const comparableMetrics =
   write_per_namespace_count{key="app"} write_per_namespace_sum{key="app"}
   quota_count_limit_per_namespace{key="app"} quota_bytes_limit_per_namespace{key="app"}`.split(/\s+/);
 
-const opCodes = { create: 1, delete: 2, exists: 3, getData: 4, setData: 5, getChildren: 8, close: -11 };
-
 /**
  * Sends requests from two clients, one request at a time. Returns the second client, which stays connected.
  */
 async function runWorkload(port: number): Promise<RawClient> {
   const [firstClient, secondClient] = [await RawClient.open(port), await RawClient.open(port)];
   for (const client of [firstClient, secondClient]) await client.connect();
-  const watchFlag = Buffer.of(1);
-  const requests: [RawClient, number, ...Buffer[]][] = [
-    [firstClient, opCodes.create, encodeCreateBody("/app")],
-    [firstClient, opCodes.create, encodeCreateBody("/app/a", Buffer.from("some data"))],
-    [firstClient, opCodes.exists, encodeString("/app/none"), watchFlag],
-    [firstClient, opCodes.getData, encodeString("/app/a"), watchFlag],
-    [firstClient, opCodes.getChildren, encodeString("/app"), watchFlag],
-    [secondClient, opCodes.setData, encodeString("/app/a"), encodeInt(3), Buffer.from("new"), encodeInt(-1)],
-    [secondClient, opCodes.create, encodeCreateBody("/app/none")],
-    [secondClient, opCodes.delete, encodeString("/app/none"), encodeInt(-1)],
-    [secondClient, opCodes.create, encodeCreateBody("/app/eph", undefined, 1)],
-    [secondClient, opCodes.create, encodeCreateBody("/zookeeper/quota/app")],
-    [
-      secondClient,
-      opCodes.create,
-      encodeCreateBody("/zookeeper/quota/app/zookeeper_limits", Buffer.from("count=50,bytes=5000")),
-    ],
-    [secondClient, opCodes.getData, encodeString("/nowhere"), Buffer.of(0)],
-    [secondClient, opCodes.exists, encodeString("/app/a"), watchFlag],
-    [firstClient, opCodes.close],
+  const steps: [RawClient, RawRequest][] = [
+    [firstClient, requests.create("/app")],
+    [firstClient, requests.create("/app/a", "some data")],
+    [firstClient, requests.exists("/app/none", true)],
+    [firstClient, requests.getData("/app/a", true)],
+    [firstClient, requests.getChildren("/app", true)],
+    [secondClient, requests.setData("/app/a", "new")],
+    [secondClient, requests.create("/app/none")],
+    [secondClient, requests.delete("/app/none")],
+    [secondClient, requests.create("/app/eph", "", CreateFlags.ephemeral)],
+    [secondClient, requests.create("/zookeeper/quota/app")],
+    [secondClient, requests.create("/zookeeper/quota/app/zookeeper_limits", "count=50,bytes=5000")],
+    [secondClient, requests.getData("/nowhere")],
+    [secondClient, requests.exists("/app/a", true)],
+    [firstClient, requests.closeSession()],
   ];
-  for (const [xid, [client, opCode, ...body]] of requests.entries()) {
-    client.send(xid + 1, opCode, ...body);
-    for (
-      let reply = await client.next();
-      reply !== null && reply.xid !== xid + 1;
-      reply = await client.next()
-    );
+  for (const [client, request] of steps) {
+    const xid = client.submit(request);
+    for (let reply = await client.next(); reply !== null && reply.xid !== xid; reply = await client.next());
   }
   while ((await firstClient.next()) !== null);
   return secondClient;
@@ -164,10 +153,13 @@ async function scrapeWithFilters(url: string): Promise<string> {
 
 async function scrape(launcher: string): Promise<ScrapeResult & { readonly filteredNames: string }> {
   const metricsPort = await findFreePort();
-  const server = await LaunchedServer.start(resolvePath(`../../launch/${launcher}`), "*", [], {
-    "metricsProvider.className": "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
-    "metricsProvider.httpHost": "127.0.0.1",
-    "metricsProvider.httpPort": metricsPort,
+  const server = await startStandalone(launcher, {
+    profile: "plain",
+    settings: {
+      "metricsProvider.className": "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+      "metricsProvider.httpHost": "127.0.0.1",
+      "metricsProvider.httpPort": metricsPort,
+    },
   });
   try {
     const url = `http://127.0.0.1:${metricsPort}/metrics`;
@@ -183,7 +175,7 @@ async function scrape(launcher: string): Promise<ScrapeResult & { readonly filte
     );
     return { kinds, values: new Map(deltas), filteredNames };
   } finally {
-    await server.stop();
+    await server.destroy();
   }
 }
 

@@ -6,10 +6,9 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "node:tls";
-import { fileURLToPath } from "node:url";
 import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { printTotals, recordResult, report } from "../../../test/harness/results.ts";
-import { LaunchedServer } from "../fourletter/launchedServer.ts";
+import { startStandalone } from "../../harness/server.ts";
 import { CertificateAuthority, type LeafCertificate } from "./certificateAuthority.ts";
 
 const formatCrlExtension = (...names: string[]): string =>
@@ -66,11 +65,9 @@ async function collectOutcomes(
   authority: CertificateAuthority,
 ): Promise<string[]> {
   const securePort = await findFreePort();
-  const server = await LaunchedServer.start(
-    fileURLToPath(new URL(`../../launch/${launcher}`, import.meta.url)),
-    "*",
-    [],
-    {
+  const server = await startStandalone(launcher, {
+    profile: "plain",
+    settings: {
       serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
       secureClientPort: securePort,
       secureClientPortAddress: "127.0.0.1",
@@ -78,7 +75,7 @@ async function collectOutcomes(
       "ssl.trustStore.location": authority.getPath("ca.pem"),
       [setting]: true,
     },
-  );
+  });
   try {
     const results: string[] = [];
     for (const { name } of leafCertificates)
@@ -87,7 +84,7 @@ async function collectOutcomes(
       );
     return results;
   } finally {
-    await server.stop();
+    await server.destroy();
   }
 }
 

@@ -17,6 +17,7 @@ import {
   splitArgs,
   type ShellResult,
 } from "../../../test/harness/shellRunner.ts";
+import { getLauncher } from "../../harness/paths.ts";
 
 const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const zabraBin = resolvePath("../../../dist/bin/zabra.js");
@@ -25,7 +26,7 @@ const commands = readFileSync(resolvePath("commands.txt"), "utf8").trimEnd().spl
 
 /** Returns the ZooKeeper classpath. Runs compat/launch/apache first to download the jars. */
 function getClassPath(): string {
-  const fetchResult = spawnSync(resolvePath("../../launch/apache"), ["/dev/null"], {
+  const fetchResult = spawnSync(getLauncher("apache"), ["/dev/null"], {
     encoding: "utf8",
     timeout: 100_000,
   });

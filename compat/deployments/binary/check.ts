@@ -6,12 +6,11 @@ import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import { findFreePortRange } from "../../../test/harness/freePorts.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { ServerProcess } from "./serverProcess.ts";
+import { repoRoot, zabraBin } from "../../harness/paths.ts";
+import { ServerCommand } from "../../harness/serverCommand.ts";
 
-const repoRoot = fileURLToPath(new URL("../../..", import.meta.url));
 const goldenDir = join(repoRoot, "test/golden/disk/all_txns/data/version-2");
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-binary-"));
 /** An environment in which neither Node nor any other program is on the PATH. */
@@ -35,7 +34,7 @@ await check("does not embed the build directory path in the executable", async (
   expectEqual(readFileSync(binaryPath).includes(repoRoot), false);
 });
 await check("prints the same output as the npm package", async () => {
-  const cliPath = join(repoRoot, "dist", "bin", "zabra.js");
+  const cliPath = zabraBin;
   const fileCommands = [
     ["txnlog", "--json", join(goldenDir, "log.1")],
     ["snapshot", join(goldenDir, "snapshot.0")],
@@ -48,10 +47,10 @@ await check("prints the same output as the npm package", async () => {
 });
 await check("persists data across a SIGTERM and a restart", async () => {
   const command = [binaryPath, "--port", "0", "--data-dir", "data"];
-  const firstServer = await ServerProcess.start(command, { cwd: tempDir, env });
+  const firstServer = await ServerCommand.start(command, { cwd: tempDir, env });
   await firstServer.write("/kept", "by the single file");
   expectEqual(await firstServer.stop(), 0);
-  const restartedServer = await ServerProcess.start(command, { cwd: tempDir, env });
+  const restartedServer = await ServerCommand.start(command, { cwd: tempDir, env });
   expectEqual(await restartedServer.read("/kept"), "by the single file");
   runBinary(
     "bench",

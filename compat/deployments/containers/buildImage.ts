@@ -5,7 +5,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { repoRoot } from "../deploy/image.ts";
+import { repoRoot } from "../../harness/paths.ts";
 import { getCacheDir, run } from "./commands.ts";
 import { baseImageCacheKey, createBaseImageArchive } from "./debianRootfs.ts";
 import { createPodmanEnv } from "./podman.ts";

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { check } from "../../../test/harness/results.ts";
-import { repoRoot } from "../deploy/image.ts";
+import { repoRoot } from "../../harness/paths.ts";
 import { Realm, realmName } from "../kerberos/realm.ts";
 import { readCodeBlocks } from "../manual/commands.ts";
 import { chartDir } from "./chartSamples.ts";

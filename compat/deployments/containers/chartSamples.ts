@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { deployDir, ensureKubernetesTools, repoRoot } from "../deploy/image.ts";
+import { repoRoot } from "../../harness/paths.ts";
+import { deployDir, ensureKubernetesTools } from "../deploy/image.ts";
 import { execCommand } from "./kubernetesTools.ts";
 
 /* Values, passwords and certificates for testing the chart. */

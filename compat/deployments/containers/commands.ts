@@ -5,7 +5,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { poll } from "../../../test/harness/poll.ts";
 import { printSkipped } from "../../../test/harness/results.ts";
-import { repoRoot } from "../deploy/image.ts";
+import { repoRoot } from "../../harness/paths.ts";
 
 /* Helpers for running container engine commands and caching their results. */
 

@@ -11,9 +11,9 @@ import { cpSync, mkdtempSync, readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { repoRoot } from "../deploy/image.ts";
+import { repoRoot } from "../../harness/paths.ts";
 import { eventually, getSkipReason, run, skipIfNeeded } from "./commands.ts";
-import { removeWithRetryCommand, runAllTransitions, buildSelectConfigCommand } from "./debianTransitions.ts";
+import { buildSelectConfigCommand, removeWithRetryCommand, runAllTransitions } from "./debianTransitions.ts";
 import { getSystemdRoot, getZookeeperdRoot, Machine } from "./machine.ts";
 
 skipIfNeeded(

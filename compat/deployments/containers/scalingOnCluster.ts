@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { check } from "../../../test/harness/results.ts";
-import { repoRoot } from "../deploy/image.ts";
+import { repoRoot } from "../../harness/paths.ts";
 import { chartDir } from "./chartSamples.ts";
 import { eventually } from "./commands.ts";
 import type { Ensemble } from "./kubernetesEnsemble.ts";

@@ -6,8 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { poll } from "../../../test/harness/poll.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { ServerProcess } from "../binary/serverProcess.ts";
-import { buildContainerCommand, createImage, deployDir, ensureKubernetesTools, repoRoot } from "./image.ts";
+import { repoRoot, zabraBin } from "../../harness/paths.ts";
+import { ServerCommand } from "../../harness/serverCommand.ts";
+import { buildContainerCommand, createImage, deployDir, ensureKubernetesTools } from "./image.ts";
 
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-deploy-"));
 
@@ -58,7 +59,7 @@ await checkWithTools(
   ["systemd-analyze"],
   () => {
     const unit = join(tempDir, "zookeeper.service");
-    const program = join(repoRoot, "dist", "bin", "zabra.js");
+    const program = zabraBin;
     const text = readFileSync(join(deployDir, "zookeeper.service"), "utf8");
     writeFileSync(unit, text.replace("ExecStart=/usr/bin/env zabra ", `ExecStart=${program} `));
     run("systemd-analyze", ["verify", "--man=no", unit]);
@@ -102,8 +103,8 @@ await checkWithTools(
       );
     const [allowedSyscalls, deniedSyscalls] = [collectSyscalls(""), collectSyscalls("~")];
     const summaryFile = join(tempDir, "calls");
-    const program = [process.execPath, join(repoRoot, "dist", "bin", "zabra.js"), "--port", "0"];
-    const server = await ServerProcess.start(["strace", "-D", "-f", "-c", "-o", summaryFile, ...program], {
+    const program = [process.execPath, zabraBin, "--port", "0"];
+    const server = await ServerCommand.start(["strace", "-D", "-f", "-c", "-o", summaryFile, ...program], {
       cwd: tempDir,
     });
     await server.write("/a", "data");

@@ -2,14 +2,13 @@ import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { repoRoot } from "../../harness/paths.ts";
 
 /*
  * Reproduces the image from deploy/Dockerfile as a directory, and runs containers from it with
  * bubblewrap.
  */
 
-export const repoRoot = fileURLToPath(new URL("../../..", import.meta.url));
 export const deployDir = join(repoRoot, "deploy");
 
 /** Returns the environment variables that the Dockerfile sets. */

@@ -15,7 +15,7 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { repoRoot } from "./image.ts";
+import { repoRoot } from "../../harness/paths.ts";
 
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-manual-"));
 const hostRoot = join(tempDir, "root");

@@ -11,13 +11,13 @@
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { connect, NoAuthError } from "../../../src/client/node/nodeClient.ts";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
-import { sleep } from "../../faults/ensemble/members.ts";
 import { enterNamespace } from "../../harness/networkNamespaces.ts";
 import type { Pod } from "./pod.ts";
-import { scheduleKill, killTargets, type KillOptions } from "./scalingFaults.ts";
+import { killTargets, scheduleKill, type KillOptions } from "./scalingFaults.ts";
 import { SimulatedCluster, waitUntil } from "./simulatedCluster.ts";
 import { WriteLoad } from "./writeLoad.ts";
 

@@ -5,11 +5,10 @@
 //   npx tsx compat/deployments/deploy/scripts.ts <directory> --record    also saves ZooKeeper's results for `npm test`
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { printTotals } from "../../../test/harness/results.ts";
 import { runScriptSteps } from "../../../test/harness/scriptSteps.ts";
+import { repoRoot } from "../../harness/paths.ts";
 
-const repoRoot = fileURLToPath(new URL("../../..", import.meta.url));
 const [releaseDir = "", option] = process.argv.slice(2);
 if (!existsSync(join(releaseDir, "bin", "zkEnv.sh"))) {
   process.stdout.write(

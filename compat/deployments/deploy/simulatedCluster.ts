@@ -1,8 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { createWaiter } from "../../../test/harness/poll.ts";
 import { TcpProxy } from "../../../test/harness/tcpProxy.ts";
-import { sleep } from "../../faults/ensemble/members.ts";
 import { HostsFile, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { ApiServer } from "./apiServer.ts";
 import { createImage } from "./image.ts";

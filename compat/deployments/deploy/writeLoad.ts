@@ -1,5 +1,5 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect, ConnectionLossError, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
-import { sleep } from "../../faults/ensemble/members.ts";
 import type { Pod } from "./pod.ts";
 import { waitUntil } from "./simulatedCluster.ts";
 

@@ -2,17 +2,17 @@
 //
 //   npx tsx compat/deployments/kerberos/check.ts [substring of a check name]
 import { execFile, execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { startServer } from "../../../src/index.ts";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { check as checkAny, finishAndExit } from "../../../test/harness/results.ts";
-import { ManagedServer, type LaunchOptions } from "../../faults/data-directories/managedServer.ts";
-import { EnsembleMember, sleep } from "../../faults/ensemble/members.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { startStandalone, type Server, type ServerOptions } from "../../harness/server.ts";
 import { checkNoNativeLeak } from "./memoryLeak.ts";
 import { Realm, realmName } from "./realm.ts";
 import { checkKeyRotation, checkTicketRenewal } from "./tickets.ts";
@@ -78,12 +78,12 @@ let serverCount = 0;
 /** Runs `action` against a server that authenticates clients with Kerberos. */
 async function withServer(
   kind: string,
-  options: LaunchOptions,
-  action: (server: ManagedServer) => Promise<void>,
+  options: ServerOptions,
+  action: (server: Server) => Promise<void>,
 ): Promise<void> {
   const serverDir = join(dir, `server-${++serverCount}`);
-  mkdirSync(serverDir);
-  const server = await ManagedServer.start(kind, serverDir, {
+  const server = await startStandalone(kind, {
+    dir: serverDir,
     ...options,
     settings: { ...providerSettings, ...options.settings },
     props: [...defaultSystemProperties, ...(options.props ?? [])],
@@ -110,7 +110,7 @@ async function runJavaClient(server: { readonly port: number }, ...args: string[
 
 const modulesDir = execFileSync(join(scriptDir, "modules"), { encoding: "utf8" }).trim();
 
-async function runKazooClient(server: ManagedServer, path: string): Promise<string> {
+async function runKazooClient(server: Server, path: string): Promise<string> {
   const pythonEnvDir = execFileSync(join(clientsDir, "python", "environment"), { encoding: "utf8" }).trim();
   const [sitePackages] = execFileSync("find", [pythonEnvDir, "-name", "site-packages"], {
     encoding: "utf8",
@@ -125,7 +125,7 @@ async function runKazooClient(server: ManagedServer, path: string): Promise<stri
   return (await execFileAsync("/usr/bin/python3", args, { env, timeout: 60_000 })).stdout;
 }
 
-async function runCClient(server: ManagedServer, path: string): Promise<string> {
+async function runCClient(server: Server, path: string): Promise<string> {
   const libraryDir = execFileSync(join(clientsDir, "c", "library"), { encoding: "utf8" }).trim();
   const program = join(dir, "login");
   const compilerFlags = [
@@ -244,27 +244,27 @@ const quorumSaslSettings = {
  */
 async function withMembers(
   kinds: readonly string[],
-  action: (members: readonly EnsembleMember[], settings: Readonly<Record<string, string>>) => Promise<void>,
+  action: (ensemble: Ensemble) => Promise<void>,
 ): Promise<void> {
-  const parentDir = join(dir, `members-${++serverCount}`);
-  const members = kinds.map((kind, i) => new EnsembleMember(parentDir, i + 1, kind));
-  const settings: Record<string, string> = { ...quorumSaslSettings };
-  for (const { sid } of members)
-    settings[`server.${sid}`] = `localhost:${await findFreePort()}:${await findFreePort()}`;
+  const ensemble = await Ensemble.create(kinds, {
+    dir: join(dir, `members-${++serverCount}`),
+    getHostname: () => "localhost",
+    settings: quorumSaslSettings,
+    props: defaultSystemProperties,
+  });
   try {
-    await action(members, settings);
+    await action(ensemble);
   } finally {
-    for (const member of members) await member.server?.kill();
+    await ensemble.kill();
   }
 }
 
 async function launch(
-  member: EnsembleMember,
+  member: Member,
   settings: Readonly<Record<string, string>>,
   systemProperties = defaultSystemProperties,
 ): Promise<void> {
-  rmSync(join(member.dir, "zoo.cfg"), { force: true });
-  await member.prepare(settings);
+  member.configure(settings);
   member.props = systemProperties;
   await member.launch();
 }
@@ -274,15 +274,16 @@ for (const kinds of [
   ["zabra", "apache"],
 ])
   await check(`members: ${kinds.join(" follows ")} with Kerberos quorum authentication`, () =>
-    withMembers(kinds, async (members, settings) => {
-      for (const member of members) await launch(member, settings);
-      await Promise.all(members.map((member) => member.waitUntilServing()));
+    withMembers(kinds, async (ensemble) => {
+      const { members } = ensemble;
+      await ensemble.start();
       assertMatches(await members[1].getMode(), /^leader$/);
     }),
   );
 
 await check("members: the Kerberos example in docs/securing.md forms an ensemble", () =>
-  withMembers(["zabra", "zabra"], async (members, settings) => {
+  withMembers(["zabra", "zabra"], async (ensemble) => {
+    const { members } = ensemble;
     const [, kerberosSection] = readFileSync(join(scriptDir, "../../../docs/securing.md"), "utf8").split(
       "\n## Kerberos\n",
     );
@@ -300,9 +301,8 @@ await check("members: the Kerberos example in docs/securing.md forms an ensemble
       Array.from(lines.matchAll(/^(.*)=(.*)$/gm), ([, key, value]) => [key, value]),
     );
     const args = [`-Djava.security.auth.login.config=${file}`, `-Djava.security.krb5.conf=${realm.config}`];
-    for (const member of members)
-      await launch(member, { ...settings, ...documentedSettings, ...providerSettings }, args);
-    await Promise.all(members.map((member) => member.waitUntilServing()));
+    for (const member of members) await launch(member, { ...documentedSettings, ...providerSettings }, args);
+    await ensemble.waitUntilServing();
     assertMatches(await runJavaClient(members[0], "App"), /^sasl:app$/m);
   }),
 );
@@ -314,35 +314,36 @@ const { port: unresponsivePort } = unresponsiveKdc.address() as AddressInfo;
 const unresponsiveConfig = realm.writeConfigForKdc("silent.conf", `127.0.0.1:${unresponsivePort}`);
 
 /** Waits until any of the members logs a line that matches `pattern`. */
-async function waitForLog(members: readonly EnsembleMember[], pattern: RegExp): Promise<void> {
+async function waitForLog(members: readonly Member[], pattern: RegExp): Promise<void> {
   for (let i = 0; i < 300; i++) {
-    if (members.some((member) => pattern.test(member.server?.readLog() ?? ""))) return;
+    if (members.some((member) => pattern.test(member.readLog()))) return;
     await sleep(100);
   }
-  throw new Error(`no server logged ${String(pattern)}:\n${members.at(-1)?.server?.tail()}`);
+  throw new Error(`no server logged ${String(pattern)}:\n${members.at(-1)?.process.tail()}`);
 }
 
 await check("members: the log explains why a member cannot authenticate", () =>
-  withMembers(["zabra", "zabra", "zabra"], async (members, settings) => {
+  withMembers(["zabra", "zabra", "zabra"], async (ensemble) => {
+    const { members } = ensemble;
     const [first, second, third] = members;
-    for (const member of [first, second]) await launch(member, settings);
-    await Promise.all([first.waitUntilServing(), second.waitUntilServing()]);
-    await launch(third, { ...settings, "quorum.auth.learner.saslLoginContext": "Stranger" });
+    await ensemble.start([first, second]);
+    await launch(third, { "quorum.auth.learner.saslLoginContext": "Stranger" });
     await waitForLog(
       [first, second],
       /zkquorum\/stranger@ZABRA\.TEST is not an ensemble member: its host does not match any server\.N line/,
     );
-    await third.server?.kill();
-    await launch(third, settings, getSystemProperties(unresponsiveConfig));
+    await third.kill();
+    await launch(third, {}, getSystemProperties(unresponsiveConfig));
     await waitForLog(
       [third],
       /cannot obtain a ticket for zkquorum\/localhost@ZABRA\.TEST: the KDC is not responding/,
     );
     // The thread that is waiting for the KDC must not delay shutdown.
     const startMs = Date.now();
-    assertMatches((await third.server?.stop()) ?? "", /exit code 0/);
+    await third.stop();
+    assertMatches(third.process.exitStatus, /exit code 0/);
     if (Date.now() - startMs > 5000) throw new Error(`shutdown took ${Date.now() - startMs} ms`);
-    assertMatches(await third.getMode(), /^none$/);
+    assertMatches(await third.getMode(), /^unreachable$/);
   }),
 );
 

@@ -1,8 +1,8 @@
 import { rmSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { GssResult, GssStep } from "../../../src/core/auth/sasl/gssapi.ts";
 import { GssAuthenticator } from "../../../src/node/gss/authenticator.ts";
 import { buildKerberosEnv } from "../../../src/server/kerberos/krb5ConfAndReplayCache.ts";
-import { sleep } from "../../faults/ensemble/members.ts";
 import { realmName, type Realm } from "./realm.ts";
 
 const lifetimeSeconds = 3;

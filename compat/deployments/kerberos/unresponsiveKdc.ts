@@ -4,10 +4,8 @@ import { join } from "node:path";
 import { startServer } from "../../../src/index.ts";
 import { QuorumSasl } from "../../../src/server/peers/quorumDigestMd5.ts";
 import { createQuorumKerberos } from "../../../src/server/peers/quorumKerberos.ts";
-import { encodeCreateBody, RawClient } from "../../../test/harness/rawClient.ts";
+import { RawClient } from "../../../test/harness/rawClient.ts";
 
-const createOpCode = 1;
-const pingOpCode = 11;
 const writeCount = 200;
 /**
  * Maximum write latency. fdatasync takes up to 60 ms on a busy machine, whereas a write stuck behind a KDC
@@ -99,9 +97,8 @@ async function measureMaxLatency(port: number): Promise<number> {
     if (!(await client.connect(30_000))) throw new Error("failed to establish a session");
     for (let i = 1; i <= writeCount; i++) {
       const startMs = performance.now();
-      const { err } = await client.request(i, createOpCode, encodeCreateBody(`/n${i}`));
-      if (err !== 0) throw new Error(`write failed with error ${err}`);
-      await client.request(-2, pingOpCode);
+      await client.create(`/n${i}`);
+      await client.ping();
       maxLatencyMs = Math.max(maxLatencyMs, Math.ceil(performance.now() - startMs));
     }
   } finally {

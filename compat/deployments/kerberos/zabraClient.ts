@@ -2,17 +2,16 @@ import { deepStrictEqual, match, ok, rejects } from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectOptions, ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { TcpProxy } from "../../../test/harness/tcpProxy.ts";
+import { zabraBin } from "../../harness/paths.ts";
 import { CliProcess } from "../../tools/console/cliProcess.ts";
-import { sleep } from "../../faults/ensemble/members.ts";
 import { realmName, type Realm } from "./realm.ts";
 
 /* Kerberos authentication checks for the built client library and `zabra shell`. */
 
-const zabraBin = fileURLToPath(new URL("../../../dist/bin/zabra.js", import.meta.url));
 const { connect }: typeof import("../../../src/client/node/nodeClient.ts") = createRequire(import.meta.url)(
   "../../../dist/package/client.js",
 );

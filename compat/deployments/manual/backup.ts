@@ -19,9 +19,10 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { ServerProcess } from "../binary/serverProcess.ts";
 import { enterNamespace } from "../../harness/networkNamespaces.ts";
-import { readExamples, root, type Example } from "./commands.ts";
+import { zabraBin } from "../../harness/paths.ts";
+import { ServerCommand } from "../../harness/serverCommand.ts";
+import { readExamples, type Example } from "./commands.ts";
 import { runScript, waitForAdminServer } from "./shell.ts";
 
 /** The setup and the assertions for one example. */
@@ -36,7 +37,7 @@ interface Step {
 enterNamespace();
 const dir = mkdtempSync(join(tmpdir(), "zabra-backup-guide-"));
 mkdirSync(join(dir, "bin"));
-symlinkSync(join(root, "dist", "bin", "zabra.js"), join(dir, "bin", "zabra"));
+symlinkSync(zabraBin, join(dir, "bin", "zabra"));
 const context = { cwd: dir, env: { ...process.env, PATH: `${join(dir, "bin")}:${process.env["PATH"]}` } };
 const superHash = createHash("sha1").update("super:secret").digest("base64");
 writeFileSync(
@@ -47,8 +48,8 @@ writeFileSync(
 const variablesFile = join(dir, "variables.sh");
 writeFileSync(variablesFile, "");
 
-async function startServer(): Promise<ServerProcess> {
-  const started = await ServerProcess.start(["zabra", "zoo.cfg"], context);
+async function startServer(): Promise<ServerCommand> {
+  const started = await ServerCommand.start(["zabra", "zoo.cfg"], context);
   await waitForAdminServer("localhost", context);
   return started;
 }

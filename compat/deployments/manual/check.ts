@@ -11,7 +11,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { enterNamespace } from "../../harness/networkNamespaces.ts";
-import { readCodeBlocks, readCommands, root, type ManualCommand } from "./commands.ts";
+import { repoRoot, zabraBin } from "../../harness/paths.ts";
+import { readCodeBlocks, readCommands, type ManualCommand } from "./commands.ts";
 import { checkSecurityGuide } from "./securing.ts";
 import { waitForAdminServer } from "./shell.ts";
 import { isForegroundCommand, Terminal } from "./terminal.ts";
@@ -45,8 +46,10 @@ enterNamespace();
 const dir = mkdtempSync(join(tmpdir(), "zabra-manual-"));
 const binDir = join(dir, "bin");
 mkdirSync(binDir);
-symlinkSync(join(root, "dist", "bin", "zabra.js"), join(binDir, "zabra"));
-const pythonEnv = execFileSync(join(root, "compat/clients/python/environment"), { encoding: "utf8" }).trim();
+symlinkSync(zabraBin, join(binDir, "zabra"));
+const pythonEnv = execFileSync(join(repoRoot, "compat/clients/python/environment"), {
+  encoding: "utf8",
+}).trim();
 const env = { ...process.env, PATH: `${binDir}:${pythonEnv}/bin:${process.env["PATH"]}` };
 // Makes curl fail on an HTTP error even if an example omits -f.
 writeFileSync(join(dir, ".curlrc"), "fail\n");
@@ -89,7 +92,7 @@ async function checkCheckoutPage(
 ): Promise<void> {
   const terminal = openTerminal(page.replaceAll("/", "-"));
   for (const name of ["dist", "compat", "node_modules", "package.json", "scripts"])
-    symlinkSync(join(root, name), join(terminal.cwd, name));
+    symlinkSync(join(repoRoot, name), join(terminal.cwd, name));
   const commands = listCommands(page);
   // A server command in the prose is an alternative to the one that the page's other examples rely on.
   const alternatives = commands.filter(({ text, isInline }) => isInline && isForegroundCommand(text));

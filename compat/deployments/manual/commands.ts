@@ -1,8 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-
-export const root = fileURLToPath(new URL("../../..", import.meta.url));
+import { repoRoot } from "../../harness/paths.ts";
 
 /** A command that a manual page instructs the reader to run. */
 export interface ManualCommand {
@@ -27,7 +25,7 @@ const incompleteCommandPattern = /<[\w .]+>|\[\w+\]|…|^(?:zabra|curl|systemctl
 
 /** Returns the contents of each code block in the given language, in page order. */
 export function readCodeBlocks(page: string, language: string): string[] {
-  const text = readFileSync(join(root, page), "utf8");
+  const text = readFileSync(join(repoRoot, page), "utf8");
   const matches = text.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, "gm"));
   return Array.from(matches, ([, block]) => block);
 }
@@ -51,7 +49,7 @@ export function readCommands(page: string): ManualCommand[] {
   const commands: ManualCommand[] = [];
   let language: string | null = null;
   let pendingCommand = "";
-  for (const [index, text] of readFileSync(join(root, page), "utf8").split("\n").entries()) {
+  for (const [index, text] of readFileSync(join(repoRoot, page), "utf8").split("\n").entries()) {
     const addCommand = (command: string): void =>
       void commands.push({ page, line: index + 1, text: command, isInline: language === null });
     const fenceMatch = /^```(\w*)/.exec(text);
@@ -81,7 +79,7 @@ export interface Example {
 
 /** Returns a page's code blocks that specify a language, in page order. */
 export function readExamples(page: string): Example[] {
-  const text = readFileSync(join(root, page), "utf8");
+  const text = readFileSync(join(repoRoot, page), "utf8");
   return Array.from(text.matchAll(/^```(\w+)\n([^]*?)^```$/gm), ({ 1: language, 2: block, index }) => {
     const precedingText = text.slice(0, index).trimEnd();
     const paragraph = precedingText.slice(precedingText.lastIndexOf("\n\n"));

@@ -9,24 +9,23 @@
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "../../../src/client/node/nodeClient.ts";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { check, finishAndExit, totals } from "../../../test/harness/results.ts";
-import { dumpTree, superUser } from "../../faults/data-directories/dumpTree.ts";
-import { compareNodes, sharedHistoryOptions } from "../../comparisons/diff/endState.ts";
-import { EnsembleMember, sleep, withTimeout } from "../../faults/ensemble/members.ts";
-import { ThirdPartyClient } from "../../faults/ensemble/thirdPartyClient.ts";
-import { root } from "./commands.ts";
+import { compareNodes, sharedHistoryOptions } from "../../harness/compareTrees.ts";
+import { dumpTree } from "../../harness/dumpTree.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { withTimeout } from "../../harness/load.ts";
+import { getLauncher, repoRoot, zabraBin } from "../../harness/paths.ts";
+import { superUserSettings } from "../../harness/server.ts";
+import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
 import { runScript } from "./shell.ts";
 
 const guidePath = "docs/migrating.md";
 const exampleAddresses = "zk1:2181,zk2:2181,zk3:2181";
-const apacheLauncher = join(root, "compat/launch/apache");
-const superDigest = `super:${createHash("sha1").update(superUser).digest("base64")}`;
+const apacheLauncher = getLauncher("apache");
 
 /**
  * Starts ZooKeeper in the background with -Djute.maxbuffer and -Dfile.encoding, so that the comparison reports
@@ -45,7 +44,7 @@ printf %s $! >"$home/data/zookeeper_server.pid"
 
 /** Returns the guide's shell blocks, including those in lists, by the heading of their section. */
 function readShellBlocks(): Map<string, string[]> {
-  const sections = readFileSync(join(root, guidePath), "utf8").split(/^## /m);
+  const sections = readFileSync(join(repoRoot, guidePath), "utf8").split(/^## /m);
   return new Map(
     sections.map((section) => [
       section.split("\n")[0],
@@ -72,8 +71,19 @@ const [statusBlock, doctorBlock] = getBlocks("Migrate an ensemble");
 const [hashBlock] = getBlocks("Special cases");
 
 execFileSync(apacheLauncher, ["--fetch"], { stdio: "inherit" });
-const dir = mkdtempSync(join(tmpdir(), "zabra-migrating-"));
-const members = [1, 2, 3].map((sid) => new EnsembleMember(dir, sid, "apache"));
+const ensemble = await Ensemble.create(["apache", "apache", "apache"], {
+  profile: "plain",
+  hasAdminServer: true,
+  settings: {
+    tickTime: 1000,
+    syncLimit: 10,
+    preAllocSize: 64,
+    "4lw.commands.whitelist": undefined,
+    "admin.enableServer": undefined,
+    ...superUserSettings,
+  },
+});
+const { dir, members } = ensemble;
 const sessionClient = new ThirdPartyClient(members, 20_000);
 const env = installZabra(join(dir, "npm"));
 /** The znodes that have been created so far. Each has its own path as its data. */
@@ -82,52 +92,28 @@ const createdPaths: string[] = [];
 /** Links the checkout into an npm prefix, like `npm install -g`. Returns an environment that uses it. */
 function installZabra(prefix: string): NodeJS.ProcessEnv {
   for (const name of ["bin", "lib/node_modules"]) mkdirSync(join(prefix, name), { recursive: true });
-  symlinkSync(root, join(prefix, "lib/node_modules/zabra"));
-  symlinkSync(join(root, "dist/bin/zabra.js"), join(prefix, "bin/zabra"));
+  symlinkSync(repoRoot, join(prefix, "lib/node_modules/zabra"));
+  symlinkSync(zabraBin, join(prefix, "bin/zabra"));
   return { ...process.env, npm_config_prefix: prefix, PATH: `${prefix}/bin:${process.env["PATH"]}` };
 }
 
 /** Creates a ZooKeeper installation for each member, and starts the ensemble. */
 async function startApacheEnsemble(): Promise<void> {
-  const serverLines: string[] = [];
-  for (const { sid } of members)
-    serverLines.push(`server.${sid}=127.0.0.1:${await findFreePort()}:${await findFreePort()}`);
   for (const member of members) {
-    await member.prepare({});
-    const lines = [
-      `dataDir=${member.dir}/data\ndataLogDir=${member.dir}/datalog`,
-      `clientPort=${member.port}\nclientPortAddress=127.0.0.1`,
-      `admin.serverPort=${await findFreePort()}\nadmin.serverAddress=127.0.0.1`,
-      "tickTime=1000\ninitLimit=20\nsyncLimit=10\npreAllocSize=64",
-      `DigestAuthenticationProvider.superDigest=${superDigest}`,
-      ...serverLines,
-    ];
+    member.configure({ dataLogDir: join(member.dir, "datalog") });
     for (const name of ["bin", "conf"]) mkdirSync(join(member.dir, name));
-    writeFileSync(join(member.dir, "conf/zoo.cfg"), `${lines.join("\n")}\n`);
+    renameSync(member.configFile, join(member.dir, "conf/zoo.cfg"));
     writeFileSync(join(member.dir, "bin/zkServer.sh"), apacheStartScript, { mode: 0o755 });
     await runScript("bin/zkServer.sh start", { cwd: member.dir, env });
   }
-  await findLeader();
-}
-
-/** Waits until all members are serving, and returns the leader. */
-async function findLeader(): Promise<EnsembleMember> {
-  for (const deadlineMs = performance.now() + 60_000; performance.now() < deadlineMs; await sleep(100)) {
-    const modes = await Promise.all(members.map((member) => member.getMode()));
-    if (!modes.includes("none") && modes.includes("leader")) return members[modes.indexOf("leader")];
-  }
-  throw new Error("the ensemble has no leader, or a member is not serving");
-}
-
-function getConnectString(): string {
-  return members.map(({ port }) => `127.0.0.1:${port}`).join();
+  await ensemble.waitUntilFormed();
 }
 
 /** Runs a block in a member's shell, after the guide's variables have been set to that member's paths. */
-function runBlock(member: EnsembleMember, block: string): Promise<string> {
+function runBlock(member: Member, block: string): Promise<string> {
   const paths: Readonly<Record<string, string>> = {
     ZK_HOME: member.dir,
-    DATA_DIR: join(member.dir, "data"),
+    DATA_DIR: member.dataDir,
     DATA_LOG_DIR: join(member.dir, "datalog"),
     BACKUP_DIR: join(member.dir, "backups"),
   };
@@ -137,11 +123,14 @@ function runBlock(member: EnsembleMember, block: string): Promise<string> {
   });
   pendingBlocks.delete(variablesBlock);
   pendingBlocks.delete(block);
-  return runScript(variables + block.replace(exampleAddresses, getConnectString()), { cwd: dir, env });
+  return runScript(variables + block.replace(exampleAddresses, ensemble.getConnectString()), {
+    cwd: dir,
+    env,
+  });
 }
 
 /** Returns the process in a member's PID file, or null if it is not running. */
-function findServerProcess(member: EnsembleMember): { pid: number; commandLine: string } | null {
+function findServerProcess(member: Member): { pid: number; commandLine: string } | null {
   const pidFile = join(member.dir, "data/zookeeper_server.pid");
   const pid = existsSync(pidFile) ? Number(readFileSync(pidFile, "utf8")) : 0;
   const commandLine = existsSync(`/proc/${pid}`) ? readFileSync(`/proc/${pid}/cmdline`, "utf8") : "";
@@ -149,7 +138,7 @@ function findServerProcess(member: EnsembleMember): { pid: number; commandLine: 
 }
 
 /** Writes through `member`, then checks that all members have the same tree with every write so far. */
-async function writeAndVerify(member: EnsembleMember): Promise<void> {
+async function writeAndVerify(member: Member): Promise<void> {
   const zk = await connect(`127.0.0.1:${member.port}`, { auth: [{ scheme: "digest", auth: "app:secret" }] });
   try {
     const path = `/written-${createdPaths.length}`;
@@ -166,7 +155,7 @@ async function writeAndVerify(member: EnsembleMember): Promise<void> {
 }
 
 /** Checks that the comparison reports the guide's two errors, and passes after the guide's remedy. */
-async function compareSettings(member: EnsembleMember): Promise<void> {
+async function compareSettings(member: Member): Promise<void> {
   const output = await runBlock(member, compareBlock).catch(String);
   expect(output).to.include("exit code 2");
   expect(output).to.include("error: jute.maxbuffer differs: Apache ZooKeeper uses 4194304 (");
@@ -183,13 +172,13 @@ async function runStep(name: string, run: () => Promise<void>): Promise<void> {
 
 /** Runs a section's commands on each member, the leader last, and expects `program` to serve afterward. */
 async function replaceServers(heading: string, program: "zabra" | "java"): Promise<void> {
-  const leader = totals.failed === 0 ? await findLeader() : members[0];
+  const leader = totals.failed === 0 ? await ensemble.waitUntilFormed() : members[0];
   for (const member of [...members.filter((other) => other !== leader), leader])
     await runStep(`"${heading}" on server ${member.sid}`, async () => {
       await sessionClient.assertSurvives(async () => {
         await sessionClient.moveTo(member);
         for (const block of getBlocks(heading)) await runBlock(member, block);
-        expect(await member.getMode(), "mode after the last step").to.not.equal("none");
+        expect(await member.getMode(), "mode after the last step").to.be.oneOf(["leader", "follower"]);
         expect(await runBlock(member, doctorBlock)).to.include("is healthy, with 3 of 3 servers responding");
         await sessionClient.moveTo(member);
       });

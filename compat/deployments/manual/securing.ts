@@ -2,9 +2,10 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { check } from "../../../test/harness/results.ts";
-import { ServerProcess } from "../binary/serverProcess.ts";
 import { HostsFile, SimulatedHosts } from "../../harness/networkNamespaces.ts";
-import { readExamples, root, type Example } from "./commands.ts";
+import { repoRoot } from "../../harness/paths.ts";
+import { ServerCommand } from "../../harness/serverCommand.ts";
+import { readExamples, type Example } from "./commands.ts";
 import { runScript, waitForAdminServer } from "./shell.ts";
 
 const guidePath = "docs/securing.md";
@@ -18,7 +19,7 @@ class ExampleEnsemble {
   readonly #dir: string;
   readonly #env: NodeJS.ProcessEnv;
   readonly #hosts = new SimulatedHosts(serverIds);
-  #processes: ServerProcess[] = [];
+  #processes: ServerCommand[] = [];
   #needsRestart = true;
 
   constructor(dir: string, env: NodeJS.ProcessEnv) {
@@ -59,7 +60,7 @@ class ExampleEnsemble {
     await this.stop();
     this.#processes = await Promise.all(
       serverIds.map((serverId) =>
-        ServerProcess.start([...this.#hosts.getCommandPrefix(serverId), "zabra", "zoo.cfg"], {
+        ServerCommand.start([...this.#hosts.getCommandPrefix(serverId), "zabra", "zoo.cfg"], {
           cwd: this.getServerDir(serverId),
           env: this.#env,
         }),
@@ -79,7 +80,7 @@ class ExampleEnsemble {
  * Installs the ZooKeeper CLI as `zkCli.sh`. Like the real script, it reads JVM options from the environment.
  */
 function installZkCli(binDir: string): void {
-  const jarsDir = execFileSync(join(root, "compat/clients/java/client-jars"), ["3.9.6"], {
+  const jarsDir = execFileSync(join(repoRoot, "compat/clients/java/client-jars"), ["3.9.6"], {
     encoding: "utf8",
   }).trim();
   const javaCommand = "java -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error";

@@ -5,13 +5,12 @@ import { execFileSync, type ExecFileSyncOptions } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { fetchNode, hostPlatform } from "../../../scripts/nodeBinary.mjs";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { ServerProcess } from "../binary/serverProcess.ts";
+import { repoRoot } from "../../harness/paths.ts";
+import { ServerCommand } from "../../harness/serverCommand.ts";
 
-const root = fileURLToPath(new URL("../../..", import.meta.url));
-const cacheDir = join(root, "node_modules", ".cache", "zabra");
+const cacheDir = join(repoRoot, "node_modules", ".cache", "zabra");
 const dir = realpathSync(mkdtempSync(join(tmpdir(), "zabra-managers-")));
 const toolsDir = join(cacheDir, "managers");
 const getToolPath = (...path: string[]): string => join(toolsDir, "node_modules", ...path);
@@ -101,16 +100,16 @@ async function checkDataSurvivesRestart(
   command: readonly string[],
   spawnOptions: { cwd: string; env: NodeJS.ProcessEnv },
 ): Promise<void> {
-  const firstRun = await ServerProcess.start(command, spawnOptions);
+  const firstRun = await ServerCommand.start(command, spawnOptions);
   await firstRun.write("/kept", "over a restart");
   await stopAndAssertCleanExit(firstRun);
-  const secondRun = await ServerProcess.start(command, spawnOptions);
+  const secondRun = await ServerCommand.start(command, spawnOptions);
   const actual = await secondRun.read("/kept");
   await stopAndAssertCleanExit(secondRun);
   if (actual !== "over a restart") throw new Error(`unexpected data after the restart: ${actual}`);
 }
 
-async function stopAndAssertCleanExit(server: ServerProcess): Promise<void> {
+async function stopAndAssertCleanExit(server: ServerCommand): Promise<void> {
   const code = await server.stop();
   if (code !== 0) throw new Error(`the server exited with code ${code}`);
 }
@@ -138,7 +137,7 @@ async function checkManager(name: string, tarball: string): Promise<void> {
       checkDataSurvivesRestart(["node", "embed.js", getDataDir("embedded")], spawnOptions),
     );
     await check(`${name}, Node ${version}: embeds an in-memory server`, async () => {
-      const server = await ServerProcess.start(["node", "embed.js"], spawnOptions);
+      const server = await ServerCommand.start(["node", "embed.js"], spawnOptions);
       await server.write("/a", "b");
       await stopAndAssertCleanExit(server);
     });
@@ -147,7 +146,10 @@ async function checkManager(name: string, tarball: string): Promise<void> {
 
 const packages = Object.entries(toolVersions).map(([name, version]) => `${name}@${version}`);
 run(["npm", "install", "--prefix", toolsDir, "--ignore-scripts", "--force", "--no-save", ...packages], {});
-const tarball = join(dir, run(["npm", "pack", "--silent", "--pack-destination", dir], { cwd: root }).trim());
+const tarball = join(
+  dir,
+  run(["npm", "pack", "--silent", "--pack-destination", dir], { cwd: repoRoot }).trim(),
+);
 const selectedManagers = process.argv.slice(2);
 for (const name of selectedManagers.length > 0 ? selectedManagers : Object.keys(packageManagers))
   await checkManager(name, tarball);

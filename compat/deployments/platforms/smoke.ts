@@ -4,15 +4,15 @@ import { spawnSync, type SpawnSyncOptions } from "node:child_process";
 import { existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { fetchNode, hostPlatform } from "../../../scripts/nodeBinary.mjs";
 import { getErrorMessage } from "../../../src/util/errorInspection.ts";
+import { repoRoot } from "../../harness/paths.ts";
 import { getCacheDir, skipIfNeeded } from "../containers/commands.ts";
 
 const scenarioScript = "compat/deployments/platforms/scenario.ts";
 const arm64Root = "/usr/aarch64-linux-gnu";
 const spawnOptions: SpawnSyncOptions = {
-  cwd: fileURLToPath(new URL("../../..", import.meta.url)),
+  cwd: repoRoot,
   timeout: 900_000,
   killSignal: "SIGKILL",
 };

@@ -8,25 +8,20 @@
  *   npm run loop:kill -- [--seconds 60] [--rounds N] [--seed N]
  *   npm run loop:folders -- [--seconds 60] [--rounds N] [--seed N] [--server-a zabra] [--server-b apache]
  */
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { fail, printTotals, recordResult, totals } from "../../../test/harness/results.ts";
-import { compareNodes, sharedHistoryOptions } from "../../comparisons/diff/endState.ts";
-import { assertNoDigestMismatch } from "./digestCheck.ts";
-import { dumpTree, type TreeDump } from "./dumpTree.ts";
-import { ManagedServer, type LaunchOptions } from "./managedServer.ts";
-import {
-  createSeededRandom,
-  generateRoundSettings,
-  moveLogs,
-  toLaunchOptions,
-  type RoundSettings,
-} from "./roundSettings.ts";
+import { compareNodes, sharedHistoryOptions } from "../../harness/compareTrees.ts";
+import { assertNoDigestMismatch } from "../../harness/digests.ts";
+import { dumpTree, type TreeDump } from "../../harness/dumpTree.ts";
+import { createSeededRandom } from "../../harness/load.ts";
+import { createStandalone, startStandalone, type Server, type ServerOptions } from "../../harness/server.ts";
+import { verifyWriter, Writer } from "../../harness/writer.ts";
+import { generateRoundSettings, moveLogs, toLaunchOptions, type RoundSettings } from "./roundSettings.ts";
 import { diffSessions, dumpSessions, type SessionDump } from "./sessionDump.ts";
-import { verifyWriter } from "./verify.ts";
-import { Writer } from "./writer.ts";
 
 const { values } = parseArgs({
   options: {
@@ -48,7 +43,6 @@ const seed = Number(values.seed);
 const random = createSeededRandom(seed);
 
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-loop-"));
-mkdirSync(join(tempDir, "data"));
 const writers = ["a", "b", "c", "d"].map((name) => new Writer(name, random));
 /** Paths of ephemeral znodes whose sessions have been closed. */
 const closedSessionPaths: string[] = [];
@@ -57,9 +51,13 @@ async function runRound(roundNumber: number, settings: RoundSettings): Promise<v
   const name = implementations[roundNumber % implementations.length];
   const options = toLaunchOptions(settings, tempDir);
   moveLogs(tempDir, settings.hasSeparateLogDir);
-  if (settings.killDuringStartupMs !== null)
-    await ManagedServer.startAndKill(name, tempDir, settings.killDuringStartupMs, options);
-  const server = await ManagedServer.start(name, tempDir, options);
+  if (settings.killDuringStartupMs !== null) {
+    const doomedServer = await createStandalone(name, { ...options, dir: tempDir });
+    await doomedServer.launch();
+    await sleep(settings.killDuringStartupMs);
+    await doomedServer.kill();
+  }
+  const server = await startStandalone(name, { ...options, dir: tempDir });
   try {
     for (const writer of writers) await writer.connect(server.port);
     await dumpAndVerify(server);
@@ -70,7 +68,7 @@ async function runRound(roundNumber: number, settings: RoundSettings): Promise<v
     );
     await new Promise((resolve) => setTimeout(resolve, settings.killAfterMs));
     await assertNoDigestMismatch(server);
-    await (settings.signal === "SIGTERM" ? server.stop() : server.kill());
+    await server.stop(settings.signal);
     await Promise.all(writePromises);
     if (failures.length > 0) throw failures[0];
     closedSessionPaths.push(closedSessionPath);
@@ -84,12 +82,12 @@ async function runRound(roundNumber: number, settings: RoundSettings): Promise<v
  * Dumps the tree and verifies that it contains every writer's acknowledged writes and that only the writers'
  * sessions exist.
  */
-async function dumpAndVerify(server: ManagedServer): Promise<TreeDump> {
+async function dumpAndVerify(server: Server): Promise<TreeDump> {
   const { sessions } = await dumpSessions(server.port);
   const expectedSessions = writers.map((writer) => `0x${BigInt.asUintN(64, writer.sessionId).toString(16)}`);
   if (sessions.join() !== expectedSessions.sort().join())
     throw new Error(
-      `${server.name} has sessions ${sessions.join(" ")}, expected ${expectedSessions.join(" ")}`,
+      `${server.kind} has sessions ${sessions.join(" ")}, expected ${expectedSessions.join(" ")}`,
     );
   const dump = await dumpTree(server.port);
   for (const writer of writers) verifyWriter(writer, dump.nodes, dump.zxid);
@@ -103,11 +101,11 @@ async function dumpAndVerify(server: ManagedServer): Promise<TreeDump> {
  * Starts each implementation on the data directory left by the crash and checks that both load the same
  * state.
  */
-async function compareTrees(options: LaunchOptions): Promise<void> {
+async function compareTrees(options: ServerOptions): Promise<void> {
   const treeDumps: TreeDump[] = [];
   const sessionDumps: SessionDump[] = [];
   for (const name of implementations) {
-    const server = await ManagedServer.start(name, tempDir, options);
+    const server = await startStandalone(name, { ...options, dir: tempDir });
     try {
       sessionDumps.push(await dumpSessions(server.port));
       treeDumps.push(await dumpAndVerify(server));

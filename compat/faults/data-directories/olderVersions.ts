@@ -10,14 +10,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { fail, pass, printTotals } from "../../../test/harness/results.ts";
-import { compareNodes, sharedHistoryOptions } from "../../comparisons/diff/endState.ts";
-import { assertNoDigestMismatch } from "./digestCheck.ts";
-import { dumpTree, type TreeDump } from "./dumpTree.ts";
-import { ManagedServer, type LaunchOptions } from "./managedServer.ts";
-import { createSeededRandom, generateRoundSettings, moveLogs, toLaunchOptions } from "./roundSettings.ts";
+import { compareNodes, sharedHistoryOptions } from "../../harness/compareTrees.ts";
+import { assertNoDigestMismatch } from "../../harness/digests.ts";
+import { dumpTree, type TreeDump } from "../../harness/dumpTree.ts";
+import { createSeededRandom } from "../../harness/load.ts";
+import { startStandalone, type ServerOptions } from "../../harness/server.ts";
+import { verifyWriter, Writer } from "../../harness/writer.ts";
+import { generateRoundSettings, moveLogs, toLaunchOptions } from "./roundSettings.ts";
 import { diffSessions, dumpSessions, type SessionDump } from "./sessionDump.ts";
-import { verifyWriter } from "./verify.ts";
-import { Writer } from "./writer.ts";
 
 const { values } = parseArgs({
   options: {
@@ -42,7 +42,7 @@ async function checkVersion(version: string, dir: string): Promise<ServerState> 
   const random = createSeededRandom(seed);
   // Container and TTL znodes were introduced in ZooKeeper 3.5.
   const writers = ["a", "b"].map((name) => new Writer(name, random, !version.startsWith("3.4.")));
-  let options: LaunchOptions = {};
+  let options: ServerOptions = {};
   for (let round = 0; round < Number(values.rounds); round++) {
     const settings = generateRoundSettings(seed, round);
     moveLogs(dir, settings.hasSeparateLogDir);
@@ -69,7 +69,7 @@ async function assertSameState(
   version: string,
   expected: ServerState,
   dir: string,
-  options: LaunchOptions,
+  options: ServerOptions,
 ): Promise<void> {
   const actual = await loadState(values.server, dir, relocateOptions(options, dir));
   const names = [version, values.server] as const;
@@ -86,7 +86,7 @@ async function assertSameState(
  */
 async function checkWritesAfterUpgrade(
   dir: string,
-  options: LaunchOptions,
+  options: ServerOptions,
   writers: readonly Writer[],
 ): Promise<void> {
   await runLoadAndKill(values.server, dir, relocateOptions(options, dir), writers, 300);
@@ -98,7 +98,7 @@ async function checkWritesAfterUpgrade(
  * Returns `options` adjusted for `dir`, a copy of the original directory. If dataLogDir is set, it is changed
  * to point into `dir`.
  */
-function relocateOptions(options: LaunchOptions, dir: string): LaunchOptions {
+function relocateOptions(options: ServerOptions, dir: string): ServerOptions {
   if (options.settings?.["dataLogDir"] === undefined) return options;
   return { ...options, settings: { ...options.settings, dataLogDir: join(dir, "log") } };
 }
@@ -120,12 +120,12 @@ function deleteEmptyLogs(dir: string): void {
 async function runLoadAndKill(
   name: string,
   dir: string,
-  options: LaunchOptions,
+  options: ServerOptions,
   writers: readonly Writer[],
   killAfterMs: number,
 ): Promise<void> {
   if (name === "apache") deleteEmptyLogs(dir);
-  const server = await ManagedServer.start(name, dir, options);
+  const server = await startStandalone(name, { ...options, dir });
   try {
     for (const writer of writers) await writer.connect(server.port);
     const { nodes, zxid } = await dumpTree(server.port);
@@ -143,9 +143,9 @@ async function runLoadAndKill(
   }
 }
 
-async function loadState(name: string, dir: string, options: LaunchOptions): Promise<ServerState> {
+async function loadState(name: string, dir: string, options: ServerOptions): Promise<ServerState> {
   if (name === "apache") deleteEmptyLogs(dir);
-  const server = await ManagedServer.start(name, dir, options);
+  const server = await startStandalone(name, { ...options, dir });
   try {
     const sessions = await dumpSessions(server.port);
     const tree = await dumpTree(server.port);

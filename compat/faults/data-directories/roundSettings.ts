@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import type { LaunchOptions } from "./managedServer.ts";
+import { createSeededRandom } from "../../harness/load.ts";
+import type { ServerOptions } from "../../harness/server.ts";
 
 /** Settings that vary between rounds. All of them are derived from the seed and the round number. */
 export interface RoundSettings {
@@ -17,15 +18,6 @@ export interface RoundSettings {
   readonly killDuringStartupMs: number | null;
   readonly killAfterMs: number;
   readonly signal: "SIGKILL" | "SIGTERM";
-}
-
-/** Returns a seeded pseudorandom generator of numbers in [0, 1). */
-export function createSeededRandom(seed: number): () => number {
-  let state = seed | 1;
-  return () => {
-    state = (Math.imul(state, 1664525) + 1013904223) | 0;
-    return (state >>> 0) / 2 ** 32;
-  };
 }
 
 /** Returns the settings for one round, which depend only on `seed` and `round`. */
@@ -47,7 +39,7 @@ export function generateRoundSettings(seed: number, round: number): RoundSetting
 }
 
 /** Returns the zoo.cfg settings and -D arguments for a server that runs in `dir`. */
-export function toLaunchOptions(settings: RoundSettings, dir: string): LaunchOptions {
+export function toLaunchOptions(settings: RoundSettings, dir: string): ServerOptions {
   const { compression, snapCount, preAllocSize, hasSeparateLogDir, autopurge } = settings;
   return {
     settings: {

@@ -7,15 +7,13 @@
  *   npx tsx compat/faults/ensemble/addressChanges.ts [--members zabra,zabra,zabra] [--lag 1500] [--most 5000]
  *     [--verbose]
  */
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
-import { createSeededRandom } from "../data-directories/roundSettings.ts";
-import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
 import { enterNamespace, HostsFile, SimulatedHosts } from "../../harness/networkNamespaces.ts";
-import { ThirdPartyClient } from "./thirdPartyClient.ts";
+import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
 
 const { values } = parseArgs({
   options: {
@@ -30,19 +28,30 @@ const lagMs = Number(values.lag);
 const maxRecoveryMs = Number(values.most);
 
 enterNamespace();
-const dir = mkdtempSync(join(tmpdir(), "zabra-new-addresses-"));
-const members = values.members.split(",").map((kind, i) => new EnsembleMember(dir, i + 1, kind));
-const sids = members.map(({ sid }) => sid);
+const kinds = values.members.split(",");
+const sids = kinds.map((_, i) => i + 1);
 const hosts = new SimulatedHosts(sids);
+const ensemble = await Ensemble.create(kinds, {
+  hosts,
+  getHostname: (sid) => `zoo${sid}`,
+  settings: {
+    tickTime: 2000,
+    initLimit: 5,
+    syncLimit: 2,
+    clientPortAddress: "0.0.0.0",
+    quorumListenOnAllIPs: true,
+  },
+});
+const { dir, members } = ensemble;
 const hostsFile = new HostsFile(hosts, sids, dir);
 const log = (message: string): void => void (values.verbose && process.stdout.write(`${message}\n`));
-const ensemble = new LoadedEnsemble(members, createSeededRandom(1), log);
+const load = new VerifiedLoad(members, createSeededRandom(1), log);
 const thirdPartyClient = new ThirdPartyClient(members, 10_000);
 
 /** Time for members to detect an unresponsive peer (syncLimit). */
 const failureDetectionMs = 4000;
 let lastOctet = 100;
-const allocateAddresses = (targets: readonly EnsembleMember[]): Map<number, string> =>
+const allocateAddresses = (targets: readonly Member[]): Map<number, string> =>
   new Map(targets.map(({ sid }) => [sid, `10.0.0.${++lastOctet}`]));
 const rotateAddresses = (): Map<number, string> =>
   new Map(members.map(({ sid }, i) => [sid, hosts.getAddress(members[(i + 1) % members.length].sid)]));
@@ -51,13 +60,13 @@ const rotateAddresses = (): Map<number, string> =>
  * Simulates the silent loss of a member's host and restarts the member at a new address. Returns the time
  * until all members are serving.
  */
-async function replaceHost(member: EnsembleMember): Promise<number> {
+async function replaceHost(member: Member): Promise<number> {
   hosts.reassignAddresses(allocateAddresses([member]));
-  await member.server?.kill();
+  await member.kill();
   hostsFile.publish();
   await member.launch();
   const startMs = performance.now();
-  await Promise.all(members.map((peer) => peer.waitUntilServing()));
+  await ensemble.waitUntilServing();
   return performance.now() - startMs;
 }
 
@@ -66,18 +75,18 @@ async function replaceHost(member: EnsembleMember): Promise<number> {
  * serving, measured from when both the restart and the DNS update are done.
  */
 async function restartAtAddresses(
-  targets: readonly EnsembleMember[],
+  targets: readonly Member[],
   addresses: ReadonlyMap<number, string>,
   dnsDelayMs: number,
 ): Promise<number> {
-  await Promise.all(targets.map(async ({ server }) => server?.stop()));
+  await ensemble.stop(targets);
   hosts.reassignAddresses(addresses);
   if (dnsDelayMs === 0) hostsFile.publish();
-  await Promise.all(targets.map((member) => member.launch()));
+  await ensemble.launch(targets);
   await sleep(dnsDelayMs);
   if (dnsDelayMs !== 0) hostsFile.publish();
   const startMs = performance.now();
-  await Promise.all(members.map((member) => member.waitUntilServing()));
+  await ensemble.waitUntilServing();
   return performance.now() - startMs;
 }
 
@@ -85,14 +94,14 @@ async function checkRecovery(name: string, run: () => Promise<number>, allowance
   let recoveryMs = 0;
   try {
     await thirdPartyClient.assertSurvives(() =>
-      ensemble.runWhileWriting(async () => {
+      load.runWhileWriting(async () => {
         recoveryMs = await run();
       }),
     );
   } catch (error) {
     // Exit early, because the writers' state is now unknown and further results would be meaningless.
     fail(error, `${name}: `);
-    for (const { server } of members) await server?.kill();
+    await ensemble.kill();
     finishAndExit(dir);
   }
   process.stdout.write(`${name}: ${Math.round(recoveryMs)} ms\n`);
@@ -102,21 +111,7 @@ async function checkRecovery(name: string, run: () => Promise<number>, allowance
   });
 }
 
-const settings: Record<string, string> = {
-  tickTime: "2000",
-  initLimit: "5",
-  syncLimit: "2",
-  clientPortAddress: "0.0.0.0",
-  quorumListenOnAllIPs: "true",
-};
-for (const { sid } of members) settings[`server.${sid}`] = `zoo${sid}:2888:3888`;
-for (const member of members) {
-  await member.prepare(settings);
-  await hosts.forwardPort(member.port, member.sid);
-  member.prefix = hosts.getCommandPrefix(member.sid);
-  await member.launch();
-}
-await Promise.all(members.map((member) => member.waitUntilServing()));
+await ensemble.start();
 
 for (const dnsDelayMs of [0, lagMs]) {
   const dnsLabel = dnsDelayMs === 0 ? "DNS updated immediately" : `DNS updated after ${dnsDelayMs} ms`;
@@ -142,5 +137,5 @@ for (const role of ["leader", "follower"] as const)
     },
     failureDetectionMs,
   );
-for (const { server } of members) await server?.kill();
+await ensemble.kill();
 finishAndExit(dir);

@@ -8,24 +8,23 @@
  *   npx tsx compat/faults/ensemble/apache310.ts
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "../../../src/client/node/nodeClient.ts";
 import { createCertificate } from "../../../test/harness/certificates.ts";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { readConfigZnode, reconfigure } from "../../../test/harness/reconfigure.ts";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
-import { superUser } from "../data-directories/dumpTree.ts";
-import { createSeededRandom } from "../data-directories/roundSettings.ts";
-import { EnsembleMember, LoadedEnsemble } from "./members.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
+import { allocatePort, superUser } from "../../harness/server.ts";
 
 const apacheKind = "apache-3.10.0";
-const dir = mkdtempSync(join(tmpdir(), "zabra-apache310-"));
-const members = ["zabra", "zabra", apacheKind].map((kind, i) => new EnsembleMember(dir, i + 1, kind));
-const ensemble = new LoadedEnsemble(members, createSeededRandom(1), () => undefined, 1);
-const serverLines = new Map<EnsembleMember, string>();
+const ensemble = await Ensemble.create(["zabra", "zabra", apacheKind], {
+  settings: { sslQuorum: true, reconfigEnabled: true },
+});
+const { dir, members } = ensemble;
+const load = new VerifiedLoad(members, createSeededRandom(1), () => undefined, 1);
 
 /**
  * Each certificate is valid only for serverAuth or only for clientAuth, so a connection fails if either side
@@ -53,39 +52,24 @@ function writeTlsStores(): Record<string, string> {
 }
 
 async function startEnsemble(): Promise<void> {
-  const settings = { ...writeTlsStores(), sslQuorum: "true", reconfigEnabled: "true" };
-  for (const member of members) {
-    member.port = await findFreePort();
-    const [quorumPort, electionPort, securePort] = [
-      await findFreePort(),
-      await findFreePort(),
-      await findFreePort(),
-    ];
-    serverLines.set(
-      member,
-      `127.0.0.1:${quorumPort}:${electionPort}:participant;127.0.0.1:${member.port};127.0.0.1:${securePort}`,
-    );
-  }
-  const serverSettings = Object.fromEntries(
-    [...serverLines].map(([{ sid }, line]) => [`server.${sid}`, line]),
-  );
-  for (const member of members) await member.prepare({ ...settings, ...serverSettings });
+  const storeSettings = writeTlsStores();
+  for (const member of members) member.securePort = await allocatePort();
+  for (const member of members) member.configure(storeSettings);
   // Start the ZooKeeper server first so that it becomes the leader. It has the highest ID, but would
   // otherwise start too slowly to join the first election.
   await members[2].launch();
-  await members[2].server?.waitUntilServing(/not currently serving/);
-  await members[0].launch();
-  await members[0].waitUntilServing();
+  await members[2].waitForMode("looking");
+  await members[0].start();
   await members[1].launch();
-  await Promise.all(members.map((member) => member.waitUntilServing()));
+  await ensemble.waitUntilServing();
 }
 
 /** Checks that every member serves the expected configuration on the secure port from its `server.N` line. */
 async function checkSecurePorts(): Promise<void> {
-  const expected = [...serverLines].map(([{ sid }, line]) => `server.${sid}=${line}`);
+  const expected = members.map((member) => member.formatServerLine());
   const tls = { ca: serverIdentity.ca, cert: clientIdentity.pem, key: clientIdentity.pem };
-  for (const line of serverLines.values()) {
-    await using zk = await connect(line.split(";")[2], { tls, sessionTimeoutMs: 30_000 });
+  for (const { securePort } of members) {
+    await using zk = await connect(`127.0.0.1:${securePort}`, { tls, sessionTimeoutMs: 30_000 });
     await zk.sync();
     assert.deepEqual((await zk.getConfig()).servers, expected);
   }
@@ -97,24 +81,23 @@ async function checkSecurePorts(): Promise<void> {
 async function moveSecurePorts(leaderKind: string): Promise<void> {
   const { leader } = await ensemble.getRoles();
   assert.equal(leader?.kind, leaderKind, "unexpected leader implementation");
-  for (const [member, line] of serverLines)
-    serverLines.set(member, line.replace(/\d+$/, String(await findFreePort())));
-  const joining = [...serverLines].map(([{ sid }, line]) => `server.${sid}=${line}`).join();
-  await ensemble.runWhileWriting(async () =>
+  for (const member of members) member.securePort = await allocatePort();
+  const joining = members.map((member) => member.formatServerLine()).join();
+  await load.runWhileWriting(async () =>
     assert.equal(await reconfigure(members[0].port, superUser, { joining }), 0),
   );
   await checkSecurePorts();
 }
 
-async function restartAs(member: EnsembleMember, kind: string): Promise<void> {
-  await member.server?.stop();
+async function restartAs(member: Member, kind: string): Promise<void> {
+  await member.stop();
   member.kind = kind;
   await member.launch();
-  await Promise.all(members.map((member) => member.waitUntilServing()));
+  await ensemble.waitUntilServing();
 }
 
 /** Returns the metric names in `mntr`, except for those that depend on the namespaces in use. */
-async function getMetricNames({ port }: EnsembleMember): Promise<string[]> {
+async function getMetricNames({ port }: Member): Promise<string[]> {
   const names = (await sendFourLetterCommand(port, "mntr")).split("\n").map((line) => line.split("\t")[0]);
   return names.filter((name) => !name.includes("namespace"));
 }
@@ -126,7 +109,7 @@ try {
     moveSecurePorts(apacheKind),
   );
   await check("Zabra and ZooKeeper 3.10 each start from the other's data directory", async () => {
-    await ensemble.runWhileWriting(async () => {
+    await load.runWhileWriting(async () => {
       await restartAs(members[2], "zabra");
       const { followers } = await ensemble.getRoles();
       await restartAs(followers[0], apacheKind);
@@ -155,6 +138,6 @@ try {
 } catch (error) {
   fail(error);
 } finally {
-  for (const member of members) await member.server?.kill();
+  await ensemble.kill();
 }
 finishAndExit(dir);

@@ -1,20 +1,17 @@
 // Tests `zabra --check-config --compare` against a real Apache ZooKeeper, with and without its AdminServer.
 // APACHE_VERSION selects the release.
 //   npx tsx compat/faults/ensemble/compareSettings.ts
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { join } from "node:path";
 import { expect } from "chai";
-import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
+import { Ensemble } from "../../harness/ensemble.ts";
+import { tlsFixtureDir, zabraBin } from "../../harness/paths.ts";
+import { allocatePort, createStandalone, type Server, type ServerOptions } from "../../harness/server.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "zabra-compare-"));
-const configFile = join(directory, "zoo.cfg");
-const javaEnvFile = join(directory, "java.env");
 const password = "changeit";
 const jvmOptions = {
   commandLine: "-Dzookeeper.enforce.auth.enabled=true",
@@ -35,63 +32,59 @@ writeFileSync(join(directory, "jvm.options"), `# a comment\n"${jvmOptions.argume
 const isAsciiDefaultCharset =
   Number(/version "(\d+)/.exec(spawnSync("java", ["-version"], { encoding: "utf8" }).stderr)?.[1]) < 18;
 
-function runConfigComparison(pid: number | undefined): { status: number | null; output: string } {
-  const args = ["dist/bin/zabra.js", "--check-config", configFile, "--compare", String(pid)];
+function runConfigComparison({ pid, configFile }: Server): { status: number | null; output: string } {
+  const args = [zabraBin, "--check-config", configFile, "--compare", String(pid)];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", env: {} });
   return { status, output: stdout + stderr };
 }
 
-async function createTlsMemberConfigLines(): Promise<string[]> {
-  mkdirSync(join(directory, "data"));
-  writeFileSync(join(directory, "data", "myid"), "1");
-  return [
-    "standaloneEnabled=false\ninitLimit=10\nsyncLimit=5",
-    `server.1=127.0.0.1:${await findFreePort()}:${await findFreePort()}`,
-    `secureClientPort=${await findFreePort()}\nsecureClientPortAddress=127.0.0.1`,
-    "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\nssl.crl=true\nssl.ocsp=true",
-    `ssl.keyStore.location=${resolve("test/fixtures/tls/server.p12")}\nssl.keyStore.password=${password}`,
-    `ssl.trustStore.location=${resolve("test/fixtures/tls/trust.p12")}\nssl.trustStore.password=${password}`,
-  ];
+/** ZooKeeper sets additional system properties automatically on an ensemble member with TLS. */
+async function createTlsMember(options: ServerOptions): Promise<Server> {
+  const settings = {
+    ...options.settings,
+    standaloneEnabled: false,
+    initLimit: 10,
+    syncLimit: 5,
+    secureClientPort: await allocatePort(),
+    secureClientPortAddress: "127.0.0.1",
+    serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
+    "ssl.crl": true,
+    "ssl.ocsp": true,
+    "ssl.keyStore.location": `${tlsFixtureDir}server.p12`,
+    "ssl.keyStore.password": password,
+    "ssl.trustStore.location": `${tlsFixtureDir}trust.p12`,
+    "ssl.trustStore.password": password,
+  };
+  return (await Ensemble.create(["apache"], { ...options, settings })).members[0];
 }
 
 for (const hasAdminServer of [true, false]) {
-  const port = await findFreePort();
-  const lines = [
-    `dataDir=${directory}/data`,
-    `clientPort=${port}`,
-    "clientPortAddress=127.0.0.1",
-    "snapCount=5000",
-  ];
-  lines.push(
-    `admin.enableServer=${hasAdminServer}`,
-    "admin.serverAddress=127.0.0.1",
-    `admin.serverPort=${await findFreePort()}`,
-  );
-  // ZooKeeper sets additional system properties automatically on an ensemble member with TLS.
-  if (hasAdminServer) lines.push(...(await createTlsMemberConfigLines()));
-  writeFileSync(configFile, `${lines.join("\n")}\n`);
-  rmSync(javaEnvFile, { force: true });
   const { commandLine, argumentFile: _, ...envVars } = jvmOptions;
-  const apacheProcess = spawn(resolve("compat/launch/apache"), [configFile], {
-    stdio: "ignore",
-    env: {
-      ...process.env,
+  const options: ServerOptions = {
+    dir: directory,
+    profile: "plain",
+    hasAdminServer,
+    settings: {
+      snapCount: 5000,
+      tickTime: undefined,
+      "4lw.commands.whitelist": undefined,
+      "admin.serverAddress": "127.0.0.1",
+      "admin.serverPort": await allocatePort(),
+    },
+    environment: {
       ...envVars,
       // This locale is not installed, so the JVM falls back to US-ASCII. Java 18 and later default to UTF-8
       // regardless.
       LC_ALL: "xx_XX.UTF-8",
       APACHE_JVM: `-Xmx300m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${commandLine} @${directory}/jvm.options`,
     },
-  });
-  const exitPromise = once(apacheProcess, "close");
+  };
+  const server = await (hasAdminServer ? createTlsMember(options) : createStandalone("apache", options));
   await check(
     `--compare reports differing JVM options ${hasAdminServer ? "with" : "without"} the AdminServer`,
     async () => {
-      while (!(await sendFourLetterCommand(port, "srvr").then(String, () => "")).includes("Mode:")) {
-        expect(apacheProcess.exitCode, "exit code of Apache ZooKeeper").to.equal(null);
-        await sleep(100);
-      }
-      const resultBefore = runConfigComparison(apacheProcess.pid);
+      await server.start();
+      const resultBefore = runConfigComparison(server);
       expect(resultBefore.status, resultBefore.output).to.equal(2);
       const reportedSettings = Array.from(
         resultBefore.output.matchAll(/^error: (.*?) differs/gm),
@@ -104,17 +97,16 @@ for (const hasAdminServer of [true, false]) {
       ]);
       expect(resultBefore.output).not.to.include(password);
       writeFileSync(
-        javaEnvFile,
+        join(server.dir, "java.env"),
         `SERVER_JVMFLAGS="-Xmx300m -Dfile.encoding=${isAsciiDefaultCharset ? "US-ASCII" : "UTF-8"} ${Object.values(jvmOptions).join(" ")}"\n`,
       );
-      const resultAfter = runConfigComparison(apacheProcess.pid);
+      const resultAfter = runConfigComparison(server);
       expect(resultAfter.status, resultAfter.output).to.equal(0);
       expect(resultAfter.output.includes("AdminServer): no difference"), resultAfter.output).to.equal(
         hasAdminServer,
       );
     },
   );
-  apacheProcess.kill();
-  await exitPromise;
+  await server.stop();
 }
 finishAndExit(directory);

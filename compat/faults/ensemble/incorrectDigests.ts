@@ -6,55 +6,35 @@
  *
  *   npx tsx compat/faults/ensemble/incorrectDigests.ts
  */
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { CreateMode } from "../../../protocol/flags.ts";
-import { OpCode } from "../../../protocol/opcodes.ts";
-import { MultiRequest } from "../../../protocol/records/multiRecords.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 import { LoadRun } from "../../../src/cli/bench/loadRun.ts";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
-import { encodeCreateBody, RawClient } from "../../../test/harness/rawClient.ts";
+import { Code, CreateFlags, encodeAcl, RawClient, requests } from "../../../test/harness/rawClient.ts";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
-import { getMismatchCount } from "../data-directories/digestCheck.ts";
-import { EnsembleMember, sleep } from "./members.ts";
+import { getMismatchCount } from "../../harness/digests.ts";
+import { Ensemble } from "../../harness/ensemble.ts";
 
-const anyoneId = { scheme: "world", id: "anyone" };
 /**
  * A multi that ZooKeeper aborts at the second operation (null ACL ID), after adding the first operation to
  * the digest.
  */
-const abortingMulti = MultiRequest.encode(
-  [anyoneId, { scheme: "digest", id: null }].map((id, i) => ({
-    type: OpCode.create,
-    record: { path: `/never-${i}`, data: null, acl: [{ perms: 31, id }], flags: 0 },
-  })),
-);
-const marshallingErrorCode = -5;
+const abortingMulti = requests.multi([
+  requests.create("/never-0", null),
+  requests.create("/never-1", null, CreateFlags.persistent, encodeAcl([31, "digest", null])),
+]);
 /** Delay after each incorrect digest, long enough for every server to react to the mismatch. */
 const settleDelayMs = 2500;
 
-const dir = mkdtempSync(join(tmpdir(), "zabra-digests-"));
-const members = ["zabra", "zabra", "apache"].map((kind, i) => new EnsembleMember(dir, i + 1, kind));
+const ensemble = await Ensemble.create(["zabra", "zabra", "apache"]);
+const { dir, members } = ensemble;
 const leader = members[2];
 async function startEnsemble(): Promise<void> {
-  const settings: Record<string, string> = {};
-  for (const { sid } of members)
-    settings[`server.${sid}`] = `127.0.0.1:${await findFreePort()}:${await findFreePort()}`;
-  for (const member of members) await member.prepare(settings);
   // Start the ZooKeeper server first so that it becomes the leader. It has the highest ID, but would
   // otherwise start too slowly to join the first election.
   await leader.launch();
-  await leader.server?.waitUntilServing(/not currently serving/);
+  await leader.waitForMode("looking");
   for (const member of members) if (member !== leader) await member.launch();
-  await Promise.all(members.map((member) => member.waitUntilServing()));
+  await ensemble.waitUntilServing();
   if ((await leader.getMode()) !== "leader") throw new Error("the ZooKeeper server is not the leader");
-}
-
-async function connect(member: EnsembleMember): Promise<RawClient> {
-  const client = await RawClient.open(member.port);
-  if (!(await client.connect(20_000))) throw new Error(`server ${member.sid} rejected the session`);
-  return client;
 }
 
 /**
@@ -65,22 +45,21 @@ async function assertSessionsSurvive(
   name: string,
   send: (client: RawClient) => Promise<void>,
 ): Promise<void> {
-  const clients = await Promise.all(members.map(connect));
-  const countBefore = await getMismatchCount(leader.port);
+  const clients = await Promise.all(members.map(({ port }) => RawClient.openSession(port, 20_000)));
+  const countBefore = await getMismatchCount(leader);
   await send(clients[2]);
   for (const [i, client] of clients.entries()) {
-    const { err } = await client.request(2, OpCode.create, encodeCreateBody(`/${name}-${i}`));
-    if (err !== 0) throw new Error(`create on server ${i + 1} failed with error ${err}`);
+    await client.create(`/${name}-${i}`);
     client.close();
   }
-  const counts = await Promise.all(members.map(({ port }) => getMismatchCount(port)));
+  const counts = await Promise.all(members.map(getMismatchCount));
   if (counts[2] === countBefore) throw new Error("ZooKeeper did not send an incorrect digest");
   if (new Set(counts).size > 1) throw new Error(`digest mismatch counts differ: ${counts.join(", ")}`);
 }
 
 async function sendAbortingMulti(client: RawClient): Promise<void> {
-  const { err } = await client.request(1, OpCode.multi, Buffer.from(abortingMulti));
-  if (err !== marshallingErrorCode) throw new Error(`unexpected error code for the multi: ${err}`);
+  const { err } = await client.call(abortingMulti);
+  if (err !== Code.marshallingError) throw new Error(`unexpected error code for the multi: ${err}`);
 }
 
 async function runUnderLoad(root: string, action: () => Promise<void>): Promise<void> {
@@ -116,11 +95,7 @@ try {
   await check("followers tolerate occasional plain creates with the container flag", () =>
     assertSessionsSurvive("odd", async (client) => {
       for (let i = 0; i < 3; i++) {
-        await client.request(
-          1,
-          OpCode.create,
-          encodeCreateBody(`/odd-pair-${i}`, undefined, CreateMode.CONTAINER),
-        );
+        await client.call(requests.create(`/odd-pair-${i}`, "", CreateFlags.container));
         await sleep(settleDelayMs);
       }
     }),
@@ -128,17 +103,13 @@ try {
   await check("followers tolerate a plain create with the container flag under load", () =>
     assertSessionsSurvive("odd-busy", (client) =>
       runUnderLoad("/more-load", async () => {
-        await client.request(
-          1,
-          OpCode.create,
-          encodeCreateBody("/odd-pair", undefined, CreateMode.CONTAINER),
-        );
+        await client.call(requests.create("/odd-pair", "", CreateFlags.container));
       }),
     ),
   );
 } catch (error) {
   fail(error);
 } finally {
-  for (const member of members) await member.server?.kill();
+  await ensemble.kill();
 }
 finishAndExit(dir);

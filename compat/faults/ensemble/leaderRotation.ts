@@ -10,14 +10,11 @@
  * groups` selects a hierarchical quorum of five servers that requires two of three groups, so servers 2 and 5
  * form a quorum but 1, 3 and 4 do not.
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { printTotals, recordResult, totals } from "../../../test/harness/results.ts";
-import { createSeededRandom } from "../data-directories/roundSettings.ts";
-import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
 
 const { values } = parseArgs({
   options: { only: { type: "string" }, verbose: { type: "boolean", default: false } },
@@ -42,102 +39,63 @@ const groupSettings = {
 };
 const log = (message: string): void => void (values.verbose && process.stdout.write(`${message}\n`));
 
-/** An ensemble with one particular mix of Zabra and ZooKeeper servers, in its own temporary directory. */
-class MixedEnsemble {
-  readonly dir = mkdtempSync(join(tmpdir(), "zabra-leaders-"));
-  readonly voters: readonly EnsembleMember[];
-  readonly observers: readonly EnsembleMember[];
-  readonly #ensemble: LoadedEnsemble;
-  readonly #hasGroups: boolean;
-
-  constructor(spec: string) {
-    const [members, quorumType] = spec.split(" by ");
-    this.#hasGroups = quorumType === "groups";
-    const [voters, observers = ""] = members.split("/").map((kinds) => kinds.split(","));
-    this.voters = voters.map((kind, i) => new EnsembleMember(this.dir, i + 1, kind));
-    this.observers =
-      observers === "" ? [] : observers.map((kind, i) => new EnsembleMember(this.dir, 11 + i, kind));
-    this.#ensemble = new LoadedEnsemble(this.#allMembers, createSeededRandom(voters.length), log);
+async function createEnsemble(spec: string): Promise<Ensemble> {
+  const [members, quorumType] = spec.split(" by ");
+  const [voterKinds, observerKinds = []] = members.split("/").map((kinds) => kinds.split(","));
+  const ensemble = await Ensemble.create(voterKinds, {
+    settings: quorumType === "groups" ? groupSettings : {},
+  });
+  for (const [i, kind] of observerKinds.entries()) {
+    const observer = await ensemble.createMember(11 + i, kind);
+    observer.role = observer.settings["peerType"] = "observer";
+    ensemble.members.push(observer);
   }
+  return ensemble;
+}
 
-  get #allMembers(): readonly EnsembleMember[] {
-    return [...this.voters, ...this.observers];
-  }
+/**
+ * Forces `target` to become leader. Writes while some voters are down, then restarts only `target` and those
+ * lagging voters, so that `target` has the highest zxid in the quorum.
+ */
+async function forceLeader(ensemble: Ensemble, load: VerifiedLoad, target: Member): Promise<void> {
+  const { voters } = ensemble;
+  const laggingVoters = voters.filter((member) => member !== target).slice(0, Math.floor(voters.length / 2));
+  await ensemble.kill(laggingVoters);
+  load.members = ensemble.getMembersExcept(...laggingVoters);
+  await load.runWhileWriting(() => sleep(500));
+  await ensemble.kill();
+  await ensemble.start([target, ...laggingVoters]);
+  await ensemble.start(ensemble.getMembersExcept(target, ...laggingVoters));
+  load.members = ensemble.members;
+  const mode = await target.getMode();
+  if (mode !== "leader")
+    throw new Error(`expected server ${target.sid} to be the leader, but its mode is ${mode}`);
+}
 
-  async start(): Promise<void> {
-    const settings: Record<string, string> = this.#hasGroups ? { ...groupSettings } : {};
-    for (const member of this.#allMembers) {
-      const role = this.observers.includes(member) ? "observer" : "participant";
-      settings[`server.${member.sid}`] = `127.0.0.1:${await findFreePort()}:${await findFreePort()}:${role}`;
-    }
-    for (const member of this.#allMembers)
-      await member.prepare(
-        this.observers.includes(member) ? { ...settings, peerType: "observer" } : settings,
-      );
-    await this.#launch(this.#allMembers);
-  }
-
-  async #launch(targets: readonly EnsembleMember[]): Promise<void> {
-    for (const member of targets) await member.launch();
-    await Promise.all(targets.map((member) => member.waitUntilServing()));
-  }
-
-  async #kill(targets: readonly EnsembleMember[]): Promise<void> {
-    await Promise.all(
-      targets.map(async ({ server }) => {
-        await server?.kill();
-      }),
-    );
-  }
-
-  /**
-   * Forces `target` to become leader. Writes while some voters are down, then restarts only `target` and
-   * those lagging voters, so that `target` has the highest zxid in the quorum.
-   */
-  async forceLeader(target: EnsembleMember): Promise<void> {
-    const otherVoters = this.voters.filter((member) => member !== target);
-    const laggingVoters = otherVoters.slice(0, Math.floor(this.voters.length / 2));
-    await this.#kill(laggingVoters);
-    this.#ensemble.members = this.#allMembers.filter((member) => !laggingVoters.includes(member));
-    await this.#ensemble.runWhileWriting(() => sleep(500));
-    await this.#kill(this.#allMembers);
-    await this.#launch([target, ...laggingVoters]);
-    await this.#launch(
-      this.#allMembers.filter((member) => member !== target && !laggingVoters.includes(member)),
-    );
-    this.#ensemble.members = this.#allMembers;
-    const mode = await target.getMode();
-    if (mode !== "leader")
-      throw new Error(`expected server ${target.sid} to be the leader, but its mode is ${mode}`);
-  }
-
-  async restartFollowerUnderLoad(leader: EnsembleMember): Promise<void> {
-    const follower = this.voters.find((member) => member !== leader) ?? leader;
-    await this.#ensemble.runWhileWriting(async () => {
-      await follower.server?.kill();
-      await sleep(500);
-      await follower.launch();
-      await follower.waitUntilServing();
-    });
-    if ((await leader.getMode()) !== "leader") throw new Error("the leader changed unexpectedly");
-  }
-
-  async stop(): Promise<void> {
-    await this.#kill(this.#allMembers);
-    if (totals.failed === 0) rmSync(this.dir, { recursive: true, force: true });
-    else process.stdout.write(`data directory retained: ${this.dir}\n`);
-  }
+async function restartFollowerUnderLoad(
+  ensemble: Ensemble,
+  load: VerifiedLoad,
+  leader: Member,
+): Promise<void> {
+  const [follower] = ensemble.getMembersExcept(leader);
+  await load.runWhileWriting(async () => {
+    await follower.kill();
+    await sleep(500);
+    await follower.start();
+  });
+  if ((await leader.getMode()) !== "leader") throw new Error("the leader changed unexpectedly");
 }
 
 for (const spec of compositions) {
-  const composition = new MixedEnsemble(spec);
+  const ensemble = await createEnsemble(spec);
+  const load = new VerifiedLoad(ensemble.members, createSeededRandom(ensemble.voters.length), log);
   try {
-    await composition.start();
-    for (const leader of composition.voters) {
+    await ensemble.start();
+    for (const leader of ensemble.voters) {
       let result = "ok";
       try {
-        await composition.forceLeader(leader);
-        await composition.restartFollowerUnderLoad(leader);
+        await forceLeader(ensemble, load, leader);
+        await restartFollowerUnderLoad(ensemble, load, leader);
       } catch (error) {
         result = `FAIL ${error instanceof Error ? error.message : String(error)}`;
       }
@@ -146,7 +104,9 @@ for (const spec of compositions) {
       if (result !== "ok") break;
     }
   } finally {
-    await composition.stop();
+    await ensemble.kill();
+    if (totals.failed === 0) await ensemble.destroy();
+    else process.stdout.write(`data directory retained: ${ensemble.dir}\n`);
   }
 }
 process.exit(printTotals());

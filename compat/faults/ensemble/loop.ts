@@ -8,15 +8,12 @@
  *   npm run loop:ensemble -- [--seconds 60] [--rounds N] [--seed N] [--members zabra,zabra,apache]
  *     [--migrate] [--fault killLeaderAhead]
  */
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
-import { createSeededRandom } from "../data-directories/roundSettings.ts";
-import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
+import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
 import { runRounds } from "./rounds.ts";
-import { ThirdPartyClient } from "./thirdPartyClient.ts";
 
 const { values } = parseArgs({
   options: {
@@ -35,20 +32,20 @@ const deadlineMs =
   Date.now() + Number(values.seconds ?? (values.rounds === undefined ? 60 : Infinity)) * 1000;
 const seed = Number(values.seed);
 const random = createSeededRandom(seed);
-const dir = mkdtempSync(join(tmpdir(), "zabra-ensemble-loop-"));
-const members = kinds.map((kind, i) => new EnsembleMember(dir, i + 1, kind));
+const ensemble = await Ensemble.create(kinds);
+const { members } = ensemble;
 
 function log(message: string): void {
   if (values.verbose) process.stdout.write(`${message}\n`);
 }
 
-const ensemble = new LoadedEnsemble(members, random, log);
+const load = new VerifiedLoad(members, random, log);
 // The session timeout must exceed syncLimit (4 s), because a paused leader handles no pings until it is
 // replaced.
 const client = new ThirdPartyClient(members, 10_000);
 
 /** Restarts the server. With --migrate, it may restart as the other implementation. */
-async function restart(member: EnsembleMember): Promise<void> {
+async function restart(member: Member): Promise<void> {
   if (values.migrate && random() < 0.5) member.kind = member.kind === "zabra" ? "apache" : "zabra";
   await member.launch();
 }
@@ -57,7 +54,7 @@ const faults: Readonly<Record<string, () => Promise<void>>> = {
   async killLeader() {
     const { leader } = await ensemble.getRoles();
     if (leader === undefined) return;
-    await leader.server?.kill();
+    await leader.kill();
     await sleep(random() * 1500);
     await restart(leader);
   },
@@ -65,17 +62,17 @@ const faults: Readonly<Record<string, () => Promise<void>>> = {
     const { followers } = await ensemble.getRoles();
     const follower = followers[Math.floor(random() * followers.length)];
     if (follower === undefined) return;
-    await follower.server?.kill();
+    await follower.kill();
     await sleep(random() * 2000);
     await restart(follower);
   },
   async killAll() {
-    for (const member of members) await member.server?.kill();
+    await ensemble.kill();
     await Promise.all(members.map((member) => restart(member)));
   },
   async killTwo() {
     const [first, second] = [...members].sort(() => random() - 0.5);
-    await Promise.all([first.server?.kill(), second.server?.kill()]);
+    await Promise.all([first.kill(), second.kill()]);
     await sleep(random() * 1500);
     await Promise.all([restart(first), restart(second)]);
   },
@@ -87,29 +84,29 @@ const faults: Readonly<Record<string, () => Promise<void>>> = {
   async killLeaderAhead() {
     const { leader, followers } = await ensemble.getRoles();
     if (leader === undefined || followers.length === 0) return;
-    ensemble.members = [leader];
-    for (const writer of ensemble.writers) writer.disconnect();
+    load.members = [leader];
+    for (const writer of load.writers) writer.disconnect();
     await sleep(500);
-    await Promise.all(followers.map(async ({ server }) => server?.kill()));
+    await ensemble.kill(followers);
     await sleep(100);
-    await leader.server?.kill();
+    await leader.kill();
     await Promise.all(followers.map((member) => restart(member)));
-    await Promise.all(followers.map((member) => member.waitUntilServing()));
+    await ensemble.waitUntilServing(followers);
     await restart(leader);
     await leader.waitUntilServing();
-    ensemble.members = members;
+    load.members = members;
   },
   async pauseLeader() {
     const { leader } = await ensemble.getRoles();
-    await leader?.server?.pause(500 + random() * 6000);
+    await leader?.pause(500 + random() * 6000);
   },
   async pauseFollower() {
     const { followers } = await ensemble.getRoles();
-    await followers[0]?.server?.pause(500 + random() * 6000);
+    await followers[0]?.pause(500 + random() * 6000);
   },
   async rollingRestart() {
     for (const member of members) {
-      await member.server?.stop();
+      await member.stop();
       await restart(member);
       await member.waitUntilServing();
       await sleep(300);
@@ -121,7 +118,7 @@ async function runRound(roundNumber: number): Promise<string> {
   const faultNames = values.fault?.split(",") ?? Object.keys(faults);
   const faultName = faultNames[Math.floor(random() * faultNames.length)];
   await client.assertSurvives(() =>
-    ensemble.runWhileWriting(async () => {
+    load.runWhileWriting(async () => {
       log(`round ${roundNumber}: ${faultName}`);
       await faults[faultName]();
     }),
@@ -129,10 +126,6 @@ async function runRound(roundNumber: number): Promise<string> {
   return faultName;
 }
 
-const serverSettings: Record<string, string> = {};
-for (const member of members)
-  serverSettings[`server.${member.sid}`] = `127.0.0.1:${await findFreePort()}:${await findFreePort()}`;
-for (const member of members) await member.prepare(serverSettings);
 const getTitle = (): string =>
   `seed ${seed}, members ${members.map(({ kind }) => kind).join(" ")}${values.migrate ? ", migrating" : ""}`;
-await runRounds({ ensemble, dir, getTitle, runRound, maxRounds, deadlineMs });
+await runRounds({ ensemble, load, getTitle, runRound, maxRounds, deadlineMs });

@@ -11,17 +11,15 @@
  *   npm run compat:migrate -- [--voters 3] [--observers 0] [--from apache-3.8.4] [--to apache]
  *     [--reconfig] [--seed N] [--verbose] [--service [--light]]
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { fail, pass, printTotals, totals } from "../../../test/harness/results.ts";
-import { createSeededRandom } from "../data-directories/roundSettings.ts";
-import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
-import { reconfigureWithRetry, waitForSameConfig } from "./reconfigHelpers.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
+import { reconfigureWithRetry, waitForSameConfig } from "../../harness/reconfig.ts";
+import { ThirdPartyClient } from "../../harness/thirdPartyClient.ts";
 import { ServiceSetup } from "./serviceSetup.ts";
-import { ThirdPartyClient } from "./thirdPartyClient.ts";
 
 const { values } = parseArgs({
   options: {
@@ -39,14 +37,19 @@ const { values } = parseArgs({
 if (!values.service && values.light) throw new Error("--light requires --service");
 const voterCount = Number(values.voters);
 const memberCount = voterCount + Number(values.observers);
-const dir = mkdtempSync(join(tmpdir(), "zabra-migrate-"));
-const members = Array.from({ length: memberCount }, (_, i) => new EnsembleMember(dir, i + 1, values.from));
+const ensemble = await Ensemble.create(Array<string>(memberCount).fill(values.from), {
+  settings: {
+    ...(values.reconfig && { reconfigEnabled: true }),
+    ...(values.service && ServiceSetup.settings),
+  },
+});
+const { dir, members } = ensemble;
 const log = (message: string): void => void (values.verbose && process.stdout.write(`${message}\n`));
-const ensemble = new LoadedEnsemble(members, createSeededRandom(Number(values.seed)), log);
+const load = new VerifiedLoad(members, createSeededRandom(Number(values.seed)), log);
 const client = new ThirdPartyClient(members, 6_000);
 const serviceSetup = values.service ? new ServiceSetup(members) : null;
-/** The value of each member's `server.N=` line. */
-const serverLines = new Map<EnsembleMember, string>();
+load.hasAsciiJvms = values.service;
+for (const member of members.slice(voterCount)) member.role = "observer";
 
 async function runStep(name: string, run: () => Promise<void>): Promise<void> {
   if (totals.failed > 0) return;
@@ -54,14 +57,10 @@ async function runStep(name: string, run: () => Promise<void>): Promise<void> {
     await client.assertSurvives(() =>
       serviceSetup !== null && values.light
         ? serviceSetup.runWhileWritingLightly(run)
-        : ensemble.runWhileWriting(run),
+        : load.runWhileWriting(run),
     );
     await serviceSetup?.verify();
-    if (values.reconfig)
-      await waitForSameConfig(
-        members,
-        members.map((member) => `server.${member.sid}=${serverLines.get(member)}`),
-      );
+    if (values.reconfig) await waitForSameConfig(members);
     const { leader } = await ensemble.getRoles();
     const kinds = members.map(({ kind }) => kind).join(" ");
     pass(`${name} (leader: ${leader?.kind ?? "none"}; members: ${kinds})`);
@@ -76,58 +75,33 @@ async function migrateTo(kind: string): Promise<void> {
   for (const member of members.toSorted((a, b) => Number(a === lastMember) - Number(b === lastMember))) {
     await runStep(`server ${member.sid} restarts as ${kind}`, async () => {
       await client.moveTo(member);
-      await member.server?.stop();
+      await member.stop();
       member.kind = kind;
-      await member.launch();
-      await member.waitUntilServing();
+      await member.start();
       await sleep(300);
     });
     if (values.reconfig && member.sid === 2) await changeRole(members[memberCount - 1]);
   }
 }
 
-async function changeRole(member: EnsembleMember): Promise<void> {
-  const oldLine = serverLines.get(member) ?? "";
-  const isObserver = oldLine.includes(":observer");
-  const newLine = isObserver
-    ? oldLine.replace(":observer", ":participant")
-    : oldLine.replace(":participant", ":observer");
+async function changeRole(member: Member): Promise<void> {
+  const isObserver = member.role === "observer";
   await runStep(`server ${member.sid} becomes ${isObserver ? "a voter" : "an observer"}`, async () => {
-    await reconfigureWithRetry(() => members[0], { joining: `server.${member.sid}=${newLine}` }, log);
-    serverLines.set(member, newLine);
+    member.role = isObserver ? "participant" : "observer";
+    await reconfigureWithRetry(() => members[0], { joining: member.formatServerLine() }, log);
   });
 }
 
 try {
-  for (const member of members) {
-    member.port = await findFreePort();
-    const role = member.sid > voterCount ? "observer" : "participant";
-    const clientAddress = values.reconfig ? `;127.0.0.1:${member.port}` : "";
-    serverLines.set(
-      member,
-      `127.0.0.1:${await findFreePort()}:${await findFreePort()}:${role}${clientAddress}`,
-    );
-  }
-  const serverSettings = Object.fromEntries(
-    [...serverLines].map(([{ sid }, spec]) => [`server.${sid}`, spec]),
-  );
-  for (const member of members) {
-    await member.prepare({
-      ...serverSettings,
-      ...(values.reconfig && { reconfigEnabled: "true" }),
-      ...(values.service && ServiceSetup.settings),
-    });
-    await member.launch();
-  }
-  await Promise.all(members.map((member) => member.waitUntilServing()));
+  await ensemble.start();
   await serviceSetup?.seed();
   await migrateTo("zabra");
   await migrateTo(values.to ?? values.from);
 } finally {
-  for (const member of members) await member.server?.kill();
+  await ensemble.kill();
 }
 process.stdout.write(
-  `${ensemble.ackedCount + (serviceSetup?.ackedCount ?? 0)} writes acknowledged; the third-party client ` +
+  `${load.ackedCount + (serviceSetup?.ackedCount ?? 0)} writes acknowledged; the third-party client ` +
     `connected ${client.connectedCount} times\n`,
 );
 if (totals.failed === 0) rmSync(dir, { recursive: true, force: true });

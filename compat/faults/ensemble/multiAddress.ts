@@ -5,15 +5,13 @@
  *
  *   npx tsx compat/faults/ensemble/multiAddress.ts [--members zabra,apache,zabra] [--verbose]
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { fail, pass, printTotals, totals } from "../../../test/harness/results.ts";
-import { createSeededRandom } from "../data-directories/roundSettings.ts";
-import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
+import { Ensemble } from "../../harness/ensemble.ts";
+import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
 import { enterNamespace, ip } from "../../harness/networkNamespaces.ts";
+import { allocatePorts } from "../../harness/server.ts";
 
 const { values } = parseArgs({
   options: {
@@ -25,12 +23,15 @@ const { values } = parseArgs({
 const recoveryTimeoutMs = 30_000;
 
 enterNamespace();
-const dir = mkdtempSync(join(tmpdir(), "zabra-many-addresses-"));
-const members = values.members.split(",").map((kind, i) => new EnsembleMember(dir, i + 1, kind));
 const networks = ["10.1.0", "10.2.0"] as const;
+const ensemble = await Ensemble.create(values.members.split(","), {
+  getHostname: (sid) => `${networks[0]}.${sid}`,
+  settings: { "multiAddress.enabled": true },
+});
+const { members } = ensemble;
 type Network = (typeof networks)[number];
 const log = (message: string): void => void (values.verbose && process.stdout.write(`${message}\n`));
-const ensemble = new LoadedEnsemble(members, createSeededRandom(1), log);
+const load = new VerifiedLoad(members, createSeededRandom(1), log);
 
 function updateAddresses(action: "add" | "del", network: Network): void {
   for (const { sid } of members) ip("addr", action, `${network}.${sid}/32`, "dev", "lo");
@@ -39,7 +40,7 @@ function updateAddresses(action: "add" | "del", network: Network): void {
 async function checkUnderLoad(title: string, run: () => Promise<void>): Promise<void> {
   const startMs = performance.now();
   try {
-    await ensemble.runWhileWriting(run);
+    await load.runWhileWriting(run);
     pass(`${title}: ${Math.round(performance.now() - startMs)} ms`);
   } catch (error) {
     fail(error, `${title}: `);
@@ -63,21 +64,13 @@ async function waitForStableLeader(): Promise<void> {
 
 try {
   for (const network of networks) updateAddresses("add", network);
-  const settings: Record<string, string> = { "multiAddress.enabled": "true", clientPortAddress: "127.0.0.1" };
-  for (const { sid } of members) {
-    const addresses = [];
-    for (const network of networks)
-      addresses.push(`${network}.${sid}:${await findFreePort()}:${await findFreePort()}`);
-    settings[`server.${sid}`] = addresses.join("|");
-  }
   for (const member of members) {
+    member.extraAddresses.push({ ...(await allocatePorts()), hostname: `${networks[1]}.${member.sid}` });
     // Use a system property, because ZooKeeper parses the server.N lines before it reads multiAddress.enabled
     // from zoo.cfg.
     if (member.kind !== "zabra") member.props = ["-Dzookeeper.multiAddress.enabled=true"];
-    await member.prepare(settings);
-    await member.launch();
   }
-  await Promise.all(members.map((member) => member.waitUntilServing()));
+  await ensemble.start();
   for (const network of networks) {
     await checkUnderLoad(`recovers from the loss of network ${network}`, async () => {
       updateAddresses("del", network);
@@ -86,16 +79,14 @@ try {
     await checkUnderLoad(`recovers from a leader restart after network ${network} is restored`, async () => {
       updateAddresses("add", network);
       const { leader } = await ensemble.getRoles();
-      await leader?.server?.kill();
+      await leader?.kill();
       await leader?.launch();
       await waitForStableLeader();
     });
   }
 } finally {
-  for (const member of members) {
-    if (totals.failed > 0 && values.verbose) process.stdout.write(`${member.server?.readLog() ?? ""}\n`);
-    await member.server?.kill();
-  }
-  rmSync(dir, { recursive: true, force: true });
+  if (totals.failed > 0 && values.verbose)
+    for (const member of members) process.stdout.write(`${member.readLog()}\n`);
+  await ensemble.destroy();
 }
 process.exit(printTotals());

@@ -6,58 +6,28 @@
  *
  *   npx tsx compat/faults/ensemble/oracle.ts [--members zabra,apache]
  */
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
-import { encodeCreateBody, encodeString, RawClient } from "../../../test/harness/rawClient.ts";
+import { RawClient, requests } from "../../../test/harness/rawClient.ts";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
-import { assertNoDigestMismatch } from "../data-directories/digestCheck.ts";
-import { ManagedServer } from "../data-directories/managedServer.ts";
+import { assertNoDigestMismatch } from "../../harness/digests.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
 
 const { values } = parseArgs({ options: { members: { type: "string", default: "zabra,apache" } } });
-const dir = mkdtempSync(join(tmpdir(), "zabra-oracle-"));
-const opCodes = { create: 1, exists: 3, sync: 9, closeSession: -11 };
-const modePatterns = { leader: /^Mode: leader$/m, follower: /^Mode: follower$/m };
-
-interface Member {
-  readonly sid: number;
-  readonly kind: string;
-  readonly port: number;
-  server: ManagedServer | null;
-}
-
-function assertTrue(condition: boolean, message: string): void {
-  if (!condition) throw new Error(message);
-}
-
-const openClients: RawClient[] = [];
-
-async function connect(member: Member): Promise<RawClient> {
-  const client = await RawClient.open(member.port);
-  openClients.push(client);
-  assertTrue(await client.connect(20_000), `server ${member.sid} rejected the session`);
-  return client;
-}
-
-async function sendRequest(client: RawClient, opCode: number, ...body: readonly Buffer[]): Promise<void> {
-  const reply = await client.request(1, opCode, ...body);
-  assertTrue(reply.err === 0, `request with opcode ${opCode} failed with error ${reply.err}`);
-}
 
 async function createZnode(member: Member, path: string): Promise<void> {
-  const client = await connect(member);
-  await sendRequest(client, opCodes.create, encodeCreateBody(path));
-  await sendRequest(client, opCodes.closeSession);
+  const client = await RawClient.openSession(member.port, 20_000);
+  await client.create(path);
+  await client.closeSession();
 }
 
 async function assertZnodesExist(member: Member, ...paths: readonly string[]): Promise<void> {
-  const client = await connect(member);
-  await sendRequest(client, opCodes.sync, encodeString("/"));
-  for (const path of paths) await sendRequest(client, opCodes.exists, encodeString(path), Buffer.of(0));
-  await sendRequest(client, opCodes.closeSession);
+  const client = await RawClient.openSession(member.port, 20_000);
+  await client.sync();
+  for (const path of paths) await client.execute(requests.exists(path));
+  await client.closeSession();
 }
 
 function getOraclePath({ sid }: Member): string {
@@ -70,30 +40,9 @@ function authorize(authorizedMember: Member | null): void {
     writeFileSync(getOraclePath(member), member === authorizedMember ? "1\n" : "0\n");
 }
 
-async function launch(member: Member): Promise<void> {
-  const settings = {
-    ...serverSettings,
-    tickTime: "400",
-    initLimit: "20",
-    syncLimit: "8",
-    oraclePath: getOraclePath(member),
-  };
-  const serverDir = join(dir, String(member.sid));
-  mkdirSync(join(serverDir, "data"), { recursive: true });
-  writeFileSync(join(serverDir, "data", "myid"), String(member.sid));
-  member.server = await ManagedServer.spawn(member.kind, serverDir, {
-    settings,
-    port: member.port,
-    shouldAppendLog: true,
-  });
-}
-
-const members: Member[] = [];
-const serverSettings: Record<string, string> = {};
-for (const [i, kind] of values.members.split(",").entries()) {
-  members.push({ sid: i + 1, kind, port: await findFreePort(), server: null });
-  serverSettings[`server.${i + 1}`] = `127.0.0.1:${await findFreePort()}:${await findFreePort()}`;
-}
+const ensemble = await Ensemble.create(values.members.split(","), { settings: { tickTime: 400 } });
+const { dir, members } = ensemble;
+for (const member of members) member.configure({ oraclePath: getOraclePath(member) });
 
 /**
  * Kills `leader` and checks that the follower, authorized by the oracle, leads alone until the old leader
@@ -102,11 +51,11 @@ for (const [i, kind] of values.members.split(",").entries()) {
 async function checkFollowerTakesOver(leader: Member, follower: Member, path: string): Promise<void> {
   authorize(follower);
   await createZnode(follower, `${path}-before`);
-  await leader.server?.kill();
-  await follower.server?.waitUntilServing(modePatterns.leader);
+  await leader.kill();
+  await follower.waitForMode("leader");
   await createZnode(follower, `${path}-alone`);
-  await launch(leader);
-  await leader.server?.waitUntilServing(modePatterns.follower);
+  await leader.launch();
+  await leader.waitForMode("follower");
   await assertZnodesExist(leader, `${path}-before`, `${path}-alone`);
   await createZnode(leader, `${path}-after`);
 }
@@ -117,21 +66,18 @@ async function checkFollowerTakesOver(leader: Member, follower: Member, path: st
  */
 async function checkLeaderContinues(leader: Member, follower: Member, path: string): Promise<void> {
   authorize(leader);
-  const client = await connect(leader);
-  await follower.server?.kill();
+  const client = await RawClient.openSession(leader.port, 20_000);
+  await follower.kill();
   // The leader may still send this proposal to the killed follower. The write completes once the leader
   // detects that the follower is down.
-  await sendRequest(client, opCodes.create, encodeCreateBody(`${path}-lost`));
-  await sendRequest(client, opCodes.create, encodeCreateBody(`${path}-alone`));
-  assertTrue(
-    modePatterns.leader.test(await sendFourLetterCommand(leader.port, "srvr")),
-    "the server is no longer the leader",
-  );
-  await launch(follower);
-  await follower.server?.waitUntilServing(modePatterns.follower);
-  await sendRequest(client, opCodes.create, encodeCreateBody(`${path}-together`));
+  await client.create(`${path}-lost`);
+  await client.create(`${path}-alone`);
+  assert((await leader.getMode()) === "leader", "the server is no longer the leader");
+  await follower.launch();
+  await follower.waitForMode("follower");
+  await client.create(`${path}-together`);
   await assertZnodesExist(follower, `${path}-lost`, `${path}-alone`, `${path}-together`);
-  await sendRequest(client, opCodes.closeSession);
+  await client.closeSession();
 }
 
 /**
@@ -140,20 +86,20 @@ async function checkLeaderContinues(leader: Member, follower: Member, path: stri
  */
 async function checkLeaderStops(leader: Member, follower: Member, path: string): Promise<void> {
   authorize(null);
-  await follower.server?.kill();
-  await leader.server?.waitUntilServing(/not currently serving/);
-  await launch(follower);
-  for (const { server } of members) await server?.waitUntilServing(/^Mode: (leader|follower)$/m);
+  await follower.kill();
+  await leader.waitForMode("looking");
+  await follower.launch();
+  await ensemble.waitUntilServing();
   await createZnode(follower, path);
 }
 
 try {
   const [first, second] = members;
   authorize(null);
-  await launch(first);
-  await launch(second);
-  await second.server?.waitUntilServing(modePatterns.leader);
-  await first.server?.waitUntilServing(modePatterns.follower);
+  await first.launch();
+  await second.launch();
+  await second.waitForMode("leader");
+  await first.waitForMode("follower");
   const describeMember = (member: Member): string => `${member.kind} ${member.sid}`;
   await check(`${describeMember(first)} takes over when the leader is killed`, () =>
     checkFollowerTakesOver(second, first, "/first-takes-over"),
@@ -174,13 +120,12 @@ try {
     for (const member of members) {
       for (const prefix of ["first", "second"])
         await assertZnodesExist(member, `/${prefix}-takes-over-after`, `/${prefix}-goes-on-together`);
-      if (member.server !== null) await assertNoDigestMismatch(member.server);
+      await assertNoDigestMismatch(member);
     }
   });
 } catch (error) {
   fail(error);
 } finally {
-  for (const client of openClients) client.close();
-  for (const member of members) await member.server?.kill();
+  await ensemble.kill();
 }
 finishAndExit(dir);

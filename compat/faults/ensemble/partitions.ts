@@ -9,14 +9,11 @@
  *   npm run loop:partitions -- [--seconds 60] [--rounds N] [--seed N] [--members zabra,apache,zabra]
  *     [--verbose]
  */
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
-import { createSeededRandom } from "../data-directories/roundSettings.ts";
-import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
-import { enterNamespace, getHostAddress, SimulatedHosts } from "../../harness/networkNamespaces.ts";
+import { Ensemble } from "../../harness/ensemble.ts";
+import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
+import { enterNamespace, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { runRounds } from "./rounds.ts";
 
 const { values } = parseArgs({
@@ -35,12 +32,13 @@ const deadlineMs =
   Date.now() + Number(values.seconds ?? (values.rounds === undefined ? 60 : Infinity)) * 1000;
 const seed = Number(values.seed);
 const random = createSeededRandom(seed);
-const dir = mkdtempSync(join(tmpdir(), "zabra-partitions-"));
-const members = values.members.split(",").map((kind, i) => new EnsembleMember(dir, i + 1, kind));
-const sids = members.map(({ sid }) => sid);
+const kinds = values.members.split(",");
+const sids = kinds.map((_, i) => i + 1);
 const hosts = new SimulatedHosts(sids);
+const ensemble = await Ensemble.create(kinds, { hosts });
+const { members } = ensemble;
 const log = (message: string): void => void (values.verbose && process.stdout.write(`${message}\n`));
-const ensemble = new LoadedEnsemble(members, random, log);
+const load = new VerifiedLoad(members, random, log);
 
 function pickRandom<T>(items: readonly T[]): T {
   return items[Math.floor(random() * items.length)];
@@ -74,7 +72,7 @@ async function injectPartition(name: string): Promise<void> {
 async function runRound(roundNumber: number): Promise<string> {
   const name = pickRandom(Object.keys(partitionScenarios));
   const isFlapping = random() < 0.2;
-  await ensemble.runWhileWriting(async () => {
+  await load.runWhileWriting(async () => {
     log(`round ${roundNumber}: ${name}${isFlapping ? ", flapping" : ""}`);
     for (let remainingFlaps = isFlapping ? 8 : 1; remainingFlaps > 0; remainingFlaps--) {
       await injectPartition(name);
@@ -86,13 +84,5 @@ async function runRound(roundNumber: number): Promise<string> {
   return name;
 }
 
-const settings: Record<string, string> = {};
-for (const sid of sids)
-  settings[`server.${sid}`] = `${getHostAddress(sid)}:${await findFreePort()}:${await findFreePort()}`;
-for (const member of members) {
-  await member.prepare({ ...settings, clientPortAddress: getHostAddress(member.sid) });
-  await hosts.forwardPort(member.port, member.sid);
-  member.prefix = hosts.getCommandPrefix(member.sid);
-}
 const getTitle = (): string => `seed ${seed}, members ${values.members}`;
-await runRounds({ ensemble, dir, getTitle, runRound, maxRounds, deadlineMs });
+await runRounds({ ensemble, load, getTitle, runRound, maxRounds, deadlineMs });

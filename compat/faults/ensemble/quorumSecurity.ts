@@ -7,17 +7,17 @@
  *
  *   npx tsx compat/faults/ensemble/quorumSecurity.ts tls|sasl [--seed N] [--members zabra,apache,zabra] [--verbose]
  */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { InitialMessage } from "../../../protocol/records/election.ts";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
 import { check as runCheck, finishAndExit } from "../../../test/harness/results.ts";
-import { createSeededRandom } from "../data-directories/roundSettings.ts";
-import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
+import { tlsFixtureDir } from "../../harness/paths.ts";
+import type { Settings } from "../../harness/server.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -30,15 +30,11 @@ const { values, positionals } = parseArgs({
 const [mechanismName] = positionals;
 if (mechanismName !== "tls" && mechanismName !== "sasl")
   throw new Error("expected one argument: tls or sasl");
-const dir = mkdtempSync(join(tmpdir(), "zabra-secured-"));
-const storeDir = fileURLToPath(new URL("../../../test/fixtures/tls/", import.meta.url));
 /**
  * Maximum write outage during a server restart. It is long enough for one election (up to 3.6 s under 10x CPU
  * overload), but catches a leader that waits the full initLimit (10 s) because no follower connects.
  */
 const maxOutageMs = 5_000;
-
-type Settings = Readonly<Record<string, string>>;
 
 /**
  * A mechanism for securing the quorum and election ports: its migration steps, and the invalid credentials
@@ -53,10 +49,10 @@ interface SecurityMechanism {
 
 function createTlsMechanism(): SecurityMechanism {
   const keyStoreSettings = {
-    "ssl.quorum.keyStore.location": `${storeDir}server.p12`,
-    "ssl.quorum.keyStore.passwordPath": `${storeDir}password.txt`,
-    "ssl.quorum.trustStore.location": `${storeDir}trust.p12`,
-    "ssl.quorum.trustStore.passwordPath": `${storeDir}password.txt`,
+    "ssl.quorum.keyStore.location": `${tlsFixtureDir}server.p12`,
+    "ssl.quorum.keyStore.passwordPath": `${tlsFixtureDir}password.txt`,
+    "ssl.quorum.trustStore.location": `${tlsFixtureDir}trust.p12`,
+    "ssl.quorum.trustStore.passwordPath": `${tlsFixtureDir}password.txt`,
   };
   const portUnificationSettings = { ...keyStoreSettings, portUnification: "true" };
   const tlsOnlySettings = { ...keyStoreSettings, sslQuorum: "true" };
@@ -71,7 +67,7 @@ function createTlsMechanism(): SecurityMechanism {
     ],
     invalidSettings: {
       ...tlsOnlySettings,
-      "ssl.quorum.keyStore.location": `${storeDir}stranger.pem`,
+      "ssl.quorum.keyStore.location": `${tlsFixtureDir}stranger.pem`,
       "ssl.quorum.keyStore.passwordPath": "",
     },
     invalidProps: [],
@@ -111,12 +107,11 @@ function writeJaasFile(password: string): string[] {
 }
 
 const random = createSeededRandom(Number(values.seed));
-const members = values.members.split(",").map((kind, i) => new EnsembleMember(dir, i + 1, kind));
+const ensemble = await Ensemble.create(values.members.split(","));
+const { dir, members } = ensemble;
 // Keep the write concurrency low, because the restarts take a long time and all data is compared after each
 // step.
-const ensemble = new LoadedEnsemble(members, random, log, 1);
-const serverSettings: Record<string, string> = {};
-const portsByMember = new Map<EnsembleMember, { quorum: number; election: number }>();
+const load = new VerifiedLoad(members, random, log, 1);
 const leaderKinds = new Set<string>();
 let longestOutageMs = 0;
 
@@ -129,9 +124,8 @@ async function check(name: string, run: () => Promise<void>): Promise<void> {
   await runCheck(name, run);
 }
 
-async function launch(member: EnsembleMember, settings: Settings, props: readonly string[]): Promise<void> {
-  rmSync(join(member.dir, "zoo.cfg"), { force: true });
-  await member.prepare({ ...serverSettings, ...settings });
+async function launch(member: Member, settings: Settings, props: readonly string[]): Promise<void> {
+  member.configure(settings);
   member.props = props;
   await member.launch();
 }
@@ -147,17 +141,17 @@ async function recordLeader(): Promise<void> {
  */
 async function performRollingRestart(settings: Settings, props: readonly string[]): Promise<number> {
   let outageMs = 0;
-  await ensemble.runWhileWriting(async () => {
-    let lastAckedCount = ensemble.ackedCount;
+  await load.runWhileWriting(async () => {
+    let lastAckedCount = load.ackedCount;
     let lastAckMs = Date.now();
     const outageTimer = setInterval(() => {
-      if (ensemble.ackedCount !== lastAckedCount) lastAckMs = Date.now();
-      lastAckedCount = ensemble.ackedCount;
+      if (load.ackedCount !== lastAckedCount) lastAckMs = Date.now();
+      lastAckedCount = load.ackedCount;
       outageMs = Math.max(outageMs, Date.now() - lastAckMs);
     }, 20);
     try {
       for (const member of members) {
-        await member.server?.stop();
+        await member.stop();
         await launch(member, settings, props);
         await member.waitUntilServing();
         await sleep(300);
@@ -175,25 +169,25 @@ async function performRollingRestart(settings: Settings, props: readonly string[
  * rejoins once its credentials are restored.
  */
 async function checkMemberRejected(
-  member: EnsembleMember,
+  member: Member,
   { invalidSettings, invalidProps, props, steps }: SecurityMechanism,
 ): Promise<void> {
   const otherMembers = members.filter((peer) => peer !== member);
-  await member.server?.stop();
-  ensemble.members = otherMembers;
-  await Promise.all(otherMembers.map((peer) => peer.waitUntilServing()));
-  await ensemble.runWhileWriting(async () => {
+  await member.stop();
+  load.members = otherMembers;
+  await ensemble.waitUntilServing(otherMembers);
+  await load.runWhileWriting(async () => {
     await launch(member, invalidSettings, invalidProps);
     await sleep(3000);
   });
   const mode = await member.getMode();
-  await member.server?.stop();
+  await member.stop();
   await launch(member, steps[steps.length - 1].settings, props);
   await member.waitUntilServing();
-  ensemble.members = members;
-  if (mode !== "none")
+  load.members = members;
+  if (mode !== "looking" && mode !== "unreachable")
     throw new Error(`server ${member.sid} joined as a ${mode} despite invalid credentials`);
-  await ensemble.runWhileWriting(() => sleep(200));
+  await load.runWhileWriting(() => sleep(200));
 }
 
 /**
@@ -222,8 +216,7 @@ async function assertConnectionRejected(port: number): Promise<void> {
 }
 
 async function run(mechanism: SecurityMechanism): Promise<void> {
-  for (const member of members) await launch(member, {}, []);
-  await Promise.all(members.map((member) => member.waitUntilServing()));
+  await ensemble.start();
   await recordLeader();
   for (const { name, settings } of mechanism.steps) {
     await check(name, async () => {
@@ -244,27 +237,19 @@ async function run(mechanism: SecurityMechanism): Promise<void> {
   });
   for (const member of members)
     await check(`server ${member.sid} (${member.kind}) rejects an unauthenticated peer`, async () => {
-      await assertConnectionRejected(portsByMember.get(member)?.election ?? 0);
-      if ((await member.getMode()) === "leader")
-        await assertConnectionRejected(portsByMember.get(member)?.quorum ?? 0);
+      await assertConnectionRejected(member.electionPort);
+      if ((await member.getMode()) === "leader") await assertConnectionRejected(member.quorumPort);
     });
   await check("the ensemble still accepts writes after rejecting unauthenticated peers", () =>
-    ensemble.runWhileWriting(() => sleep(200)),
+    load.runWhileWriting(() => sleep(200)),
   );
 }
 
-for (const member of members) {
-  const memberPorts = { quorum: await findFreePort(), election: await findFreePort() };
-  portsByMember.set(member, memberPorts);
-  serverSettings[`server.${member.sid}`] = `127.0.0.1:${memberPorts.quorum}:${memberPorts.election}`;
-}
 process.stdout.write(`${mechanismName}, seed ${values.seed}, members ${values.members}\n`);
 try {
   await run(mechanismName === "tls" ? createTlsMechanism() : createSaslMechanism());
 } finally {
-  for (const member of members) await member.server?.kill();
+  await ensemble.kill();
 }
-process.stdout.write(
-  `${ensemble.ackedCount} writes acknowledged; longest write outage ${longestOutageMs} ms\n`,
-);
+process.stdout.write(`${load.ackedCount} writes acknowledged; longest write outage ${longestOutageMs} ms\n`);
 finishAndExit(dir);

@@ -8,16 +8,15 @@
  *   npm run loop:reconfig -- [--seconds 60] [--rounds N] [--seed N] [--kinds zabra,apache]
  *     [--only killAllInTheMiddle] [--verbose]
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
 import type { Reconfiguration } from "../../../test/harness/reconfigure.ts";
 import { fail, printTotals, recordResult, totals } from "../../../test/harness/results.ts";
-import { createSeededRandom } from "../data-directories/roundSettings.ts";
-import { EnsembleMember, LoadedEnsemble, sleep } from "./members.ts";
-import { reconfigureWithRetry as changeConfig, waitForSameConfig } from "./reconfigHelpers.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
+import { reconfigureWithRetry as changeConfig, waitForSameConfig } from "../../harness/reconfig.ts";
+import { allocatePort } from "../../harness/server.ts";
 
 const { values } = parseArgs({
   options: {
@@ -35,52 +34,29 @@ const deadlineMs =
   Date.now() + Number(values.seconds ?? (values.rounds === undefined ? 60 : Infinity)) * 1000;
 const seed = Number(values.seed);
 const random = createSeededRandom(seed);
-const dir = mkdtempSync(join(tmpdir(), "zabra-reconfig-loop-"));
 const maxMembers = 5;
 
 function log(message: string): void {
   if (values.verbose) process.stdout.write(`${message}\n`);
 }
 
-/** A member's ports and role, as listed in its server.N line. */
-interface ServerSpec {
-  quorumPort: number;
-  electionPort: number;
-  isObserver: boolean;
-}
-
-const serverSpecs = new Map<number, ServerSpec>();
-const ensemble = new LoadedEnsemble([], random, log);
+const ensemble = new Ensemble({ settings: { reconfigEnabled: true, standaloneEnabled: false } });
+const { dir, members } = ensemble;
+const load = new VerifiedLoad(members, random, log);
 let lastSid = 0;
 
 function pickRandom<T>(items: readonly T[]): T {
   return items[Math.floor(random() * items.length)];
 }
 
-function formatServerSpec(member: EnsembleMember): string {
-  const spec = serverSpecs.get(member.sid);
-  if (spec === undefined) throw new Error(`server ${member.sid} is not in the configuration`);
-  const role = spec.isObserver ? "observer" : "participant";
-  return `127.0.0.1:${spec.quorumPort}:${spec.electionPort}:${role};127.0.0.1:${member.port}`;
-}
-
-async function createMember(): Promise<EnsembleMember> {
-  const member = new EnsembleMember(dir, ++lastSid, kinds[(lastSid - 1) % kinds.length]);
-  serverSpecs.set(member.sid, {
-    quorumPort: await findFreePort(),
-    electionPort: await findFreePort(),
-    isObserver: false,
-  });
-  member.port = await findFreePort();
-  const serverSettings = Object.fromEntries(
-    [...ensemble.members, member].map((peer) => [`server.${peer.sid}`, formatServerSpec(peer)]),
-  );
-  await member.prepare({ ...serverSettings, reconfigEnabled: "true", standaloneEnabled: "false" });
+async function createMember(): Promise<Member> {
+  const member = await ensemble.createMember(++lastSid, kinds[(lastSid - 1) % kinds.length]);
+  member.configure({}, [...members, member]);
   return member;
 }
 
 async function reconfigure(request: Reconfiguration): Promise<void> {
-  await changeConfig(() => pickRandom(ensemble.members), request, log);
+  await changeConfig(() => pickRandom(members), request, log);
 }
 
 /**
@@ -89,103 +65,93 @@ async function reconfigure(request: Reconfiguration): Promise<void> {
  */
 const steps: Readonly<Record<string, () => Promise<boolean>>> = {
   async join() {
-    if (ensemble.members.length >= maxMembers) return false;
+    if (members.length >= maxMembers) return false;
     const member = await createMember();
     await member.launch();
     await sleep(random() * 1500);
-    await reconfigure({ joining: `server.${member.sid}=${formatServerSpec(member)}` });
+    await reconfigure({ joining: member.formatServerLine() });
     await member.waitUntilServing();
-    ensemble.members = [...ensemble.members, member];
+    members.push(member);
     return true;
   },
   async leave() {
-    if (getVoters().length < 3) return false;
-    const member = pickRandom(ensemble.members);
+    if (ensemble.voters.length < 3) return false;
+    const member = pickRandom(members);
     await removeMember(member);
     return true;
   },
   async leaderLeaves() {
     const { leader } = await ensemble.getRoles();
-    if (leader === undefined || getVoters().length < 3) return false;
+    if (leader === undefined || ensemble.voters.length < 3) return false;
     await removeMember(leader);
     return true;
   },
   async observe() {
-    if (getVoters().length < 3) return false;
-    await changeRole(pickRandom(getVoters()), true);
+    if (ensemble.voters.length < 3) return false;
+    await changeRole(pickRandom(ensemble.voters), true);
     return true;
   },
   async vote() {
-    const observers = ensemble.members.filter(({ sid }) => serverSpecs.get(sid)?.isObserver === true);
+    const observers = ensemble.getMembersExcept(...ensemble.voters);
     if (observers.length === 0) return false;
     await changeRole(pickRandom(observers), false);
     return true;
   },
   async movePorts() {
-    if (ensemble.members.length < 3) return false;
-    const member = pickRandom(ensemble.members);
-    const spec = serverSpecs.get(member.sid);
-    if (spec === undefined) return false;
-    spec.quorumPort = await findFreePort();
-    spec.electionPort = await findFreePort();
-    await reconfigure({ joining: `server.${member.sid}=${formatServerSpec(member)}` });
+    if (members.length < 3) return false;
+    const member = pickRandom(members);
+    member.quorumPort = await allocatePort();
+    member.electionPort = await allocatePort();
+    await reconfigure({ joining: member.formatServerLine() });
     return true;
   },
   async whole() {
-    const serverLines = ensemble.members.map((member) => `server.${member.sid}=${formatServerSpec(member)}`);
+    const serverLines = members.map((member) => member.formatServerLine());
     await reconfigure({ newMembers: serverLines.join("\n") });
     return true;
   },
   async killInTheMiddle() {
-    if (getVoters().length < 3) return false;
-    const member = pickRandom(ensemble.members);
+    if (ensemble.voters.length < 3) return false;
+    const member = pickRandom(members);
     const reconfiguration = steps["whole"]();
     await sleep(random() * 30);
-    await member.server?.kill();
+    await member.kill();
     await sleep(random() * 500);
     await member.launch();
     await reconfiguration;
     return true;
   },
   async killAllInTheMiddle() {
-    const observers = ensemble.members.filter((member) => !getVoters().includes(member));
-    const member = pickRandom(getVoters().length < 3 ? observers : ensemble.members);
+    const observers = ensemble.getMembersExcept(...ensemble.voters);
+    const member = pickRandom(ensemble.voters.length < 3 ? observers : members);
     if (member === undefined) return false;
     const reconfiguration = changeRole(member, !observers.includes(member));
     await sleep(random() * 30);
-    await Promise.all(ensemble.members.map(async ({ server }) => server?.kill()));
-    await Promise.all(ensemble.members.map((peer) => peer.launch()));
+    await ensemble.kill();
+    await ensemble.launch();
     await reconfiguration;
     return true;
   },
 };
 const stepNames = Object.keys(steps).filter((name) => values.only === undefined || name === values.only);
 
-function getVoters(): EnsembleMember[] {
-  return ensemble.members.filter(({ sid }) => serverSpecs.get(sid)?.isObserver === false);
-}
-
-async function removeMember(member: EnsembleMember): Promise<void> {
-  ensemble.members = ensemble.members.filter((peer) => peer !== member);
+async function removeMember(member: Member): Promise<void> {
+  members.splice(members.indexOf(member), 1);
   await reconfigure({ leaving: String(member.sid) });
   await sleep(random() * 500);
-  await member.server?.stop();
+  await member.stop();
 }
 
-async function changeRole(member: EnsembleMember, isObserver: boolean): Promise<void> {
-  const spec = serverSpecs.get(member.sid);
-  if (spec === undefined) return;
-  spec.isObserver = isObserver;
-  await reconfigure({ joining: `server.${member.sid}=${formatServerSpec(member)}` });
+async function changeRole(member: Member, isObserver: boolean): Promise<void> {
+  member.role = isObserver ? "observer" : "participant";
+  await reconfigure({ joining: member.formatServerLine() });
 }
 
 const stepCounts = new Map<string, number>();
 process.stdout.write(`seed ${seed}, kinds ${kinds.join(" ")}\n`);
 try {
-  const firstMember = await createMember();
-  await firstMember.launch();
-  await firstMember.waitUntilServing();
-  ensemble.members = [firstMember];
+  members.push(await createMember());
+  await ensemble.start();
   for (
     let roundNumber = 0;
     roundNumber < maxRounds && Date.now() < deadlineMs && totals.failed === 0;
@@ -193,19 +159,16 @@ try {
   ) {
     let name = "join";
     try {
-      await ensemble.runWhileWriting(async () => {
+      await load.runWhileWriting(async () => {
         for (;;) {
-          name = ensemble.members.length < 3 ? "join" : pickRandom(stepNames);
+          name = members.length < 3 ? "join" : pickRandom(stepNames);
           log(
-            `round ${roundNumber}: ${name} with ${ensemble.members.map(({ sid, kind }) => `${sid} ${kind}`).join(", ")}`,
+            `round ${roundNumber}: ${name} with ${members.map(({ sid, kind }) => `${sid} ${kind}`).join(", ")}`,
           );
           if (await steps[name]()) return;
         }
       });
-      await waitForSameConfig(
-        ensemble.members,
-        ensemble.members.map((member) => `server.${member.sid}=${formatServerSpec(member)}`),
-      );
+      await waitForSameConfig(members);
       stepCounts.set(name, (stepCounts.get(name) ?? 0) + 1);
       recordResult(true);
     } catch (error) {
@@ -213,9 +176,9 @@ try {
     }
   }
 } finally {
-  for (const member of ensemble.members) await member.server?.kill();
+  await ensemble.kill();
 }
 process.stdout.write(`${[...stepCounts].map(([name, count]) => `${name} ${count}`).join(", ")}\n`);
-process.stdout.write(`${ensemble.ackedCount} writes acknowledged\n`);
+process.stdout.write(`${load.ackedCount} writes acknowledged\n`);
 if (totals.failed === 0) rmSync(dir, { recursive: true, force: true });
 process.exit(printTotals());

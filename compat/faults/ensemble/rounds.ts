@@ -1,13 +1,14 @@
 import { rmSync } from "node:fs";
 import { fail, printTotals, recordResult, totals } from "../../../test/harness/results.ts";
-import type { EnsembleMember, LoadedEnsemble } from "./members.ts";
-import { summarizeMixedSyncs } from "./syncSummary.ts";
+import type { Ensemble } from "../../harness/ensemble.ts";
+import type { VerifiedLoad } from "../../harness/load.ts";
+import { summarizeMixedSyncs } from "../../harness/syncs.ts";
 
 /** A test loop that runs rounds against a newly created ensemble. */
 export interface TestLoop {
-  readonly ensemble: LoadedEnsemble;
-  /** Directory that holds the members' files. It is retained if a round fails. */
-  readonly dir: string;
+  /** The ensemble's directory is retained if a round fails. */
+  readonly ensemble: Ensemble;
+  readonly load: VerifiedLoad;
   /**
    * Returns a description of the seed and members, which is printed at the start of the loop and in each
    * failure line.
@@ -24,13 +25,12 @@ export interface TestLoop {
  * process.
  */
 export async function runRounds(loop: TestLoop): Promise<never> {
-  const { ensemble, dir, maxRounds, deadlineMs } = loop;
-  const members: readonly EnsembleMember[] = ensemble.members;
+  const { ensemble, load, maxRounds, deadlineMs } = loop;
+  const { dir, members } = ensemble;
   const roundCounts = new Map<string, number>();
   process.stdout.write(`${loop.getTitle()}\n`);
   try {
-    for (const member of members) await member.launch();
-    await Promise.all(members.map((member) => member.waitUntilServing()));
+    await ensemble.start();
     for (
       let roundNumber = 0;
       roundNumber < maxRounds && Date.now() < deadlineMs && totals.failed === 0;
@@ -45,11 +45,11 @@ export async function runRounds(loop: TestLoop): Promise<never> {
       }
     }
   } finally {
-    for (const member of members) await member.server?.kill();
+    await ensemble.kill();
   }
   process.stdout.write(`${[...roundCounts].map(([name, count]) => `${name} ${count}`).join(", ")}\n`);
   process.stdout.write(summarizeMixedSyncs(members));
-  process.stdout.write(`${ensemble.ackedCount} writes acknowledged\n`);
+  process.stdout.write(`${load.ackedCount} writes acknowledged\n`);
   if (totals.failed === 0) rmSync(dir, { recursive: true, force: true });
   process.exit(printTotals());
 }

@@ -1,9 +1,11 @@
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
-import { sleep, withTimeout, type EnsembleMember } from "./members.ts";
+import type { Member } from "../../harness/ensemble.ts";
+import { withTimeout } from "../../harness/load.ts";
 
 const credentials = "jürgen:pässwört";
 const rootPath = "/zürich";
@@ -24,12 +26,12 @@ export class ServiceSetup {
   static readonly settings = { "4lw.commands.whitelist": "srvr,mntr" };
   /** Number of writes acknowledged during `runWhileWritingLightly`. */
   ackedCount = 0;
-  readonly #members: readonly EnsembleMember[];
+  readonly #members: readonly Member[];
   /** Paths of the znodes that can only be accessed with the password. */
   readonly #protectedPaths = [rootPath];
   #heartbeatVersion = 0;
 
-  constructor(members: readonly EnsembleMember[]) {
+  constructor(members: readonly Member[]) {
     this.#members = members;
     const jvmOptions = [
       "-Dzookeeper.authProvider.1=org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider",
@@ -43,7 +45,6 @@ export class ServiceSetup {
       const script = `SERVER_JVMFLAGS="\${SERVER_JVMFLAGS:-} ${jvmOptions.join(" ")}"\n`;
       writeFileSync(join(member.dir, "bin", "zkEnv.sh"), script);
       member.prefix = [fileURLToPath(new URL("asService", import.meta.url))];
-      member.hasAsciiJvm = true;
     }
   }
 
@@ -101,8 +102,7 @@ export class ServiceSetup {
         });
         this.#protectedPaths.push(createdPath);
       });
-      const logFile = join(member.dir, "zabra.log");
-      const logText = existsSync(logFile) ? readFileSync(logFile, "utf8") : "";
+      const logText = member.readLog("zabra");
       const line = /.*(will request a snapshot|did not resolve|differs from the leader).*/.exec(logText)?.[0];
       if (line !== undefined) throw new Error(`server ${member.sid} reports: ${line}`);
     }
@@ -114,7 +114,7 @@ export class ServiceSetup {
  * zkEnv.sh options are in effect.
  */
 async function withClient(
-  members: readonly EnsembleMember[],
+  members: readonly Member[],
   action: (zk: ZooKeeper) => Promise<void>,
 ): Promise<void> {
   const auth = [

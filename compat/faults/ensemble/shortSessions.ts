@@ -1,9 +1,7 @@
 // Child process started by stalls.ts. Keeps sessions alive on each of the given ports by pinging like a
 // regular client.
-import { CreateMode } from "../../../protocol/flags.ts";
-import { OpCode } from "../../../protocol/opcodes.ts";
-import { encodeCreateBody, RawClient } from "../../../test/harness/rawClient.ts";
-import { sleep } from "./members.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { CreateFlags, RawClient, requests } from "../../../test/harness/rawClient.ts";
 
 /** The lost sessions and the highest ping latency since the previous report. */
 export interface SessionsReport {
@@ -11,8 +9,6 @@ export interface SessionsReport {
   readonly maxLatencyMs: number;
 }
 
-const pingOpCode = 11;
-const pingXid = -2;
 /** Timeout of the second session on each port, which owns an ephemeral znode and therefore needs a lease. */
 const ephemeralOwnerTimeoutMs = 4000;
 const [timeoutMs, ...ports] = process.argv.slice(2).map(Number);
@@ -22,7 +18,7 @@ let maxLatencyMs = 0;
 async function keepAlive(client: RawClient, port: number): Promise<void> {
   for (;;) {
     const startMs = performance.now();
-    client.send(pingXid, pingOpCode);
+    client.submit(requests.ping());
     if ((await client.next()) === null) {
       lostSessions.push(
         `a session with a ${client.timeoutMs} ms timeout on port ${port} was lost ` +
@@ -36,14 +32,10 @@ async function keepAlive(client: RawClient, port: number): Promise<void> {
 }
 
 for (const port of ports) {
-  const client = await RawClient.open(port);
-  if (!(await client.connect(timeoutMs))) throw new Error(`failed to establish a session on port ${port}`);
+  const client = await RawClient.openSession(port, timeoutMs);
   void keepAlive(client, port);
-  const ephemeralOwner = await RawClient.open(port);
-  if (!(await ephemeralOwner.connect(ephemeralOwnerTimeoutMs)))
-    throw new Error(`failed to establish a session on port ${port}`);
-  const body = encodeCreateBody(`/holder-${ephemeralOwner.sessionId}`, Buffer.alloc(0), CreateMode.EPHEMERAL);
-  await ephemeralOwner.request(1, OpCode.create, body);
+  const ephemeralOwner = await RawClient.openSession(port, ephemeralOwnerTimeoutMs);
+  await ephemeralOwner.create(`/holder-${ephemeralOwner.sessionId}`, "", CreateFlags.ephemeral);
   void keepAlive(ephemeralOwner, port);
 }
 process.on("message", () => {

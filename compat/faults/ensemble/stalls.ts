@@ -9,19 +9,16 @@
  */
 import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { CreateMode } from "../../../protocol/flags.ts";
 import { LoadClient } from "../../../src/cli/bench/loadClient.ts";
 import { buildCreateRequest } from "../../../src/cli/bench/workloads.ts";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
-import { encodeInt, encodeString, RawClient } from "../../../test/harness/rawClient.ts";
+import { RawClient, requests, type RawRequest } from "../../../test/harness/rawClient.ts";
 import { fail, pass, printTotals } from "../../../test/harness/results.ts";
-import { EnsembleMember, sleep } from "./members.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
 import type { SessionsReport } from "./shortSessions.ts";
 
 const { values } = parseArgs({
@@ -33,12 +30,14 @@ const { values } = parseArgs({
 });
 const nodeCount = Number(values.nodes);
 const ephemeralCount = Number(values.ephemerals);
-const dir = mkdtempSync(join(tmpdir(), "zabra-stalls-"));
-const members = values.members.split(",").map((kind, i) => new EnsembleMember(dir, i + 1, kind));
 const tickTimeMs = 500;
+const ensemble = await Ensemble.create(values.members.split(","), {
+  settings: { tickTime: tickTimeMs, initLimit: 40, syncLimit: 4, snapCount: 100_000, preAllocSize: 65_536 },
+});
+const { members } = ensemble;
+const multiHeaderBytes = 9;
 const maxInFlightRequests = 500;
 const data = Buffer.alloc(100, 0x64);
-const opCodes = { delete: 2, getChildren: 8, multi: 14 } as const;
 
 /** Sessions with the minimum timeout, kept alive by a dedicated process. */
 class ShortSessions {
@@ -48,7 +47,7 @@ class ShortSessions {
     this.#child = child;
   }
 
-  static async open(targets: readonly EnsembleMember[]): Promise<ShortSessions> {
+  static async open(targets: readonly Member[]): Promise<ShortSessions> {
     const script = fileURLToPath(new URL("shortSessions.ts", import.meta.url));
     const child = fork(script, [String(2 * tickTimeMs), ...targets.map(({ port }) => String(port))]);
     await once(child, "message");
@@ -86,18 +85,18 @@ async function describeRoles(): Promise<string> {
 async function checkResponsiveness(
   title: string,
   run: () => Promise<void>,
-  excludedMember: EnsembleMember | null = null,
+  excludedMember: Member | null = null,
 ): Promise<void> {
   const checkedMembers = members.filter((member) => member !== excludedMember);
   const sessions = await ShortSessions.open(checkedMembers);
-  const electionsBefore = checkedMembers.map(({ server }) => countElections(server?.readLog() ?? ""));
-  const startMs = performance.now();
   try {
+    const electionsBefore = await Promise.all(checkedMembers.map(countElections));
+    const startMs = performance.now();
     await run();
     await sleep(4 * tickTimeMs);
     const { lostSessions, maxLatencyMs } = await sessions.collectReport();
     if (lostSessions.length > 0) throw new Error(lostSessions.join(", "));
-    const electionsAfter = checkedMembers.map(({ server }) => countElections(server?.readLog() ?? ""));
+    const electionsAfter = await Promise.all(checkedMembers.map(countElections));
     if (electionsAfter.join() !== electionsBefore.join()) throw new Error("a member started an election");
     pass(
       `${title}: ${Math.round(performance.now() - startMs)} ms, max ping latency ${Math.round(maxLatencyMs)} ms`,
@@ -108,17 +107,14 @@ async function checkResponsiveness(
   sessions.stop();
 }
 
-function countElections(log: string): number {
-  return log.split("\n").filter((line) => /"msg":"LOOKING|QuorumPeer LOOKING/.test(line)).length;
-}
-
-async function findLeader(): Promise<EnsembleMember> {
-  for (const member of members) if ((await member.getMode()) === "leader") return member;
-  throw new Error("the ensemble has no leader");
+async function countElections(member: Member): Promise<string> {
+  const count = await member.getMetric("looking_count");
+  if (count === undefined) throw new Error(`server ${member.sid} is not serving`);
+  return count;
 }
 
 async function connectToLeader(): Promise<LoadClient> {
-  return LoadClient.open({ host: "127.0.0.1", port: (await findLeader()).port });
+  return LoadClient.open({ host: "127.0.0.1", port: (await ensemble.getLeader()).port });
 }
 
 async function createNodes(): Promise<void> {
@@ -134,9 +130,8 @@ async function createNodes(): Promise<void> {
 
 async function listChildren(): Promise<void> {
   for (const member of members) {
-    const client = await RawClient.open(member.port);
-    await client.connect(40_000);
-    const { err, body } = await client.request(1, opCodes.getChildren, encodeString("/many"), Buffer.of(0));
+    const client = await RawClient.openSession(member.port, 40_000);
+    const { err, body } = await client.call(requests.getChildren("/many"));
     if (err !== 0 || body.readInt32BE(0) !== nodeCount)
       throw new Error(`server ${member.sid} returned an unexpected child list (error ${err})`);
     client.close();
@@ -155,49 +150,26 @@ async function closeManyEphemerals(): Promise<void> {
 
 /** Deletes as many znodes as fit in a 1 MB multi request. */
 async function runLargestMulti(): Promise<void> {
-  const ops: Buffer[] = [];
+  const ops: RawRequest[] = [];
   let totalBytes = 0;
   for (let i = 0; totalBytes < 1_000_000; i++) {
-    const deleteOp = Buffer.concat([
-      encodeInt(opCodes.delete),
-      Buffer.of(0),
-      encodeInt(-1),
-      encodeString(`/many/n${i}`),
-      encodeInt(-1),
-    ]);
-    totalBytes += deleteOp.length;
+    const deleteOp = requests.delete(`/many/n${i}`);
+    totalBytes += multiHeaderBytes + deleteOp.body.length;
     ops.push(deleteOp);
   }
-  const client = await RawClient.open(members[0].port);
-  await client.connect(40_000);
-  const terminator = Buffer.concat([encodeInt(-1), Buffer.of(1), encodeInt(-1)]);
-  const { err } = await client.request(1, opCodes.multi, ...ops, terminator);
-  if (err !== 0) throw new Error(`the multi failed with error ${err}`);
+  const client = await RawClient.openSession(members[0].port, 40_000);
+  await client.multi(ops);
   client.close();
 }
 
-async function wipeAndResync(member: EnsembleMember): Promise<void> {
-  await member.server?.kill();
-  rmSync(join(member.dir, "data", "version-2"), { recursive: true });
-  await member.launch();
-  await member.waitUntilServing();
+async function wipeAndResync(member: Member): Promise<void> {
+  await member.kill();
+  member.wipe();
+  await member.start();
 }
 
 try {
-  const settings: Record<string, string> = {
-    tickTime: String(tickTimeMs),
-    initLimit: "40",
-    syncLimit: "4",
-    snapCount: "100000",
-    preAllocSize: "65536",
-  };
-  for (const { sid } of members)
-    settings[`server.${sid}`] = `127.0.0.1:${await findFreePort()}:${await findFreePort()}`;
-  for (const member of members) {
-    await member.prepare(settings);
-    await member.launch();
-  }
-  await Promise.all(members.map((member) => member.waitUntilServing()));
+  await ensemble.start();
   process.stdout.write(`${await describeRoles()}\n`);
   await checkResponsiveness(
     `stays responsive while ${nodeCount} znodes are created and snapshotted`,
@@ -209,16 +181,13 @@ try {
     closeManyEphemerals,
   );
   await checkResponsiveness("stays responsive during the largest possible multi", runLargestMulti);
-  const follower = members.find((member) => member.server !== null && member.sid !== 0) ?? members[0];
-  const leader = await findLeader();
-  const wipedMember = follower === leader ? members.filter((member) => member !== leader)[0] : follower;
+  const [wipedMember] = ensemble.getMembersExcept(await ensemble.getLeader());
   await checkResponsiveness(
     "stays responsive while a member with an empty data directory resyncs",
     () => wipeAndResync(wipedMember),
     wipedMember,
   );
 } finally {
-  for (const member of members) await member.server?.kill();
-  rmSync(dir, { recursive: true, force: true });
+  await ensemble.destroy();
 }
 process.exit(printTotals());

@@ -14,11 +14,13 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { createWaiter } from "../../../test/harness/poll.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { EnsembleMember, LoadedEnsemble, sleep } from "../ensemble/members.ts";
-import { enterNamespace, getHostAddress, SimulatedHosts } from "../../harness/networkNamespaces.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { VerifiedLoad } from "../../harness/load.ts";
+import { enterNamespace, SimulatedHosts } from "../../harness/networkNamespaces.ts";
 import { buildLockHolder, LockClient } from "./lockClient.ts";
 
 const { values } = parseArgs({
@@ -46,10 +48,10 @@ const { directory, commands: holderCommands } = JSON.parse(process.env[lockHolde
 const hosts = new SimulatedHosts([1, 2, 3, 4, 5]);
 
 interface EnsembleRoles {
-  readonly members: readonly EnsembleMember[];
-  readonly leader: EnsembleMember;
-  readonly followers: readonly EnsembleMember[];
-  readonly holder: EnsembleMember;
+  readonly ensemble: Ensemble;
+  readonly leader: Member;
+  readonly followers: readonly Member[];
+  readonly holder: Member;
 }
 
 interface Scenario {
@@ -65,11 +67,11 @@ interface Scenario {
  * Partitions the leader and the lock holder's server from the majority, then restarts the majority so that a
  * new leader is elected long before the old leader steps down.
  */
-async function deposeLeader({ members, leader, holder }: EnsembleRoles): Promise<void> {
+async function deposeLeader({ ensemble, leader, holder }: EnsembleRoles): Promise<void> {
   hosts.isolate([leader.sid, holder.sid]);
-  const majority = members.filter((member) => member !== leader && member !== holder);
-  for (const { server } of majority) await server?.kill();
-  await Promise.all(majority.map((member) => member.launch()));
+  const majority = ensemble.getMembersExcept(leader, holder);
+  await ensemble.kill(majority);
+  await ensemble.launch(majority);
 }
 
 const isolateHolder = ({ holder }: EnsembleRoles): void => hosts.isolate([holder.sid]);
@@ -89,8 +91,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     settings: { observerMasterPort: "2191" },
     // Partition the observer together with its observer master, so that the two stay connected.
     run: async (roles) => {
-      const log = roles.holder.server?.readLog() ?? "";
-      const masterId = Number([...log.matchAll(/syncing from observer master (\d+)/g)].at(-1)?.[1]);
+      const masterId = Number(await roles.holder.getMetric("observer_master_id"));
       if (!roles.followers.some(({ sid }) => sid === masterId))
         throw new Error("the observer master is not a follower");
       hosts.isolate([roles.holder.sid, masterId]);
@@ -101,79 +102,76 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     // The follower resumes while partitioned, just before its clients would time out.
     run: async (roles) => {
       isolateHolder(roles);
-      await roles.holder.server?.pause(Number(values.timeout) * 0.3);
+      await roles.holder.pause(Number(values.timeout) * 0.3);
     },
   },
-  election: { holder: "follower", outcome: "reconnected", run: ({ leader }) => leader.server?.kill() },
+  election: { holder: "follower", outcome: "reconnected", run: ({ leader }) => leader.kill() },
   busy: {
     holder: "follower",
     outcome: "undisturbed",
-    run: async ({ members }) => {
-      const ensemble = new LoadedEnsemble(members, Math.random, () => undefined, 200);
-      await ensemble.runWhileWriting(() => sleep(10_000));
+    run: async ({ ensemble }) => {
+      const load = new VerifiedLoad(ensemble.members, Math.random, () => undefined, 200);
+      await load.runWhileWriting(() => sleep(10_000));
     },
   },
 };
 
 const waitUntil = createWaiter({ timeoutMs: 60_000, intervalMs: 20 });
 
-/** Starts the servers so that the voter with the highest ID becomes the leader. */
-async function startEnsemble(
-  name: string,
-  scenario: Scenario,
-  members: EnsembleMember[],
-): Promise<EnsembleRoles> {
-  const { voters: voterCount = 3 } = scenario;
-  const settings: Record<string, string> = { tickTime: "1000", syncLimit: "15", minSessionTimeout: "100" };
-  Object.assign(settings, { maxSessionTimeout: "60000" }, scenario.settings);
-  for (let sid = 1; sid <= voterCount + (scenario.holder === "observer" ? 1 : 0); sid++) {
-    const kind = sid === voterCount ? values.leader : sid > voterCount ? "zabra" : values.followers;
-    members.push(new EnsembleMember(join(directory, name), sid, kind));
-    settings[`server.${sid}`] = `${getHostAddress(sid)}:2888:3888${sid > voterCount ? ":observer" : ""}`;
-  }
-  for (const member of members) {
-    await member.prepare({ ...settings, clientPortAddress: getHostAddress(member.sid) });
-    await hosts.forwardPort(member.port, member.sid);
-    member.prefix = hosts.getCommandPrefix(member.sid);
-  }
-  const leader = members[voterCount - 1];
-  await leader.launch();
-  await leader.server?.waitUntilServing(/not currently serving|^Mode:/m);
-  for (const group of [members.slice(0, voterCount - 1), members.slice(voterCount)]) {
-    await Promise.all(group.map((member) => member.launch()));
-    await Promise.all(group.map((member) => member.waitUntilServing()));
-  }
-  if ((await leader.getMode()) !== "leader") throw new Error(`server ${voterCount} is not the leader`);
-  const holder = { leader, follower: members[0], observer: members[voterCount] }[scenario.holder];
-  return { members, leader, followers: members.slice(0, voterCount - 1), holder };
+function createEnsemble(name: string, { voters = 3, holder, settings }: Scenario): Promise<Ensemble> {
+  const kinds = [...Array<string>(voters - 1).fill(values.followers), values.leader];
+  return Ensemble.create(holder === "observer" ? [...kinds, "zabra"] : kinds, {
+    dir: join(directory, name),
+    hosts,
+    observerIds: [voters + 1],
+    settings: {
+      tickTime: 1000,
+      syncLimit: 15,
+      minSessionTimeout: 100,
+      maxSessionTimeout: 60_000,
+      ...settings,
+    },
+  });
 }
 
-/**
- * Describes what a lock holder observed. The description starts with `WRONG` if the outcome violates the
- * lock's guarantees.
- */
-function describeOutcome(client: LockClient, { outcome }: Scenario): string {
+/** Starts the servers so that the voter with the highest ID becomes the leader. */
+async function startEnsemble(ensemble: Ensemble, scenario: Scenario): Promise<EnsembleRoles> {
+  const { members } = ensemble;
+  const voterCount = ensemble.voters.length;
+  const leader = members[voterCount - 1];
+  await leader.launch();
+  await leader.waitForMode("looking");
+  await ensemble.start(members.slice(0, voterCount - 1));
+  await ensemble.start(members.slice(voterCount));
+  if ((await leader.getMode()) !== "leader") throw new Error(`server ${voterCount} is not the leader`);
+  const holder = { leader, follower: members[0], observer: members[voterCount] }[scenario.holder];
+  return { ensemble, leader, followers: members.slice(0, voterCount - 1), holder };
+}
+
+/** Describes what a lock holder observed. Throws if the outcome violates the lock's guarantees. */
+function verifyOutcome(client: LockClient, { outcome }: Scenario): string {
   const eventNames = client.events.map(({ name }) => name);
   const takeoverMs = client.getEventTime("taken");
   const suspendedMs = client.getEventTime("suspended");
   if (outcome !== undefined) {
     const isExpected =
       outcome === "undisturbed" ? suspendedMs === undefined : eventNames.at(-1) === "resumed";
-    if (!isExpected || takeoverMs !== undefined) return `WRONG: ${client.name} saw ${eventNames.join(" ")}`;
+    if (!isExpected || takeoverMs !== undefined)
+      throw new Error(`${client.name} saw ${eventNames.join(" ")}`);
     return `${client.name} kept its lock`;
   }
   if (takeoverMs === undefined || eventNames[eventNames.indexOf("taken") - 1] !== "suspended")
-    return `WRONG: ${client.name} had two holders`;
+    throw new Error(`${client.name} had two holders`);
   return `${client.name} suspended ${Math.round(takeoverMs - (suspendedMs ?? 0))} ms before the takeover`;
 }
 
 async function runScenario(name: string, scenario: Scenario): Promise<void> {
-  const members: EnsembleMember[] = [];
+  const ensemble = await createEnsemble(name, scenario);
   const clients: LockClient[] = [];
   try {
-    const roles = await startEnsemble(name, scenario, members);
-    const addresses = [roles.holder, name === "observerMaster" ? roles.leader : members[1]].map(
-      ({ sid, port }) => `${getHostAddress(sid)}:${port}`,
+    const roles = await startEnsemble(ensemble, scenario);
+    const addresses = [roles.holder, name === "observerMaster" ? roles.leader : ensemble.members[1]].map(
+      ({ host, port }) => `${host}:${port}`,
     );
     for (const [library, command] of holderCommands)
       for (const activity of ["idles", "reads"]) {
@@ -188,12 +186,11 @@ async function runScenario(name: string, scenario: Scenario): Promise<void> {
       await waitUntil("the contenders acquire all locks", () =>
         clients.every((client) => client.getEventTime("taken") !== undefined),
       );
-    const summary = clients.map((client) => describeOutcome(client, scenario)).join(", ");
-    if (summary.includes("WRONG")) throw new Error(summary);
+    const summary = clients.map((client) => verifyOutcome(client, scenario)).join(", ");
     process.stdout.write(`ok ${name}: ${summary}\n`);
   } finally {
     for (const client of clients) client.stop();
-    for (const { server } of members) await server?.kill();
+    await ensemble.kill();
     hosts.heal();
   }
 }

@@ -1,5 +1,5 @@
-import { encodeInt, encodeString } from "../../../test/harness/rawClient.ts";
-import { Mode, Op, readString, sync, type Request } from "./clients/requests.ts";
+import { CreateFlags, encodeInt, encodeString, Op, requests } from "../../../test/harness/rawClient.ts";
+import { readString, type Request } from "./clients/requests.ts";
 import type { TamperHooks } from "./clients/tamperingProxy.ts";
 import type { Cluster, ClusterOptions } from "./machines/cluster.ts";
 import type { Column } from "./rowTypes.ts";
@@ -62,7 +62,7 @@ export const injectedBugs: Readonly<Record<string, InjectedBug>> = {
     createHooks() {
       const shouldTrigger = createNthCallTrigger(10);
       // Replace the create with a sync, whose reply echoes the path and therefore looks like a create reply.
-      const forgedRequest = sync("/sequence/n-0000099999");
+      const forgedRequest = requests.sync("/sequence/n-0000099999");
       return {
         onRequest: (request) =>
           matchesRequest(request, Op.create, "/sequence/") && shouldTrigger() ? forgedRequest : undefined,
@@ -111,7 +111,7 @@ export const injectedBugs: Readonly<Record<string, InjectedBug>> = {
     createHooks: () => ({
       onRequest: (request) =>
         matchesRequest(request, Op.create, "/sessions/closed")
-          ? replaceLastField(request, Mode.persistent)
+          ? replaceLastField(request, CreateFlags.persistent)
           : undefined,
     }),
   },
@@ -133,7 +133,7 @@ export const injectedBugs: Readonly<Record<string, InjectedBug>> = {
     failingColumns: ["leases"],
     createHooks: () => ({
       onRequest: (request) =>
-        matchesRequest(request, Op.create, "/leases/") ? sync(readString(request.body)) : undefined,
+        matchesRequest(request, Op.create, "/leases/") ? requests.sync(readString(request.body)) : undefined,
     }),
   },
   changedProposal: {

@@ -11,6 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { printTotals } from "../../../test/harness/results.ts";
+import { getLauncher } from "../../harness/paths.ts";
 import { allFaults } from "./faults/allFaults.ts";
 import { namespaceCommandPrefix, runIsolatedRow } from "./isolatedRow.ts";
 import { parseOptions, type Options } from "./options.ts";
@@ -57,7 +58,7 @@ async function runRows(specs: readonly RowSpec[], dir: string, signal: AbortSign
   // Rows have no external network access, so run the launcher once here to download the ZooKeeper JARs. The
   // launcher then exits because the config file does not exist.
   if (specs.some(({ servers }) => servers !== "zabra"))
-    spawnSync(resolvePath("../../launch/apache"), [join(dir, "none.cfg")]);
+    spawnSync(getLauncher("apache"), [join(dir, "none.cfg")]);
   const rows: Row[] = [];
   const queue = specs.entries();
   const runWorker = async (): Promise<void> => {

@@ -6,19 +6,19 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { dumpTree } from "../data-directories/dumpTree.ts";
-import { createSeededRandom } from "../data-directories/roundSettings.ts";
-import { compareNodes, sharedHistoryOptions } from "../../comparisons/diff/endState.ts";
-import { sleep } from "../ensemble/members.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { compareNodes, sharedHistoryOptions } from "../../harness/compareTrees.ts";
+import { dumpTree } from "../../harness/dumpTree.ts";
+import { createSeededRandom } from "../../harness/load.ts";
 import { ip } from "../../harness/networkNamespaces.ts";
 import { LoadGenerator } from "./clients/load.ts";
 import { startTamperingProxy } from "./clients/tamperingProxy.ts";
 import { allFaults } from "./faults/allFaults.ts";
 import { injectedBugs } from "./injectedBugs.ts";
 import { Cluster } from "./machines/cluster.ts";
-import type { Member } from "./machines/member.ts";
+import type { Machine } from "./machines/machine.ts";
 import { Supervisor } from "./machines/supervisor.ts";
-import type { Finding, RowResult, RowSpec } from "./rowTypes.ts";
+import { ServerError, type Finding, type RowResult, type RowSpec } from "./rowTypes.ts";
 import { getErrorMessage, waitUntil, withTimeoutFallback } from "./timeouts.ts";
 import type { Tree } from "./workloads/workload.ts";
 
@@ -32,7 +32,11 @@ const [random, clientRandom] = [1, 2].map((stream) =>
 );
 
 ip("link", "set", "lo", "up");
-const cluster = new Cluster(spec, dir, preloadLibrary);
+const cluster = new Cluster(spec, dir, preloadLibrary, {
+  ...fault,
+  ...injectedBug,
+  settings: { ...fault.settings, ...injectedBug?.settings },
+});
 const { members } = cluster;
 const supervisor = new Supervisor(cluster, fault.recoverableKinds ?? []);
 const createHooks = injectedBug?.createHooks;
@@ -47,11 +51,7 @@ let evidence = "";
 let isVerified = false;
 
 async function run(): Promise<void> {
-  await cluster.start({
-    ...fault,
-    ...injectedBug,
-    settings: { ...fault.settings, ...injectedBug?.settings },
-  });
+  await cluster.boot();
   injectedBug?.inject?.(cluster);
   await load.start();
   const leader = await cluster.waitForLeader();
@@ -77,7 +77,7 @@ async function run(): Promise<void> {
  * Dumps the member's tree. Creating the session for the dump is a write, which ensures that the member has
  * applied all earlier writes.
  */
-function readTree({ sid, port }: Member): Promise<Tree> {
+function readTree({ sid, port }: Machine): Promise<Tree> {
   return waitUntil(`server ${sid} returns its tree`, async () => {
     const dump = dumpTree(port).catch(() => undefined);
     return (await withTimeoutFallback(dump, 30_000, undefined))?.nodes;
@@ -93,18 +93,20 @@ function markKnownIssue(finding: Finding): Finding {
   const { culprit } = finding;
   if (culprit !== undefined && apacheMembers.some(({ sid }) => sid === culprit.sid))
     return { ...finding, knownIssue: culprit.label };
-  const isApacheDown = apacheMembers.some(({ server }) =>
-    fault.apacheFailurePattern?.test(server?.readLog() ?? ""),
-  );
-  const isZabraFinding = members.some(
-    ({ kind, sid }) => kind === "zabra" && finding.message.startsWith(`server ${sid} `),
-  );
+  const isApacheDown = apacheMembers.some((member) => fault.apacheFailurePattern?.test(member.readLog()));
+  const isZabraFinding = members.some(({ kind, sid }) => kind === "zabra" && sid === finding.failedSid);
   return finding.column === "run" && isApacheDown && !isZabraFinding
     ? { ...finding, knownIssue: "stays down" }
     : finding;
 }
 
-await run().catch((error: unknown) => findings.push({ column: "run", message: getErrorMessage(error) }));
+await run().catch((error: unknown) =>
+  findings.push({
+    column: "run",
+    message: getErrorMessage(error),
+    failedSid: error instanceof ServerError ? error.sid : undefined,
+  }),
+);
 const result: RowResult = {
   findings: [...load.workloads.flatMap((workload) => workload.findings), ...findings].map(markKnownIssue),
   isVerified,
@@ -116,7 +118,7 @@ const result: RowResult = {
   interventions: supervisor.interventions,
 };
 if (result.findings.length > 0) {
-  await Promise.all(members.map(async ({ server }) => server?.kill()));
+  await Promise.all(members.map((member) => member.reap()));
   for (const { disk } of members) disk.saveCopy("kept");
   for (const { name, history } of load.workloads)
     writeFileSync(join(dir, `${name}.json`), JSON.stringify(history));

@@ -35,6 +35,8 @@ export interface RowSpec {
 export interface Finding {
   readonly column: Column;
   readonly message: string;
+  /** The server whose failure aborted the run, if known. */
+  readonly failedSid?: number | undefined;
   /**
    * The member that caused the violation, and a label for the results table. Set only for kinds of violation
    * that ZooKeeper is known to exhibit.
@@ -57,4 +59,14 @@ export interface RowResult {
   readonly evidence: string;
   /** Restarts and data directory wipes that the supervisor performed. */
   readonly interventions: readonly string[];
+}
+
+/** A failure of one particular server. */
+export class ServerError extends Error {
+  readonly sid: number;
+
+  constructor(sid: number, problem: string) {
+    super(`server ${sid} ${problem}`);
+    this.sid = sid;
+  }
 }

@@ -7,20 +7,12 @@ import { cp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { fail, pass, printTotals } from "../../../test/harness/results.ts";
-import { superUser } from "../../faults/data-directories/dumpTree.ts";
-import {
-  createServerDir,
-  Ensemble,
-  runDir,
-  startedServers,
-  startStandalone,
-  type StandaloneServer,
-} from "../restore/servers.ts";
+import { zabraBin } from "../../harness/paths.ts";
+import { superUser } from "../../harness/server.ts";
+import { createEnsemble, runDir, startedServers, startServer } from "../restore/servers.ts";
 
-const cliPath = fileURLToPath(new URL("../../../dist/bin/zabra.js", import.meta.url));
 const authArgs = ["--auth", `digest:${superUser}`];
 const settings = { extendedTypesEnabled: "true" };
 
@@ -31,7 +23,7 @@ interface CommandOutput {
 
 /** Runs a `zabra` subcommand as the superuser. Throws if the command fails. */
 async function runZabra(...args: string[]): Promise<CommandOutput> {
-  const child = spawn(process.execPath, [cliPath, ...args, ...authArgs], {
+  const child = spawn(process.execPath, [zabraBin, ...args, ...authArgs], {
     stdio: ["ignore", "pipe", "pipe"],
   });
   const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")]);
@@ -39,8 +31,6 @@ async function runZabra(...args: string[]): Promise<CommandOutput> {
   return { stdout, stderr };
 }
 
-const getClientAddress = ({ server }: StandaloneServer): string => `127.0.0.1:${server.port}`;
-const getAdminUrl = ({ adminUrl }: StandaloneServer): string => adminUrl.replace("/commands", "");
 const exportLines = async (source: string): Promise<string[]> =>
   (await runZabra("export", source)).stdout.split("\n");
 
@@ -99,31 +89,23 @@ const sampleLines = [
  * Backs up a `sourceImpl` server, restores the backup into a `targetImpl` server, and compares their exports.
  */
 async function checkBackupAndRestore(sourceImpl: string, targetImpl: string): Promise<void> {
-  const source = await startStandalone(
-    sourceImpl,
-    await createServerDir(`${sourceImpl}-to-${targetImpl}-source`),
-    settings,
-  );
-  const target = await startStandalone(
-    targetImpl,
-    await createServerDir(`${sourceImpl}-to-${targetImpl}-target`),
-    settings,
-  );
+  const source = await startServer(sourceImpl, `${sourceImpl}-to-${targetImpl}-source`, settings);
+  const target = await startServer(targetImpl, `${sourceImpl}-to-${targetImpl}-target`, settings);
   const file = join(runDir, `${sourceImpl}-to-${targetImpl}.jsonl`);
   await writeFile(file, sampleLines.join("\n"));
-  await runZabra("import", file, "--yes", "--server", getClientAddress(source));
-  const zk = await connect(getClientAddress(source));
+  await runZabra("import", file, "--yes", "--server", source.connectString);
+  const zk = await connect(source.connectString);
   try {
     const sequentialPath = await zk.create("/app/", "", { mode: "persistent-sequential" });
     if (sequentialPath !== "/app/0000003000") throw new Error(`unexpected sequential path ${sequentialPath}`);
-    const expected = await exportLines(getAdminUrl(source));
+    const expected = await exportLines(source.adminUrl);
     const missingLine = sampleLines.slice(1).find((line) => !expected.includes(line));
     if (missingLine !== undefined) throw new Error(`the export is missing ${missingLine}`);
     const backupDir = join(runDir, `${sourceImpl}-to-${targetImpl}-backups`);
-    await runZabra("backup", backupDir, "--from", getAdminUrl(source), "--gzip");
-    const targetClient = await connect(getClientAddress(target));
+    await runZabra("backup", backupDir, "--from", source.adminUrl, "--gzip");
+    const targetClient = await connect(target.connectString);
     await targetClient.create("/mine", "", { mode: "ephemeral" });
-    await runZabra("restore", backupDir, "--yes", "--server", getClientAddress(target));
+    await runZabra("restore", backupDir, "--yes", "--server", target.connectString);
     const { state } = targetClient.session;
     if (state !== "connected" || (await targetClient.exists("/mine")) === null)
       throw new Error("the restore closed an existing session");
@@ -131,12 +113,10 @@ async function checkBackupAndRestore(sourceImpl: string, targetImpl: string): Pr
     const extendedFieldPattern = /,"(?:container|ttlMs|next)":\w+/g;
     const stripExtendedFields = (lines: readonly string[]): string[] =>
       lines.map((line) => line.replace(extendedFieldPattern, ""));
-    const restoredLines = await exportLines(getAdminUrl(target));
+    const restoredLines = await exportLines(target.adminUrl);
     // Skip the root znode, whose child counter differs because /mine was created on the target.
     expectEqual(restoredLines.slice(1), expected.slice(1), "export of the restored server");
-    const clientPortLines = (await runZabra("export", "--server", getClientAddress(target))).stdout.split(
-      "\n",
-    );
+    const clientPortLines = (await runZabra("export", "--server", target.connectString)).stdout.split("\n");
     expectEqual(
       stripExtendedFields(clientPortLines),
       stripExtendedFields(restoredLines),
@@ -152,24 +132,20 @@ async function checkBackupAndRestore(sourceImpl: string, targetImpl: string): Pr
  * point in time.
  */
 async function checkPointInTimeRecovery(implementation: string): Promise<void> {
-  const source = await startStandalone(
-    implementation,
-    await createServerDir(`${implementation}-moments`),
-    settings,
-  );
-  const zk = await connect(getClientAddress(source));
+  const source = await startServer(implementation, `${implementation}-moments`, settings);
+  const zk = await connect(source.connectString);
   const load = startLoad(zk);
   const backupDir = join(runDir, `${implementation}-moment-backups`);
   const markers: { zxid: bigint; lines: string[] }[] = [];
   for (let i = 0; i < 3; i++) {
-    await runZabra("backup", backupDir, "--from", join(source.dir, "data"), "--keep", "2");
+    await runZabra("backup", backupDir, "--from", source.dataDir, "--keep", "2");
     await zk.create(`/mark-${i}`);
     const stat = await zk.exists(`/mark-${i}`);
     markers.push({ zxid: stat?.czxid ?? 0n, lines: [`/mark-${i}`] });
   }
   const writeCount = await load.stop();
   if (writeCount < 100) throw new Error(`expected at least 100 writes, got ${writeCount}`);
-  await runZabra("backup", backupDir, "--from", join(source.dir, "data"), "--keep", "2");
+  await runZabra("backup", backupDir, "--from", source.dataDir, "--keep", "2");
   const backups = await readdir(backupDir);
   if (backups.length !== 2) throw new Error(`expected 2 retained backups, got ${backups.length}`);
   for (const [i, { zxid }] of markers.entries()) {
@@ -182,7 +158,7 @@ async function checkPointInTimeRecovery(implementation: string): Promise<void> {
   }
   expectEqual(
     await exportLines(backupDir),
-    await exportLines(getAdminUrl(source)),
+    await exportLines(source.adminUrl),
     "export of the latest backup",
   );
   await zk.close();
@@ -213,12 +189,8 @@ function isConsistent(lines: readonly string[]): boolean {
  * snapshot.
  */
 async function checkSnapshotsUnderLoad(implementation: string): Promise<void> {
-  const source = await startStandalone(
-    implementation,
-    await createServerDir(`${implementation}-load`),
-    settings,
-  );
-  const zk = await connect(getClientAddress(source));
+  const source = await startServer(implementation, `${implementation}-load`, settings);
+  const zk = await connect(source.connectString);
   const load = startLoad(zk);
   let warningCount = 0;
   let backupCount = 0;
@@ -228,7 +200,7 @@ async function checkSnapshotsUnderLoad(implementation: string): Promise<void> {
     if (i >= 5) load.slowDown();
     backupCount++;
     const backupDir = join(runDir, `${implementation}-load-backups-${i}`);
-    const { stderr } = await runZabra("backup", backupDir, "--from", getAdminUrl(source));
+    const { stderr } = await runZabra("backup", backupDir, "--from", source.adminUrl);
     const hasWarning = stderr.includes("contains only some of");
     if (hasWarning) warningCount++;
     if (!hasWarning && !isConsistent(await exportLines(backupDir)))
@@ -241,8 +213,7 @@ async function checkSnapshotsUnderLoad(implementation: string): Promise<void> {
 
 /** Checks that a subtree can be restored through one ensemble member while the other members keep serving. */
 async function checkSubtreeRestore(): Promise<void> {
-  const ensemble = new Ensemble("subtree", ["apache", "zabra", "zabra"], settings);
-  await ensemble.prepare();
+  const ensemble = await createEnsemble("subtree", ["apache", "zabra", "zabra"], settings);
   await ensemble.start();
   try {
     const [firstMember, secondMember] = ensemble.members;
@@ -250,9 +221,7 @@ async function checkSubtreeRestore(): Promise<void> {
     await zk.create("/app", "before");
     await zk.create("/app/job-", "", { mode: "persistent-sequential" });
     const backupDir = join(runDir, "subtree-backups");
-    const adminUrls = ensemble.members
-      .map((member) => ensemble.getAdminUrl(member).replace("/commands", ""))
-      .join(",");
+    const adminUrls = ensemble.members.map((member) => member.adminUrl).join(",");
     await runZabra("backup", backupDir, "--from", `http://127.0.0.1:1,${adminUrls}`);
     await zk.delete("/app", { recursive: true });
     await zk.create("/other", "after");
@@ -279,22 +248,22 @@ async function checkSubtreeRestore(): Promise<void> {
 
 /** Checks that both ZooKeeper and Zabra can use a copy of a backup as their data directory. */
 async function checkStartFromBackup(): Promise<void> {
-  const source = await startStandalone("apache", await createServerDir("copy-source"), settings);
-  const zk = await connect(getClientAddress(source));
+  const source = await startServer("apache", "copy-source", settings);
+  const zk = await connect(source.connectString);
   await zk.create("/app", "text");
   const backupDir = join(runDir, "copy-backups");
-  for (const backupSource of [getAdminUrl(source), join(source.dir, "data")]) {
+  for (const backupSource of [source.adminUrl, source.dataDir]) {
     const backup = (await runZabra("backup", backupDir, "--from", backupSource)).stdout.trim();
     for (const implementation of ["apache", "zabra"]) {
-      const targetDir = await createServerDir(
-        `copy-${implementation}-${backupSource === getAdminUrl(source) ? "http" : "directory"}`,
+      const targetDir = join(
+        runDir,
+        `copy-${implementation}-${backupSource === source.adminUrl ? "http" : "directory"}`,
       );
-      await rm(join(targetDir, "data"), { recursive: true });
       await cp(backup, join(targetDir, "data"), { recursive: true });
-      const server = await startStandalone(implementation, targetDir, settings);
+      const server = await startServer(implementation, targetDir, settings);
       expectEqual(
-        await exportLines(getAdminUrl(server)),
-        await exportLines(getAdminUrl(source)),
+        await exportLines(server.adminUrl),
+        await exportLines(source.adminUrl),
         `${implementation} started from a backup copy`,
       );
     }

@@ -1,15 +1,13 @@
 import { deepStrictEqual } from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { Locator, Page } from "playwright-core";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { ZooKeeper } from "../../../src/client/node/nodeClient.ts";
+import { zabraBin } from "../../harness/paths.ts";
 import { ConsoleServer } from "./consoleServer.ts";
 import { focusAndPress, typeInto } from "./pageChecks.ts";
 import { pollUntil, visit, type ScenarioContext } from "./scenario.ts";
-
-const cliPath = fileURLToPath(new URL("../../../dist/bin/zabra.js", import.meta.url));
 
 /** Runs a `zabra` subcommand against the scenario's server. Resolves with its stdout. */
 export async function runCli(
@@ -17,7 +15,7 @@ export async function runCli(
   subcommand: string,
   ...args: string[]
 ): Promise<string> {
-  const argv = [cliPath, subcommand, "--server", `127.0.0.1:${server.port}`, ...args];
+  const argv = [zabraBin, subcommand, "--server", `127.0.0.1:${server.port}`, ...args];
   return (await promisify(execFile)(process.execPath, argv)).stdout;
 }
 

@@ -1,13 +1,12 @@
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
-import process from "node:process";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
+import { zabraBin } from "../../harness/paths.ts";
+import process from "node:process";
 
-const cliPath = fileURLToPath(new URL("../../../dist/bin/zabra.js", import.meta.url));
 /** Path of a single-executable build to test instead of dist/bin/zabra.js. */
 const singleExecutable = process.env["SINGLE_FILE"];
-const zabraCommand = singleExecutable === undefined ? [process.execPath, cliPath] : [singleExecutable];
+const zabraCommand = singleExecutable === undefined ? [process.execPath, zabraBin] : [singleExecutable];
 
 /**
  * A child process and its output.

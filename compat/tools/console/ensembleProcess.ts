@@ -3,18 +3,16 @@ import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import process from "node:process";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
-import { fileURLToPath } from "node:url";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { findFreePortRange } from "../../../test/harness/freePorts.ts";
+import { zabraBin } from "../../harness/paths.ts";
 import { pollUntil } from "./scenario.ts";
-
-const cliPath = fileURLToPath(new URL("../../../dist/bin/zabra.js", import.meta.url));
+import process from "node:process";
 
 /** A member as listed in the table that `zabra ensemble` prints. */
-export interface EnsembleMember {
+export interface Member {
   readonly id: number;
   readonly port: number;
   readonly role: string;
@@ -29,7 +27,7 @@ export class EnsembleProcess {
   readonly dir: string;
   readonly #lines: AsyncIterableIterator<string>;
   #consoleUrls: readonly string[] = [];
-  members: readonly EnsembleMember[] = [];
+  members: readonly Member[] = [];
 
   private constructor(child: ChildProcessByStdio<null, Readable, null>, dir: string) {
     this.#child = child;
@@ -41,7 +39,7 @@ export class EnsembleProcess {
   static async start(): Promise<EnsembleProcess> {
     const dir = await mkdtemp(join(tmpdir(), "console-ensemble-"));
     const port = await findFreePortRange(3, [0, 707, 1707]);
-    const args = [cliPath, "ensemble", "3", "--port", String(port), "--data-dir", dir];
+    const args = [zabraBin, "ensemble", "3", "--port", String(port), "--data-dir", dir];
     const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
     const ensemble = new EnsembleProcess(child, dir);
     await ensemble.waitForRoles(["follower", "follower", "leader"]);
@@ -59,7 +57,7 @@ export class EnsembleProcess {
 
   /** Reads the output until the members' roles, sorted alphabetically, equal `roles`. */
   async waitForRoles(roles: readonly string[]): Promise<void> {
-    let rows: EnsembleMember[] = [];
+    let rows: Member[] = [];
     for (;;) {
       const { value, done } = await this.#lines.next();
       if (done === true)
@@ -83,22 +81,22 @@ export class EnsembleProcess {
     }
   }
 
-  get leader(): EnsembleMember {
+  get leader(): Member {
     const leader = this.members.find(({ role }) => role === "leader");
     if (leader === undefined) throw new Error("the ensemble has no leader");
     return leader;
   }
 
-  get followers(): readonly EnsembleMember[] {
+  get followers(): readonly Member[] {
     return this.members.filter(({ role }) => role === "follower");
   }
 
   /** Stops a member by sending SIGTERM to its process. */
-  stop({ pid }: EnsembleMember): void {
+  stop({ pid }: Member): void {
     process.kill(pid, "SIGTERM");
   }
 
-  connect({ port }: EnsembleMember): Promise<ZooKeeper> {
+  connect({ port }: Member): Promise<ZooKeeper> {
     return connect(`127.0.0.1:${port}`);
   }
 

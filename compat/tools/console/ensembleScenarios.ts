@@ -1,7 +1,7 @@
 import { equal, ok } from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
-import { EnsembleProcess, type EnsembleMember } from "./ensembleProcess.ts";
+import { EnsembleProcess, type Member } from "./ensembleProcess.ts";
 import type { Scenario } from "./scenario.ts";
 
 /** Runs a test against a dedicated three-server ensemble. */
@@ -15,7 +15,7 @@ async function withEnsemble(test: (ensemble: EnsembleProcess) => Promise<void>):
 }
 
 /** Returns a znode's czxid as reported by the given member. */
-async function readCzxid(ensemble: EnsembleProcess, member: EnsembleMember, path: string): Promise<string> {
+async function readCzxid(ensemble: EnsembleProcess, member: Member, path: string): Promise<string> {
   const zk = await ensemble.connect(member);
   try {
     return formatHex((await zk.get(path)).stat.czxid);
@@ -78,7 +78,7 @@ export const ensembleScenarios: readonly Scenario[] = [
         const oldLeader = ensemble.leader;
         await page.goto(`${localMember.url}#/ensemble`);
         const table = page.getByRole("table", { name: "Ensemble" });
-        const getMemberRow = ({ id }: EnsembleMember, role: string) =>
+        const getMemberRow = ({ id }: Member, role: string) =>
           table
             .getByRole("row")
             .filter({ has: page.getByRole("rowheader", { name: String(id) }), hasText: role });

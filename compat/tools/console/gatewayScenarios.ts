@@ -1,20 +1,20 @@
-import { equal, match, ok } from "node:assert/strict";
+import { equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import process from "node:process";
-import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import { startTestServer } from "../../../src/testing/startTestServer.ts";
 import { findFreePorts } from "../../../test/harness/freePorts.ts";
+import { waitFor } from "../../../test/harness/poll.ts";
+import { tlsFixtureDir } from "../../harness/paths.ts";
+import { createStandalone, type Server } from "../../harness/server.ts";
 import { CliProcess } from "./cliProcess.ts";
 import { expectAccessible, focusAndPress, typeInto } from "./pageChecks.ts";
 import { getDataField, getTreeRow, pollUntil, waitForData, type Scenario } from "./scenario.ts";
+import process from "node:process";
 
-const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
-const getFixturePath = (name: string): string => resolvePath(`../../../test/fixtures/tls/${name}`);
+const getFixturePath = (name: string): string => join(tlsFixtureDir, name);
 const pressButton = (page: Page, name: string): Promise<void> =>
   focusAndPress(page, page.getByRole("button", { name, exact: true }));
 
@@ -47,28 +47,27 @@ async function saveData(page: Page, text: string): Promise<void> {
 }
 
 /** Starts a ZooKeeper server that uses TLS and requires SASL authentication. */
-async function startApache(dir: string, port: number): Promise<CliProcess> {
-  const getStoreSettings = (kind: string, file: string): string[] => [
-    `ssl.${kind}.location=${getFixturePath(file)}`,
-    `ssl.${kind}.password=changeit`,
-  ];
-  const lines = [
-    `dataDir=${dir}`,
-    `secureClientPort=${port}`,
-    "secureClientPortAddress=127.0.0.1",
-    "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
-    "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
-    "sessionRequireClientSASLAuth=true",
+async function startApache(dir: string, port: number): Promise<Server> {
+  const settings = {
+    tickTime: undefined,
+    clientPort: undefined,
+    clientPortAddress: undefined,
+    secureClientPort: port,
+    secureClientPortAddress: "127.0.0.1",
+    serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
+    "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+    sessionRequireClientSASLAuth: true,
     // DIGEST-MD5 is unavailable in FIPS mode.
-    "fips-mode=false",
-    "4lw.commands.whitelist=mntr",
-    ...getStoreSettings("keyStore", "server.p12"),
-    ...getStoreSettings("trustStore", "trust.p12"),
-  ];
+    "fips-mode": false,
+    "4lw.commands.whitelist": "mntr",
+    "ssl.keyStore.location": getFixturePath("server.p12"),
+    "ssl.keyStore.password": "changeit",
+    "ssl.trustStore.location": getFixturePath("trust.p12"),
+    "ssl.trustStore.password": "changeit",
+  };
   const loginModule = "org.apache.zookeeper.server.auth.DigestLoginModule required";
   const formatClientSection = (name: string, password: string): string =>
     `${name} { ${loginModule} username="bob" password="${password}"; };`;
-  await writeFile(join(dir, "zoo.cfg"), lines.join("\n"));
   await writeFile(
     join(dir, "jaas"),
     [
@@ -77,9 +76,10 @@ async function startApache(dir: string, port: number): Promise<CliProcess> {
       formatClientSection("Wrong", "wrong"),
     ].join("\n"),
   );
-  return new CliProcess([resolvePath("../../launch/apache"), join(dir, "zoo.cfg")], {
-    APACHE_PROPS: `-Djava.security.auth.login.config=${join(dir, "jaas")}`,
-  });
+  const props = [`-Djava.security.auth.login.config=${join(dir, "jaas")}`];
+  const server = await createStandalone("apache", { dir, profile: "plain", settings, props });
+  await server.launch();
+  return server;
 }
 
 async function checkApacheConsole(page: Page, dir: string, address: string): Promise<void> {
@@ -87,14 +87,12 @@ async function checkApacheConsole(page: Page, dir: string, address: string): Pro
   const tlsArgs = ["--ca", getFixturePath("ca.pem"), ...certArgs];
   const jaasArg = `-Djava.security.auth.login.config=${join(dir, "jaas")}`;
   // The JVM is slow to start, and the first run downloads the JARs.
-  for (
-    let attempt = 0;
-    /nothing is listening|no reply/.test(await getStartupError(address, ...tlsArgs, jaasArg));
-    attempt++
-  ) {
-    ok(attempt < 120, "the ZooKeeper server did not start");
-    await sleep(1000);
-  }
+  let startupError = "";
+  await waitFor(
+    () => `zabra console connects to ZooKeeper: ${startupError}`,
+    async () => (startupError = await getStartupError(address, ...tlsArgs, jaasArg)) === "",
+    { timeoutMs: 180_000, intervalMs: 1000 },
+  );
   match(await getStartupError(address, jaasArg), /^zabra console: .*--tls.*\n$/);
   match(
     await getStartupError(address, ...certArgs, jaasArg),

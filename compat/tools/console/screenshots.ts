@@ -2,13 +2,13 @@
 //   npm run screenshots
 import { mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import type { ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { findChromium, launchChromium } from "./chromium.ts";
-import { EnsembleProcess, type EnsembleMember } from "./ensembleProcess.ts";
+import { EnsembleProcess, type Member } from "./ensembleProcess.ts";
+import process from "node:process";
 
 const outputDir = fileURLToPath(new URL("../../../docs/pictures", import.meta.url));
 const maxImageBytes = 150_000;
@@ -55,11 +55,7 @@ async function showStep(page: Page, text: string): Promise<void> {
  * Generates load, stops all followers except `survivingMember` to break the quorum, and opens that member's
  * Charts view.
  */
-async function showOutage(
-  page: Page,
-  ensemble: EnsembleProcess,
-  survivingMember: EnsembleMember,
-): Promise<void> {
+async function showOutage(page: Page, ensemble: EnsembleProcess, survivingMember: Member): Promise<void> {
   await page.goto("about:blank");
   const zk = await ensemble.connect(survivingMember);
   for (

@@ -14,17 +14,16 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { connect } from "../../../src/client/node/nodeClient.ts";
 import { readLog } from "../../../src/core/storage/logReader.ts";
 import { nodeFileSystem } from "../../../src/server/disk/nodeFileSystem.ts";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
-import { findFreePorts } from "../../../test/harness/freePorts.ts";
 import { fail, pass, printTotals } from "../../../test/harness/results.ts";
-import { ManagedServer } from "../../faults/data-directories/managedServer.ts";
+import { Ensemble } from "../../harness/ensemble.ts";
+import { zabraBin } from "../../harness/paths.ts";
+import { createStandalone, startStandalone, type Server } from "../../harness/server.ts";
 
-const cliPath =
-  process.env["ZABRA_PROGRAM"] ?? fileURLToPath(new URL("../../../dist/bin/zabra.js", import.meta.url));
+const cliPath = process.env["ZABRA_PROGRAM"] ?? zabraBin;
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-doctor-"));
 /** Number of znodes created in each of the two ZooKeeper runs that produce the uncorrupted data directory. */
 const znodesPerRun = 30;
@@ -127,7 +126,7 @@ const testCases: readonly CorruptionTestCase[] = [
 /** Runs ZooKeeper twice with writes, to produce two logs and two snapshots. */
 async function createIntactDataDir(dir: string): Promise<IntactFiles> {
   for (const prefix of ["a", "b"]) {
-    const server = await ManagedServer.start("apache", dir, { settings });
+    const server = await startStandalone("apache", { dir, settings });
     const zk = await connect(`127.0.0.1:${server.port}`);
     for (let i = 0; i < znodesPerRun; i++) await zk.create(`/${prefix}${i}`, "x".repeat(100));
     await zk.close();
@@ -147,6 +146,15 @@ async function createIntactDataDir(dir: string): Promise<IntactFiles> {
   return { logs, snapshots: listFiles("snapshot."), offsets };
 }
 
+async function createOnlyMember(kind: string, dir: string): Promise<Server> {
+  const ensemble = new Ensemble({
+    dir,
+    settings: { ...settings, standaloneEnabled: false, tickTime: 2000, initLimit: 5, syncLimit: 5 },
+  });
+  ensemble.members.push(await ensemble.createMember(1, kind, dir));
+  return ensemble.members[0];
+}
+
 /** Starts a server on a directory. Resolves with its znode count, or null if it fails to start. */
 async function startAndCountZnodes(
   implementation: string,
@@ -154,20 +162,11 @@ async function startAndCountZnodes(
   isMember = false,
   jvmArgs: readonly string[] = [],
 ): Promise<number | null> {
-  const [quorumPort, electionPort] = await findFreePorts(2);
-  const memberSettings = {
-    standaloneEnabled: "false",
-    initLimit: "5",
-    syncLimit: "5",
-    "server.1": `127.0.0.1:${quorumPort}:${electionPort}`,
-  };
-  const options = isMember
-    ? { settings: { ...settings, ...memberSettings }, readyPattern: /Mode: leader/ }
-    : { settings };
-  const server = await ManagedServer.start(implementation, dir, { ...options, props: jvmArgs }).catch(
-    () => null,
-  );
-  if (server === null) return null;
+  const server = isMember
+    ? await createOnlyMember(implementation, dir)
+    : await createStandalone(implementation, { dir, settings });
+  server.props = jvmArgs;
+  if ((await server.start().catch(() => null)) === null) return null;
   const response = await sendFourLetterCommand(server.port, "srvr");
   await server.stop();
   return Number(/Node count: (\d+)/.exec(response)?.[1]);
@@ -218,7 +217,9 @@ async function runCase(
       await startAndCountZnodes("zabra", zabraDir, testCase.isMember),
       null,
     );
-  const needsTrustEmpty = finding?.next?.includes("snapshot.trust.empty") === true;
+  const needsTrustEmpty = finding?.kind === "missing-snapshot";
+  if (needsTrustEmpty)
+    expectEqual("the advice names the setting", finding.next?.includes("snapshot.trust.empty"), true);
   if (isStartupBlocked && !needsTrustEmpty)
     expectEqual("healthy after the repair", (await runDoctor(dataDir, "--repair", "--yes")).healthy, true);
   const zabraCount = await startAndCountZnodes(

@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import { stripVTControlCharacters } from "node:util";
+import { getLauncher } from "../../harness/paths.ts";
 
-const launcher = fileURLToPath(new URL("../../launch/apache", import.meta.url));
+const launcher = getLauncher("apache");
 /**
  * Environment variable that passes download failures to the re-executed process, whose network namespace
  * cannot reach a Maven repository.

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { findFreePort } from "../../../test/harness/freePorts.ts";
-import { ManagedServer } from "../../faults/data-directories/managedServer.ts";
+import { startStandalone } from "../../harness/server.ts";
 import { addCleanup, assertEqual, assertTrue, createTempDir, printNote, type Check } from "./harness.ts";
 import { Observer } from "./observer.ts";
 import { ProductionEnsemble } from "./productionEnsemble.ts";
@@ -57,7 +57,7 @@ async function checkNonZooKeeperService(onConnection: (socket: Socket) => void):
 }
 
 async function checkStandalone(kind: string): Promise<void> {
-  const server = await ManagedServer.start(kind, createTempDir("lone"));
+  const server = await startStandalone(kind, { dir: createTempDir("lone") });
   addCleanup(() => server.kill());
   await assertObserveFails(`127.0.0.1:${server.port}`, [/is standalone/, /zabra backup/]);
 }
@@ -89,8 +89,8 @@ async function checkUnsupportedVersion(version: string): Promise<void> {
 async function checkNoLeader(): Promise<void> {
   const ensemble = await ProductionEnsemble.startExclusive({ kind: "apache-3.9.6" });
   const [survivor, ...otherMembers] = ensemble.members;
-  for (const member of otherMembers) await member.server?.kill();
-  await survivor.server?.waitUntilServing(/not currently serving/);
+  for (const member of otherMembers) await member.kill();
+  await survivor.waitForMode("looking");
   await assertObserveFails(ensemble.getConnectString(), [RegExp(`1:${survivor.port}`)]);
 }
 

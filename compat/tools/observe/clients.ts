@@ -1,11 +1,10 @@
-import { OpCode } from "../../../protocol/opcodes.ts";
-import { encodeCreateBody, encodeInt, encodeString, RawClient } from "../../../test/harness/rawClient.ts";
-import { sleep, type EnsembleMember } from "../../faults/ensemble/members.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Code, RawClient, requests } from "../../../test/harness/rawClient.ts";
+import type { Member } from "../../harness/ensemble.ts";
 import { addCleanup, assertTrue, waitUntil } from "./harness.ts";
 
 /* Client helpers for the observed ensemble. */
 
-const nodeExistsErrorCode = -110;
 let pathCount = 0;
 
 /** Returns a top-level path that no other check has used. */
@@ -24,69 +23,32 @@ export async function openSession(port: number, timeoutMs = 3_600_000): Promise<
   return client;
 }
 
-/** Sends a request and returns the reply body. Throws if the reply has an error. */
-export async function sendRequest(
-  client: RawClient,
-  type: number,
-  ...body: readonly Buffer[]
-): Promise<Buffer> {
-  const reply = await client.request(1, type, ...body);
-  assertTrue(reply.err === 0, `request with opcode ${type} failed with error ${reply.err}`);
-  return reply.body;
-}
-
-export function encodeSetData(path: string, data: string): Buffer {
-  return Buffer.concat([encodeString(path), encodeString(data), encodeInt(-1)]);
-}
-
-export function encodeMulti(operations: readonly (readonly [type: number, body: Buffer])[]): Buffer {
-  const encodeHeader = (type: number, doneFlag: number): Buffer[] => [
-    encodeInt(type),
-    Buffer.of(doneFlag),
-    encodeInt(-1),
-  ];
-  return Buffer.concat([
-    ...operations.flatMap(([type, body]) => [...encodeHeader(type, 0), body]),
-    ...encodeHeader(-1, 1),
-  ]);
-}
-
 /** Creates a znode using a new session. */
 export async function createZnode(port: number, path: string, data = ""): Promise<void> {
   const client = await openSession(port);
-  await sendRequest(client, OpCode.create, encodeCreateBody(path, Buffer.from(data)));
-  await sendRequest(client, OpCode.closeSession);
+  await client.create(path, data);
+  await client.closeSession();
 }
 
 /** Creates a znode and updates it `count` times. */
 export async function writeRepeatedly(port: number, path: string, count: number): Promise<void> {
   const client = await openSession(port);
-  await sendRequest(client, OpCode.create, encodeCreateBody(path));
-  for (let i = 0; i < count; i++) client.send(1, OpCode.setData, encodeSetData(path, `value ${i}`));
+  await client.create(path);
+  for (let i = 0; i < count; i++) client.submit(requests.setData(path, `value ${i}`));
   for (let i = 0; i < count; i++) assertTrue((await client.next())?.err === 0, `setData on ${path} failed`);
-  await sendRequest(client, OpCode.closeSession);
-}
-
-/** Returns the znode's data, or null if the znode does not exist. */
-export async function readData(client: RawClient, path: string): Promise<string | null> {
-  const { err, body } = await client.request(1, OpCode.getData, encodeString(path), Buffer.of(0));
-  return err === 0 ? body.subarray(4, 4 + body.readInt32BE(0)).toString() : null;
+  await client.closeSession();
 }
 
 /** Creates `count` znodes of 1 KB each. */
 export async function populateTree(port: number, count: number): Promise<void> {
   const client = await openSession(port);
   const data = Buffer.alloc(1000, "x");
-  await sendRequest(client, OpCode.create, encodeCreateBody("/fill"));
+  await client.create("/fill");
   for (let batchStart = 0; batchStart < count; batchStart += 250) {
     const paths = Array.from({ length: 250 }, (_, i) => `/fill/${batchStart + i}`);
-    await sendRequest(
-      client,
-      OpCode.multi,
-      encodeMulti(paths.map((path) => [OpCode.create, encodeCreateBody(path, data)])),
-    );
+    await client.multi(paths.map((path) => requests.create(path, data)));
   }
-  await sendRequest(client, OpCode.closeSession);
+  await client.closeSession();
 }
 
 /**
@@ -96,8 +58,8 @@ export async function populateTree(port: number, count: number): Promise<void> {
 export async function startWriteFlood(port: number): Promise<() => void> {
   const client = await openSession(port);
   const path = createUniquePath("flood");
-  await sendRequest(client, OpCode.create, encodeCreateBody(path));
-  const send = (): void => client.send(1, OpCode.setData, encodeSetData(path, "more"));
+  await client.create(path);
+  const send = (): number => client.submit(requests.setData(path, "more"));
   const refillPipeline = async (): Promise<void> => {
     while ((await client.next()) !== null) send();
   };
@@ -114,21 +76,21 @@ export class WriteLoad {
   /** Number of writes that were rejected or lost their connection. */
   failedCount = 0;
   maxLatencyMs = 0;
-  readonly #members: readonly EnsembleMember[];
+  readonly #members: readonly Member[];
   readonly #data: string;
   readonly #intervalMs: number;
   readonly #clients = new Set<RawClient>();
   #writers: Promise<void>[] = [];
   #isStopped = false;
 
-  private constructor(members: readonly EnsembleMember[], writesPerSecond: number, payloadBytes: number) {
+  private constructor(members: readonly Member[], writesPerSecond: number, payloadBytes: number) {
     this.#members = members;
     this.#data = "w".repeat(payloadBytes);
     this.#intervalMs = 4000 / writesPerSecond;
   }
 
   static async start(
-    members: readonly EnsembleMember[],
+    members: readonly Member[],
     writesPerSecond = 100,
     payloadBytes = 100,
   ): Promise<WriteLoad> {
@@ -166,11 +128,10 @@ export class WriteLoad {
     this.#clients.add(client);
     try {
       assertTrue(!this.#isStopped && (await client.connect(3_600_000)), "failed to establish a session");
-      const { err } = await client.request(1, OpCode.create, encodeCreateBody(path));
-      assertTrue(err === 0 || err === nodeExistsErrorCode, `creating ${path} failed with error ${err}`);
+      await client.execute(requests.create(path), Code.nodeExists);
       while (!this.#isStopped) {
         const sentMs = performance.now();
-        await sendRequest(client, OpCode.setData, encodeSetData(path, this.#data));
+        await client.setData(path, this.#data);
         const latencyMs = performance.now() - sentMs;
         this.ackedCount++;
         this.maxLatencyMs = Math.max(this.maxLatencyMs, latencyMs);

@@ -4,21 +4,10 @@ import { chmodSync, cpSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { OpCode } from "../../../protocol/opcodes.ts";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
-import { encodeCreateBody, encodeInt, encodeString, openAcl } from "../../../test/harness/rawClient.ts";
-import { ManagedServer } from "../../faults/data-directories/managedServer.ts";
-import {
-  createUniquePath,
-  createZnode,
-  encodeMulti,
-  encodeSetData,
-  WriteLoad,
-  openSession,
-  readData,
-  sendRequest,
-  writeRepeatedly,
-} from "./clients.ts";
+import { Code, CreateFlags, openAcl, requests } from "../../../test/harness/rawClient.ts";
+import { startStandalone } from "../../harness/server.ts";
+import { createUniquePath, createZnode, openSession, WriteLoad, writeRepeatedly } from "./clients.ts";
 import {
   addCleanup,
   assertEqual,
@@ -29,11 +18,10 @@ import {
   type Check,
 } from "./harness.ts";
 import { isProgressLine, Observer, program, sendSignal } from "./observer.ts";
-import { ProductionEnsemble } from "./productionEnsemble.ts";
+import { fetchZxid, probeLeader, ProductionEnsemble } from "./productionEnsemble.ts";
 
 /* Tests `zabra observe` against a default-configured ensemble of each ZooKeeper version and of Zabra. */
 
-const notReadOnlyErrorCode = -119;
 const authHeaders = { Authorization: "digest operator:secret" };
 
 async function checkFirstLine(ensemble: ProductionEnsemble, observer: Observer): Promise<void> {
@@ -71,33 +59,30 @@ async function checkWritesRejected(
   path: string,
 ): Promise<void> {
   const leader = await ensemble.waitForLeader();
-  const zxidBefore = await leader.getZxid();
-  const writes: readonly (readonly [number, Buffer])[] = [
-    [OpCode.create, encodeCreateBody(`${path}/new`)],
-    [OpCode.create, encodeCreateBody(`${path}/ephemeral`, undefined, 1)],
-    [OpCode.create2, encodeCreateBody(`${path}/new`)],
-    [OpCode.createContainer, encodeCreateBody(`${path}/container`, undefined, 4)],
-    [OpCode.setData, encodeSetData(path, "changed")],
-    [OpCode.setACL, Buffer.concat([encodeString(path), openAcl, encodeInt(-1)])],
-    [OpCode.delete, Buffer.concat([encodeString(path), encodeInt(-1)])],
-    [OpCode.multi, encodeMulti([[OpCode.setData, encodeSetData(path, "changed")]])],
-    [
-      OpCode.reconfig,
-      Buffer.concat([encodeInt(-1), encodeString("1"), encodeInt(-1), encodeInt(-1), encodeInt(-1)]),
-    ],
+  const zxidBefore = await fetchZxid(leader.port);
+  const writes = [
+    requests.create(`${path}/new`),
+    requests.create(`${path}/ephemeral`, "", CreateFlags.ephemeral),
+    requests.create2(`${path}/new`),
+    requests.createContainer(`${path}/container`),
+    requests.setData(path, "changed"),
+    requests.setACL(path, openAcl),
+    requests.delete(path),
+    requests.multi([requests.setData(path, "changed")]),
+    requests.reconfig(null, "1"),
   ];
-  for (const [type, body] of writes) {
+  for (const request of writes) {
     const client = await openSession(observer.port);
     assertEqual(
-      (await client.request(1, type, body)).err,
-      notReadOnlyErrorCode,
-      `the error code for opcode ${type}`,
+      (await client.call(request)).err,
+      Code.notReadOnly,
+      `the error code for opcode ${request.type}`,
     );
     assertTrue(
-      (await readData(client, path)) !== null,
-      `a read failed after the request with opcode ${type}`,
+      (await client.getData(path)) !== null,
+      `a read failed after the request with opcode ${request.type}`,
     );
-    await sendRequest(client, OpCode.closeSession);
+    await client.closeSession();
   }
   for (const command of ["restore", "shed_connections"]) {
     const url = `${observer.consoleUrl}commands/${command}`;
@@ -110,8 +95,8 @@ async function checkWritesRejected(
   }
   // Any request that the observer forwarded to the leader is ordered before this sync.
   const syncClient = await openSession(observer.port);
-  await syncClient.request(1, OpCode.sync, encodeString("/"));
-  assertEqual(await leader.getZxid(), zxidBefore, "the leader's zxid");
+  await syncClient.call(requests.sync());
+  assertEqual(await fetchZxid(leader.port), zxidBefore, "the leader's zxid");
 }
 
 async function checkHotPaths(observer: Observer, path: string, count: number): Promise<void> {
@@ -134,11 +119,11 @@ async function checkBasicOperation(ensemble: ProductionEnsemble): Promise<void> 
   await checkFirstLine(ensemble, observer);
   const client = await openSession(observer.port);
   assertEqual(
-    await readData(client, preexistingPath),
+    await client.getData(preexistingPath),
     "before the start",
     "the data of a znode created before the start",
   );
-  await client.request(1, OpCode.exists, encodeString(watchedPath), Buffer.of(1));
+  await client.call(requests.exists(watchedPath, true));
   await createZnode(follower.port, watchedPath);
   assertEqual((await client.next())?.xid, -1, "the xid of the watch event from the observer");
   await writeRepeatedly(follower.port, hotPath, 600);
@@ -157,9 +142,9 @@ async function checkBasicOperation(ensemble: ProductionEnsemble): Promise<void> 
   await checkWritesRejected(ensemble, observer, hotPath);
   assertEqual(ensemble.countSnapshotsSent() - snapshotsBefore, 1, "snapshots sent");
   await observer.stop();
-  if (ensemble.options.kind === "zabra") return;
+  if (ensemble.kind === "zabra") return;
   const leader = await ensemble.waitForLeader();
-  await waitUntil("the leader has no observers", async () => (await leader.probe()).observerCount === 0);
+  await waitUntil("the leader has no observers", async () => (await probeLeader(leader)).observerCount === 0);
 }
 
 async function checkMetrics(ensemble: ProductionEnsemble): Promise<void> {
@@ -211,7 +196,7 @@ async function checkLeaderFailover(ensemble: ProductionEnsemble): Promise<void> 
   const observer = await Observer.start(ensemble.getConnectString());
   for (let i = 0; i < 2; i++) {
     const leader = await ensemble.waitForLeader();
-    await leader.server?.kill();
+    await leader.kill();
     await ensemble.waitForLeader();
     await load.waitForWrites(20);
     await observer.waitForCatchUp(ensemble);
@@ -241,11 +226,11 @@ async function checkBackup(ensemble: ProductionEnsemble): Promise<void> {
   assertTrue(snapshot !== undefined, `the backup has no snapshot: ${files.join(" ")}`);
   const dir = createTempDir("on-backup");
   cpSync(join(backupDir, dirname(snapshot)), join(dir, "data", "version-2"), { recursive: true });
-  const environment = { APACHE_VERSION: ensemble.options.kind.split("-")[1] ?? "3.9.6" };
-  const apache = await ManagedServer.start("apache", dir, { environment });
+  const environment = { APACHE_VERSION: ensemble.kind.split("-")[1] ?? "3.9.6" };
+  const apache = await startStandalone("apache", { dir, environment });
   addCleanup(() => apache.kill());
   const client = await openSession(apache.port);
-  const actual = [await readData(client, preexistingPath), await readData(client, postStartPath)];
+  const actual = [await client.getData(preexistingPath), await client.getData(postStartPath)];
   assertEqual(actual, ["in the snapshot", "in the log"], "the data that ZooKeeper loaded from the backup");
 }
 

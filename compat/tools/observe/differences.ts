@@ -1,17 +1,10 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { corruptByteSilently } from "../../../test/harness/silentCorruption.ts";
-import {
-  createUniquePath,
-  createZnode,
-  WriteLoad,
-  openSession,
-  readData,
-  startWriteFlood,
-} from "./clients.ts";
+import { createUniquePath, createZnode, openSession, startWriteFlood, WriteLoad } from "./clients.ts";
 import { assertEqual, assertTrue, printNote, waitUntil, type Check } from "./harness.ts";
 import { isProgressLine, Observer, sendSignal } from "./observer.ts";
-import { ProductionEnsemble, type EnsembleOptions } from "./productionEnsemble.ts";
+import { ProductionEnsemble, type ProductionOptions } from "./productionEnsemble.ts";
 import { proxyDefaultPorts, Relay, relayHost } from "./relay.ts";
 
 /* Each check corrupts one byte, and `zabra observe` must report the difference. */
@@ -130,7 +123,7 @@ async function checkCorruptSnapshotUnderFlood(ensemble: ProductionEnsemble): Pro
  * Checks that the observer reports a divergent voter. Restarts a follower from a log with a corrupted byte
  * that ZooKeeper does not detect.
  */
-async function checkDivergentVoter(options: EnsembleOptions): Promise<void> {
+async function checkDivergentVoter(options: ProductionOptions): Promise<void> {
   const ensemble = await ProductionEnsemble.startExclusive(options);
   const path = createUniquePath("needle");
   const marker = await createMarkerZnode(ensemble, path);
@@ -146,12 +139,11 @@ async function checkDivergentVoter(options: EnsembleOptions): Promise<void> {
     line["event"] === "voters-differ";
   assertEqual(observer.lines.filter(isDivergenceReport), [], "divergence reports while the voters agree");
   const divergentVoter = await ensemble.waitForFollower();
-  await divergentVoter.server?.stop();
+  await divergentVoter.stop();
   corruptByteSilently(divergentVoter.dataDir, "log", marker);
-  await divergentVoter.launch();
-  await divergentVoter.waitUntilServing();
+  await divergentVoter.start();
   assertTrue(
-    (await readData(await openSession(divergentVoter.port), path)) !== marker,
+    (await (await openSession(divergentVoter.port)).getData(path)) !== marker,
     "the follower did not load the corrupted data",
   );
   await WriteLoad.start(ensemble.members, 200);

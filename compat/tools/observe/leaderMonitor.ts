@@ -1,7 +1,8 @@
-import { sleep } from "../../faults/ensemble/members.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Member } from "../../harness/ensemble.ts";
 import { WriteLoad } from "./clients.ts";
 import { addCleanup, assertEqual, assertTrue, waitUntil } from "./harness.ts";
-import type { LeaderStats, Member, ProductionEnsemble } from "./productionEnsemble.ts";
+import { fetchZxid, probeLeader, type LeaderStats, type ProductionEnsemble } from "./productionEnsemble.ts";
 
 const writesPerSecond = 300;
 const writeSizeBytes = 4000;
@@ -56,15 +57,15 @@ export class LeaderMonitor {
     const leader = await ensemble.waitForLeader();
     await waitUntil(
       "the previous observer has disconnected",
-      async () => (await leader.probe()).observerCount === 0,
+      async () => (await probeLeader(leader)).observerCount === 0,
     );
     const load = await WriteLoad.start(ensemble.members, writesPerSecond, writeSizeBytes);
     // The leader caches its last 500 transactions. Evict the large transactions that built the tree, so that
     // they do not inflate the heap baseline.
     await load.waitForWrites(550);
-    const baseline = await leader.probe("tidy");
+    const baseline = await probeLeader(leader, "tidy");
     await load.waitForWrites(20);
-    return new LeaderMonitor(ensemble, leader, load, baseline, await leader.getZxid());
+    return new LeaderMonitor(ensemble, leader, load, baseline, await fetchZxid(leader.port));
   }
 
   get snapshotCount(): number {
@@ -83,7 +84,7 @@ export class LeaderMonitor {
   async waitForObserverDrop(timeoutSeconds = 60): Promise<void> {
     await waitUntil(
       "the leader drops the observer",
-      async () => (await this.#leader.probe()).observerCount === 0,
+      async () => (await probeLeader(this.#leader)).observerCount === 0,
       timeoutSeconds,
     );
     if (this.#faultStartMs > 0) this.#droppedAfterMs = Date.now() - this.#faultStartMs;
@@ -96,11 +97,11 @@ export class LeaderMonitor {
     this.#isStopped = true;
     await this.#samplingPromise;
     await load.stop();
-    const finalStats = await this.#leader.probe("tidy");
+    const finalStats = await probeLeader(this.#leader, "tidy");
     const heapSamples = [this.#baseline.heapBytes, this.#maxHeapBytes, finalStats.heapBytes];
     tableRows.push([
       name,
-      this.#ensemble.options.kind.replace("apache-", ""),
+      this.#ensemble.kind.replace("apache-", ""),
       this.#droppedAfterMs === null ? "" : `${(this.#droppedAfterMs / 1000).toFixed(1)} s`,
       `${(this.#maxQueuedBytes / 1e6).toFixed(1)} MB`,
       `${heapSamples.map((bytes) => Math.round(bytes / 1e6)).join(", ")} MB`,
@@ -109,7 +110,7 @@ export class LeaderMonitor {
       String(this.snapshotCount),
       outcome,
     ]);
-    assertEqual((await this.#leader.getZxid()) >> 32n, this.#epoch, "epoch");
+    assertEqual((await fetchZxid(this.#leader.port)) >> 32n, this.#epoch, "epoch");
     assertEqual(load.failedCount, 0, "failed writes");
     assertTrue(load.maxLatencyMs < 10_000, `a write took ${Math.round(load.maxLatencyMs)} ms`);
     assertTrue(
@@ -121,7 +122,7 @@ export class LeaderMonitor {
 
   async #runSamplingLoop(): Promise<void> {
     while (!this.#isStopped) {
-      const { queuedBytes, heapBytes } = await this.#leader.probe();
+      const { queuedBytes, heapBytes } = await probeLeader(this.#leader);
       this.#maxQueuedBytes = Math.max(this.#maxQueuedBytes, queuedBytes);
       this.#maxHeapBytes = Math.max(this.#maxHeapBytes, heapBytes);
       await sleep(200);

@@ -2,15 +2,14 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { appendFileSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import { findFreePort } from "../../../test/harness/freePorts.ts";
-import { dumpTree } from "../../faults/data-directories/dumpTree.ts";
-import { compareNodes, sharedHistoryOptions } from "../../comparisons/diff/endState.ts";
+import { compareNodes, sharedHistoryOptions } from "../../harness/compareTrees.ts";
+import { dumpTree } from "../../harness/dumpTree.ts";
+import { zabraBin } from "../../harness/paths.ts";
 import { addCleanup, assertEqual, assertTrue, createTempDir, waitUntil } from "./harness.ts";
 import { fetchZxid, type ProductionEnsemble } from "./productionEnsemble.ts";
 
-export const program =
-  process.env["ZABRA_PROGRAM"] ?? fileURLToPath(new URL("../../../dist/bin/zabra.js", import.meta.url));
+export const program = process.env["ZABRA_PROGRAM"] ?? zabraBin;
 
 /** A parsed line of stdout. A line that is not a JSON object has only a `notJson` property. */
 export type OutputLine = Readonly<Record<string, unknown>>;
@@ -162,7 +161,7 @@ export class Observer {
 
   /** Waits until the observer has caught up with the leader's current zxid. */
   async waitForCatchUp(ensemble: ProductionEnsemble): Promise<void> {
-    const zxid = await (await ensemble.waitForLeader()).getZxid();
+    const zxid = await fetchZxid((await ensemble.waitForLeader()).port);
     await waitUntil(`the observer reaches zxid 0x${zxid.toString(16)}`, async () => {
       assertTrue(this.exitStatus === undefined, `the observer exited\n     ${this.diagnostics}`);
       return (await fetchZxid(this.port)) >= zxid;

@@ -1,15 +1,13 @@
 import { execFileSync } from "node:child_process";
-import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
-import { findFreePort } from "../../../test/harness/freePorts.ts";
-import { EnsembleMember } from "../../faults/ensemble/members.ts";
+import { Ensemble, type Member } from "../../harness/ensemble.ts";
+import { allocatePort, type Settings } from "../../harness/server.ts";
 import { populateTree } from "./clients.ts";
-import { addCleanup, assertTrue, createTempDir, getRunDir, waitUntil } from "./harness.ts";
-
-export type Settings = Readonly<Record<string, string>>;
+import { addCleanup, assertTrue, createTempDir, getRunDir } from "./harness.ts";
 
 /**
  * Hostname used in the member list. The ZooKeeper servers resolve it to 127.0.0.1, and all other processes
@@ -18,8 +16,8 @@ export type Settings = Readonly<Record<string, string>>;
 export const memberHostname = "members";
 
 /** Options for a three-member ensemble. */
-export interface EnsembleOptions {
-  /** The implementation, in the same format as for `EnsembleMember`: `apache`, `apache-3.4.14` or `zabra`. */
+export interface ProductionOptions {
+  /** The implementation, in the same format as for `Member`: `apache`, `apache-3.4.14` or `zabra`. */
   readonly kind: string;
   readonly settings?: Settings;
   readonly props?: readonly string[];
@@ -42,76 +40,57 @@ export interface LeaderStats {
   readonly heapBytes: number;
 }
 
-/** An ensemble member with its quorum, election, admin and probe ports. */
-export class Member extends EnsembleMember {
-  host = memberHostname;
-  quorumPort = 0;
-  electionPort = 0;
-  adminPort = 0;
-  probePort = 0;
+const probePorts = new WeakMap<Member, number>();
 
-  static async create(parentDir: string, sid: number, kind: string, host = memberHostname): Promise<Member> {
-    const member = new Member(parentDir, sid, kind);
-    member.host = host;
-    for (const name of ["port", "quorumPort", "electionPort", "adminPort", "probePort"] as const)
-      member[name] = await findFreePort();
-    return member;
-  }
-
-  get dataDir(): string {
-    return join(this.dir, "data");
-  }
-
-  /** The value of the member's `server.N` setting in a static config. */
-  get serverSpec(): string {
-    return `${this.host}:${this.quorumPort}:${this.electionPort}`;
-  }
-
-  /** Returns the member's server line for a reconfiguration. */
-  formatJoiningLine(role = "participant"): string {
-    return `server.${this.sid}=${this.serverSpec}:${role};127.0.0.1:${this.port}`;
-  }
-
-  /** Returns the zxid of the last transaction that the member has applied. */
-  async getZxid(): Promise<bigint> {
-    return fetchZxid(this.port);
-  }
-
-  async probe(command: "look" | "tidy" = "look"): Promise<LeaderStats> {
-    const response = await sendFourLetterCommand(this.probePort, command);
-    assertTrue(
-      /^\d+ \d+ \d+ \d+$/.test(response),
-      `unexpected response from the probe of server ${this.sid}: "${response}"`,
-    );
-    const [observerCount, queuedPackets, queuedBytes, heapBytes] = response.split(" ").map(Number);
-    return { observerCount, queuedPackets, queuedBytes, heapBytes };
-  }
+/** Queries the probe in a ZooKeeper member. */
+export async function probeLeader(member: Member, command: "look" | "tidy" = "look"): Promise<LeaderStats> {
+  const response = await sendFourLetterCommand(probePorts.get(member) ?? 0, command);
+  assertTrue(
+    /^\d+ \d+ \d+ \d+$/.test(response),
+    `unexpected response from the probe of server ${member.sid}: "${response}"`,
+  );
+  const [observerCount, queuedPackets, queuedBytes, heapBytes] = response.split(" ").map(Number);
+  return { observerCount, queuedPackets, queuedBytes, heapBytes };
 }
 
 let sharedEnsemble: { readonly optionsJson: string; readonly production: ProductionEnsemble } | null = null;
 
 /** The observed ensemble: three voters with the timing settings from ZooKeeper's sample configuration. */
-export class ProductionEnsemble {
-  readonly options: EnsembleOptions;
-  readonly dir: string;
-  readonly members: Member[] = [];
+export class ProductionEnsemble extends Ensemble {
+  readonly kind: string;
+  readonly #options: ProductionOptions;
 
-  private constructor(options: EnsembleOptions) {
-    this.options = options;
-    this.dir = createTempDir(options.kind);
+  private constructor(options: ProductionOptions) {
+    super({
+      dir: createTempDir(options.kind),
+      getHostname: (sid) => options.hosts?.[sid - 1] ?? memberHostname,
+      hasAdminServer: options.adminServers !== undefined,
+      settings: {
+        tickTime: 2000,
+        initLimit: 10,
+        syncLimit: 5,
+        snapCount: 100_000,
+        preAllocSize: 4096,
+        // Use the default whitelist of the ZooKeeper version under test.
+        "4lw.commands.whitelist": options.kind.startsWith("apache-3.4") ? "*" : "srvr",
+        ...options.settings,
+      },
+    });
+    this.kind = options.kind;
+    this.#options = options;
   }
 
   /** Stops any shared ensemble and starts an ensemble for the current check only. */
-  static async startExclusive(options: EnsembleOptions): Promise<ProductionEnsemble> {
+  static async startExclusive(options: ProductionOptions): Promise<ProductionEnsemble> {
     await ProductionEnsemble.stopShared();
     return ProductionEnsemble.startAdditional(options);
   }
 
   /** Starts an ensemble for the current check only, and leaves any shared ensemble running. */
-  static async startAdditional(options: EnsembleOptions): Promise<ProductionEnsemble> {
+  static async startAdditional(options: ProductionOptions): Promise<ProductionEnsemble> {
     const ensemble = new ProductionEnsemble(options);
     addCleanup(() => ensemble.kill());
-    await ensemble.#start();
+    await ensemble.#bootstrap();
     return ensemble;
   }
 
@@ -119,12 +98,12 @@ export class ProductionEnsemble {
    * Returns the shared ensemble, which consecutive checks reuse. Starts a new ensemble if the options have
    * changed.
    */
-  static async getShared(options: EnsembleOptions): Promise<ProductionEnsemble> {
+  static async getShared(options: ProductionOptions): Promise<ProductionEnsemble> {
     if (sharedEnsemble?.optionsJson === JSON.stringify(options)) return sharedEnsemble.production;
     await ProductionEnsemble.stopShared();
     const ensemble = new ProductionEnsemble(options);
     sharedEnsemble = { optionsJson: JSON.stringify(options), production: ensemble };
-    await ensemble.#start();
+    await ensemble.#bootstrap();
     return ensemble;
   }
 
@@ -134,92 +113,42 @@ export class ProductionEnsemble {
   }
 
   get isLegacy(): boolean {
-    return this.options.kind.startsWith("apache-3.4");
-  }
-
-  /** Returns the client addresses as a connect string. */
-  getConnectString(host = "127.0.0.1"): string {
-    return this.members.map(({ port }) => `${host}:${port}`).join();
+    return this.kind.startsWith("apache-3.4");
   }
 
   get adminServers(): string {
-    return this.members.map(({ adminPort }) => `http://127.0.0.1:${adminPort}`).join();
+    return this.members.map(({ adminUrl }) => adminUrl).join();
   }
 
-  async #start(): Promise<void> {
-    for (const sid of [1, 2, 3])
-      this.members.push(await Member.create(this.dir, sid, this.options.kind, this.options.hosts?.[sid - 1]));
+  async #bootstrap(): Promise<void> {
+    for (const sid of [1, 2, 3]) this.members.push(await this.createMember(sid, this.kind));
     for (const member of this.members) await this.configure(member);
-    for (const member of this.members) await member.launch();
-    await this.waitUntilServing();
-    if (this.options.znodeCount !== undefined)
-      await populateTree((await this.waitForLeader()).port, this.options.znodeCount);
+    await this.start();
+    if (this.#options.znodeCount !== undefined)
+      await populateTree((await this.waitForLeader()).port, this.#options.znodeCount);
   }
 
   /** Writes a new zoo.cfg for `member` that lists `members`. The file takes effect at the next launch. */
   async configure(member: Member, members: readonly Member[] = this.members): Promise<void> {
-    const { settings, props = [], adminServers } = this.options;
-    const isDynamic = settings?.["reconfigEnabled"] === "true";
-    const hasDefaultAdminPort = adminServers === "default";
-    rmSync(join(member.dir, "zoo.cfg"), { force: true });
-    await member.prepare({
-      tickTime: "2000",
-      initLimit: "10",
-      syncLimit: "5",
-      snapCount: "100000",
-      preAllocSize: "4096",
-      // Use the default whitelist of the ZooKeeper version under test.
-      "4lw.commands.whitelist": this.isLegacy ? "*" : "srvr",
-      "admin.enableServer": String(adminServers !== undefined),
-      "admin.serverAddress": hasDefaultAdminPort ? member.host : "127.0.0.1",
-      "admin.serverPort": String(hasDefaultAdminPort ? 8080 : member.adminPort),
-      ...Object.fromEntries(
-        members.map((peer) =>
-          isDynamic ? peer.formatJoiningLine().split("=") : [`server.${peer.sid}`, peer.serverSpec],
-        ),
-      ),
-      ...settings,
-    });
-    // Pass the version through the environment, because `EnsembleMember` splits `kind` at hyphens and would
-    // drop "-beta".
-    if (member.kind.endsWith("-beta"))
-      member.prefix = ["env", member.kind.replace("apache-", "APACHE_VERSION=")];
-    member.props = member.kind === "zabra" ? props : [...props, ...createProbeJvmArgs(member.probePort)];
-  }
-
-  async waitUntilServing(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.waitUntilServing()));
-  }
-
-  async waitForLeader(): Promise<Member> {
-    return this.#waitForMode("leader");
-  }
-
-  async waitForFollower(): Promise<Member> {
-    return this.#waitForMode("follower");
-  }
-
-  async #waitForMode(mode: string): Promise<Member> {
-    return waitUntil(`a ${mode}`, async () => {
-      for (const member of this.members) if ((await member.getMode()) === mode) return member;
-      return false;
-    });
+    const { props = [], adminServers } = this.#options;
+    const defaultAdminSettings = { "admin.serverAddress": member.hostname, "admin.serverPort": 8080 };
+    member.configure(adminServers === "default" ? defaultAdminSettings : {}, members);
+    const probePort = await allocatePort();
+    probePorts.set(member, probePort);
+    member.props = member.kind === "zabra" ? props : [...props, ...createProbeJvmArgs(probePort)];
   }
 
   /** Wipes all data and restarts the ensemble at the same addresses. */
   async rebuild(): Promise<void> {
     await this.kill();
-    for (const member of this.members) {
-      rmSync(join(member.dataDir, "version-2"), { recursive: true });
-      await member.launch();
-    }
-    await this.waitUntilServing();
+    for (const member of this.members) member.wipe();
+    await this.start();
   }
 
   /** Kills the leader and restarts it once a new leader has been elected. */
   async forceElection(): Promise<void> {
     const leader = await this.waitForLeader();
-    await leader.server?.kill();
+    await leader.kill();
     await this.waitForLeader();
     await leader.launch();
     await this.waitUntilServing();
@@ -230,12 +159,8 @@ export class ProductionEnsemble {
    * logs.
    */
   countSnapshotsSent(): number {
-    const logs = this.members.map(({ server }) => server?.readLog() ?? "").join("");
+    const logs = this.members.map((member) => member.readLog()).join("");
     return logs.match(/Sending snapshot last zxid|; sending SNAP/g)?.length ?? 0;
-  }
-
-  async kill(): Promise<void> {
-    for (const member of this.members) await member.server?.kill();
   }
 }
 

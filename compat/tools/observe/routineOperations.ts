@@ -1,29 +1,12 @@
-import { CreateMode } from "../../../protocol/flags.ts";
-import { OpCode } from "../../../protocol/opcodes.ts";
-import {
-  encodeCreateBody,
-  encodeInt,
-  encodeLong,
-  encodeString,
-  type RawClient,
-} from "../../../test/harness/rawClient.ts";
-import { createSeededRandom } from "../../faults/data-directories/roundSettings.ts";
-import { sleep } from "../../faults/ensemble/members.ts";
-import { reconfigureWithRetry } from "../../faults/ensemble/reconfigHelpers.ts";
-import {
-  createUniquePath,
-  encodeMulti,
-  encodeSetData,
-  WriteLoad,
-  openSession,
-  readData,
-  sendRequest,
-  startWriteFlood,
-  writeRepeatedly,
-} from "./clients.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { CreateFlags, encodeAcl, requests, type RawClient } from "../../../test/harness/rawClient.ts";
+import type { Member } from "../../harness/ensemble.ts";
+import { createSeededRandom } from "../../harness/load.ts";
+import { reconfigureWithRetry } from "../../harness/reconfig.ts";
+import { createUniquePath, openSession, startWriteFlood, WriteLoad, writeRepeatedly } from "./clients.ts";
 import { assertEqual, printNote, waitUntil, type Check } from "./harness.ts";
 import { Observer, sendSignal } from "./observer.ts";
-import { ProductionEnsemble, type Member } from "./productionEnsemble.ts";
+import { ProductionEnsemble } from "./productionEnsemble.ts";
 import { reconfigSettings } from "./settings.ts";
 
 /*
@@ -43,44 +26,39 @@ function pickMember({ production: ensemble, random }: ScenarioContext): Member {
 }
 
 async function waitForDeletion(client: RawClient, path: string): Promise<void> {
-  await waitUntil(`the server deletes ${path}`, async () => (await readData(client, path)) === null);
+  await waitUntil(`the server deletes ${path}`, async () => (await client.getData(path)) === null);
 }
 
 async function killAndRestart(member: Member): Promise<void> {
-  await member.server?.kill();
-  await member.launch();
-  await member.waitUntilServing();
+  await member.kill();
+  await member.start();
 }
 
 async function expireSession(context: ScenarioContext): Promise<void> {
   const path = createUniquePath("ephemeral");
   const idleClient = await openSession(pickMember(context).port, 4000);
-  await sendRequest(idleClient, OpCode.create, encodeCreateBody(path, undefined, CreateMode.EPHEMERAL));
-  await sendRequest(
-    idleClient,
-    OpCode.create,
-    encodeCreateBody(`${path}-`, undefined, CreateMode.EPHEMERAL_SEQUENTIAL),
-  );
+  await idleClient.create(path, "", CreateFlags.ephemeral);
+  await idleClient.create(`${path}-`, "", CreateFlags.ephemeralSequential);
   idleClient.close();
   const verifier = await openSession(pickMember(context).port);
-  await sendRequest(verifier, OpCode.sync, encodeString("/"));
+  await verifier.sync();
   await waitForDeletion(verifier, path);
 }
 
 async function sendFailingMultis(context: ScenarioContext): Promise<void> {
   const client = await openSession(pickMember(context).port);
   const path = createUniquePath("multi");
-  const createOp = [OpCode.create, encodeCreateBody(path)] as const;
-  const setOp = [OpCode.setData, encodeSetData(path, "set")] as const;
-  const deleteOp = [OpCode.delete, Buffer.concat([encodeString(path), encodeInt(-1)])] as const;
-  const failingCheckOp = [OpCode.check, Buffer.concat([encodeString(path), encodeInt(77)])] as const;
+  const createOp = requests.create(path);
+  const setOp = requests.setData(path, "set");
+  const deleteOp = requests.delete(path);
+  const failingCheckOp = requests.check(path, 77);
   for (const operations of [
     [createOp, setOp, failingCheckOp],
     [createOp, createOp],
     [createOp, setOp, deleteOp, createOp],
     [setOp, deleteOp, setOp],
   ])
-    await client.request(1, OpCode.multi, encodeMulti(operations));
+    await client.call(requests.multi(operations));
 }
 
 /**
@@ -89,44 +67,30 @@ async function sendFailingMultis(context: ScenarioContext): Promise<void> {
  */
 async function sendAbortingMulti(context: ScenarioContext): Promise<void> {
   const client = await openSession(pickMember(context).port);
-  const nullAclIdFields = [
-    encodeString(createUniquePath("never")),
-    encodeInt(0),
-    encodeInt(1),
-    encodeInt(31),
-    encodeString("digest"),
-    encodeInt(-1),
-    encodeInt(0),
-  ];
-  const createBodies = [encodeCreateBody(createUniquePath("never")), Buffer.concat(nullAclIdFields)];
-  await client.request(1, OpCode.multi, encodeMulti(createBodies.map((body) => [OpCode.create, body])));
+  const invalidCreate = requests.create(
+    createUniquePath("never"),
+    "",
+    CreateFlags.persistent,
+    encodeAcl([31, "digest", null]),
+  );
+  await client.call(requests.multi([requests.create(createUniquePath("never")), invalidCreate]));
 }
 
 async function sendMismatchedCreates(context: ScenarioContext): Promise<void> {
   const client = await openSession(pickMember(context).port);
-  for (const type of [OpCode.create, OpCode.create2, OpCode.createContainer])
-    for (const flags of [CreateMode.PERSISTENT, CreateMode.EPHEMERAL, CreateMode.CONTAINER, 17])
-      if (context.random() < 0.6)
-        await client.request(1, type, encodeCreateBody(createUniquePath("odd"), undefined, flags));
-  await sendRequest(client, OpCode.closeSession);
+  for (const create of [requests.create, requests.create2, requests.createContainer])
+    for (const flags of [CreateFlags.persistent, CreateFlags.ephemeral, CreateFlags.container, 17])
+      if (context.random() < 0.6) await client.call(create(createUniquePath("odd"), "", flags));
+  await client.closeSession();
 }
 
 async function expireTtlAndContainer(context: ScenarioContext): Promise<void> {
   const client = await openSession(pickMember(context).port);
   const [ttlPath, containerPath] = ["ttl", "container"].map(createUniquePath);
-  await sendRequest(
-    client,
-    OpCode.createTTL,
-    encodeCreateBody(ttlPath, undefined, CreateMode.PERSISTENT_WITH_TTL),
-    encodeLong(200n),
-  );
-  await sendRequest(
-    client,
-    OpCode.createContainer,
-    encodeCreateBody(containerPath, undefined, CreateMode.CONTAINER),
-  );
-  await sendRequest(client, OpCode.create, encodeCreateBody(`${containerPath}/child`));
-  await sendRequest(client, OpCode.delete, encodeString(`${containerPath}/child`), encodeInt(-1));
+  await client.execute(requests.createTTL(ttlPath, "", 200n));
+  await client.execute(requests.createContainer(containerPath));
+  await client.create(`${containerPath}/child`);
+  await client.delete(`${containerPath}/child`);
   for (const path of [ttlPath, containerPath]) await waitForDeletion(client, path);
 }
 
@@ -141,15 +105,15 @@ async function setQuota(context: ScenarioContext): Promise<void> {
     [`/zookeeper/quota${path}/zookeeper_stats`, "count=0,bytes=0"],
     [`${path}/child`, "counted"],
   ])
-    await sendRequest(client, OpCode.create, encodeCreateBody(znodePath, Buffer.from(data)));
+    await client.create(znodePath, data);
 }
 
 async function toggleMemberRole(context: ScenarioContext): Promise<void> {
   const member = pickMember(context);
-  for (const role of ["observer", "participant"]) {
+  for (const role of ["observer", "participant"] as const) {
     await reconfigureWithRetry(
       () => pickMember({ ...context, random: Math.random }),
-      { joining: member.formatJoiningLine(role) },
+      { joining: member.formatServerLine(role) },
       () => undefined,
     );
     await waitUntil(
@@ -176,8 +140,7 @@ const commonEvents: Record<string, (context: ScenarioContext) => Promise<void>> 
   "the leader is killed": async ({ production: ensemble }) => killAndRestart(await ensemble.waitForLeader()),
   "a follower is killed": async ({ production: ensemble }) =>
     killAndRestart(await ensemble.waitForFollower()),
-  "a follower is paused": async ({ production: ensemble }) =>
-    (await ensemble.waitForFollower()).server?.pause(3000),
+  "a follower is paused": async ({ production: ensemble }) => (await ensemble.waitForFollower()).pause(3000),
   "the observer is killed": killAndRestartObserver,
   "a session expires": expireSession,
   "multis fail": sendFailingMultis,
@@ -274,7 +237,7 @@ async function checkUnderFlood(kind: string): Promise<void> {
 async function checkSpecialPaths(kind: string, charset: string): Promise<void> {
   const ensemble = await ProductionEnsemble.startExclusive({ kind, props: [`-Dfile.encoding=${charset}`] });
   const client = await openSession((await ensemble.waitForLeader()).port);
-  await sendRequest(client, OpCode.create, encodeCreateBody("/früh"));
+  await client.create("/früh");
   let observer = await Observer.start(ensemble.getConnectString());
   const assertNoFalsePositive = async (): Promise<void> => {
     // Wait longer than it takes to report a difference, first with no traffic and then after some writes.
@@ -285,19 +248,15 @@ async function checkSpecialPaths(kind: string, charset: string): Promise<void> {
     printNote(JSON.stringify(await observer.waitForProgress()));
     assertNoDifferenceReported(observer);
   };
-  const operations = [
-    [OpCode.setData, encodeSetData("/", "root")],
-    [OpCode.create, encodeCreateBody("/x")],
-  ] as const;
+  const operations = [requests.setData("/", "root"), requests.create("/x")] as const;
   client.socket.cork();
-  client.send(1, OpCode.multi, encodeMulti(operations));
-  client.send(2, OpCode.setData, encodeSetData("/x", "behind"));
+  client.submit(requests.multi(operations));
+  client.submit(requests.setData("/x", "behind"));
   client.socket.uncork();
   assertEqual([(await client.next())?.err, (await client.next())?.err], [0, 0], "error codes");
   await assertNoFalsePositive();
-  for (const path of ["/größe", "/größe/子"])
-    await sendRequest(client, OpCode.create, encodeCreateBody(path));
-  await sendRequest(client, OpCode.setData, encodeSetData("/früh", "spät"));
+  for (const path of ["/größe", "/größe/子"]) await client.create(path);
+  await client.setData("/früh", "spät");
   await assertNoFalsePositive();
   await observer.stop();
   observer = await Observer.start(ensemble.getConnectString(), { dataDir: observer.dataDir });

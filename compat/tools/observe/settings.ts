@@ -1,20 +1,21 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
 import { readConfigZnode } from "../../../test/harness/reconfigure.ts";
-import { reconfigureWithRetry } from "../../faults/ensemble/reconfigHelpers.ts";
+import type { Member } from "../../harness/ensemble.ts";
+import { tlsFixtureDir } from "../../harness/paths.ts";
+import { reconfigureWithRetry } from "../../harness/reconfig.ts";
+import type { Settings } from "../../harness/server.ts";
 import { assertObserveFails, assertRejected } from "./badInput.ts";
 import { WriteLoad } from "./clients.ts";
 import { assertEqual, assertTrue, createTempDir, type Check } from "./harness.ts";
 import { Observer } from "./observer.ts";
-import { Member, ProductionEnsemble, type Settings } from "./productionEnsemble.ts";
+import { ProductionEnsemble } from "./productionEnsemble.ts";
 
 /*
  * Checks against ensembles with non-default settings: reconfiguration, quorum security and observer masters.
  */
 
-const storeDir = fileURLToPath(new URL("../../../test/fixtures/tls/", import.meta.url));
 const loopbackHosts = ["127.0.0.1", "127.0.0.1", "127.0.0.1"];
 export const reconfigSettings = { reconfigEnabled: "true", standaloneEnabled: "false" };
 
@@ -50,13 +51,12 @@ async function checkMembershipChanges(kind: string): Promise<void> {
     "srvr does not report observer mode",
   );
   const load = await WriteLoad.start(members, 20);
-  const newMember = await Member.create(ensemble.dir, 4, kind);
+  const newMember = await ensemble.createMember(4, kind);
   await ensemble.configure(newMember, [...members, newMember]);
   members.push(newMember);
-  await newMember.launch();
-  await newMember.waitUntilServing();
+  await newMember.start();
   const pickMember = (): Member => newMember;
-  await reconfigureWithRetry(pickMember, { joining: newMember.formatJoiningLine() }, () => undefined);
+  await reconfigureWithRetry(pickMember, { joining: newMember.formatServerLine() }, () => undefined);
   for (
     let leader = await ensemble.waitForLeader();
     leader !== newMember;
@@ -65,7 +65,7 @@ async function checkMembershipChanges(kind: string): Promise<void> {
     await load.waitForWrites(20);
     await observer.waitForCatchUp(ensemble);
     await reconfigureWithRetry(pickMember, { leaving: String(leader.sid) }, () => undefined);
-    await leader.server?.kill();
+    await leader.kill();
     members.splice(members.indexOf(leader), 1);
   }
   await load.waitForWrites(20);
@@ -87,11 +87,11 @@ async function checkPicksUnusedServerId(): Promise<void> {
     kind: "apache-3.9.6",
     settings: reconfigSettings,
   });
-  const listedObserver = await Member.create(ensemble.dir, 254, "apache-3.9.6");
+  const listedObserver = await ensemble.createMember(254, "apache-3.9.6");
   const pickMember = (): Member => ensemble.members[0];
   await reconfigureWithRetry(
     pickMember,
-    { joining: listedObserver.formatJoiningLine("observer") },
+    { joining: listedObserver.formatServerLine("observer") },
     () => undefined,
   );
   const observer = await Observer.start(ensemble.getConnectString());
@@ -109,10 +109,10 @@ async function checkAddedAsVoter(): Promise<void> {
     settings: reconfigSettings,
   });
   const observer = await Observer.start(ensemble.getConnectString());
-  const voter = await Member.create(ensemble.dir, 254, "zabra");
+  const voter = await ensemble.createMember(254, "zabra");
   await reconfigureWithRetry(
     () => ensemble.members[0],
-    { joining: voter.formatJoiningLine() },
+    { joining: voter.formatServerLine() },
     () => undefined,
   );
   await assertRejected(observer, [/voter/]);
@@ -124,8 +124,7 @@ async function checkObserverMaster(kind: string): Promise<void> {
   const settings = { observerMasterPort: "2191" };
   const ensemble = await ProductionEnsemble.startExclusive({ kind, hosts, settings });
   const leader = await ensemble.waitForLeader();
-  const countLeaderLogMentions = (): number =>
-    leader.server?.readLog().match(/sid: 254|server 254/g)?.length ?? 0;
+  const countLeaderLogMentions = (): number => leader.readLog().match(/sid: 254|server 254/g)?.length ?? 0;
   const observer = await startAndVerifyObserver(ensemble, createConfigArgs(settings));
   assertEqual(countLeaderLogMentions(), 0, "lines in the leader's log that mention the observer");
   assertEqual(observer.firstLine["leader"], leader.sid, "the leader in the first line");
@@ -135,17 +134,17 @@ async function checkObserverMaster(kind: string): Promise<void> {
 async function checkQuorumTls(kind: string): Promise<void> {
   const settings = {
     sslQuorum: "true",
-    "ssl.quorum.keyStore.location": `${storeDir}server.p12`,
-    "ssl.quorum.keyStore.passwordPath": `${storeDir}password.txt`,
-    "ssl.quorum.trustStore.location": `${storeDir}trust.p12`,
-    "ssl.quorum.trustStore.passwordPath": `${storeDir}password.txt`,
+    "ssl.quorum.keyStore.location": `${tlsFixtureDir}server.p12`,
+    "ssl.quorum.keyStore.passwordPath": `${tlsFixtureDir}password.txt`,
+    "ssl.quorum.trustStore.location": `${tlsFixtureDir}trust.p12`,
+    "ssl.quorum.trustStore.passwordPath": `${tlsFixtureDir}password.txt`,
   };
   const ensemble = await ProductionEnsemble.startExclusive({ kind, hosts: loopbackHosts, settings });
   await (await startAndVerifyObserver(ensemble, createConfigArgs(settings))).stop();
   await assertObserveFails(ensemble.getConnectString(), [/TLS/, /--config/]);
   const untrustedSettings = {
     ...settings,
-    "ssl.quorum.keyStore.location": `${storeDir}stranger.pem`,
+    "ssl.quorum.keyStore.location": `${tlsFixtureDir}stranger.pem`,
     "ssl.quorum.keyStore.passwordPath": "",
   };
   await assertObserveFails(
@@ -198,7 +197,7 @@ async function checkServerOption(): Promise<void> {
   const settings = { "4lw.commands.whitelist": "srvr" };
   const ensemble = await ProductionEnsemble.startExclusive({ kind: "apache-3.4.14", settings });
   await assertObserveFails(ensemble.getConnectString(), [/--server/]);
-  const args = ensemble.members.flatMap(({ sid, serverSpec }) => ["--server", `${sid}=${serverSpec}`]);
+  const args = ensemble.members.flatMap(({ sid, peerAddress }) => ["--server", `${sid}=${peerAddress}`]);
   await (await startAndVerifyObserver(ensemble, args)).stop();
 }
 

@@ -1,10 +1,10 @@
-import { mkdirSync } from "node:fs";
-import { createSeededRandom } from "../../faults/data-directories/roundSettings.ts";
-import { LoadedEnsemble } from "../../faults/ensemble/members.ts";
-import { reconfigureWithRetry } from "../../faults/ensemble/reconfigHelpers.ts";
+import type { Member } from "../../harness/ensemble.ts";
+import { createSeededRandom, VerifiedLoad } from "../../harness/load.ts";
+import { reconfigureWithRetry } from "../../harness/reconfig.ts";
+import type { Settings } from "../../harness/server.ts";
 import { addCleanup, printNote, waitUntil, type Check } from "./harness.ts";
 import { Observer } from "./observer.ts";
-import { Member, ProductionEnsemble, type Settings } from "./productionEnsemble.ts";
+import { ProductionEnsemble } from "./productionEnsemble.ts";
 import { reconfigSettings } from "./settings.ts";
 
 /*
@@ -20,26 +20,20 @@ class Migration {
   readonly production: ProductionEnsemble;
   /** The member that takes over the observer's host and data directory. */
   readonly newMember: Member;
-  readonly #loadedEnsemble: LoadedEnsemble;
+  readonly #load: VerifiedLoad;
 
   private constructor(ensemble: ProductionEnsemble, newMember: Member) {
     this.production = ensemble;
     this.newMember = newMember;
-    this.#loadedEnsemble = new LoadedEnsemble(
-      [...ensemble.members],
-      createSeededRandom(1),
-      () => undefined,
-      1,
-    );
+    this.#load = new VerifiedLoad([...ensemble.members], createSeededRandom(1), () => undefined, 1);
   }
 
   static async start(kind: string, extraSettings: Settings = {}): Promise<Migration> {
     // The clients' consistency check uses `mntr`.
     const settings = { "4lw.commands.whitelist": "*", ...extraSettings };
     const ensemble = await ProductionEnsemble.startExclusive({ kind, settings });
-    const migration = new Migration(ensemble, await Member.create(ensemble.dir, 4, "zabra"));
-    addCleanup(() => migration.newMember.server?.kill());
-    mkdirSync(migration.newMember.dir);
+    const migration = new Migration(ensemble, await ensemble.createMember(4, "zabra"));
+    addCleanup(() => migration.newMember.kill());
     await migration.runStep(ensemble.members, async () => {
       const observer = await Observer.start(ensemble.getConnectString(), {
         dataDir: migration.newMember.dataDir,
@@ -55,17 +49,16 @@ class Migration {
    * containing every acknowledged write.
    */
   async runStep(members: readonly Member[], run: () => Promise<void>): Promise<void> {
-    this.#loadedEnsemble.members = [...members];
-    await this.#loadedEnsemble.runWhileWriting(run);
+    this.#load.members = [...members];
+    await this.#load.runWhileWriting(run);
   }
 
   /** Restarts a member. If `members` is given, the new zoo.cfg lists those members. */
   async restart(member: Member, kind = member.kind, members?: readonly Member[]): Promise<void> {
-    await member.server?.stop();
+    await member.stop();
     member.kind = kind;
     await this.production.configure(member, members);
-    await member.launch();
-    await member.waitUntilServing();
+    await member.start();
   }
 
   async sortLeaderLast(): Promise<Member[]> {
@@ -80,11 +73,10 @@ class Migration {
   async assertNewMemberVotes(): Promise<void> {
     const [victim, survivor] = this.production.members.filter((member) => member !== this.newMember);
     await this.runStep([survivor, this.newMember], async () => {
-      await victim.server?.kill();
+      await victim.kill();
       await this.production.waitForLeader();
     });
-    await victim.launch();
-    await victim.waitUntilServing();
+    await victim.start();
   }
 
   /**
@@ -92,13 +84,13 @@ class Migration {
    * back servers that are missing from its member list.
    */
   async createRollbackMember(): Promise<Member> {
-    const member = await Member.create(this.production.dir, 5, this.production.options.kind);
-    addCleanup(() => member.server?.kill());
+    const member = await this.production.createMember(5, this.production.kind);
+    addCleanup(() => member.kill());
     return member;
   }
 
   printSummary(): void {
-    printNote(`${this.#loadedEnsemble.ackedCount} writes acknowledged, none lost`);
+    printNote(`${this.#load.ackedCount} writes acknowledged, none lost`);
   }
 }
 
@@ -126,7 +118,7 @@ async function checkMigrationByReconfig(kind: string): Promise<void> {
       );
       await reconfigureWithRetry(
         () => remainingMembers[0],
-        { joining: joiningMember.formatJoiningLine() },
+        { joining: joiningMember.formatServerLine() },
         () => undefined,
       );
       await reconfigureWithRetry(
@@ -134,12 +126,12 @@ async function checkMigrationByReconfig(kind: string): Promise<void> {
         { leaving: String(leavingMember.sid) },
         () => undefined,
       );
-      await leavingMember.server?.stop();
+      await leavingMember.stop();
       members.splice(members.indexOf(leavingMember), 1, joiningMember);
     });
   };
   const oldMember = await ensemble.waitForFollower();
-  addCleanup(() => oldMember.server?.kill());
+  addCleanup(() => oldMember.kill());
   await replaceMember(newMember, oldMember);
   await migration.assertNewMemberVotes();
   await replaceMember(await migration.createRollbackMember(), newMember);
@@ -156,8 +148,7 @@ async function checkMigrationByRestarts(kind: string): Promise<void> {
       // A four-member ensemble needs three servers for a quorum, so the new server must join before any other
       // server restarts.
       await ensemble.configure(joiningMember, newMembers);
-      await joiningMember.launch();
-      await joiningMember.waitUntilServing();
+      await joiningMember.start();
       for (const member of await migration.sortLeaderLast())
         await migration.restart(member, member.kind, newMembers);
       members.push(joiningMember);
@@ -171,12 +162,12 @@ async function checkMigrationByRestarts(kind: string): Promise<void> {
       if ((await ensemble.waitForLeader()) === leavingMember) await migration.restart(leavingMember);
       for (const member of await migration.sortLeaderLast())
         if (member !== leavingMember) await migration.restart(member, member.kind, remainingMembers);
-      await leavingMember.server?.stop();
+      await leavingMember.stop();
       members.splice(members.indexOf(leavingMember), 1);
     });
   };
   const oldMember = await ensemble.waitForFollower();
-  addCleanup(() => oldMember.server?.kill());
+  addCleanup(() => oldMember.kill());
   await addMember(newMember);
   await removeMember(oldMember);
   await migration.assertNewMemberVotes();

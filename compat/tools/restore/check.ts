@@ -7,46 +7,41 @@
 import { cp, mkdir, readdir, rename, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { fail, pass, printTotals } from "../../../test/harness/results.ts";
-import { takeBackup, installBackup, restoreOnline } from "./guideCommands.ts";
+import type { Ensemble } from "../../harness/ensemble.ts";
+import { installBackup, restoreOnline, takeBackup } from "./guideCommands.ts";
 import {
+  createEnsemble,
   createNodes,
-  createServerDir,
-  Ensemble,
   expectNodes,
+  expectNodesOnAll,
   postRestore,
   restore,
   runDir,
   startedServers,
-  startStandalone,
+  startServer,
   takeSnapshot,
 } from "./servers.ts";
 
 /** Takes a snapshot from a `sourceKind` server and restores it into a `targetKind` server. */
 async function checkSnapshotTransfer(sourceKind: string, targetKind: string): Promise<void> {
-  const source = await startStandalone(
-    sourceKind,
-    await createServerDir(`${sourceKind}-to-${targetKind}-source`),
-  );
-  const target = await startStandalone(
-    targetKind,
-    await createServerDir(`${sourceKind}-to-${targetKind}-target`),
-  );
+  const source = await startServer(sourceKind, `${sourceKind}-to-${targetKind}-source`);
+  const target = await startServer(targetKind, `${sourceKind}-to-${targetKind}-target`);
   try {
-    await createNodes(source.server.port, "/a", "/a/b");
-    await createNodes(target.server.port, "/other");
+    await createNodes(source.port, "/a", "/a/b");
+    await createNodes(target.port, "/other");
     const snapshot = await takeSnapshot(source.adminUrl);
     await restore(target.adminUrl, snapshot);
     const expected = { "/a/b": true, "/other": false };
-    await expectNodes(target.server.port, expected);
-    await createNodes(target.server.port, "/after");
+    await expectNodes(target.port, expected);
+    await createNodes(target.port, "/after");
     if (targetKind === "apache") return;
-    await target.server.stop();
-    const restartedTarget = await startStandalone(targetKind, target.dir);
-    await expectNodes(restartedTarget.server.port, { ...expected, "/after": true });
-    await restartedTarget.server.stop();
+    await target.stop();
+    const restartedTarget = await startServer(targetKind, target.dir);
+    await expectNodes(restartedTarget.port, { ...expected, "/after": true });
+    await restartedTarget.stop();
   } finally {
-    await source.server.stop();
-    await target.server.stop();
+    await source.stop();
+    await target.stop();
   }
 }
 
@@ -72,11 +67,11 @@ async function replaceDataWithSnapshot(dir: string, snapshot: string): Promise<v
  * Leaves the server stopped.
  */
 async function createSnapshotWithZnode(dir: string, path: string): Promise<string> {
-  let { server } = await startStandalone("zabra", dir);
+  let server = await startServer("zabra", dir);
   await createNodes(server.port, path);
   await server.stop();
   // A standalone server writes a snapshot shortly after a startup that replayed transactions.
-  ({ server } = await startStandalone("zabra", dir));
+  server = await startServer("zabra", dir);
   while (basename(await findNewestSnapshot(dir)) === "snapshot.0")
     await new Promise((resolve) => setTimeout(resolve, 50));
   const file = await findNewestSnapshot(dir);
@@ -90,23 +85,23 @@ async function createSnapshotWithZnode(dir: string, path: string): Promise<strin
  * data directory.
  */
 async function checkStandaloneFromFiles(): Promise<void> {
-  const dir = await createServerDir("lone");
+  const dir = join(runDir, "lone");
   const snapshot = join(`${dir}-copy`, await createSnapshotWithZnode(dir, "/a"));
-  let { server } = await startStandalone("zabra", dir);
+  let server = await startServer("zabra", dir);
   await createNodes(server.port, "/b");
   await server.stop();
   const offlineCopyDir = join(runDir, "lone-stopped");
   await cp(join(dir, "data"), offlineCopyDir, { recursive: true });
 
   await replaceDataWithSnapshot(dir, snapshot);
-  ({ server } = await startStandalone("zabra", dir));
+  server = await startServer("zabra", dir);
   await expectNodes(server.port, { "/a": true, "/b": false });
   await createNodes(server.port, "/c");
   await server.stop();
 
   await rm(join(dir, "data"), { recursive: true });
   await cp(offlineCopyDir, join(dir, "data"), { recursive: true });
-  ({ server } = await startStandalone("zabra", dir));
+  server = await startServer("zabra", dir);
   await expectNodes(server.port, { "/a": true, "/b": true, "/c": false });
   await server.stop();
 }
@@ -119,9 +114,7 @@ async function withEnsemble(
   kinds: readonly string[] = ["zabra", "zabra", "zabra"],
   settings: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  // The fourth member, if any, is an observer.
-  const ensemble = new Ensemble(name, kinds, settings, [4]);
-  await ensemble.prepare();
+  const ensemble = await createEnsemble(name, kinds, settings);
   try {
     await run(ensemble);
   } finally {
@@ -134,16 +127,16 @@ const checkLostDisk = (): Promise<void> =>
     await ensemble.start();
     const [wipedMember] = ensemble.members;
     await createNodes(wipedMember.port, "/a");
-    await wipedMember.server?.stop();
-    await rm(join(wipedMember.dir, "data", "version-2"), { recursive: true });
+    await wipedMember.stop();
+    wipedMember.wipe();
     await createNodes(ensemble.members[1].port, "/b");
     await ensemble.start([wipedMember]);
-    await ensemble.expectNodes({ "/a": true, "/b": true });
+    await expectNodesOnAll(ensemble, { "/a": true, "/b": true });
   });
 
 const checkEnsembleFromSnapshot = (): Promise<void> =>
   withEnsemble("whole", async (ensemble) => {
-    const sourceDir = await createServerDir("whole-source");
+    const sourceDir = join(runDir, "whole-source");
     const snapshotCopy = join(runDir, "whole-copy", await createSnapshotWithZnode(sourceDir, "/a"));
     await ensemble.start();
     const [firstMember] = ensemble.members;
@@ -151,22 +144,20 @@ const checkEnsembleFromSnapshot = (): Promise<void> =>
     await ensemble.stop();
     for (const { dir } of ensemble.members) await replaceDataWithSnapshot(dir, snapshotCopy);
     await ensemble.start();
-    await ensemble.expectNodes({ "/a": true, "/b": false });
+    await expectNodesOnAll(ensemble, { "/a": true, "/b": false });
     await createNodes(firstMember.port, "/c");
-    await ensemble.expectNodes({ "/c": true });
+    await expectNodesOnAll(ensemble, { "/c": true });
   });
 
 const checkStandaloneToEnsemble = (): Promise<void> =>
   withEnsemble("grown", async (ensemble) => {
-    const { server, dir } = await startStandalone("zabra", await createServerDir("grown-source"));
+    const server = await startServer("zabra", "grown-source");
     await createNodes(server.port, "/a");
     await server.stop();
     for (const member of ensemble.members)
-      await cp(join(dir, "data", "version-2"), join(member.dir, "data", "version-2"), {
-        recursive: true,
-      });
+      await cp(join(server.dataDir, "version-2"), join(member.dataDir, "version-2"), { recursive: true });
     await ensemble.start();
-    await ensemble.expectNodes({ "/a": true });
+    await expectNodesOnAll(ensemble, { "/a": true });
     await createNodes(ensemble.members[2].port, "/b");
   });
 
@@ -176,18 +167,18 @@ async function checkOnlineRestore(ensemble: Ensemble): Promise<void> {
   const [firstMember, ...otherMembers] = ensemble.members;
   await ensemble.start(otherMembers);
   await ensemble.start([firstMember]);
-  const leader = await ensemble.findLeader();
+  const leader = await ensemble.getLeader();
   const follower = otherMembers.find((member) => member !== leader) ?? leader;
   await createNodes(follower.port, "/a");
-  const snapshot = await takeSnapshot(ensemble.getAdminUrl(leader));
+  const snapshot = await takeSnapshot(leader.adminUrl);
   await createNodes(follower.port, "/b");
-  await restore(ensemble.getAdminUrl(leader), snapshot);
-  await Promise.all(ensemble.members.map((member) => member.waitUntilServing()));
-  await ensemble.expectNodes({ "/a": true, "/b": false });
+  await restore(leader.adminUrl, snapshot);
+  await ensemble.waitUntilServing();
+  await expectNodesOnAll(ensemble, { "/a": true, "/b": false });
   await createNodes(follower.port, "/c");
   await ensemble.stop();
   await ensemble.start();
-  await ensemble.expectNodes({ "/a": true, "/b": false, "/c": true });
+  await expectNodesOnAll(ensemble, { "/a": true, "/b": false, "/c": true });
 }
 
 /**
@@ -196,24 +187,24 @@ async function checkOnlineRestore(ensemble: Ensemble): Promise<void> {
  */
 async function checkGuideOnStandalone(compression: string): Promise<void> {
   const settings = { "snapshot.compression.method": compression };
-  const dir = await createServerDir(`manual-${compression}`);
-  let { server, adminUrl } = await startStandalone("zabra", dir, settings);
+  const dir = join(runDir, `manual-${compression}`);
+  let server = await startServer("zabra", dir, settings);
   await createNodes(server.port, "/a");
-  const backup = await takeBackup(dir, adminUrl);
+  const backup = await takeBackup(dir, server.adminUrl);
   await createNodes(server.port, "/b");
-  await restoreOnline(dir, adminUrl);
+  await restoreOnline(dir, server.adminUrl);
   await expectNodes(server.port, { "/a": true, "/b": false });
   await createNodes(server.port, "/c");
   await server.stop();
   await installBackup(join(dir, "data"), backup);
-  ({ server, adminUrl } = await startStandalone("zabra", dir, settings));
+  server = await startServer("zabra", dir, settings);
   await expectNodes(server.port, { "/a": true, "/b": false, "/c": false });
   await server.stop();
   // Roll back to ZooKeeper.
   await installBackup(join(dir, "data"), backup);
-  ({ server } = await startStandalone("zabra", dir, settings));
+  server = await startServer("zabra", dir, settings);
   await server.stop();
-  ({ server } = await startStandalone("apache", dir));
+  server = await startServer("apache", dir);
   await expectNodes(server.port, { "/a": true, "/b": false });
   await server.stop();
 }
@@ -225,17 +216,17 @@ async function checkGuideOnEnsemble(ensemble: Ensemble): Promise<void> {
   await createNodes(firstMember.port, "/a");
   let backup = { file: "", zxid: "" };
   for (const member of ensemble.members) {
-    const adminUrl = ensemble.getAdminUrl(member);
+    const adminUrl = member.adminUrl;
     backup = await takeBackup(member.dir, adminUrl);
     await createNodes(member.port, "/b");
     await restoreOnline(member.dir, adminUrl);
-    await ensemble.expectNodes({ "/a": true, "/b": false });
+    await expectNodesOnAll(ensemble, { "/a": true, "/b": false });
   }
   await createNodes(firstMember.port, "/c");
   await ensemble.stop();
   for (const { dir } of ensemble.members) await installBackup(join(dir, "data"), backup);
   await ensemble.start();
-  await ensemble.expectNodes({ "/a": true, "/b": false, "/c": false });
+  await expectNodesOnAll(ensemble, { "/a": true, "/b": false, "/c": false });
 }
 
 /**
@@ -247,21 +238,21 @@ async function checkApacheLeader(ensemble: Ensemble): Promise<void> {
   const [firstMember, secondMember, apacheMember] = ensemble.members;
   await ensemble.start([apacheMember, firstMember]);
   await ensemble.start([secondMember]);
-  if ((await ensemble.findLeader()) !== apacheMember)
+  if ((await ensemble.getLeader()) !== apacheMember)
     throw new Error("expected the ZooKeeper server to be the leader");
   await createNodes(firstMember.port, "/a");
-  const snapshot = await takeSnapshot(ensemble.getAdminUrl(firstMember));
+  const snapshot = await takeSnapshot(firstMember.adminUrl);
   await createNodes(firstMember.port, "/b");
-  const response = await postRestore(ensemble.getAdminUrl(firstMember), snapshot);
+  const response = await postRestore(firstMember.adminUrl, snapshot);
   const body = await response.text();
   if (response.ok || !/stop the leader so that a Zabra server takes over/.test(body))
     throw new Error(`unexpected response: ${body}`);
-  await ensemble.expectNodes({ "/a": true, "/b": true });
+  await expectNodesOnAll(ensemble, { "/a": true, "/b": true });
   // Follow the advice in the error response.
-  await apacheMember.server?.stop();
-  await restore(ensemble.getAdminUrl(firstMember), snapshot);
+  await apacheMember.stop();
+  await restore(firstMember.adminUrl, snapshot);
   await ensemble.start([apacheMember]);
-  await ensemble.expectNodes({ "/a": true, "/b": false });
+  await expectNodesOnAll(ensemble, { "/a": true, "/b": false });
 }
 
 const guideMemberKinds = ["zabra", "zabra", "zabra", "zabra"];

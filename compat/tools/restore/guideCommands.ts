@@ -1,16 +1,15 @@
 import { execFile } from "node:child_process";
 import { cp, mkdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { superUser } from "../../faults/data-directories/dumpTree.ts";
+import { repoRoot, zabraBin } from "../../harness/paths.ts";
+import { superUser } from "../../harness/server.ts";
 
 const execFileAsync = promisify(execFile);
-const root = fileURLToPath(new URL("../../../", import.meta.url));
 
 /** Returns the backup guide's HTTP backup or restore commands, exactly as written. */
 async function readGuideCommands(command: "snapshot" | "restore"): Promise<string[]> {
-  const guide = await readFile(join(root, "docs/backup.md"), "utf8");
+  const guide = await readFile(join(repoRoot, "docs/backup.md"), "utf8");
   const lines = guide
     .split("\n")
     .filter((line) => line.startsWith("curl ") && line.includes(`/commands/${command}`));
@@ -20,7 +19,7 @@ async function readGuideCommands(command: "snapshot" | "restore"): Promise<strin
 
 /** Runs a command from the guide in `dir`, substituting this server's credentials and port. */
 async function runGuideCommand(line: string, dir: string, adminUrl: string): Promise<void> {
-  const command = line.replace("localhost:8080/commands", adminUrl);
+  const command = line.replace("localhost:8080", adminUrl);
   const script = `set -e; login='Authorization: digest ${superUser}'; ${command}`;
   await execFileAsync("bash", ["-c", script], { cwd: dir });
 }
@@ -37,11 +36,7 @@ export async function takeBackup(dir: string, adminUrl: string): Promise<{ file:
     await rename(join(dir, name), file);
   }
   // Verify the backup with `zabra snapshot`, which fails if the file is incomplete.
-  const { stdout } = await execFileAsync(process.execPath, [
-    join(root, "dist/bin/zabra.js"),
-    "snapshot",
-    file,
-  ]);
+  const { stdout } = await execFileAsync(process.execPath, [zabraBin, "snapshot", file]);
   const [, zxid = ""] = /last processed zxid 0x([0-9a-f]+)$/.exec(stdout.trim()) ?? [];
   if (zxid === "") throw new Error(`the last line has no zxid: ${stdout.trim().split("\n").at(-1)}`);
   return { file, zxid };

@@ -4,12 +4,12 @@
 //
 //   npx tsx compat/tools/restore/loop.ts [seconds]
 import { rm } from "node:fs/promises";
-import { encodeCreateBody, RawClient } from "../../../test/harness/rawClient.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { RawClient, requests } from "../../../test/harness/rawClient.ts";
 import { fail, printTotals, recordResult, totals } from "../../../test/harness/results.ts";
-import { sleep } from "../../faults/ensemble/members.ts";
-import { Ensemble, postRestore, runDir, takeSnapshot } from "./servers.ts";
+import type { Ensemble } from "../../harness/ensemble.ts";
+import { createEnsemble, postRestore, runDir, takeSnapshot } from "./servers.ts";
 
-const createOpCode = 1;
 const writerCount = 6;
 /** Maximum number of polls, 250 ms apart, while waiting for the members to converge. */
 const maxPollAttempts = 100;
@@ -22,8 +22,7 @@ async function runWriter(ensemble: Ensemble, writerId: number, isDone: () => boo
         ensemble.members[(writerId + count) % ensemble.members.length].port,
       );
       if (await client.connect(8000))
-        while (!isDone())
-          await client.request(1, createOpCode, encodeCreateBody(`/w${writerId}-${Date.now()}-${count++}`));
+        while (!isDone()) await client.call(requests.create(`/w${writerId}-${Date.now()}-${count++}`));
       client.close();
     } catch {
       await sleep(50);
@@ -35,7 +34,7 @@ async function runWriter(ensemble: Ensemble, writerId: number, isDone: () => boo
 async function fetchMemberStates(ensemble: Ensemble): Promise<string[]> {
   return Promise.all(
     ensemble.members.map(async (member) => {
-      const response = await fetch(`${ensemble.getAdminUrl(member)}/server_stats`);
+      const response = await fetch(`${member.adminUrl}/commands/server_stats`);
       const text = await response.text();
       return [/"last_processed_zxid" : \d+/, /"node_count" : \d+/]
         .map((pattern) => pattern.exec(text)?.[0])
@@ -61,22 +60,22 @@ async function runRound(ensemble: Ensemble, shouldKillLeader: boolean): Promise<
     runWriter(ensemble, writerId, () => isDone),
   );
   await sleep(500);
-  const leader = await ensemble.findLeader();
-  const snapshot = await takeSnapshot(ensemble.getAdminUrl(leader));
+  const leader = await ensemble.getLeader();
+  const snapshot = await takeSnapshot(leader.adminUrl);
   await sleep(300);
   const targetMember = ensemble.members[Math.floor(Math.random() * ensemble.members.length)];
-  const restorePromise = postRestore(ensemble.getAdminUrl(targetMember), snapshot).then(
+  const restorePromise = postRestore(targetMember.adminUrl, snapshot).then(
     async (response) => (response.ok ? "restored" : response.text()),
     () => "interrupted",
   );
   if (shouldKillLeader) {
     await sleep(Math.random() * 500);
-    await leader.server?.kill();
+    await leader.kill();
     await leader.launch();
   }
   const outcome = await restorePromise;
   if (!shouldKillLeader && outcome !== "restored") throw new Error(`the restore failed: ${outcome}`);
-  await Promise.all(ensemble.members.map((member) => member.waitUntilServing()));
+  await ensemble.waitUntilServing();
   await sleep(500);
   isDone = true;
   await Promise.all(writers);
@@ -85,8 +84,7 @@ async function runRound(ensemble: Ensemble, shouldKillLeader: boolean): Promise<
 }
 
 const deadlineMs = Date.now() + Number(process.argv[2] ?? 60) * 1000;
-const ensemble = new Ensemble("loop", ["zabra", "zabra", "zabra"]);
-await ensemble.prepare();
+const ensemble = await createEnsemble("loop", ["zabra", "zabra", "zabra"]);
 try {
   await ensemble.start();
   while (Date.now() < deadlineMs && totals.failed === 0) {

@@ -9,7 +9,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { printTotals, report } from "../../../test/harness/results.ts";
-import { root } from "../../deployments/manual/commands.ts";
+import { repoRoot } from "../../harness/paths.ts";
 
 interface TestRun {
   readonly title: string;
@@ -78,8 +78,8 @@ const filters = process.argv.slice(2);
 for (const { title, command, failurePattern } of testRuns) {
   if (filters.length > 0 && !filters.some((filter) => title.includes(filter))) continue;
   const [program, ...args] = command;
-  const { status, stdout, stderr } = spawnSync(join(root, "compat/tools/testing", program), args, {
-    cwd: root,
+  const { status, stdout, stderr } = spawnSync(join(repoRoot, "compat/tools/testing", program), args, {
+    cwd: repoRoot,
     encoding: "utf8",
     stdio: ["ignore", "pipe", "pipe"],
   });

@@ -1,11 +1,11 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { root } from "../../deployments/manual/commands.ts";
 import { runScript } from "../../deployments/manual/shell.ts";
+import { repoRoot } from "../../harness/paths.ts";
 
 /** Returns a page's sections, keyed by title. The text before the first heading has the title "". */
 export function readSections(page: string): Map<string, string> {
-  const [intro, ...sections] = readFileSync(join(root, page), "utf8").split(/^## /m);
+  const [intro, ...sections] = readFileSync(join(repoRoot, page), "utf8").split(/^## /m);
   return new Map([["", intro], ...sections.map((text) => [text.split("\n")[0], text] as const)]);
 }
 

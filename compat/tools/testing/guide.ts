@@ -12,13 +12,13 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } fro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
-import { root } from "../../deployments/manual/commands.ts";
 import { runScript } from "../../deployments/manual/shell.ts";
+import { repoRoot } from "../../harness/paths.ts";
 import { readSections, runSection } from "./examples.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "zabra-testing-"));
 const tarball = "zabra-0.1.0.tgz";
-const pythonEnv = spawnSync(join(root, "compat/clients/python/environment"), {
+const pythonEnv = spawnSync(join(repoRoot, "compat/clients/python/environment"), {
   encoding: "utf8",
 }).stdout.trim();
 const env = {
@@ -33,7 +33,7 @@ const env = {
 /** Files that the documentation assumes each project already contains. */
 const projectFiles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   TypeScript: { "package.json": '{ "private": true }' },
-  Java: { "pom.xml": readFileSync(join(root, "compat/tools/testing/page.pom.xml"), "utf8") },
+  Java: { "pom.xml": readFileSync(join(repoRoot, "compat/tools/testing/page.pom.xml"), "utf8") },
   Go: { "go.mod": "module example\n\ngo 1.21\n" },
 };
 
@@ -61,7 +61,7 @@ const isolatedPipEnv = { ...env, PIP_TARGET: join(dir, "pip"), PYTHONPATH: join(
 
 const selectedSections = process.argv.slice(2);
 const packArgs = ["pack", "--ignore-scripts", "--silent", "--pack-destination", dir];
-if (spawnSync("npm", packArgs, { cwd: root }).status !== 0) throw new Error("npm pack failed");
+if (spawnSync("npm", packArgs, { cwd: repoRoot }).status !== 0) throw new Error("npm pack failed");
 const sections = readSections("docs/testing.md");
 const assignments: string[] = [];
 await check("the package installs as documented", async () => {
@@ -97,7 +97,7 @@ await check("curl", async () => {
   const [line] = (await once(server.stdout, "data")) as [Buffer];
   const { control: controlUrl } = JSON.parse(String(line)) as { control: string };
   const [, command] =
-    /^```sh\n([^]*?)^```$/m.exec(readFileSync(join(root, "docs/reference/test-api.md"), "utf8")) ?? [];
+    /^```sh\n([^]*?)^```$/m.exec(readFileSync(join(repoRoot, "docs/reference/test-api.md"), "utf8")) ?? [];
   const output = await runScript(`control=${controlUrl}\n${command}`, { cwd: dir, env });
   server.stdin.end();
   await once(server, "exit");

@@ -1,4 +1,4 @@
-import { superUser } from "../../../faults/data-directories/dumpTree.ts";
+import { superUser } from "../../../harness/server.ts";
 import type { PlainRequest, Request } from "../steps.ts";
 import { computeDigestId, digestUsers } from "./acls.ts";
 import { openAcl } from "./model.ts";

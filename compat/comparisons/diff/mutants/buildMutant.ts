@@ -1,11 +1,10 @@
-import { build, type Plugin } from "esbuild";
 import { mkdirSync, readFileSync, renameSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { build, type Plugin } from "esbuild";
+import { repoRoot } from "../../../harness/paths.ts";
 import { mutants, type Mutant, type Patch } from "./mutants.ts";
 
-const repoRoot = fileURLToPath(new URL("../../../../", import.meta.url));
 const cacheDir = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "zabra", "mutants");
 
 /**

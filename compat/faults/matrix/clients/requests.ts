@@ -1,72 +1,27 @@
-import { encodeCreateBody, encodeInt, encodeString } from "../../../../test/harness/rawClient.ts";
+import { Op, requests, type RawRequest } from "../../../../test/harness/rawClient.ts";
 
-/* Hand-encoded requests for the workloads. They share no code with the server. */
-
-export const Op = {
-  create: 1,
-  delete: 2,
-  getData: 4,
-  setData: 5,
-  sync: 9,
-  ping: 11,
-  getChildren2: 12,
-  check: 13,
-  multi: 14,
-  multiRead: 22,
-  setWatches: 101,
-  closeSession: -11,
-} as const;
-
-/**
- * Result codes. `lost` means that the outcome is unknown: the request may have been applied already, or may
- * be applied later.
- */
-export const Code = { ok: 0, lost: -4, noNode: -101, badVersion: -103, nodeExists: -110 } as const;
-
-export const Mode = { persistent: 0, ephemeral: 1, sequential: 2, ephemeralSequential: 3 } as const;
+/* Requests that track their watches, and reply parsers, for the workloads. */
 
 const statSizeBytes = 68;
 const multiHeaderBytes = 9;
 
-export interface Request {
-  readonly type: number;
-  readonly body: Buffer;
+export interface Request extends RawRequest {
   /** The watch that the request sets if it succeeds. */
   readonly watch?: { readonly kind: "data" | "children"; readonly path: string };
 }
 
-export function create(path: string, data = "", mode: number = Mode.persistent): Request {
-  return { type: Op.create, body: encodeCreateBody(path, Buffer.from(data), mode) };
-}
-
-export function remove(path: string): Request {
-  return { type: Op.delete, body: Buffer.concat([encodeString(path), encodeInt(-1)]) };
-}
-
-export function setData(path: string, data: string, version = -1): Request {
+export function getData(path: string, shouldWatch = false): Request {
   return {
-    type: Op.setData,
-    body: Buffer.concat([encodeString(path), encodeString(data), encodeInt(version)]),
+    ...requests.getData(path, shouldWatch),
+    ...(shouldWatch ? { watch: { kind: "data", path } } : {}),
   };
 }
 
-export function getData(path: string, shouldWatch = false): Request {
-  const body = Buffer.concat([encodeString(path), Buffer.of(shouldWatch ? 1 : 0)]);
-  return { type: Op.getData, body, ...(shouldWatch ? { watch: { kind: "data", path } } : {}) };
-}
-
 export function getChildren(path: string, shouldWatch = false): Request {
-  const body = Buffer.concat([encodeString(path), Buffer.of(shouldWatch ? 1 : 0)]);
-  return { type: Op.getChildren2, body, ...(shouldWatch ? { watch: { kind: "children", path } } : {}) };
-}
-
-export function sync(path: string): Request {
-  return { type: Op.sync, body: encodeString(path) };
-}
-
-export function multi(type: typeof Op.multi | typeof Op.multiRead, ops: readonly Request[]): Request {
-  const bodies = ops.flatMap((op) => [encodeInt(op.type), Buffer.of(0), encodeInt(-1), op.body]);
-  return { type, body: Buffer.concat([...bodies, encodeInt(-1), Buffer.of(1), encodeInt(-1)]) };
+  return {
+    ...requests.getChildren2(path, shouldWatch),
+    ...(shouldWatch ? { watch: { kind: "children", path } } : {}),
+  };
 }
 
 export function readString(body: Buffer, offset = 0): string {

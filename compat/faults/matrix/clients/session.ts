@@ -1,23 +1,23 @@
 import { connect } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import {
+  Code,
   encodeFrame,
   encodeInt,
   encodeLong,
-  encodeString,
+  Op,
   RawClient,
+  requests,
+  Xid,
   type RawReply,
 } from "../../../../test/harness/rawClient.ts";
-import { sleep } from "../../ensemble/members.ts";
 import { withTimeoutFallback } from "../timeouts.ts";
-import { Code, Op, readString, type Request } from "./requests.ts";
+import { readString, type Request } from "./requests.ts";
 
 /** A client disconnects from a server that has not replied within this time. */
 const replyTimeoutMs = 2000;
 /** Longer than any matrix row, so a session with this timeout never expires. */
 const longTimeoutMs = 3_600_000;
-const watchEventXid = -1;
-const pingXid = -2;
-const setWatchesXid = -8;
 const nodeDeletedEventType = 2;
 const nodeChildrenChangedEventType = 4;
 const sessionExpiredCode = -112;
@@ -144,8 +144,8 @@ export class Session {
     if (this.#connection === null) await this.connect();
     const connection = this.#connection;
     const pending = { xid: ++this.#xid, request, sentMs: performance.now() };
-    if (connection === null) return this.#createReply(pending, Code.lost);
-    connection.send(pending.xid, request.type, request.body);
+    if (connection === null) return this.#createReply(pending, Code.connectionLoss);
+    connection.submit({ ...request, xid: pending.xid });
     const reply = new Promise<Reply>((resolve) => this.#pendingRequests.push({ ...pending, resolve }));
     if (
       this.#options.shouldWaitForever !== true &&
@@ -159,7 +159,7 @@ export class Session {
   async sendWithRetry(request: Request): Promise<Reply> {
     for (;;) {
       const reply = await this.send(request);
-      if (reply.err !== Code.lost) return reply;
+      if (reply.err !== Code.connectionLoss) return reply;
       if (this.hasEnded) throw new Error("a session expired prematurely");
     }
   }
@@ -170,7 +170,7 @@ export class Session {
    */
   async close(): Promise<boolean> {
     while (!this.hasEnded) {
-      const { err } = await this.send({ type: Op.closeSession, body: Buffer.alloc(0) });
+      const { err } = await this.send(requests.closeSession());
       if (err !== Code.ok) continue;
       this.hasEnded = true;
       this.disconnect();
@@ -184,7 +184,7 @@ export class Session {
     this.#connection?.close();
     this.#connection = null;
     for (const pending of this.#pendingRequests.splice(0))
-      pending.resolve(this.#createReply(pending, Code.lost));
+      pending.resolve(this.#createReply(pending, Code.connectionLoss));
   }
 
   async #connect(): Promise<void> {
@@ -225,12 +225,14 @@ export class Session {
       if (this.#options.timeoutMs !== undefined) void this.#keepAlive(connection);
     }
     if (this.#watches.size > 0) {
-      const watchLists = [
-        this.#encodeWatchedPaths("data"),
-        encodeInt(0),
-        this.#encodeWatchedPaths("children"),
-      ];
-      connection.send(setWatchesXid, Op.setWatches, encodeLong(this.#lastZxid), ...watchLists);
+      connection.submit(
+        requests.setWatches(
+          this.#lastZxid,
+          this.#getWatchedPaths("data"),
+          [],
+          this.#getWatchedPaths("children"),
+        ),
+      );
     }
     void this.#readFrames(connection);
   }
@@ -241,7 +243,7 @@ export class Session {
       const nowMs = performance.now();
       if (this.#pingSentMs <= this.#lastAckedSendMs && nowMs - this.#lastAckedSendMs >= this.#timeoutMs / 3) {
         this.#pingSentMs = nowMs;
-        connection.send(pingXid, Op.ping);
+        connection.submit(requests.ping());
       }
       await sleep(this.#timeoutMs / 24);
     }
@@ -249,10 +251,10 @@ export class Session {
     await this.connect();
   }
 
-  #encodeWatchedPaths(kind: Watch["kind"]): Buffer {
+  #getWatchedPaths(kind: Watch["kind"]): string[] {
     // List each path only once, as client libraries do. The server sends one event per list entry.
     const paths = new Set([...this.#watches].filter((watch) => watch.kind === kind).map(({ path }) => path));
-    return Buffer.concat([encodeInt(paths.size), ...[...paths].map((path) => encodeString(path))]);
+    return [...paths];
   }
 
   async #readFrames(connection: RawClient): Promise<void> {
@@ -263,10 +265,10 @@ export class Session {
         this.hasEnded = true;
       if (reply === null || indeterminateErrorCodes.includes(reply.err)) return this.disconnect();
       this.#frameCount++;
-      if (reply.xid === watchEventXid) this.#handleEvent(reply.body);
-      else if (reply.xid === pingXid)
+      if (reply.xid === Xid.watchEvent) this.#handleEvent(reply.body);
+      else if (reply.xid === Xid.ping)
         this.#lastAckedSendMs = Math.max(this.#lastAckedSendMs, this.#pingSentMs);
-      else if (reply.xid !== setWatchesXid) this.#handleReply(reply);
+      else if (reply.xid !== Xid.setWatches) this.#handleReply(reply);
     }
   }
 

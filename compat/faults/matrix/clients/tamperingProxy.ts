@@ -1,12 +1,11 @@
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
-import { encodeFrame, encodeInt, RawClient } from "../../../../test/harness/rawClient.ts";
+import { encodeFrame, encodeInt, RawClient, Xid } from "../../../../test/harness/rawClient.ts";
 import type { Request } from "./requests.ts";
 import type { Endpoint } from "./session.ts";
 
 const requestHeaderBytes = 8;
 const replyHeaderBytes = 16;
-const watchEventXid = -1;
 
 /**
  * Hooks that alter the traffic between clients and a member. If a hook returns undefined, the message is
@@ -41,7 +40,7 @@ export async function startTamperingProxy(
         frame.readInt32BE(12),
         frame.subarray(replyHeaderBytes),
       ];
-      if (xid === watchEventXid) return hooks.shouldDropEvent?.(body) === true ? null : [frame];
+      if (xid === Xid.watchEvent) return hooks.shouldDropEvent?.(body) === true ? null : [frame];
       const request = pendingRequests.get(xid);
       pendingRequests.delete(xid);
       const replacementBody = request === undefined || err !== 0 ? undefined : hooks.onReply?.(request, body);

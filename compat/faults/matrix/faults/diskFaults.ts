@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { sleep } from "../../ensemble/members.ts";
-import type { Member } from "../machines/member.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Machine } from "../machines/machine.ts";
 import { waitUntil } from "../timeouts.ts";
 import type { Fault, FaultContext, Faults } from "./fault.ts";
 
@@ -11,7 +11,7 @@ import type { Fault, FaultContext, Faults } from "./fault.ts";
  * torn write (see `Disk.losePower`).
  */
 export async function simulatePowerLoss(
-  targets: readonly Member[],
+  targets: readonly Machine[],
   getPersistedFraction: () => number,
 ): Promise<number> {
   await waitUntil("a log has unsynced bytes", async () => {
@@ -51,7 +51,7 @@ function createPowerFault(options: { readonly isEarly?: boolean; readonly isTorn
  */
 async function injectDiskFault(
   { waitFaultDuration }: FaultContext,
-  targets: readonly Member[],
+  targets: readonly Machine[],
   [controlField, value]: readonly ["syncDelayMs" | "isStuck" | "isFailing", number],
   counterField: "slowedCount" | "stuckCount" | "failedCount",
 ): Promise<number> {

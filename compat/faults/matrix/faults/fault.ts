@@ -1,15 +1,15 @@
 import type { LoadGenerator } from "../clients/load.ts";
 import type { Cluster, ClusterOptions } from "../machines/cluster.ts";
-import type { Member } from "../machines/member.ts";
+import type { Machine } from "../machines/machine.ts";
 import { waitUntil } from "../timeouts.ts";
 
 /** The context passed to a fault. At this point all members are serving and all workloads are running. */
 export interface FaultContext {
   readonly cluster: Cluster;
   readonly load: LoadGenerator;
-  readonly leader: Member;
+  readonly leader: Machine;
   /** A follower chosen by the seed. */
-  readonly follower: Member;
+  readonly follower: Machine;
   readonly random: () => number;
   /** Waits for the row's configured fault duration. */
   readonly waitFaultDuration: () => Promise<void>;
@@ -50,7 +50,7 @@ export async function waitForFailover({ cluster, leader, load }: FaultContext): 
 }
 
 /** Waits until the member stops serving and the other members accept writes without it. */
-export async function waitForMemberToStopServing({ load }: FaultContext, member: Member): Promise<string> {
+export async function waitForMemberToStopServing({ load }: FaultContext, member: Machine): Promise<string> {
   await waitUntil(`server ${member.sid} stops serving`, async () => !(await member.isServing()));
   await load.register.waitForNextWrite();
   return `writes continued without server ${member.sid}`;

@@ -1,7 +1,7 @@
-import { dumpTree } from "../../data-directories/dumpTree.ts";
-import { reconfigureWithRetry, waitForSameConfig } from "../../ensemble/reconfigHelpers.ts";
+import { dumpTree } from "../../../harness/dumpTree.ts";
+import { reconfigureWithRetry, waitForSameConfig } from "../../../harness/reconfig.ts";
 import { clearRules, countMatchedPackets, dropPackets } from "../machines/firewall.ts";
-import type { Member } from "../machines/member.ts";
+import type { Machine } from "../machines/machine.ts";
 import { waitUntil } from "../timeouts.ts";
 import { simulatePowerLoss } from "./diskFaults.ts";
 import { waitForFailover, type FaultContext, type Faults } from "./fault.ts";
@@ -27,13 +27,12 @@ async function skewClocks({ cluster, load }: FaultContext, days: number): Promis
 /** Sends a reconfiguration to a member and waits until the config lists the given voters and observer. */
 async function reconfigure(
   context: FaultContext,
-  voters: readonly Member[],
-  observer?: Member,
+  voters: readonly Machine[],
+  observer?: Machine,
 ): Promise<void> {
   const { cluster, follower, load } = context;
-  const serverLines = [...voters, ...(observer === undefined ? [] : [observer])].map(
-    (member) =>
-      `server.${member.sid}=${cluster.formatServerSpec(member, member === observer ? "observer" : "participant")}`,
+  const serverLines = [...voters, ...(observer === undefined ? [] : [observer])].map((member) =>
+    member.formatServerLine(member === observer ? "observer" : "participant"),
   );
   await reconfigureWithRetry(
     () => follower,

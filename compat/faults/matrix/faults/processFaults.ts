@@ -1,10 +1,10 @@
 import { execFileSync } from "node:child_process";
-import { sleep } from "../../ensemble/members.ts";
-import type { Member } from "../machines/member.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Machine } from "../machines/machine.ts";
 import { waitUntil } from "../timeouts.ts";
 import {
-  waitForMemberToStopServing,
   waitForFailover,
+  waitForMemberToStopServing,
   type Fault,
   type FaultContext,
   type Faults,
@@ -12,7 +12,7 @@ import {
 
 async function killAndRestart(
   context: FaultContext,
-  targets: readonly Member[],
+  targets: readonly Machine[],
   waitForEffect: () => Promise<string>,
 ): Promise<string> {
   await Promise.all(targets.map((member) => member.kill()));
@@ -23,7 +23,7 @@ async function killAndRestart(
 
 async function pauseAndResume(
   context: FaultContext,
-  member: Member,
+  member: Machine,
   waitForEffect: () => Promise<string>,
 ): Promise<string> {
   const readers = await context.load.register.openPinnedReaders(member.sid);
@@ -48,8 +48,8 @@ async function waitForOutage({ cluster }: FaultContext): Promise<string> {
 }
 
 /** Sets the server's open file limit and returns the previous limit. */
-function setOpenFileLimit({ server }: Member, limit: string): string {
-  const pidFlag = `--pid=${server?.pid}`;
+function setOpenFileLimit({ pid }: Machine, limit: string): string {
+  const pidFlag = `--pid=${pid}`;
   const previousLimit = execFileSync("prlimit", [pidFlag, "--nofile", "--output=SOFT", "--noheadings"]);
   execFileSync("prlimit", [pidFlag, `--nofile=${limit}:`]);
   return previousLimit.toString().trim();

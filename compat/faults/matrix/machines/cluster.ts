@@ -1,7 +1,7 @@
-import { SimulatedHosts } from "../../../harness/networkNamespaces.ts";
+import { Ensemble } from "../../../harness/ensemble.ts";
+import { getHostAddress, SimulatedHosts } from "../../../harness/networkNamespaces.ts";
 import type { RowSpec } from "../rowTypes.ts";
-import { waitUntil } from "../timeouts.ts";
-import { Member } from "./member.ts";
+import { Machine } from "./machine.ts";
 import { PeerRelay, relayHost } from "./peerRelay.ts";
 
 /** A short tickTime keeps matrix rows fast. A low snapCount causes frequent snapshots and log rotations. */
@@ -18,63 +18,41 @@ export interface ClusterOptions {
 }
 
 /** The ensemble for one row. Each member runs on its own simulated host. */
-export class Cluster {
-  readonly members: readonly Member[];
+export class Cluster extends Ensemble<Machine> {
   readonly hosts: SimulatedHosts;
   readonly relay = new PeerRelay();
-  #isRelayed = false;
 
-  constructor({ servers, size, seed }: RowSpec, dir: string, preloadLibrary: string) {
+  constructor(
+    { servers, size, seed }: RowSpec,
+    dir: string,
+    preloadLibrary: string,
+    { settings, isRelayed = false, canLosePower = false }: ClusterOptions,
+  ) {
     const sids = Array.from({ length: size }, (_, i) => i + 1);
-    // In a mixed ensemble, the seed determines which implementation has the majority.
-    const getKind = (sid: number): string =>
-      servers === "mixed" ? ["apache", "zabra"][(sid + seed) % 2] : servers;
-    this.hosts = new SimulatedHosts(sids);
-    this.members = sids.map((sid) => new Member(dir, sid, getKind(sid), this.hosts, preloadLibrary));
-  }
-
-  async start({ settings, isRelayed = false, canLosePower = false }: ClusterOptions): Promise<void> {
-    this.#isRelayed = isRelayed;
-    const serverSettings = Object.fromEntries(
-      this.members.map((peer) => [`server.${peer.sid}`, this.formatServerSpec(peer)]),
-    );
-    for (const member of this.members) {
-      const memberSettings = { clientPortAddress: member.host, quorumListenOnAllIPs: String(isRelayed) };
-      await member.prepare({ ...defaultSettings, ...serverSettings, ...memberSettings, ...settings });
-      await this.hosts.forwardPort(member.port, member.sid);
-      if (isRelayed) for (const port of getPeerPorts(member)) await this.relay.open(port, member.host);
-      member.disk.set("keepsSynced", Number(canLosePower));
+    const hosts = new SimulatedHosts(sids);
+    super({
+      dir,
+      hosts,
+      getHostname: isRelayed ? () => relayHost : getHostAddress,
+      shouldListClientAddresses: true,
+      settings: { ...defaultSettings, quorumListenOnAllIPs: isRelayed, ...settings },
+    });
+    this.hosts = hosts;
+    for (const sid of sids) {
+      // In a mixed ensemble, the seed determines which implementation has the majority.
+      const kind = servers === "mixed" ? ["apache", "zabra"][(sid + seed) % 2] : servers;
+      this.members.push(new Machine(this, sid, kind, preloadLibrary));
     }
-    for (const member of this.members) await member.launch();
-    await waitUntil("all members start serving", () => this.areAllServing());
+    for (const { disk } of this.members) disk.set("keepsSynced", Number(canLosePower));
   }
 
-  /** Returns the value of the member's `server.N` setting. */
-  formatServerSpec(member: Member, role = "participant"): string {
-    const fields = [this.#isRelayed ? relayHost : member.host, ...getPeerPorts(member), role];
-    return `${fields.join(":")};${member.host}:${member.port}`;
+  /** Connects the hosts to the clients and the relay, and starts the members. */
+  async boot(): Promise<void> {
+    for (const { sid, host, hostname, port, quorumPort, electionPort } of this.members) {
+      await this.hosts.forwardPort(port, sid);
+      if (hostname === relayHost)
+        for (const peerPort of [quorumPort, electionPort]) await this.relay.open(peerPort, host);
+    }
+    await this.start();
   }
-
-  async areAllServing(members = this.members): Promise<boolean> {
-    return (await Promise.all(members.map((member) => member.isServing()))).every(Boolean);
-  }
-
-  getMembersExcept(...excludedMembers: readonly Member[]): Member[] {
-    return this.members.filter((member) => !excludedMembers.includes(member));
-  }
-
-  /** Waits until one of the given members is the leader, and returns that member. */
-  waitForLeader(candidates = this.members): Promise<Member> {
-    return waitUntil(
-      `one of servers ${candidates.map(({ sid }) => sid).join(", ")} becomes the leader`,
-      async () => {
-        const modes = await Promise.all(candidates.map((member) => member.getMode()));
-        return candidates.find((_, i) => modes[i] === "leader");
-      },
-    );
-  }
-}
-
-function getPeerPorts({ sid }: Member): number[] {
-  return [2880 + sid, 3880 + sid];
 }

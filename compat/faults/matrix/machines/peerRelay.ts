@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
-import { sleep } from "../../ensemble/members.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 
 /** Address of this process on the virtual switch created by `SimulatedHosts`. */
 export const relayHost = "10.0.0.254";

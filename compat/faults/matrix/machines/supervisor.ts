@@ -1,6 +1,7 @@
+import { ServerError } from "../rowTypes.ts";
 import { waitUntil } from "../timeouts.ts";
 import type { Cluster } from "./cluster.ts";
-import type { Member } from "./member.ts";
+import type { Machine } from "./machine.ts";
 
 /**
  * A running server that is still not serving this long after the fault is considered hung. It is restarted if
@@ -18,7 +19,7 @@ export class Supervisor {
   readonly interventions: string[] = [];
   readonly #cluster: Cluster;
   readonly #recoverableKinds: readonly string[];
-  readonly #interventionCounts = new Map<Member, number>();
+  readonly #interventionCounts = new Map<Machine, number>();
 
   constructor(cluster: Cluster, recoverableKinds: readonly string[]) {
     this.#cluster = cluster;
@@ -32,7 +33,7 @@ export class Supervisor {
         if (await member.isServing()) continue;
         const isHung =
           this.#recoverableKinds.includes(member.kind) && performance.now() - startMs > hangTimeoutMs;
-        if (member.hasExited) await this.#intervene(member, await member.describeExit());
+        if (member.hasCrashed) await this.#intervene(member, await member.describeExit());
         else if (isHung) await this.#intervene(member, "hung");
         else continue;
         startMs = performance.now();
@@ -41,10 +42,10 @@ export class Supervisor {
     });
   }
 
-  async #intervene(member: Member, problem: string): Promise<void> {
+  async #intervene(member: Machine, problem: string): Promise<void> {
     const count = this.#interventionCounts.get(member) ?? 0;
     if (!this.#recoverableKinds.includes(member.kind) || count >= 2)
-      throw new Error(`server ${member.sid} ${problem}:\n${member.server?.tail()}`);
+      throw new ServerError(member.sid, `${problem}:\n${member.process.tail()}`);
     this.#interventionCounts.set(member, count + 1);
     await member.kill();
     if (count === 1) {

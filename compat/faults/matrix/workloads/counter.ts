@@ -1,4 +1,5 @@
-import { Code, getData, setData, readString, parseVersions } from "../clients/requests.ts";
+import { Code, requests } from "../../../../test/harness/rawClient.ts";
+import { getData, parseVersions, readString } from "../clients/requests.ts";
 import type { Session } from "../clients/session.ts";
 import { Workload, type Step, type Tree } from "./workload.ts";
 
@@ -44,9 +45,9 @@ export class Counter extends Workload {
       this.reportViolation(
         `server ${readReply.sid} returned ${value} to a session that had already seen ${lastSeenValue}`,
       );
-    const request = setData(path, String(value + 1), parseVersions(readReply.body).version);
+    const request = requests.setData(path, String(value + 1), parseVersions(readReply.body).version);
     const { err } = await this.sendChecked(session, request, Code.badVersion);
-    if (err === Code.lost) this.history.uncertainCount++;
+    if (err === Code.connectionLoss) this.history.uncertainCount++;
     if (err !== Code.ok) return value;
     this.history.acknowledged.push(value + 1);
     this.completedCount++;

@@ -1,5 +1,6 @@
-import { sleep } from "../../ensemble/members.ts";
-import { Code, create, getData, isFailedMulti, Mode, multi, Op, remove } from "../clients/requests.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Code, CreateFlags, requests } from "../../../../test/harness/rawClient.ts";
+import { getData, isFailedMulti } from "../clients/requests.ts";
 import type { Session } from "../clients/session.ts";
 import { Workload, type Step } from "./workload.ts";
 
@@ -57,7 +58,7 @@ export class Leases extends Workload {
       shouldEmulateKazoo: true,
     });
     const lease = { znode: `${path}/lock${++this.#znodeCount}`, session, isTakenOver: false };
-    const { err } = await this.sendChecked(session, create(lease.znode, "", Mode.ephemeral));
+    const { err } = await this.sendChecked(session, requests.create(lease.znode, "", CreateFlags.ephemeral));
     if (err === Code.ok) {
       this.history.acquiredCount++;
       this.#leases.add(lease);
@@ -95,7 +96,9 @@ export class Leases extends Workload {
 
   /** Acquires and releases the lock in one transaction. Returns false if the lock is held. */
   async #tryLock(session: Session, znode: string): Promise<boolean> {
-    const reply = await session.sendWithRetry(multi(Op.multi, [create(znode), remove(znode)]));
+    const reply = await session.sendWithRetry(
+      requests.multi([requests.create(znode), requests.delete(znode)]),
+    );
     return !isFailedMulti(this.checkReply(reply).body);
   }
 

@@ -1,6 +1,6 @@
-import { sleep } from "../../ensemble/members.ts";
-import { parseChildren, Code, create, getChildren, getData, Mode } from "../clients/requests.ts";
-import { remove, parseSequenceNumber, readString } from "../clients/requests.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Code, CreateFlags, requests } from "../../../../test/harness/rawClient.ts";
+import { getChildren, getData, parseChildren, parseSequenceNumber, readString } from "../clients/requests.ts";
 import type { Session } from "../clients/session.ts";
 import { getChildData, Workload, type Step, type Tree } from "./workload.ts";
 
@@ -27,12 +27,12 @@ export class Lock extends Workload {
       const prefix = `client${clientIndex}-`;
       const createReply = await this.sendChecked(
         session,
-        create(`${path}/${prefix}`, "", Mode.ephemeralSequential),
+        requests.create(`${path}/${prefix}`, "", CreateFlags.ephemeralSequential),
       );
       if (createReply.err !== Code.ok) return;
       const lockNode = readString(createReply.body).slice(path.length + 1);
       if (await this.#waitForLock(session, prefix, lockNode)) await this.#holdLock(lockNode);
-      const { err } = await this.sendChecked(session, remove(`${path}/${lockNode}`), Code.noNode);
+      const { err } = await this.sendChecked(session, requests.delete(`${path}/${lockNode}`), Code.noNode);
       if (err === Code.noNode)
         this.reportViolation(`znode ${lockNode} was deleted while its session was alive`);
     });
@@ -58,7 +58,7 @@ export class Lock extends Workload {
       // A create or delete that received no reply may have left one of this client's znodes in the queue.
       const orphanedNode = predecessors.find((name) => name.startsWith(prefix));
       if (orphanedNode === undefined) await this.#waitForDeletion(session, `${path}/${predecessor}`);
-      else await this.sendChecked(session, remove(`${path}/${orphanedNode}`), Code.noNode);
+      else await this.sendChecked(session, requests.delete(`${path}/${orphanedNode}`), Code.noNode);
     }
     return false;
   }

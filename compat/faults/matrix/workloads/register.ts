@@ -1,4 +1,5 @@
-import { Code, getData, parseVersions, readString, setData, sync } from "../clients/requests.ts";
+import { Code, requests } from "../../../../test/harness/rawClient.ts";
+import { getData, parseVersions, readString } from "../clients/requests.ts";
 import type { Session } from "../clients/session.ts";
 import { defaultTimeoutMs, waitUntil, withTimeoutFallback } from "../timeouts.ts";
 import { checkLinearizable, type RegisterOperation } from "./linearizability.ts";
@@ -60,7 +61,7 @@ export class Register extends Workload {
     const sessions = Array.from({ length: pinnedReaderCount }, () =>
       this.createUnmanagedSession({ endpoints, shouldWaitForever: true }),
     );
-    await Promise.all(sessions.map((session) => session.sendWithRetry(sync(path))));
+    await Promise.all(sessions.map((session) => session.sendWithRetry(requests.sync(path))));
     return {
       read: async () => {
         const reads = sessions.filter(({ isConnected }) => isConnected).map((session) => this.#read(session));
@@ -72,8 +73,8 @@ export class Register extends Workload {
 
   /** Reads the register and returns its version, or -1 if no reply was received. */
   async #read(session: Session): Promise<number> {
-    const requests = this.shouldReadWithoutSync ? [getData(path)] : [sync(path), getData(path)];
-    const replies = await Promise.all(requests.map((request) => this.sendChecked(session, request)));
+    const reads = this.shouldReadWithoutSync ? [getData(path)] : [requests.sync(path), getData(path)];
+    const replies = await Promise.all(reads.map((request) => this.sendChecked(session, request)));
     if (replies.some(({ err }) => err !== Code.ok)) return -1;
     const readReply = replies[replies.length - 1];
     const { version } = parseVersions(readReply.body);
@@ -93,9 +94,13 @@ export class Register extends Workload {
   async #write(session: Session, expectedVersion: number): Promise<void> {
     const value = `value ${++this.#valueCount}`;
     const allowedErrors = expectedVersion === -1 ? [] : [Code.badVersion];
-    const reply = await this.sendChecked(session, setData(path, value, expectedVersion), ...allowedErrors);
+    const reply = await this.sendChecked(
+      session,
+      requests.setData(path, value, expectedVersion),
+      ...allowedErrors,
+    );
     const { err, sid, sentMs, receivedMs } = reply;
-    const kind = err === Code.ok ? "write" : err === Code.lost ? "lost" : "rejected";
+    const kind = err === Code.ok ? "write" : err === Code.connectionLoss ? "lost" : "rejected";
     const version = kind === "write" ? parseVersions(reply.body).version : -1;
     this.history.push({ kind, value, version, expectedVersion, sid, sentMs, receivedMs });
     if (kind !== "lost") this.completedCount++;

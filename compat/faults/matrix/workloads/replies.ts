@@ -1,5 +1,6 @@
-import { sleep } from "../../ensemble/members.ts";
-import { Code, create, Mode, parseSequenceNumber, readString } from "../clients/requests.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Code, CreateFlags, requests } from "../../../../test/harness/rawClient.ts";
+import { parseSequenceNumber, readString } from "../clients/requests.ts";
 import type { Session } from "../clients/session.ts";
 import { getChildData, Workload, type Step, type Tree } from "./workload.ts";
 
@@ -65,8 +66,8 @@ export class Replies extends Workload {
   async #write(session: Session, clientIndex: number): Promise<void> {
     const hasParent = this.context.random() < 0.5;
     const prefix = `${path}/${hasParent ? "" : "missing/"}client${clientIndex}-${++this.#writeCount}-`;
-    const { err, body, sid } = await session.send(create(prefix, "", Mode.sequential));
-    if (err === Code.lost) return;
+    const { err, body, sid } = await session.send(requests.create(prefix, "", CreateFlags.sequential));
+    if (err === Code.connectionLoss) return;
     const result = err === Code.ok ? readString(body) : `error ${err}`;
     if (hasParent ? !result.startsWith(prefix) : err !== Code.noNode)
       return this.reportMemberViolation(

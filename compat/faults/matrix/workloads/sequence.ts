@@ -1,4 +1,5 @@
-import { Code, create, Mode, parseSequenceNumber, readString } from "../clients/requests.ts";
+import { Code, CreateFlags, requests } from "../../../../test/harness/rawClient.ts";
+import { parseSequenceNumber, readString } from "../clients/requests.ts";
 import type { Session } from "../clients/session.ts";
 import { computeLowerBounds, type TimedOperation } from "./realTimeOrder.ts";
 import { getChildData, Workload, type Step, type Tree } from "./workload.ts";
@@ -53,8 +54,11 @@ export class Sequence extends Workload {
 
   async #append(session: Session): Promise<number | null> {
     const data = `entry ${++this.#entryCount}`;
-    const reply = await this.sendChecked(session, create(`${path}/n-`, data, Mode.sequential));
-    if (reply.err === Code.lost) {
+    const reply = await this.sendChecked(
+      session,
+      requests.create(`${path}/n-`, data, CreateFlags.sequential),
+    );
+    if (reply.err === Code.connectionLoss) {
       this.history.uncertain.push(data);
       return null;
     }

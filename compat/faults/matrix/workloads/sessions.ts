@@ -1,5 +1,6 @@
-import { sleep } from "../../ensemble/members.ts";
-import { Code, create, getData, Mode, setData } from "../clients/requests.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Code, CreateFlags, requests } from "../../../../test/harness/rawClient.ts";
+import { getData } from "../clients/requests.ts";
 import type { Session } from "../clients/session.ts";
 import { getChildData, Workload, type Step, type Tree } from "./workload.ts";
 
@@ -57,7 +58,10 @@ export class Sessions extends Workload {
   async #checkMove(session: Session): Promise<void> {
     const znode = `${path}/kept`;
     if (this.history.movedCount === 0)
-      this.checkReply(await session.sendWithRetry(create(znode, "", Mode.ephemeral)), Code.nodeExists);
+      this.checkReply(
+        await session.sendWithRetry(requests.create(znode, "", CreateFlags.ephemeral)),
+        Code.nodeExists,
+      );
     session.disconnect();
     if (!(await this.#exists(session, znode)))
       this.reportViolation("an ephemeral znode was deleted while its session was alive");
@@ -68,7 +72,7 @@ export class Sessions extends Workload {
 
   async #checkClose(verifier: Session): Promise<void> {
     const [session, znode] = [this.createUnmanagedSession(), `${path}/closed${++this.#znodeCount}`];
-    const { err } = await this.sendChecked(session, create(znode, "", Mode.ephemeral));
+    const { err } = await this.sendChecked(session, requests.create(znode, "", CreateFlags.ephemeral));
     if (err === Code.ok && !(await this.#exists(verifier, znode)))
       this.reportViolation(`${znode} was deleted before its session closed`);
     if (!(await session.close())) return void this.#uncertainZnodes.add(znode);
@@ -82,7 +86,7 @@ export class Sessions extends Workload {
     const openedAtMs = performance.now();
     const session = this.createUnmanagedSession({ timeoutMs: shortTimeoutMs });
     const znode = `${path}/silent${++this.#znodeCount}`;
-    const { err } = await this.sendChecked(session, create(znode, "", Mode.ephemeral));
+    const { err } = await this.sendChecked(session, requests.create(znode, "", CreateFlags.ephemeral));
     if (err !== Code.ok) {
       if (!(await session.close())) this.#uncertainZnodes.add(znode);
       return;
@@ -95,7 +99,7 @@ export class Sessions extends Workload {
     const elapsedMs = Math.round(performance.now() - openedAtMs);
     if (elapsedMs < shortTimeoutMs - clockToleranceMs)
       this.reportViolation(`a session expired after only ${elapsedMs} ms`);
-    if ((await session.send(setData(path, "late"))).err === Code.ok)
+    if ((await session.send(requests.setData(path, "late"))).err === Code.ok)
       this.reportViolation("a write from an expired session succeeded");
     session.disconnect();
     this.history.expiredAfterMs.push(elapsedMs);
@@ -106,7 +110,7 @@ export class Sessions extends Workload {
    * Returns whether the znode exists. Performs a write first, so that the read is up to date without a sync.
    */
   async #exists(session: Session, znode: string): Promise<boolean> {
-    this.checkReply(await session.sendWithRetry(setData(path, "")));
+    this.checkReply(await session.sendWithRetry(requests.setData(path, "")));
     return this.checkReply(await session.sendWithRetry(getData(znode)), Code.noNode).err === Code.ok;
   }
 }

@@ -1,13 +1,5 @@
-import {
-  Code,
-  create,
-  getData,
-  isFailedMulti,
-  multi,
-  Op,
-  parseMultiRead,
-  setData,
-} from "../clients/requests.ts";
+import { Code, requests } from "../../../../test/harness/rawClient.ts";
+import { getData, isFailedMulti, parseMultiRead } from "../clients/requests.ts";
 import type { Session } from "../clients/session.ts";
 import { getChildData, Workload, type Step, type Tree } from "./workload.ts";
 
@@ -58,7 +50,7 @@ export class Transfers extends Workload {
 
   async #transfer(session: Session): Promise<void> {
     const readRequests = accountPaths.map((account) => getData(account));
-    const readReply = await this.sendChecked(session, multi(Op.multiRead, readRequests));
+    const readReply = await this.sendChecked(session, requests.multiRead(readRequests));
     if (readReply.err !== Code.ok) return;
     const reads = parseMultiRead(readReply.body);
     const sum = reads.reduce((total, { data }) => total + Number(data), 0);
@@ -70,13 +62,13 @@ export class Transfers extends Workload {
     const [name, amount] = [`transfer${++this.#transferCount}`, 1 + randomInt(50)];
     // Create the ledger entry first, so that a failed setData must roll back the create.
     const ops = [
-      create(`${ledgerPath}/${name}`, `${from} ${to} ${amount}`),
-      setData(accountPaths[from], String(Number(reads[from].data) - amount), reads[from].version),
-      setData(accountPaths[to], String(Number(reads[to].data) + amount), reads[to].version),
+      requests.create(`${ledgerPath}/${name}`, `${from} ${to} ${amount}`),
+      requests.setData(accountPaths[from], String(Number(reads[from].data) - amount), reads[from].version),
+      requests.setData(accountPaths[to], String(Number(reads[to].data) + amount), reads[to].version),
     ];
-    const { err, body } = await this.sendChecked(session, multi(Op.multi, ops), Code.badVersion);
+    const { err, body } = await this.sendChecked(session, requests.multi(ops), Code.badVersion);
     const isCommitted = err === Code.ok && !isFailedMulti(body);
-    this.history[name] = isCommitted ? "done" : err === Code.lost ? "lost" : "rejected";
+    this.history[name] = isCommitted ? "done" : err === Code.connectionLoss ? "lost" : "rejected";
     if (isCommitted) this.completedCount++;
   }
 }

@@ -1,5 +1,6 @@
-import { sleep } from "../../ensemble/members.ts";
-import { Code, create, getChildren, getData, remove, setData, parseVersions } from "../clients/requests.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Code, requests } from "../../../../test/harness/rawClient.ts";
+import { getChildren, getData, parseVersions } from "../clients/requests.ts";
 import type { Reply, Session, Watch } from "../clients/session.ts";
 import { Workload, type Step } from "./workload.ts";
 
@@ -24,10 +25,10 @@ export class Watches extends Workload {
     const writer = this.createSession();
     let hasChild = false;
     const applyChange = async (): Promise<void> => {
-      await this.sendChecked(writer, setData(path, "changed"));
+      await this.sendChecked(writer, requests.setData(path, "changed"));
       await this.sendChecked(
         writer,
-        hasChild ? remove(childPath) : create(childPath),
+        hasChild ? requests.delete(childPath) : requests.create(childPath),
         Code.noNode,
         Code.nodeExists,
       );

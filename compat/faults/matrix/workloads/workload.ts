@@ -1,8 +1,9 @@
-import type { ZnodeDump } from "../../data-directories/dumpTree.ts";
-import { sleep } from "../../ensemble/members.ts";
-import { Code, create, type Request } from "../clients/requests.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Code, requests } from "../../../../test/harness/rawClient.ts";
+import type { ZnodeDump } from "../../../harness/dumpTree.ts";
+import type { Request } from "../clients/requests.ts";
 import { Session, type Endpoint, type Reply, type SessionOptions } from "../clients/session.ts";
-import type { Finding, WorkloadName } from "../rowTypes.ts";
+import { ServerError, type Finding, type WorkloadName } from "../rowTypes.ts";
 import { defaultTimeoutMs, getErrorMessage, withTimeoutFallback } from "../timeouts.ts";
 
 /**
@@ -67,11 +68,11 @@ export abstract class Workload {
   async start(): Promise<void> {
     const session = this.createSession();
     for (const [path, data] of this.getInitialZnodes())
-      this.checkReply(await session.sendWithRetry(create(path, data)), Code.nodeExists);
+      this.checkReply(await session.sendWithRetry(requests.create(path, data)), Code.nodeExists);
     const steps = this.createClients();
     // A member may lag behind, so write once from each session to guarantee that the session sees the initial
     // znodes.
-    await Promise.all(this.#sessions.map((client) => client.sendWithRetry(create(`/${this.name}`))));
+    await Promise.all(this.#sessions.map((client) => client.sendWithRetry(requests.create(`/${this.name}`))));
     this.#clientLoops = steps.map((step) => this.#runLoop(step));
   }
 
@@ -134,8 +135,8 @@ export abstract class Workload {
   }
 
   protected checkReply(reply: Reply, ...allowedErrors: number[]): Reply {
-    if ([Code.ok, Code.lost, ...allowedErrors].includes(reply.err)) return reply;
-    throw new Error(`server ${reply.sid} returned unexpected error ${reply.err}`);
+    if ([Code.ok, Code.connectionLoss, ...allowedErrors].includes(reply.err)) return reply;
+    throw new ServerError(reply.sid, `returned unexpected error ${reply.err}`);
   }
 
   async #runLoop(step: Step): Promise<void> {

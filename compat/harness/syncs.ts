@@ -1,6 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
-import type { EnsembleMember } from "./members.ts";
+import type { Member } from "./ensemble.ts";
 
 /** One sync of a learner with the leader. `time` is the timestamp from the log, as hh:mm:ss. */
 interface LearnerSync {
@@ -15,24 +13,22 @@ const syncTypes = ["DIFF", "TRUNC", "SNAP"];
  * Returns a summary that counts the syncs between Zabra and ZooKeeper by direction and type (DIFF, TRUNC or
  * SNAP). Returns an empty string if only one implementation ran.
  */
-export function summarizeMixedSyncs(members: readonly EnsembleMember[]): string {
+export function summarizeMixedSyncs(members: readonly Member[]): string {
   const hasBothImplementations = ["zabra", "apache"].every((kind) =>
-    members.some(({ dir }) => existsSync(join(dir, `${kind}.log`))),
+    members.some((member) => member.hasRun(kind)),
   );
   if (!hasBothImplementations) return "";
   const counts = new Map<string, number>();
-  for (const { dir } of members)
-    for (const [kind, parseLog] of [
-      ["zabra", parseZabraSyncs],
-      ["apache", parseApacheSyncs],
-    ] as const) {
-      const logFile = join(dir, `${kind}.log`);
-      for (const { time, sid, type } of existsSync(logFile) ? parseLog(readFileSync(logFile, "utf8")) : []) {
-        const learnerKind = members.find((member) => member.sid === sid)?.getKindAt(time) ?? kind;
-        const key = `${kind} to ${learnerKind.split("-")[0]} ${type}`;
+  for (const leader of members)
+    for (const [kind, syncs] of Object.entries({
+      zabra: readZabraSyncs(leader),
+      apache: readApacheSyncs(leader),
+    }))
+      for (const { time, sid, type } of syncs) {
+        const learner = members.find((member) => member.sid === sid);
+        const key = `${kind} to ${learner === undefined ? kind : getImplementationAt(learner, time)} ${type}`;
         counts.set(key, (counts.get(key) ?? 0) + 1);
       }
-    }
   return ["zabra to apache", "apache to zabra"]
     .map(
       (direction) =>
@@ -41,9 +37,14 @@ export function summarizeMixedSyncs(members: readonly EnsembleMember[]): string 
     .join("");
 }
 
-function parseZabraSyncs(log: string): LearnerSync[] {
+/** Returns the syncs that the member has led while it ran Zabra. */
+export function readZabraSyncs(leader: Member): LearnerSync[] {
   const pattern = /"time":"[^T]+T([0-9:]+)[^"]*","msg":"server (\d+) is at \S+ sending ([A-Z]+)/g;
-  return Array.from(log.matchAll(pattern), ([, time, sid, type]) => ({ time, sid: Number(sid), type }));
+  return Array.from(leader.readLog("zabra").matchAll(pattern), ([, time, sid, type]) => ({
+    time,
+    sid: Number(sid),
+    type,
+  }));
 }
 
 /**
@@ -51,9 +52,9 @@ function parseZabraSyncs(log: string): LearnerSync[] {
  * most TRUNCs. For a SNAP, or a TRUNC of a learner that is ahead of the leader, the type must be inferred
  * from the zxids.
  */
-function parseApacheSyncs(log: string): LearnerSync[] {
+function readApacheSyncs(leader: Member): LearnerSync[] {
   const syncs: LearnerSync[] = [];
-  for (const line of log.split("\n")) {
+  for (const line of leader.readLog("apache").split("\n")) {
     const startMatch =
       /^([0-9:]+).* Learner sid: (\d+) maxCommittedLog=(\w+) .*lastProcessedZxid=(\w+) peerLastZxid=(\w+)/.exec(
         line,
@@ -70,4 +71,17 @@ function parseApacheSyncs(log: string): LearnerSync[] {
     if (sendMatch !== null && lastSync !== undefined) lastSync.type = sendMatch[1];
   }
   return syncs;
+}
+
+/** Returns the implementation that ran at `time`, an hh:mm:ss timestamp. Handles runs that cross midnight. */
+function getImplementationAt({ launches }: Member, time: string): string {
+  const getAgeSeconds = (launchTime: Date): number =>
+    (toSecondsOfDay(time) - toSecondsOfDay(launchTime.toISOString().slice(11, 19)) + 86_400) % 86_400;
+  return launches.toReversed().sort((a, b) => getAgeSeconds(a.time) - getAgeSeconds(b.time))[0]
+    .implementation;
+}
+
+export function toSecondsOfDay(time: string): number {
+  const [hours, minutes, seconds] = time.split(":").map(Number);
+  return hours * 3600 + minutes * 60 + seconds;
 }

@@ -1,6 +1,6 @@
 import { expect } from "chai";
-import type { ZnodeDump, ZnodeStat } from "../../../compat/faults/data-directories/dumpTree.ts";
-import { compareNodes } from "../../../compat/comparisons/diff/endState.ts";
+import type { ZnodeDump, ZnodeStat } from "../../../compat/harness/dumpTree.ts";
+import { compareNodes } from "../../../compat/harness/compareTrees.ts";
 
 const baseStat: ZnodeStat = {
   czxid: 2n,

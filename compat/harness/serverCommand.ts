@@ -1,10 +1,13 @@
-import { connectClient } from "../../../test/client/nodeClient.ts";
-import { SpawnedServer } from "../../../test/harness/spawnedServer.ts";
+import { connectClient } from "../../test/client/nodeClient.ts";
+import { SpawnedServer } from "../../test/harness/spawnedServer.ts";
 
 const timeoutMs = 60_000;
 
-/** A server process that is started from an arbitrary command line. */
-export class ServerProcess {
+/**
+ * Runs a literal command line that starts Zabra, for checks whose subject is that command. Unlike `Server`,
+ * this class writes no configuration, and learns the port from the output.
+ */
+export class ServerCommand {
   readonly port: number;
   readonly #server: SpawnedServer;
 
@@ -17,11 +20,11 @@ export class ServerProcess {
   static async start(
     command: readonly string[],
     options: { readonly cwd: string; readonly env?: NodeJS.ProcessEnv },
-  ): Promise<ServerProcess> {
+  ): Promise<ServerCommand> {
     const server = new SpawnedServer(command, { ...options, shouldKillOnExit: true });
     const killTimer = setTimeout(() => server.child.kill("SIGKILL"), timeoutMs);
     try {
-      return new ServerProcess(server, await server.waitForReadyLine());
+      return new ServerCommand(server, await server.waitForReadyLine());
     } finally {
       clearTimeout(killTimer);
     }

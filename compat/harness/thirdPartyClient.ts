@@ -1,8 +1,10 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connectClient, decodeLong, type NodeClient } from "../../test/client/nodeClient.ts";
+import type { Member } from "./ensemble.ts";
+import { withTimeout } from "./load.ts";
 import zookeeper from "node-zookeeper-client";
-import { connectClient, decodeLong, type NodeClient } from "../../../test/client/nodeClient.ts";
-import { sleep, withTimeout, type EnsembleMember } from "./members.ts";
 
 const ephemeralPath = "/held-by-library";
 const watchedPath = "/watched-by-library";
@@ -22,13 +24,13 @@ interface OpenSession {
 export class ThirdPartyClient {
   /** Number of successful connections, including the first. */
   connectedCount = 0;
-  readonly #members: readonly EnsembleMember[];
+  readonly #members: readonly Member[];
   readonly #timeoutMs: number;
   #session: OpenSession | null = null;
   /** Number of times the watch has fired since it was last set. */
   #watchEventCount = 0;
 
-  constructor(members: readonly EnsembleMember[], timeoutMs: number) {
+  constructor(members: readonly Member[], timeoutMs: number) {
     this.#members = members;
     this.#timeoutMs = timeoutMs;
   }
@@ -44,7 +46,7 @@ export class ThirdPartyClient {
   }
 
   /** Drops the connection repeatedly until the client fails over to `member`. */
-  async moveTo(member: EnsembleMember): Promise<void> {
+  async moveTo(member: Member): Promise<void> {
     const { client } = (this.#session ??= await this.#connect());
     while (client.client.connectionManager.socket?.remotePort !== member.port) {
       const reconnected = client.waitForState("connected");

@@ -1,4 +1,4 @@
-import { dumpTree, type ZnodeDump } from "../../faults/data-directories/dumpTree.ts";
+import { dumpTree, type ZnodeDump } from "./dumpTree.ts";
 
 /** Which of the two servers a value comes from. */
 export type Side = 0 | 1;

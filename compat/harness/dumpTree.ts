@@ -1,9 +1,7 @@
-import { encodeInt, encodeString, RawClient } from "../../../test/harness/rawClient.ts";
+import { Code, RawClient, requests } from "../../test/harness/rawClient.ts";
+import { superUser } from "./server.ts";
 
-/** Superuser credentials. `ManagedServer` configures their digest as the server's superDigest. */
-export const superUser = "super:golden";
 const statSizeBytes = 68;
-const noNodeErrorCode = -101;
 
 /** The fields of a Stat, as sent by the server. */
 export interface ZnodeStat {
@@ -41,19 +39,11 @@ export interface TreeDump {
 
 /** Returns the data, Stat, ACL and children of every znode in the subtree at `root`, keyed by path. */
 export async function dumpTree(port: number, root = "/", credentials = superUser): Promise<TreeDump> {
-  const client = await RawClient.open(port);
+  const client = await RawClient.openSession(port, 600_000);
   try {
-    if (!(await client.connect(600_000))) throw new Error("failed to establish a session for the dump");
-    const authReply = await client.request(
-      -4,
-      100,
-      encodeInt(0),
-      encodeString("digest"),
-      encodeString(credentials),
-    );
-    if (authReply.err !== 0) throw new Error(`superuser authentication failed with error ${authReply.err}`);
+    await client.addAuth("digest", credentials);
     const nodes = await readNodesWithRetry(client, root);
-    const { zxid } = await client.request(4, -11);
+    const { zxid } = await client.call(requests.closeSession());
     return { zxid, nodes };
   } finally {
     client.close();
@@ -79,9 +69,9 @@ async function readNodes(client: RawClient, root: string): Promise<Map<string, Z
   while (pendingPaths.length > 0) {
     const paths = pendingPaths.splice(0, 500);
     for (const path of paths) {
-      client.send(1, 4, encodeString(path), Buffer.of(0));
-      client.send(2, 6, encodeString(path));
-      client.send(3, 8, encodeString(path), Buffer.of(0));
+      client.submit(requests.getData(path));
+      client.submit(requests.getACL(path));
+      client.submit(requests.getChildren(path));
     }
     for (const path of paths) {
       const [dataReply, aclReply, childrenReply] = [
@@ -92,7 +82,7 @@ async function readNodes(client: RawClient, root: string): Promise<Map<string, Z
       if (dataReply === null || aclReply === null || childrenReply === null)
         throw new Error("connection lost during the dump");
       const err = dataReply.err || aclReply.err || childrenReply.err;
-      if (err === noNodeErrorCode && path !== root) {
+      if (err === Code.noNode && path !== root) {
         isConsistent = false;
         continue;
       }

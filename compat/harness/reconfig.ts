@@ -1,14 +1,14 @@
-import { waitFor } from "../../../test/harness/poll.ts";
-import { readConfigZnode, reconfigure, type Reconfiguration } from "../../../test/harness/reconfigure.ts";
-import { superUser } from "../data-directories/dumpTree.ts";
-import type { EnsembleMember } from "./members.ts";
+import { waitFor } from "../../test/harness/poll.ts";
+import { readConfigZnode, reconfigure, type Reconfiguration } from "../../test/harness/reconfigure.ts";
+import type { Member } from "./ensemble.ts";
+import { superUser } from "./server.ts";
 
 /**
  * Sends a reconfig request to the member that `pickMember` returns. Retries transient errors, which can occur
  * while the leader is stepping down.
  */
 export async function reconfigureWithRetry(
-  pickMember: () => EnsembleMember,
+  pickMember: () => Member,
   request: Reconfiguration,
   log: (message: string) => void,
 ): Promise<void> {
@@ -30,8 +30,8 @@ export async function reconfigureWithRetry(
 
 /** Waits until all members report the same configuration, with the given `server.N=…` lines. */
 export async function waitForSameConfig(
-  members: readonly EnsembleMember[],
-  serverLines: readonly string[],
+  members: readonly Member[],
+  serverLines = members.map((member) => member.formatServerLine()),
 ): Promise<void> {
   const expected = [...serverLines].sort();
   let configs: string[] = [];

@@ -1,32 +1,23 @@
-import { encodeInt, encodeLong, encodeString, openAcl, RawClient } from "../../../test/harness/rawClient.ts";
+import {
+  Code,
+  CreateFlags,
+  encodeAcl,
+  Op,
+  openAcl,
+  RawClient,
+  requests,
+} from "../../test/harness/rawClient.ts";
+import type { ZnodeDump } from "./dumpTree.ts";
 
-const opCodes = {
-  create: 1,
-  delete: 2,
-  setData: 5,
-  setACL: 7,
-  check: 13,
-  multi: 14,
-  createContainer: 19,
-  createTTL: 21,
-  closeSession: -11,
-} as const;
 /**
  * An ACL that denies the writer all access to the znode. The writer can still delete the znode, because the
  * parent's ACL allows it.
  */
-const restrictedAcl = Buffer.concat([
-  encodeInt(2),
-  encodeInt(31),
-  encodeString("digest"),
-  encodeString("bob:x="),
-  encodeInt(1),
-  encodeString("ip"),
-  encodeString("10.0.0.1"),
-]);
-const errorOpCode = -1;
-const nodeExistsErrorCode = -110;
+const restrictedAcl = encodeAcl([31, "digest", "bob:x="], [1, "ip", "10.0.0.1"]);
 const maxTrackedNodes = 1000;
+
+/** A server has lost or altered an acknowledged write or a session. Retrying must never hide this error. */
+export class DataLossError extends Error {}
 
 /** The last acknowledged state of a znode. */
 export interface ExpectedZnode {
@@ -74,7 +65,7 @@ export class Writer {
   #password: Buffer = Buffer.alloc(16);
   #createdCount = 0;
   #hasCreatedBaseNodes = false;
-  #xid = 0;
+  #sentCount = 0;
   readonly #random: () => number;
   readonly #hasExtendedTypes: boolean;
 
@@ -103,10 +94,12 @@ export class Writer {
     if (!(await client.connect(600_000, this.#sessionId, this.#password)))
       throw new Error(`${this.name}: the server closed the connection`);
     if (client.sessionId === 0n) {
-      throw new Error(`${this.name}: the server does not know session 0x${this.#sessionId.toString(16)}`);
+      throw new DataLossError(
+        `${this.name}: the server does not know session 0x${this.#sessionId.toString(16)}`,
+      );
     }
     if (!isNewSession && client.timeoutMs !== this.#timeoutMs)
-      throw new Error(
+      throw new DataLossError(
         `${this.name}: the session timeout was ${this.#timeoutMs} ms, but is now ${client.timeoutMs} ms`,
       );
     this.#sessionId = client.sessionId;
@@ -114,22 +107,9 @@ export class Writer {
     this.#password = client.password;
     this.#client = client;
     if (this.#hasCreatedBaseNodes) return;
-    for (const [path, data] of [
-      [`/${this.name}`, ""],
-      [this.counterPath, "0"],
-    ]) {
-      const reply = await client.request(
-        1,
-        opCodes.create,
-        encodeString(path),
-        encodeString(data),
-        openAcl,
-        encodeInt(0),
-      );
-      // The znode may already exist if an earlier connection was lost before the reply arrived.
-      if (reply.err !== 0 && reply.err !== nodeExistsErrorCode)
-        throw new Error(`creating ${path} failed with error ${reply.err}`);
-    }
+    // The znodes may already exist if an earlier connection was lost before the reply arrived.
+    await client.execute(requests.create(`/${this.name}`), Code.nodeExists);
+    await client.execute(requests.create(this.counterPath, "0"), Code.nodeExists);
     this.#hasCreatedBaseNodes = true;
   }
 
@@ -144,7 +124,7 @@ export class Writer {
       const request = pending.shift();
       if (request === undefined) throw new Error(`${this.name}: received a reply with no pending request`);
       if (reply.err !== 0) throw new Error(`${this.name}: error ${reply.err} for ${request.path}`);
-      if (request.shouldFail && reply.body.readInt32BE(0) !== errorOpCode)
+      if (request.shouldFail && reply.body.readInt32BE(0) !== Op.error)
         throw new Error(`${this.name}: a multi with a failing version check deleted ${request.path}`);
       this.lastZxid = reply.zxid;
       this.ackedCount++;
@@ -175,27 +155,15 @@ export class Writer {
    */
   async createAndCloseSession(port: number): Promise<string> {
     const path = `/${this.name}/closed${this.#createdCount++}`;
-    const client = await RawClient.open(port);
-    await client.connect(600_000);
-    const createReply = await client.request(
-      1,
-      opCodes.create,
-      encodeString(path),
-      encodeString("gone"),
-      openAcl,
-      encodeInt(1),
-    );
-    const closeReply = await client.request(2, opCodes.closeSession);
-    if (createReply.err !== 0 || closeReply.err !== 0)
-      throw new Error(
-        `${path}: create returned ${createReply.err} and closeSession returned ${closeReply.err}`,
-      );
+    const client = await RawClient.openSession(port, 600_000);
+    await client.create(path, "gone", CreateFlags.ephemeral);
+    await client.closeSession();
     client.close();
     return path;
   }
 
   #send(client: RawClient, pending: readonly PendingRequest[]): PendingRequest {
-    const xid = ++this.#xid;
+    const sequence = ++this.#sentCount;
     // Above `maxTrackedNodes`, favor deletes over creates so that the tree does not keep growing in a long
     // run.
     const shouldDelete = this.expectedZnodes.size > maxTrackedNodes && this.#random() < 0.5;
@@ -203,39 +171,33 @@ export class Writer {
     // Pick only znodes with no in-flight request, because only their current state is known.
     const busyPaths = new Set(pending.map(({ path }) => path));
     const idleZnode = choice < 4 ? this.#pickIdleZnode(busyPaths) : null;
-    if (idleZnode === null) return this.#sendCreateOrIncrement(client, xid, choice);
+    if (idleZnode === null) return this.#sendCreateOrIncrement(client, sequence, choice);
     const [path, expected] = idleZnode;
-    const data = `${this.name} ${xid}`;
+    const data = `${this.name} ${sequence}`;
     if (choice === 0) {
-      client.send(xid, opCodes.delete, encodeString(path), encodeInt(-1));
+      client.submit(requests.delete(path));
       return { path, expected: null, shouldFail: false, counter: null };
     }
     if (choice === 1 && expected.acl === openAcl) {
-      client.send(xid, opCodes.setACL, encodeString(path), restrictedAcl, encodeInt(-1));
+      client.submit(requests.setACL(path, restrictedAcl));
       return { path, expected: { ...expected, acl: restrictedAcl }, shouldFail: false, counter: null };
     }
     if (choice === 2) {
       // The version check that follows the delete fails, so the delete must be rolled back.
-      const deleteOp = encodeMultiOp(opCodes.delete, encodeString(path), encodeInt(-1));
-      client.send(
-        xid,
-        opCodes.multi,
-        deleteOp,
-        encodeMultiOp(opCodes.check, encodeString(this.counterPath), encodeInt(-7)),
-        multiTerminator,
-      );
+      client.submit(requests.multi([requests.delete(path), requests.check(this.counterPath, -7)]));
       return { path, expected, shouldFail: true, counter: null };
     }
-    if (expected.acl !== openAcl) return this.#sendCreateOrIncrement(client, xid, 9);
-    client.send(xid, opCodes.setData, encodeString(path), encodeString(data), encodeInt(-1));
+    if (expected.acl !== openAcl) return this.#sendCreateOrIncrement(client, sequence, 9);
+    client.submit(requests.setData(path, data));
     return { path, expected: { ...expected, data }, shouldFail: false, counter: null };
   }
 
-  #sendCreateOrIncrement(client: RawClient, xid: number, choice: number): PendingRequest {
+  #sendCreateOrIncrement(client: RawClient, sequence: number, choice: number): PendingRequest {
     const path = `/${this.name}/n${this.#createdCount++}`;
-    const data = `${this.name} ${xid}`;
+    const data = `${this.name} ${sequence}`;
     const acl = choice % 2 === 0 ? openAcl : restrictedAcl;
-    const createFields = [encodeString(path), encodeString(data), acl];
+    const flags = choice === 4 ? CreateFlags.ephemeral : CreateFlags.persistent;
+    const create = requests.create(path, data, flags, acl);
     const pending = {
       path,
       expected: { data, acl, isEphemeral: choice === 4 },
@@ -244,25 +206,19 @@ export class Writer {
     };
     if (choice >= 8) {
       const counter = ++this.sentCounter;
-      const setFields = [encodeString(this.counterPath), encodeString(String(counter)), encodeInt(-1)];
+      const increment = requests.setData(this.counterPath, String(counter));
       if (choice === 9) {
-        client.send(xid, opCodes.setData, ...setFields);
+        client.submit(increment);
         return { ...pending, path: this.counterPath, counter };
       }
-      client.send(
-        xid,
-        opCodes.multi,
-        encodeMultiOp(opCodes.create, ...createFields, encodeInt(0)),
-        encodeMultiOp(opCodes.setData, ...setFields),
-        multiTerminator,
-      );
+      client.submit(requests.multi([create, increment]));
       return { ...pending, counter };
     }
     if (choice === 5 && this.#hasExtendedTypes)
-      client.send(xid, opCodes.createTTL, ...createFields, encodeInt(5), encodeLong(3_600_000n));
+      client.submit(requests.createTTL(path, data, 3_600_000n, acl));
     else if (choice === 6 && this.#hasExtendedTypes)
-      client.send(xid, opCodes.createContainer, ...createFields, encodeInt(4));
-    else client.send(xid, opCodes.create, ...createFields, encodeInt(choice === 4 ? 1 : 0));
+      client.submit(requests.createContainer(path, data, CreateFlags.container, acl));
+    else client.submit(create);
     return pending;
   }
 
@@ -280,8 +236,68 @@ export class Writer {
   }
 }
 
-function encodeMultiOp(type: number, ...body: readonly Buffer[]): Buffer {
-  return Buffer.concat([encodeInt(type), Buffer.of(0), encodeInt(-1), ...body]);
+/**
+ * Verifies a tree against a writer's acknowledged writes: no acknowledged write may be lost or rolled back,
+ * and the tree may not contain anything that was never requested. Requests that were in flight during the
+ * crash may or may not have been applied, so the writer's expected state for those paths is updated from the
+ * tree.
+ */
+export function verifyWriter(writer: Writer, tree: ReadonlyMap<string, ZnodeDump>, zxid: bigint): void {
+  if (zxid < writer.lastZxid)
+    throw new DataLossError(`the tree is at zxid ${zxid}, but ${writer.lastZxid} was acknowledged`);
+  for (const [path, expected] of writer.expectedZnodes) {
+    if (!writer.uncertainPaths.has(path)) verifyNode(writer, path, expected, tree.get(path));
+  }
+  for (const [path, actual] of tree) {
+    if (
+      !path.startsWith(`/${writer.name}/`) ||
+      path === writer.counterPath ||
+      writer.expectedZnodes.has(path)
+    )
+      continue;
+    if (!writer.uncertainPaths.has(path))
+      throw new DataLossError(`${path} exists with data ${actual.data}, but was deleted or never created`);
+  }
+  reconcileUncertainWrites(writer, tree);
+  const counter = Number(tree.get(writer.counterPath)?.data);
+  if (!(counter >= writer.counter && counter <= writer.sentCounter)) {
+    throw new DataLossError(`${writer.counterPath} is ${counter}, but ${writer.counter} was acknowledged`);
+  }
+  writer.counter = counter;
 }
 
-const multiTerminator = Buffer.concat([encodeInt(-1), Buffer.of(1), encodeInt(-1)]);
+function verifyNode(
+  writer: Writer,
+  path: string,
+  expected: ExpectedZnode,
+  actual: ZnodeDump | undefined,
+): void {
+  if (actual === undefined)
+    throw new DataLossError(`${path} was acknowledged with data ${expected.data}, but is missing`);
+  if (actual.data !== expected.data)
+    throw new DataLossError(
+      `${path} was acknowledged with data ${expected.data}, but has data ${actual.data}`,
+    );
+  if (!actual.acl.equals(expected.acl))
+    throw new DataLossError(`${path} has lost its ACL: ${actual.acl.toString("latin1")}`);
+  const expectedOwner = expected.isEphemeral ? writer.sessionId : 0n;
+  if (actual.ephemeralOwner !== expectedOwner) {
+    throw new DataLossError(
+      `${path} belongs to session 0x${actual.ephemeralOwner.toString(16)}, expected 0x${expectedOwner.toString(16)}`,
+    );
+  }
+}
+
+function reconcileUncertainWrites(writer: Writer, tree: ReadonlyMap<string, ZnodeDump>): void {
+  for (const path of writer.uncertainPaths) {
+    const actual = tree.get(path);
+    if (path === writer.counterPath) continue;
+    if (actual === undefined) writer.expectedZnodes.delete(path);
+    else {
+      const previous = writer.expectedZnodes.get(path);
+      const acl = previous !== undefined && previous.acl.equals(actual.acl) ? previous.acl : actual.acl;
+      writer.expectedZnodes.set(path, { data: actual.data, acl, isEphemeral: actual.ephemeralOwner !== 0n });
+    }
+  }
+  writer.uncertainPaths.clear();
+}

@@ -1,0 +1,168 @@
+import { once } from "node:events";
+import { mkdtempSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { build } from "esbuild";
+import { Ensemble } from "../compat/harness/ensemble.ts";
+import type { SimulatedHosts } from "../compat/harness/networkNamespaces.ts";
+import { getLauncher, repoRoot, tlsFixtureDir, zabraBin } from "../compat/harness/paths.ts";
+import {
+  allocatePort,
+  createStandalone,
+  type Server,
+  type ServerOptions,
+  type Settings,
+} from "../compat/harness/server.ts";
+import { LoadClient, type Address } from "../src/cli/bench/loadClient.ts";
+import { raceWithRetries } from "./retry.ts";
+
+const startTimeoutMs = 600_000;
+const baselineBundle = join(repoRoot, "node_modules", ".cache", "zabra", "floor.mjs");
+
+/** The command that starts each server. The caller appends the zoo.cfg path. */
+export const launchCommands = {
+  zabra: [process.execPath, zabraBin],
+  "dist/src/main.js": [process.execPath, join(repoRoot, "dist", "src", "main.js")],
+  apache: [getLauncher("apache")],
+  /** Another build of Zabra, for before-and-after comparisons. BENCH_PREVIOUS names its checkout. */
+  previous: [process.execPath, join(process.env["BENCH_PREVIOUS"] ?? repoRoot, "dist", "bin", "zabra.js")],
+  floor: [process.execPath, baselineBundle],
+} as const;
+export type ServerName = keyof typeof launchCommands;
+
+/**
+ * Bundles the baseline server into a single file. Running it through tsx would inflate the baseline's memory
+ * usage.
+ */
+function buildBaseline(): Promise<unknown> {
+  const entryPoints = [join(repoRoot, "bench/baselineServer.ts")];
+  return build({ entryPoints, outfile: baselineBundle, bundle: true, format: "esm", platform: "node" });
+}
+
+/** Parses a comma-separated list of server names from a benchmark option. */
+export function parseServerNames(list: string): ServerName[] {
+  return list.split(",").filter((name): name is ServerName => name in launchCommands);
+}
+
+const clockTicksPerSecond = 100;
+
+/**
+ * Returns a process's CPU time in seconds, with a resolution of 0.01 s. Returns NaN on platforms other than
+ * Linux.
+ */
+export function getCpuSeconds(pid: number): number {
+  try {
+    const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1].split(" ");
+    return (Number(fields[11]) + Number(fields[12])) / clockTicksPerSecond;
+  } catch {
+    return Number.NaN;
+  }
+}
+
+/** Long session timeouts, so that idle sessions do not expire while other sessions are being measured. */
+export const longSessionSettings = { minSessionTimeout: "3600000", maxSessionTimeout: "3600000" };
+
+/**
+ * Settings for a TLS port that does not request client certificates. ZooKeeper supports TLS only with Netty.
+ */
+export const tlsSettings = {
+  serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
+  "ssl.keyStore.location": join(tlsFixtureDir, "server.pem"),
+  "ssl.trustStore.location": join(tlsFixtureDir, "ca.pem"),
+  "ssl.clientAuth": "none",
+};
+
+const maxIdleCpuRatio = 0.1;
+const pollIntervalMs = 200;
+const idleTimeoutMs = 30_000;
+
+/** Resolves once the given processes together use at most 10% of one core, or after `idleTimeoutMs`. */
+export async function waitUntilIdle(pids: readonly number[]): Promise<void> {
+  const getTotalCpuSeconds = (): number => pids.reduce((sum, pid) => sum + getCpuSeconds(pid), 0);
+  const deadlineMs = performance.now() + idleTimeoutMs;
+  for (
+    let previousCpuSeconds = getTotalCpuSeconds(), currentCpuSeconds = Infinity;
+    performance.now() < deadlineMs;
+    previousCpuSeconds = currentCpuSeconds
+  ) {
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
+    currentCpuSeconds = getTotalCpuSeconds();
+    // The comparison is negated so that NaN (CPU time unavailable) counts as idle.
+    if (!(currentCpuSeconds - previousCpuSeconds > (maxIdleCpuRatio * pollIntervalMs) / 1000)) return;
+  }
+}
+
+/**
+ * Returns a process's current (VmRSS) or peak (VmHWM) memory usage in MB. Returns NaN on platforms other than
+ * Linux.
+ */
+export function getMemoryMb(pid: number, field: "VmRSS" | "VmHWM"): number {
+  try {
+    const status = readFileSync(`/proc/${pid}/status`, "utf8");
+    return Math.round(Number(new RegExp(`${field}:\\s+(\\d+)`).exec(status)?.[1]) / 1024);
+  } catch {
+    return Number.NaN;
+  }
+}
+
+/** Creates a directory for one server on the disk under test. */
+export function createBenchDir(): string {
+  return mkdtempSync(join(process.env["BENCH_TMP"] ?? tmpdir(), "zabra-bench-"));
+}
+
+/** A standalone server, plus a client that connected as soon as the server accepted sessions. */
+export interface BenchServer extends Server {
+  readonly client: LoadClient;
+  /** The address for the load, which is the TLS port if there is one. */
+  readonly address: Address;
+  /** Time from spawning the process until the first session is established, in ms. */
+  readonly launchMs: number;
+}
+
+interface BenchOptions extends Pick<ServerOptions, "dir" | "settings" | "prefix"> {
+  /** Whether to open a second client port for TLS. */
+  readonly hasTls?: boolean;
+}
+
+export async function startBenchServer(
+  name: ServerName,
+  { dir = createBenchDir(), settings, prefix = [], hasTls = false }: BenchOptions = {},
+): Promise<BenchServer> {
+  if (name === "floor") await buildBaseline();
+  const server = await createStandalone(basename(name), {
+    dir,
+    prefix,
+    command: launchCommands[name],
+    profile: "plain",
+    // Override the default JVM flags in compat/launch/apache, which favor startup time over throughput.
+    environment: { APACHE_JVM: process.env["APACHE_JVM"] ?? "-Xmx1g" },
+  });
+  const plainAddress = { host: "127.0.0.1", port: server.port };
+  const address = hasTls
+    ? { ...plainAddress, port: await allocatePort(), tls: { rejectUnauthorized: false } }
+    : plainAddress;
+  server.configure({
+    maxClientCnxns: 0,
+    ...(hasTls && { secureClientPort: address.port, ...tlsSettings }),
+    ...settings,
+  });
+  const startMs = performance.now();
+  await server.launch();
+  const { child } = server.process;
+  const earlyExit = once(child, "exit", { signal: AbortSignal.timeout(startTimeoutMs) }).then(() => {
+    throw new Error(`${name} exited before it started serving:\n${server.readLog()}`);
+  });
+  const client = await Promise.race([raceWithRetries([() => LoadClient.open(plainAddress)]), earlyExit]);
+  child.once("exit", () => client.destroy());
+  return Object.assign(server, { client, address, launchMs: performance.now() - startMs });
+}
+
+/** Creates three servers with the settings of ZooKeeper's sample configuration, without launching them. */
+export function createBenchEnsemble(
+  kind: string,
+  settings: Settings = {},
+  hosts?: SimulatedHosts,
+): Promise<Ensemble> {
+  const defaults = { tickTime: 2000, initLimit: 10, syncLimit: 5, snapCount: 100_000, preAllocSize: 65_536 };
+  return Ensemble.create([kind, kind, kind], { hosts, settings: { ...defaults, ...settings } });
+}
