@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import zookeeper from "node-zookeeper-client";
 import { connectClient, decodeLong, type NodeClient } from "../../test/client/nodeClient.ts";
 import type { Member } from "./ensemble.ts";
 import { withTimeout } from "./load.ts";
-import zookeeper from "node-zookeeper-client";
 
 const ephemeralPath = "/held-by-library";
 const watchedPath = "/watched-by-library";

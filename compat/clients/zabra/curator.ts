@@ -6,11 +6,11 @@ import { execFileSync, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import * as client from "../../../src/client/node/nodeClient.ts";
 import { startServer } from "../../../src/index.ts";
 import { poll } from "../../../test/harness/poll.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { startStandalone } from "../../harness/server.ts";
-import * as client from "../../../src/client/node/nodeClient.ts";
 
 const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 const jarDir = execFileSync(resolvePath("../curator/suite"), ["--jars"], { encoding: "utf8" }).trim();

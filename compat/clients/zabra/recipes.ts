@@ -8,12 +8,12 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import * as client from "../../../src/client/node/nodeClient.ts";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
 import { createWaiter } from "../../../test/harness/poll.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { TcpProxy } from "../../../test/harness/tcpProxy.ts";
 import { startStandalone } from "../../harness/server.ts";
-import * as client from "../../../src/client/node/nodeClient.ts";
 
 const { values } = parseArgs({ options: { launch: { type: "string", default: "compat/launch/apache" } } });
 const minorVersion = Number(process.env["APACHE_VERSION"]?.split(".")[1] ?? 9);

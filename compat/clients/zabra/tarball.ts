@@ -8,12 +8,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { build } from "esbuild";
+import type * as Client from "../../../src/client/node/nodeClient.ts";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
 import { repoRoot } from "../../harness/paths.ts";
 import { findChromium, launchChromium } from "../../tools/console/chromium.ts";
 import { checkReconnects } from "./reconnects.ts";
 import { runScenarios, type ScenarioResult } from "./scenarios.mjs";
-import type * as Client from "../../../src/client/node/nodeClient.ts";
 
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-client-"));
 

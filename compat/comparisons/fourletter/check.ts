@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import process from "node:process";
 import { parseArgs } from "node:util";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
 import { CreateFlags, RawClient, requests } from "../../../test/harness/rawClient.ts";
@@ -7,7 +8,6 @@ import { printTotals } from "../../../test/harness/results.ts";
 import { withTimeout } from "../../harness/load.ts";
 import { startStandalone, type Server } from "../../harness/server.ts";
 import { findFirstDifference, type LineDifference } from "./compareTexts.ts";
-import process from "node:process";
 
 const USAGE = "usage: tsx compat/comparisons/fourletter/check.ts --launch <launcher> [--json]\n";
 const SESSION_TIMEOUT_MS = 10_000;

@@ -3,6 +3,7 @@
 //
 //   npx tsx compat/comparisons/metrics/compare.ts
 import { execFileSync, spawnSync } from "node:child_process";
+import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { findFreePort } from "../../../test/harness/freePorts.ts";
@@ -10,7 +11,6 @@ import { isAddedMetric, jvmOnlyMetrics } from "../../../test/harness/metricNames
 import { CreateFlags, RawClient, requests, type RawRequest } from "../../../test/harness/rawClient.ts";
 import { fail, printTotals, recordResult } from "../../../test/harness/results.ts";
 import { startStandalone } from "../../harness/server.ts";
-import process from "node:process";
 
 const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const pythonEnv = getPythonEnv();

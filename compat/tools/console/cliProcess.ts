@@ -1,8 +1,8 @@
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
+import process from "node:process";
 import { createInterface } from "node:readline";
 import { zabraBin } from "../../harness/paths.ts";
-import process from "node:process";
 
 /** Path of a single-executable build to test instead of dist/bin/zabra.js. */
 const singleExecutable = process.env["SINGLE_FILE"];

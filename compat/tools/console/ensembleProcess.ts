@@ -3,13 +3,13 @@ import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import process from "node:process";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { findFreePortRange } from "../../../test/harness/freePorts.ts";
 import { zabraBin } from "../../harness/paths.ts";
 import { pollUntil } from "./scenario.ts";
-import process from "node:process";
 
 /** A member as listed in the table that `zabra ensemble` prints. */
 export interface Member {

@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import process from "node:process";
 import type { Page } from "playwright-core";
 import { startTestServer } from "../../../src/testing/startTestServer.ts";
 import { findFreePorts } from "../../../test/harness/freePorts.ts";
@@ -12,7 +13,6 @@ import { createStandalone, type Server } from "../../harness/server.ts";
 import { CliProcess } from "./cliProcess.ts";
 import { expectAccessible, focusAndPress, typeInto } from "./pageChecks.ts";
 import { getDataField, getTreeRow, pollUntil, waitForData, type Scenario } from "./scenario.ts";
-import process from "node:process";
 
 const getFixturePath = (name: string): string => join(tlsFixtureDir, name);
 const pressButton = (page: Page, name: string): Promise<void> =>

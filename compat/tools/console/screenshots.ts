@@ -2,13 +2,13 @@
 //   npm run screenshots
 import { mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
+import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import type { ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { findChromium, launchChromium } from "./chromium.ts";
 import { EnsembleProcess, type Member } from "./ensembleProcess.ts";
-import process from "node:process";
 
 const outputDir = fileURLToPath(new URL("../../../docs/pictures", import.meta.url));
 const maxImageBytes = 150_000;
