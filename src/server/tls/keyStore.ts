@@ -283,7 +283,8 @@ export function getConfiguredStoreType(settings: StoreSettings, settingName: str
     case ".bcfks":
       throw new ZabraError(
         `${settingName}.location=${settings.location} is a BCFKS store, which is not supported`,
-        "convert it to PKCS12 with keytool -importkeystore",
+        "convert it to PKCS12 with keytool -importkeystore -srcstoretype BCFKS, and pass the Bouncy Castle " +
+          "provider with -providerpath and -providerclass",
         { code: "ERR_TLS_STORE" },
       );
     default:

@@ -105,6 +105,8 @@ const HASH_BY_PRF_OID: Readonly<Record<string, string>> = {
   "1.2.840.113549.2.9": "sha256",
   "1.2.840.113549.2.10": "sha384",
   "1.2.840.113549.2.11": "sha512",
+  "1.2.840.113549.2.12": "sha512-224",
+  "1.2.840.113549.2.13": "sha512-256",
 };
 const CIPHER_BY_OID: Readonly<Record<string, { readonly name: string; readonly keyBytes: number }>> = {
   "2.16.840.1.101.3.4.1.2": { name: "aes-128-cbc", keyBytes: 16 },
@@ -160,18 +162,47 @@ function decrypt(algorithm: DerReader, password: string, data: Uint8Array): Uint
   return decryptCbc("des-ede3-cbc", key, iv, data);
 }
 
-function decryptPbes2(parameters: DerReader, password: string, data: Uint8Array): Uint8Array {
-  const derivation = parameters.enter();
+interface Pbkdf2Params {
+  readonly salt: Uint8Array;
+  readonly iterations: number;
+  readonly keyBytes: number | undefined;
+  readonly hash: string;
+}
+
+/** Reads the content of the AlgorithmIdentifier of a key derivation function. */
+function readPbkdf2Params(derivation: DerReader): Pbkdf2Params {
   const derivationOid = derivation.readOid();
   if (derivationOid !== PBKDF2_OID)
     throw new UnsupportedAlgorithmError(`key derivation function ${derivationOid}`);
   const pbkdf2Params = derivation.enter();
   const salt = pbkdf2Params.readOctets();
   const iterations = readIterations(pbkdf2Params);
-  if (pbkdf2Params.peekTag() === 0x02) pbkdf2Params.readSmallInteger();
-  const prfOid = pbkdf2Params.isAtEnd ? "1.2.840.113549.2.7" : pbkdf2Params.enter().readOid();
-  const hash = HASH_BY_PRF_OID[prfOid];
-  if (hash === undefined) throw new UnsupportedAlgorithmError(`pseudorandom function ${prfOid}`);
+  const keyBytes = pbkdf2Params.peekTag() === 0x02 ? pbkdf2Params.readSmallInteger() : undefined;
+  return { salt, iterations, keyBytes, hash: pbkdf2Params.isAtEnd ? "sha1" : readHmacHash(pbkdf2Params) };
+}
+
+function readHmacHash(reader: DerReader): string {
+  const oid = reader.enter().readOid();
+  const hash = HASH_BY_PRF_OID[oid];
+  if (hash === undefined) throw new UnsupportedAlgorithmError(`pseudorandom function ${oid}`);
+  return hash;
+}
+
+/** A shorter PBMAC1 key could be guessed without the password, and a longer key only costs time. */
+const minMacKeyBytes = 20;
+const maxMacKeyBytes = 512;
+
+/** Returns the PBMAC1 of a PKCS #12 file (RFC 9579). `parameters` reads the content of PBMAC1-params. */
+export function computePbmac1(parameters: DerReader, password: string, data: Uint8Array): Buffer {
+  const { salt, iterations, keyBytes = 0, hash } = readPbkdf2Params(parameters.enter());
+  if (keyBytes < minMacKeyBytes || keyBytes > maxMacKeyBytes)
+    throw new UnsupportedAlgorithmError(`a PBMAC1 key of ${keyBytes} bytes`);
+  const key = pbkdf2Sync(Buffer.from(password, "utf8"), salt, iterations, keyBytes, hash);
+  return createHmac(readHmacHash(parameters), key).update(data).digest();
+}
+
+function decryptPbes2(parameters: DerReader, password: string, data: Uint8Array): Uint8Array {
+  const { salt, iterations, hash } = readPbkdf2Params(parameters.enter());
   const encryption = parameters.enter();
   const cipherOid = encryption.readOid();
   const cipher = CIPHER_BY_OID[cipherOid];
@@ -223,7 +254,7 @@ function derivePkcs12Key(
   purposeId: number,
   keyBytes: number,
 ): Buffer {
-  const blockBytes = hash === "sha384" || hash === "sha512" ? 128 : 64;
+  const blockBytes = hash === "sha384" || hash.startsWith("sha512") ? 128 : 64;
   const diversifier = Buffer.alloc(blockBytes, purposeId);
   const passwordBytes =
     password === null ? Buffer.alloc(0) : Buffer.concat([encodeBmpString(password), Buffer.alloc(2)]);

@@ -69,7 +69,7 @@ export function decodePemKey({ type, der, encryption }: PemKey, password: string
   if (encryption === "old") {
     throw new StoreFormatError(
       "the private key uses OpenSSL's legacy encryption; convert it with openssl pkcs8 -topk8 -in " +
-        "<old> -out <new>",
+        "<old> -out <new>, and append the certificates to the new file",
     );
   }
   if (encryption === "pkcs8") return decryptPkcs8(der, password);
@@ -93,7 +93,8 @@ function decryptPkcs8(der: Uint8Array, password: string): Uint8Array {
     if (error instanceof UnsupportedAlgorithmError) {
       throw new StoreFormatError(
         `the private key uses ${error.message}, which is not supported; convert it with openssl pkcs8 ` +
-          "-topk8 -v2 aes256",
+          "-topk8 -v2 aes256 -provider default -provider legacy -in <old> -out <new>, and append the " +
+          "certificates to the new file",
       );
     }
     throw new StorePasswordError("cannot decrypt the private key with the configured password");

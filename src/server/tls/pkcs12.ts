@@ -1,6 +1,7 @@
 import { timingSafeEqual } from "node:crypto";
 import { DER_OCTET_STRING, DER_OID, DER_SEQUENCE, DER_SET, DerError, DerReader } from "./derReader.ts";
 import {
+  computePbmac1,
   computePkcs12Mac,
   decryptWithPassword,
   readIterations,
@@ -25,7 +26,10 @@ const MAC_HASH_BY_OID: Readonly<Record<string, string>> = {
   "2.16.840.1.101.3.4.2.1": "sha256",
   "2.16.840.1.101.3.4.2.2": "sha384",
   "2.16.840.1.101.3.4.2.3": "sha512",
+  "2.16.840.1.101.3.4.2.5": "sha512-224",
+  "2.16.840.1.101.3.4.2.6": "sha512-256",
 };
+const PBMAC1_OID = "1.2.840.113549.1.5.14";
 const EXPLICIT_TAG_0 = 0xa0;
 const IMPLICIT_TAG_0 = 0x80;
 const maxBagDepth = 8;
@@ -39,7 +43,7 @@ interface SafeBags {
 /**
  * Parses a PKCS #12 file (RFC 7292) written by openssl, keytool (Java 6 to 25), BouncyCastle or NSS (the last
  * two use BER). Supports unencrypted files, PBES2 with AES or 3DES, and the legacy 3DES and RC2 algorithms,
- * with an optional SHA-based MAC. Node's `pfx` option cannot be used, because it supports neither Oracle's
+ * with an optional HMAC or PBMAC1. Node's `pfx` option cannot be used, because it supports neither Oracle's
  * trusted entries nor RC2. Throws {@link StoreFormatError} or {@link StorePasswordError}.
  */
 export function parsePkcs12(bytes: Uint8Array, password: string): StoreContent {
@@ -61,11 +65,14 @@ export function parsePkcs12(bytes: Uint8Array, password: string): StoreContent {
 
 /** Converts a low-level parsing error into a user-facing error. */
 function toStoreError(error: unknown): unknown {
-  if (error instanceof DerError) return new StoreFormatError(`not a valid PKCS #12 file: ${error.message}`);
+  if (error instanceof DerError)
+    return new StoreFormatError(
+      `not a valid PKCS #12 file: ${error.message}; copy or export the store again`,
+    );
   if (error instanceof UnsupportedAlgorithmError) {
     return new StoreFormatError(
-      `the file uses ${error.message}, which is not supported; convert it with keytool -importkeystore ` +
-        "using Java 17",
+      `the file uses ${error.message}, which is not supported; convert it with openssl pkcs12 -legacy ` +
+        "-nodes -in <old> -out <new>.pem, and use the new file with the store type PEM",
     );
   }
   return error;
@@ -85,19 +92,28 @@ function readDataContent(contentInfo: DerReader): Uint8Array {
 
 function checkMac(macData: DerReader, authSafe: Uint8Array, password: string): void {
   const digestInfo = macData.enter();
-  const hashOid = digestInfo.enter().readOid();
-  const hash = MAC_HASH_BY_OID[hashOid];
-  if (hash === undefined) throw new UnsupportedAlgorithmError(`integrity algorithm ${hashOid}`);
+  const macs = computeMacs(digestInfo.enter(), macData, authSafe, password);
   const expectedMac = digestInfo.readOctets();
+  if (!macs.some((mac) => mac.length === expectedMac.length && timingSafeEqual(mac, expectedMac)))
+    throw new StorePasswordError("the password is incorrect or the file is corrupt (MAC mismatch)");
+}
+
+/** Returns the MAC for each possible encoding of the password. */
+function computeMacs(
+  algorithm: DerReader,
+  macData: DerReader,
+  authSafe: Uint8Array,
+  password: string,
+): Buffer[] {
+  const oid = algorithm.readOid();
+  // PBMAC1 has its own salt and iteration count, and ignores those in `macData`.
+  if (oid === PBMAC1_OID) return [computePbmac1(algorithm.enter(), password, authSafe)];
+  const hash = MAC_HASH_BY_OID[oid];
+  if (hash === undefined) throw new UnsupportedAlgorithmError(`integrity algorithm ${oid}`);
   const salt = macData.readOctets();
   const iterations = macData.isAtEnd ? 1 : readIterations(macData);
   const passwords = password === "" ? ["", null] : [password];
-  const isMatch = passwords.some((candidate) => {
-    const mac = computePkcs12Mac(hash, candidate, salt, iterations, authSafe);
-    return mac.length === expectedMac.length && timingSafeEqual(mac, expectedMac);
-  });
-  if (!isMatch)
-    throw new StorePasswordError("the password is incorrect or the file is corrupt (MAC mismatch)");
+  return passwords.map((candidate) => computePkcs12Mac(hash, candidate, salt, iterations, authSafe));
 }
 
 /** Returns the SafeContents of a ContentInfo, decrypted if necessary. */
