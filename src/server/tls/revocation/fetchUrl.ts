@@ -1,4 +1,6 @@
 import { readFile } from "node:fs/promises";
+import type { IncomingMessage } from "node:http";
+import { pipeline } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { clearTimeout, setTimeout } from "../../../node/realTime.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
@@ -34,11 +36,10 @@ export const fetchUrl: FetchUrl = async (url, body) => {
   );
   try {
     const response = await sendRequest(url, body, controller.signal);
-    if (!response.ok) throw new Error(`HTTP status ${response.status}`);
     const chunks: Uint8Array[] = [];
     let receivedBytes = 0;
     let expectedBytes: number | undefined;
-    for await (const chunk of response.body ?? []) {
+    for await (const chunk of await decodeBody(response)) {
       chunks.push(chunk);
       receivedBytes += chunk.length;
       if (receivedBytes >= maxDerHeaderBytes) expectedBytes ??= getDerLength(Buffer.concat(chunks));
@@ -56,8 +57,9 @@ export const fetchUrl: FetchUrl = async (url, body) => {
     }
     return Buffer.concat(chunks);
   } catch (error) {
-    // fetch rejects with a generic error. The actual reason is in `cause`.
-    const { cause = error } = error as { cause?: unknown };
+    const reason: unknown = controller.signal.aborted ? controller.signal.reason : error;
+    // A host with several addresses fails with one error for each address.
+    const cause: unknown = reason instanceof AggregateError ? reason.errors[0] : reason;
     throw new Error(getErrorMessage(cause), { cause: error });
   } finally {
     clearTimeout(idleTimer);
@@ -65,26 +67,47 @@ export const fetchUrl: FetchUrl = async (url, body) => {
   }
 };
 
+/** Some object stores compress a response even if the request did not ask for compression. */
+async function decodeBody(response: IncomingMessage): Promise<AsyncIterable<Uint8Array>> {
+  if (!/gzip|deflate/i.test(response.headers["content-encoding"] ?? "")) return response;
+  const { createUnzip } = await import("node:zlib");
+  return pipeline(response, createUnzip(), () => undefined);
+}
+
 /**
- * Sends a request. Follows redirects manually because `fetch` drops the POST body when it follows a redirect.
+ * Sends a request and follows redirects. Rejects unless the final status is 2xx.
+ *
+ * DIFFERS: The certificate of an HTTPS server is not verified. ZooKeeper verifies it against the JVM's trust
+ * store, which Zabra does not have. As with HTTP, CRLs and OCSP responses are protected by their signatures.
  */
 async function sendRequest(
   url: string,
   body: Uint8Array | undefined,
   signal: AbortSignal,
-): Promise<Response> {
+): Promise<IncomingMessage> {
   let currentUrl = url;
   for (let redirectCount = 0; redirectCount <= maxRedirects; redirectCount++) {
-    const response = await fetch(currentUrl, {
+    const { request } = /^https:/i.test(currentUrl) ? await import("node:https") : await import("node:http");
+    const headers = {
+      accept: "*/*",
+      connection: "close",
+      "user-agent": "zabra",
+      ...(body === undefined ? {} : { "content-type": "application/ocsp-request" }),
+    };
+    const options = {
+      method: body === undefined ? "GET" : "POST",
+      headers,
       signal,
-      redirect: "manual",
-      ...(body === undefined
-        ? {}
-        : { method: "POST", body, headers: { "content-type": "application/ocsp-request" } }),
+      rejectUnauthorized: false,
+    };
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request(currentUrl, options, resolve).on("error", reject).end(body);
     });
-    const location = response.headers.get("location");
-    if (response.status < 300 || response.status > 399 || location === null) return response;
-    await response.body?.cancel();
+    const { statusCode = 0 } = response;
+    if (statusCode >= 200 && statusCode < 300) return response;
+    response.destroy();
+    const { location } = response.headers;
+    if (statusCode > 399 || location === undefined) throw new Error(`HTTP status ${statusCode}`);
     currentUrl = new URL(location, currentUrl).href;
   }
   throw new Error(`too many redirects (limit: ${maxRedirects})`);

@@ -1,7 +1,10 @@
 import { once } from "node:events";
 import { createServer, type RequestListener, type Server, type ServerResponse } from "node:http";
+import { createServer as createHttpsServer } from "node:https";
+import { gzipSync } from "node:zlib";
 import { expect } from "chai";
 import { fetchUrl } from "../../../../../src/server/tls/revocation/fetchUrl.ts";
+import { createCertificate } from "../../../../harness/certificates.ts";
 
 /** A DER value with three content bytes. */
 const derValue = Buffer.from("30030c0161", "hex");
@@ -10,11 +13,12 @@ describe("fetchUrl", () => {
   let server: Server;
   let url: string;
 
-  async function serve(handler: RequestListener): Promise<void> {
-    server = createServer(handler).listen(0, "127.0.0.1");
+  async function serve(handler: RequestListener, pem?: string): Promise<void> {
+    server = pem === undefined ? createServer(handler) : createHttpsServer({ key: pem, cert: pem }, handler);
+    server.listen(0, "127.0.0.1");
     await once(server, "listening");
     const address = server.address();
-    url = `http://127.0.0.1:${typeof address === "object" ? address?.port : ""}`;
+    url = `${pem === undefined ? "http" : "https"}://127.0.0.1:${typeof address === "object" ? address?.port : ""}`;
   }
 
   /** Writes `bytes` repeatedly until the client disconnects. */
@@ -26,6 +30,18 @@ describe("fetchUrl", () => {
   afterEach(() => {
     server.closeAllConnections();
     server.close();
+  });
+
+  it("fetches CRLs and OCSP responses from an HTTPS server with a private CA", async () => {
+    await serve((_request, response) => response.end(derValue), createCertificate().pem);
+    expect([await fetchUrl(url), await fetchUrl(url, derValue)]).to.deep.equal([derValue, derValue]);
+  });
+
+  it("decompresses a response", async () => {
+    await serve((_request, response) =>
+      response.setHeader("content-encoding", "gzip").end(gzipSync(derValue)),
+    );
+    expect(await fetchUrl(url)).to.deep.equal(derValue);
   });
 
   it("stops reading after one DER value", async () => {
