@@ -57,8 +57,9 @@ export async function openRawWebSocketClient(
   port: number,
   options: ClientOptions = {},
   scheme = "ws",
+  path = "/zk",
 ): Promise<{ readonly client: RawClient; readonly ws: WebSocket }> {
-  const ws = await openWebSocket(`${scheme}://127.0.0.1:${port}/zk`, options);
+  const ws = await openWebSocket(`${scheme}://127.0.0.1:${port}${path}`, options);
   return { client: new RawClient(new FrameStream(ws) as unknown as Socket), ws };
 }
 

@@ -8,7 +8,7 @@ import { ErrorCode } from "../../protocol/errorCodes.ts";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { startServer } from "../../src/index.ts";
 import { createCertificate } from "../harness/certificates.ts";
-import { encodeCreateBody, encodeInt, encodeString, RawClient } from "../harness/rawClient.ts";
+import { CreateFlags, encodeCreateBody, encodeInt, encodeString, RawClient } from "../harness/rawClient.ts";
 import { AdminTestServer } from "../unit/server/admin/adminServer.ts";
 import { openRawWebSocketClient, openWebSocket, waitForCloseCode } from "./webSocketClient.ts";
 
@@ -59,6 +59,23 @@ describe("the WebSocket transport", () => {
     expect(await runConsCommand(server.port)).to.match(
       new RegExp(`^ /127\\.0\\.0\\.1:\\d+\\[1\\].*sid=0x${sessionIdHex},`, "m"),
     );
+  });
+
+  it("resumes only sessions without ephemeral znodes if zabra.console=read", async () => {
+    server = await AdminTestServer.start(["zabra.console=read"]);
+    const open = async () => (await openConnection()).client;
+    const owner = await RawClient.openSession(server.port);
+    await owner.create("/lock", "", CreateFlags.ephemeral);
+    const intruder = await open();
+    await intruder.connect(4000, owner.sessionId, owner.password);
+    expect(intruder.timeoutMs).to.equal(0);
+    expect(await owner.exists("/lock")).to.equal(true);
+    await owner.closeSession();
+    const [reader, resumedReader] = [await open(), await open()];
+    await reader.connect();
+    await resumedReader.connect(30_000, reader.sessionId, reader.password);
+    expect(resumedReader.sessionId).to.equal(reader.sessionId);
+    await resumedReader.closeSession();
   });
 
   it("rejects all writes with NOTREADONLY if zabra.console=read", async () => {

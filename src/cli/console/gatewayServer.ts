@@ -48,6 +48,7 @@ interface RequestTarget {
 export class GatewayServer {
   readonly #ensembles: readonly EnsembleTarget[];
   readonly #isReadOnly: boolean;
+  readonly #readOnlySessionIds = new Map<EnsembleTarget, Set<bigint>>();
   readonly #secret = randomBytes(16).toString("hex");
   readonly #webSocketServer = new WebSocketServer({ noServer: true, maxPayload: maxRelayBytes });
   readonly #httpServer = createServer((request, response) => {
@@ -60,6 +61,7 @@ export class GatewayServer {
   constructor(ensembles: readonly EnsembleTarget[], isReadOnly: boolean) {
     this.#ensembles = ensembles;
     this.#isReadOnly = isReadOnly;
+    if (isReadOnly) for (const ensemble of ensembles) this.#readOnlySessionIds.set(ensemble, new Set());
     this.#httpServer.maxConnections = maxConnections;
     this.#httpServer.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) =>
       this.#handleUpgrade(request, socket, head),
@@ -143,7 +145,7 @@ export class GatewayServer {
         request,
         socket,
         head,
-        (webSocket) => new SessionRelay(webSocket, ensemble, this.#isReadOnly),
+        (webSocket) => new SessionRelay(webSocket, ensemble, this.#readOnlySessionIds.get(ensemble) ?? null),
       );
     } catch (error) {
       rejectWebSocket(socket, getHttpStatus(error), getErrorMessage(error));

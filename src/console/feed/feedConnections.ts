@@ -21,6 +21,7 @@ import { identifyCaller } from "../../server/admin/forwardedHeaders.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
 import { isLoopback } from "../../server/config/hostNames.ts";
 import { formatVersion } from "../../server/runtime/productVersion.ts";
+import type { PeerCertificates } from "../../server/tls/certificateVerifier.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import type {
   AccessEvent,
@@ -100,9 +101,9 @@ export class FeedHub {
   /** Verifies credentials the same way as for an admin command that requires authentication. */
   async #verifyCredentials(
     credentials: string,
-    { request, identities }: UpgradeRequest,
+    { request, certificates }: UpgradeRequest,
   ): Promise<string | null> {
-    const rejection = await this.#accessGuard.verifyCredentials(credentials, request, identities);
+    const rejection = await this.#accessGuard.verifyCredentials(credentials, request, certificates);
     return rejection?.error ?? null;
   }
 
@@ -160,8 +161,8 @@ export interface UpgradeRequest {
   readonly socket: Socket;
   /** Bytes received after the upgrade request. */
   readonly head: Buffer;
-  /** Identities from the client certificate. */
-  readonly identities: readonly AuthId[];
+  /** The client's certificates, if any. Only `CertificateAuthenticator` derives identities from them. */
+  readonly certificates: PeerCertificates | undefined;
 }
 
 /**

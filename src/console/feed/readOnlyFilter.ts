@@ -1,17 +1,17 @@
 import { ErrorCode } from "../../../protocol/errorCodes.ts";
 import { OpCode, requestTypes } from "../../../protocol/opcodes.ts";
 
-/**
- * Request types that modify no znode. closeSession is included because a session cannot create ephemeral
- * znodes through this filter, so closing it deletes nothing.
- */
-const allowedOpCodes: ReadonlySet<number> = new Set([
-  ...Object.entries(requestTypes).flatMap(([type, { kind }]) =>
+/** Request types that modify no znode. */
+const allowedOpCodes: ReadonlySet<number> = new Set(
+  Object.entries(requestTypes).flatMap(([type, { kind }]) =>
     kind === "read" || kind === "atOnce" ? [Number(type)] : [],
   ),
-  OpCode.closeSession,
-]);
+);
 
+/** Offset of the session ID in a connect request. */
+const sessionIdOffset = 16;
+/** A session ID that no server assigns in practice, so the server replies that the session has expired. */
+const unknownSessionId = 1n;
 const requestHeaderBytes = 8;
 const replyHeaderBytes = 16;
 const errorCodeOffset = 12;
@@ -29,22 +29,45 @@ placeholderBody.writeInt32BE(placeholderBody.length - 4);
  * the sync is rewritten into the error. No per-request state is needed.
  */
 export class ReadOnlyFilter {
-  #isFirstFrame = true;
+  readonly #canResume: (sessionId: bigint) => boolean;
+  /** The session ID in the connect request: 0 for a new session, or null before the request. */
+  #requestedSessionId: bigint | null = null;
+  #isConnected = false;
+
+  /**
+   * @param canResume Returns true only for a session without ephemeral znodes. A client could otherwise delete
+   *   those znodes by taking over the session, and then closing it or letting it expire.
+   */
+  constructor(canResume: (sessionId: bigint) => boolean) {
+    this.#canResume = canResume;
+  }
 
   /** Maps a frame from the client to the frame to forward to the server. */
   filterRequest(frame: Buffer): Buffer {
-    const isConnectRequest = this.#isFirstFrame;
-    this.#isFirstFrame = false;
+    const sessionId = this.#requestedSessionId;
+    if (sessionId === null) return this.#filterConnectRequest(frame);
     // A frame too short for a header is safe to forward: the server closes the connection.
-    if (isConnectRequest || frame.length < requestHeaderBytes || allowedOpCodes.has(frame.readInt32BE(4)))
-      return frame;
+    if (frame.length < requestHeaderBytes || allowedOpCodes.has(frame.readInt32BE(4))) return frame;
+    // Check a resumed session again, because its owner may have continued to use it on another server.
+    const canClose = sessionId === 0n || (this.#isConnected && this.#canResume(sessionId));
+    if (canClose && frame.readInt32BE(4) === OpCode.closeSession) return frame;
     const syncRequest = Buffer.concat([frame.subarray(0, requestHeaderBytes), placeholderBody]);
     syncRequest.writeInt32BE(OpCode.sync, 4);
     return syncRequest;
   }
 
+  #filterConnectRequest(frame: Buffer): Buffer {
+    const sessionId = frame.length < sessionIdOffset + 8 ? 0n : frame.readBigInt64BE(sessionIdOffset);
+    this.#requestedSessionId = sessionId;
+    if (sessionId === 0n || this.#canResume(sessionId)) return frame;
+    const request = Buffer.from(frame);
+    request.writeBigInt64BE(unknownSessionId, sessionIdOffset);
+    return request;
+  }
+
   /** Maps a frame from the server to the frame to forward to the client. */
   filterReply(frame: Buffer): Buffer {
+    this.#isConnected = true;
     if (!placeholderBody.equals(frame.subarray(replyHeaderBytes))) return frame;
     const errorReply = Buffer.from(frame.subarray(0, replyHeaderBytes));
     errorReply.writeInt32BE(ErrorCode.NOTREADONLY, errorCodeOffset);

@@ -1,6 +1,5 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
-import type { AuthId } from "../../core/auth/authId.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import type { AccessGuard } from "../../server/admin/auth.ts";
 import { isKnownOrigin } from "../../server/admin/hostAndOriginChecks.ts";
@@ -8,6 +7,7 @@ import type { AdminContext } from "../../server/admin/http/context.ts";
 import type { WebSocketHandler } from "../../server/admin/http/httpServer.ts";
 import { rejectWebSocket } from "../../server/admin/http/requestChecks.ts";
 import type { HostCheck } from "../../server/admin/http/router.ts";
+import type { PeerCertificates } from "../../server/tls/certificateVerifier.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { LogRateLimiter } from "../../util/logRateLimiter.ts";
 import type { WebSocketRouter } from "./webSocketServer.ts";
@@ -39,7 +39,12 @@ export class UpgradeGuard implements WebSocketHandler {
     return webSocketPaths.has(path);
   }
 
-  open(request: IncomingMessage, socket: Socket, head: Buffer, identities: readonly AuthId[]): void {
+  open(
+    request: IncomingMessage,
+    socket: Socket,
+    head: Buffer,
+    certificates: PeerCertificates | undefined,
+  ): void {
     const { origin } = request.headers;
     if (origin !== undefined && !this.#isTrustedOrigin(origin)) return this.#rejectOrigin(socket, origin);
     // A page with a trusted origin may use any host name for the server.
@@ -47,9 +52,9 @@ export class UpgradeGuard implements WebSocketHandler {
     if (rejection !== null) return rejectWebSocket(socket, 403, rejection);
     this.#pendingSockets.add(socket);
     void this.#loadRouter()
-      .then((router) => {
+      .then(async (router) => {
         if (this.#isClosed) socket.destroy();
-        else router.open({ request, socket, head, identities });
+        else await router.open({ request, socket, head, certificates });
       })
       .catch((error: unknown) => {
         this.#context.log.error({ err: error }, `failed to open a WebSocket: ${getErrorMessage(error)}`);

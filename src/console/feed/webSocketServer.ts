@@ -1,8 +1,10 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { WebSocketServer, type WebSocket } from "ws";
+import type { AuthId } from "../../core/auth/authId.ts";
 import type { AccessGuard } from "../../server/admin/auth.ts";
 import type { AdminContext } from "../../server/admin/http/context.ts";
+import { rejectWebSocket } from "../../server/admin/http/requestChecks.ts";
 import { formatJavaAddress } from "../../server/net/addresses.ts";
 import type { ClientStream } from "../../server/net/clientSocket.ts";
 import { FeedHub, type UpgradeRequest } from "./feedConnections.ts";
@@ -144,10 +146,12 @@ export class WebSocketRouter {
   readonly #maxFrameBytes: number;
   readonly #clientServer: WebSocketServer;
   readonly #consoleServer = new WebSocketServer({ noServer: true, maxPayload: maxConsoleMessageBytes });
+  readonly #accessGuard: AccessGuard;
   readonly #feedHub: FeedHub;
 
   constructor(context: AdminContext, accessGuard: AccessGuard) {
     this.#feedHub = new FeedHub(context, accessGuard);
+    this.#accessGuard = accessGuard;
     this.#context = context;
     this.#maxFrameBytes = context.config.limits.juteMaxBufferBytes;
     this.#clientServer = new WebSocketServer({
@@ -157,24 +161,33 @@ export class WebSocketRouter {
     });
   }
 
-  open(upgradeRequest: UpgradeRequest): void {
-    const { request, socket, head } = upgradeRequest;
+  async open(upgradeRequest: UpgradeRequest): Promise<void> {
+    const { request, socket, head, certificates } = upgradeRequest;
     if (request.url?.startsWith("/console/") === true)
       return this.#consoleServer.handleUpgrade(request, socket, head, (webSocket) =>
         this.#acceptConsole(webSocket, upgradeRequest),
       );
+    const {
+      identities,
+      error = "",
+      isDenied,
+    } = await this.#accessGuard.certificateAuthenticator.authenticate(certificates, socket.remoteAddress);
+    // An operator whose certificate only the AdminServer trusts can still authenticate with a password.
+    if (isDenied === true) return rejectWebSocket(socket, 403, error);
     this.#clientServer.handleUpgrade(request, socket, head, (webSocket) =>
-      this.#acceptClient(webSocket, upgradeRequest),
+      this.#acceptClient(webSocket, socket, identities),
     );
   }
 
   /** Admits a WebSocket client through the same path as a TCP client. */
-  #acceptClient(webSocket: WebSocket, { socket, identities }: UpgradeRequest): void {
+  #acceptClient(webSocket: WebSocket, socket: Socket, identities: readonly AuthId[]): void {
     const remoteAddress = formatJavaAddress(socket.remoteAddress);
     if (remoteAddress === null || !this.#context.descriptors.canAcceptClient(socket))
       return webSocket.terminate();
+    const hasNoEphemerals = (sessionId: bigint): boolean =>
+      (this.#context.stateMachines.core?.tree.getEphemeralCount(sessionId) ?? 0) === 0;
     const readOnlyFilter =
-      this.#context.config.admin?.isConsoleReadOnly === true ? new ReadOnlyFilter() : null;
+      this.#context.config.admin?.isConsoleReadOnly === true ? new ReadOnlyFilter(hasNoEphemerals) : null;
     const stream = new WebSocketStream(webSocket, socket, this.#maxFrameBytes, readOnlyFilter);
     const isSecure = "encrypted" in socket;
     const origin = {

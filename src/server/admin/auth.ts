@@ -3,7 +3,9 @@ import { Perms } from "../../../protocol/flags.ts";
 import type { AuthId } from "../../core/auth/authId.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import type { AuthConfig } from "../config/serverConfig.ts";
+import type { PeerCertificates } from "../tls/certificateVerifier.ts";
 import { AuthFailureLog, AuthThrottle } from "./authThrottle.ts";
+import { CertificateAuthenticator } from "./certificateAuth.ts";
 import {
   notServingMessage,
   type Command,
@@ -23,7 +25,7 @@ import type { HttpExchange } from "./http/router.ts";
 /** The inputs to an authentication check. */
 interface AuthRequest {
   readonly request: Pick<IncomingMessage, "headers" | "socket">;
-  readonly identities: readonly AuthId[];
+  readonly certificates: PeerCertificates | undefined;
 }
 
 /** The result of the access checks for a request. */
@@ -44,6 +46,7 @@ export interface AccessDecision {
  * that an operator visits.
  */
 export class AccessGuard {
+  readonly certificateAuthenticator: CertificateAuthenticator;
   readonly #context: AdminContext;
   readonly #isOpenToAnyone: boolean;
   readonly #throttle = new AuthThrottle();
@@ -51,6 +54,7 @@ export class AccessGuard {
 
   constructor(context: AdminContext, isOpenToAnyone: boolean) {
     const { lifecycle, log } = context;
+    this.certificateAuthenticator = new CertificateAuthenticator(context);
     this.#context = context;
     this.#isOpenToAnyone = isOpenToAnyone;
     this.#failureLog = new AuthFailureLog(
@@ -90,12 +94,12 @@ export class AccessGuard {
   async verifyCredentials(
     authorization: string,
     { headers, socket }: IncomingMessage,
-    identities: readonly AuthId[],
+    certificates: PeerCertificates | undefined,
   ): Promise<Rejection | null> {
     const { config } = this.#context;
     const request = { headers: { ...headers, authorization }, socket };
     const caller = identifyCaller(request, config.auth.useXForwardedFor);
-    const result = await this.#authenticate({ request, identities }, caller, null);
+    const result = await this.#authenticate({ request, certificates }, caller, null);
     return "status" in result ? result : null;
   }
 
@@ -109,7 +113,13 @@ export class AccessGuard {
     const credentials = authorization === undefined ? undefined : parseCredentials(authorization);
     const { name: callerName } = caller;
     if (credentials?.scheme !== "digest" || credentials.data === null) {
-      const result = this.#evaluateCredentials(credentials, exchange, caller, originRejection);
+      const certificates = credentials?.scheme === "x509" ? exchange.certificates : undefined;
+      const { identities, error } = await this.certificateAuthenticator.authenticate(
+        certificates,
+        caller.address,
+      );
+      if (error !== undefined) return { status: 401, error: `Not authenticated: ${error}` };
+      const result = this.#evaluateCredentials(credentials, identities, caller, originRejection);
       // A header that this server cannot parse may be meant for a proxy, so it is not logged as a failure.
       if ("status" in result && credentials !== undefined && credentials !== null)
         this.#failureLog.add(callerName);
@@ -118,7 +128,7 @@ export class AccessGuard {
     const canProceed = await this.#throttle.waitForAttempt(callerName, clock.monotonicMs);
     clock.update();
     const result = canProceed
-      ? this.#evaluateCredentials(credentials, exchange, caller, originRejection)
+      ? this.#evaluateCredentials(credentials, [], caller, originRejection)
       : tooManyFailuresRejection;
     const isRejected = "status" in result;
     if (isRejected || result.hasWrongSuperPassword) this.#failureLog.add(callerName);
@@ -132,7 +142,7 @@ export class AccessGuard {
   /** Verifies the credentials and checks whether they are sufficient for this request. */
   #evaluateCredentials(
     credentials: Credentials | null | undefined,
-    { identities }: AuthRequest,
+    identities: readonly AuthId[],
     { address, isLocal, isLoopbackConnection }: Caller,
     originRejection: Rejection | null,
   ): Principal | Rejection {

@@ -29,6 +29,8 @@ export class AdminTls {
       settings,
       outstandingHandshakeLimit: maxPendingHandshakes,
       log: { warn: (text) => log.warn(`${name}: ${text}`) },
+      // `CertificateAuthenticator` validates the chain again, against the client trust store.
+      needsFullChain: settings.prefix === "ssl.quorum." && serverOptions.clientAuth === "NEED",
       noClientAuthSetting:
         settings.prefix === "ssl.quorum."
           ? "admin.needClientAuth=false"

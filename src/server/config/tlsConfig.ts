@@ -15,7 +15,9 @@ export interface ClientTlsConfig {
  */
 export function buildClientTlsConfig(settings: Settings, hasTlsPort: boolean): ClientTlsConfig {
   if (!hasTlsPort) {
-    rejectUnusedRevocationChecks(settings);
+    // The AdminServer also applies the revocation settings to client certificates.
+    const hasHttps = settings.getBoolean("admin.forceHttps") || settings.getBoolean("admin.portUnification");
+    if (!hasHttps || !settings.getBoolean("admin.needClientAuth")) rejectUnusedRevocationChecks(settings);
     warnAboutUnusedKeyStore(settings, "ssl.", "no client port uses TLS; set secureClientPort");
   }
   return {

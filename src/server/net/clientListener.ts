@@ -230,6 +230,10 @@ export class ClientListener implements Effects {
     return this.#ports.certificateExpiryMs;
   }
 
+  get certificateVerifier(): ClientPorts["certificateVerifier"] {
+    return this.#ports.certificateVerifier;
+  }
+
   get outstandingTlsHandshakes(): number {
     return this.#ports.outstandingHandshakes;
   }

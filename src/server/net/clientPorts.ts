@@ -72,6 +72,11 @@ export class ClientPorts {
     return this.#storeMonitor?.certificateExpiryMs ?? Infinity;
   }
 
+  /** Undefined unless a client port uses TLS. */
+  get certificateVerifier(): TlsAcceptor["verifier"] | undefined {
+    return this.#tlsAcceptor?.verifier;
+  }
+
   get outstandingHandshakes(): number {
     return this.#tlsAcceptor?.outstandingHandshakes ?? 0;
   }

@@ -8,9 +8,10 @@ import { matchMembers, parseMemberLines } from "../../../src/cli/console/serverP
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import type { ProbeResult } from "../../../src/console/messages/probe.ts";
 import { startTestServer, type TestServer } from "../../../src/testing/startTestServer.ts";
-import { openWebSocket } from "../../console/webSocketClient.ts";
+import { openRawWebSocketClient, openWebSocket } from "../../console/webSocketClient.ts";
 import { findFreePort } from "../../harness/freePorts.ts";
 import { sendHttpRequest } from "../../harness/httpClient.ts";
+import { CreateFlags, RawClient } from "../../harness/rawClient.ts";
 import { runCli } from "../cliProcess.ts";
 
 const getErrorMessage = (promise: Promise<unknown>): Promise<string> =>
@@ -95,6 +96,25 @@ describe("zabra console", () => {
     const zk = await openSession();
     expect(await getErrorMessage(zk.create("/no"))).to.contain("NotReadOnly");
     expect(await zk.children("/")).to.deep.equal(["zookeeper"]);
+  });
+
+  it("resumes only its own sessions when started with --read", async () => {
+    server = await startTestServer();
+    await startGateway(server.connectString, "--read");
+    const { port, pathname } = new URL(getSocketUrl());
+    const open = async () => (await openRawWebSocketClient(Number(port), {}, "ws", pathname)).client;
+    const owner = await RawClient.openSession(server.servers[0].port);
+    await owner.create("/lock", "", CreateFlags.ephemeral);
+    const intruder = await open();
+    await intruder.connect(4000, owner.sessionId, owner.password);
+    expect(intruder.timeoutMs).to.equal(0);
+    expect(await owner.exists("/lock")).to.equal(true);
+    await owner.closeSession();
+    const [reader, resumedReader] = [await open(), await open()];
+    await reader.connect();
+    await resumedReader.connect(30_000, reader.sessionId, reader.password);
+    expect(resumedReader.sessionId).to.equal(reader.sessionId);
+    await resumedReader.closeSession();
   });
 
   it("keeps the session and its credentials when failing over to another server", async () => {

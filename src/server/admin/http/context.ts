@@ -37,8 +37,8 @@ export interface AdminContext extends ServerContext {
   readonly traceMask: TraceMask;
   /** Returns the inputs for `getReadiness` and `getLiveness`. */
   getHealthSources(): HealthSources;
-  /** Admits clients that connect over WebSocket. */
-  readonly clients: Pick<ClientListener, "admit">;
+  /** Admits clients that connect over WebSocket, and verifies client certificates. */
+  readonly clients: Pick<ClientListener, "admit" | "certificateVerifier">;
   readonly hooks: ServerHooks;
   /** The member's history of votes and roles. Empty on a standalone server. */
   readonly electionHistory: ElectionHistory;

@@ -5,12 +5,12 @@ import {
   type ServerResponse,
 } from "node:http";
 import { createServer, type Socket } from "node:net";
-import type { AuthId } from "../../../core/auth/authId.ts";
 import { clearInterval, monotonicMs, setInterval } from "../../../node/realTime.ts";
 import type { ListenAddress } from "../../config/serverConfig.ts";
 import { PortListener } from "../../net/portListener.ts";
 import type { DescriptorReserve } from "../../runtime/limits/fileDescriptors.ts";
 import type { AcceptedSocket, TlsAcceptor } from "../../tls/acceptor.ts";
+import type { PeerCertificates } from "../../tls/certificateVerifier.ts";
 import type { HttpRouter } from "./router.ts";
 
 /**
@@ -28,8 +28,8 @@ export class HttpConnection {
    * allowed.
    */
   readonly isOverLimit: boolean;
-  /** Identities from the client certificate. */
-  identities: readonly AuthId[] = [];
+  /** The client's certificates, if any. Only `CertificateAuthenticator` derives identities from them. */
+  certificates: PeerCertificates | undefined;
   /** The socket used by the HTTP server. Differs from `rawSocket` when TLS is used. */
   #socket: Socket;
   #request: IncomingMessage | null = null;
@@ -49,9 +49,9 @@ export class HttpConnection {
   }
 
   /** Called when the connection is ready for HTTP, over TLS or plaintext. */
-  onReady(socket: Socket, identities: readonly AuthId[], nowMs: number): void {
+  onReady(socket: Socket, certificates: PeerCertificates | undefined, nowMs: number): void {
     this.#socket = socket;
-    this.identities = identities;
+    this.certificates = certificates;
     this.#beginPhase(nowMs);
   }
 
@@ -119,7 +119,12 @@ export interface WebSocketHandler {
   /** Returns whether a path accepts WebSockets. On other paths, the Upgrade header is ignored. */
   hasPath(path: string): boolean;
   /** Takes over an upgrade request. `head` holds any bytes received after the request. */
-  open(request: IncomingMessage, socket: Socket, head: Buffer, identities: readonly AuthId[]): void;
+  open(
+    request: IncomingMessage,
+    socket: Socket,
+    head: Buffer,
+    certificates: PeerCertificates | undefined,
+  ): void;
   close(): void;
 }
 
@@ -249,7 +254,7 @@ export class HttpPort {
     this.#connections.add(connection);
     socket.once("close", () => this.#connections.delete(connection));
     const { tls, allowsPlaintext } = this.#options;
-    if (tls === null) return this.#serve(connection, { socket, identities: [] });
+    if (tls === null) return this.#serve(connection, { socket });
     const onReady = (acceptedSocket: AcceptedSocket): void => {
       if (!acceptedSocket.isSecure) this.#options.onPlaintextConnection?.();
       this.#serve(connection, acceptedSocket);
@@ -260,9 +265,9 @@ export class HttpPort {
 
   #serve(
     connection: HttpConnection,
-    { socket, identities }: Pick<AcceptedSocket, "socket" | "identities">,
+    { socket, certificates }: Pick<AcceptedSocket, "socket" | "certificates">,
   ): void {
-    connection.onReady(socket, identities, monotonicMs());
+    connection.onReady(socket, certificates, monotonicMs());
     this.#connectionBySocket.set(socket, connection);
     this.#httpServer.emit("connection", socket);
   }
@@ -295,7 +300,7 @@ export class HttpPort {
     this.#connections.delete(connection);
     socket.on("error", noop);
     socket.setTimeout(0);
-    webSockets.open(request, socket, head, connection.identities);
+    webSockets.open(request, socket, head, connection.certificates);
   }
 
   /**

@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import createRouter from "find-my-way";
-import type { AuthId } from "../../../core/auth/authId.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import type { Log } from "../../log/logger.ts";
+import type { PeerCertificates } from "../../tls/certificateVerifier.ts";
 
 /** The request context passed to a route handler. */
 export interface HttpExchange {
@@ -12,8 +12,8 @@ export interface HttpExchange {
   readonly params: Readonly<Record<string, string | undefined>>;
   /** The query string parameters. */
   readonly query: URLSearchParams;
-  /** Identities from the client certificate. Empty without TLS. */
-  readonly identities: readonly AuthId[];
+  /** The client's certificates, if any. Only `CertificateAuthenticator` derives identities from them. */
+  readonly certificates: PeerCertificates | undefined;
 }
 
 /** A sync or async request handler. If it throws or rejects, the router responds with status 500. */
@@ -23,8 +23,8 @@ export type HttpMethod = "GET" | "POST";
 
 /** The client that sent a request. */
 export interface HttpClientInfo {
-  /** Identities from the client certificate. */
-  readonly identities: readonly AuthId[];
+  /** The client's certificates, if any. Only `CertificateAuthenticator` derives identities from them. */
+  readonly certificates: PeerCertificates | undefined;
   /**
    * Whether the port was at its connection limit when the client connected. If so, only health checks are
    * served.
@@ -94,7 +94,7 @@ export class HttpRouter {
   handle(
     request: IncomingMessage,
     response: ServerResponse,
-    { identities, isOverLimit }: HttpClientInfo,
+    { certificates, isOverLimit }: HttpClientInfo,
   ): void {
     const { method = "GET", url = "/" } = request;
     const { path, query } = splitUrl(url);
@@ -114,7 +114,7 @@ export class HttpRouter {
       response,
       params: match.params,
       query: new URLSearchParams(query),
-      identities,
+      certificates,
     };
     // The async wrapper turns a synchronous throw into a rejection.
     void (async () => handler(exchange))().catch((error: unknown) =>

@@ -26,7 +26,7 @@ describe("HttpRouter", () => {
   router.addHealthCheck("/health", ({ response }) => sendText(response, 503, "not ready"));
   router.addRoute("GET", "/broken", () => Promise.reject(new Error("no such thing")));
   const server = createServer((incomingRequest, response) =>
-    router.handle(incomingRequest, response, { identities: [], isOverLimit: false }),
+    router.handle(incomingRequest, response, { certificates: undefined, isOverLimit: false }),
   );
 
   before(async () => {

@@ -1,0 +1,55 @@
+import { expect } from "chai";
+import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
+import { CertificateVerifier } from "../../../../src/server/tls/certificateVerifier.ts";
+import {
+  createCertificate,
+  encodeExtension,
+  encodeName,
+  tlv,
+  type CertificateSpec,
+} from "../../../harness/certificates.ts";
+
+describe("CertificateVerifier, after a handshake with another trust store", () => {
+  const limitPath = (length: number): CertificateSpec => ({
+    isCa: false,
+    extensions: [
+      encodeExtension("2.5.29.19", tlv(0x30, tlv(0x01, Buffer.of(0xff)), tlv(0x02, Buffer.of(length)))),
+    ],
+  });
+  const limitNames = (tag: number, name: string): CertificateSpec => ({
+    extensions: [
+      encodeExtension("2.5.29.30", tlv(0x30, tlv(tag, tlv(0x30, tlv(0xa4, encodeName(name))))), true),
+    ],
+  });
+  const cases: [description: string, outcome: string, issuer: CertificateSpec, root?: CertificateSpec][] = [
+    ["is valid", "x509:CN=app", {}],
+    ["is not a CA", "INVALID_CA", { isCa: false }],
+    ["cannot sign certificates", "UNABLE_TO_GET_ISSUER", { keyUsage: 0x80 }],
+    ["only names the root", "UNABLE_TO_GET_ISSUER", { issuer: createCertificate({ name: "root" }) }],
+    ["has expired", "CERT_HAS_EXPIRED", { notAfter: "2021" }],
+    ["is not yet valid", "CERT_NOT_YET_VALID", { notBefore: "2100" }],
+    ["is only for servers", "INVALID_CA", { extendedKeyUsage: ["serverAuth"] }],
+    [
+      "has an unknown critical extension",
+      "INVALID_CA",
+      { extensions: [encodeExtension("1.2.3", tlv(5), true)] },
+    ],
+    ["is within the path length", "x509:CN=app", limitPath(0), limitPath(1)],
+    ["exceeds the path length", "INVALID_CA", {}, limitPath(0)],
+    ["permits the subject", "x509:CN=app", limitNames(0xa0, "app")],
+    ["permits only another subject", "INVALID_CA", limitNames(0xa0, "ap")],
+    ["excludes the subject", "INVALID_CA", limitNames(0xa1, "app")],
+  ];
+  for (const [description, outcome, issuerSpec, rootSpec] of cases)
+    it(`reports ${outcome} if the issuer ${description}`, async () => {
+      const root = createCertificate({ name: "root", isCa: true, ...rootSpec });
+      const issuer = createCertificate({ name: "issuer", isCa: true, issuer: root, ...issuerSpec });
+      const chain = [createCertificate({ name: "app", issuer }).x509, issuer.x509];
+      const verifier = new CertificateVerifier(getDefaultTlsSettings("ssl."), [root.x509], {
+        peer: "client",
+        prefix: "ssl.",
+      });
+      const result = verifier.authenticate({ chain, handshakeTrustStore: [] });
+      expect(await result.then(([{ scheme, id }]) => `${scheme}:${id}`, String)).to.include(outcome);
+    });
+});
