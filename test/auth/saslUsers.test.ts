@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { expect } from "chai";
 import { startServer, type StartedServer } from "../../src/index.ts";
 import { join } from "../harness/portablePaths.ts";
-import { encodeInt, encodeString, RawClient } from "../harness/rawClient.ts";
+import { encodeInt, encodeString, Op, RawClient } from "../harness/rawClient.ts";
 import { createRecordingLogger } from "../harness/recordingLogger.ts";
 
 const saslOpCode = 102;
@@ -53,12 +53,15 @@ describe("a SASL user defined by sasl.user.<name>", () => {
     expect(await authenticate(bobClient, "bob", "bobsecret")).to.equal(0);
     const acl = [encodeInt(1), encodeInt(31), encodeString("sasl"), encodeString("bob")];
     expect(
-      (await bobClient.request(3, 1, encodeString("/bobs"), encodeString("x"), ...acl, encodeInt(0))).err,
+      (await bobClient.request(3, Op.create, encodeString("/bobs"), encodeString("x"), ...acl, encodeInt(0)))
+        .err,
     ).to.equal(0);
     const anonymousClient = await RawClient.open(server.port);
     await anonymousClient.connect();
-    expect((await anonymousClient.request(1, 4, encodeString("/bobs"), Buffer.from([0]))).err).to.equal(-102);
-    expect((await bobClient.request(4, 4, encodeString("/bobs"), Buffer.from([0]))).err).to.equal(0);
+    expect(
+      (await anonymousClient.request(1, Op.getData, encodeString("/bobs"), Buffer.from([0]))).err,
+    ).to.equal(-102);
+    expect((await bobClient.request(4, Op.getData, encodeString("/bobs"), Buffer.from([0]))).err).to.equal(0);
     bobClient.close();
     anonymousClient.close();
   });
@@ -91,10 +94,21 @@ describe("a SASL user defined by sasl.user.<name>", () => {
     ]) {
       const client = await RawClient.open(superUserServer.port);
       await client.connect();
-      await client.request(1, 1, encodeString(`/${user}`), encodeString("x"), ...restrictedAcl, encodeInt(0));
-      expect((await client.request(2, 4, encodeString(`/${user}`), Buffer.from([0]))).err).to.equal(-102);
+      await client.request(
+        1,
+        Op.create,
+        encodeString(`/${user}`),
+        encodeString("x"),
+        ...restrictedAcl,
+        encodeInt(0),
+      );
+      expect((await client.request(2, Op.getData, encodeString(`/${user}`), Buffer.from([0]))).err).to.equal(
+        -102,
+      );
       expect(await authenticate(client, user, password)).to.equal(0);
-      expect((await client.request(3, 4, encodeString(`/${user}`), Buffer.from([0]))).err).to.equal(0);
+      expect((await client.request(3, Op.getData, encodeString(`/${user}`), Buffer.from([0]))).err).to.equal(
+        0,
+      );
       client.close();
     }
     await superUserServer.stop();

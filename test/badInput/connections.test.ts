@@ -8,6 +8,7 @@ import {
   encodeInt,
   encodeLong,
   encodeString,
+  Op,
   RawClient,
 } from "../harness/rawClient.ts";
 import { scaleDown } from "../harness/sampling.ts";
@@ -149,7 +150,7 @@ describe("a server with misbehaving clients", () => {
     const titleSuffix = isQueuedBehindWrite ? " (queued behind a write)" : "";
     it(`applies backpressure to a client that does not read its replies${titleSuffix}`, async () => {
       const client = await openSession(fixture.server);
-      await client.request(1, 1, encodeCreateBody("/megabyte", Buffer.alloc(1_000_000)));
+      await client.request(1, Op.create, encodeCreateBody("/megabyte", Buffer.alloc(1_000_000)));
       const baselineBytes = measureMemoryUsage();
       client.socket.pause();
       const frames = Array.from({ length: 2000 }, (_, xid) =>
@@ -177,7 +178,7 @@ describe("a server with misbehaving clients", () => {
 
   it("rejects a multiRead with a multi-gigabyte response without closing the session", async () => {
     const client = await openSession(fixture.server);
-    await client.request(1, 1, encodeCreateBody("/megabyte", Buffer.alloc(1_000_000)));
+    await client.request(1, Op.create, encodeCreateBody("/megabyte", Buffer.alloc(1_000_000)));
     const readOp = Buffer.concat([encodeInt(4), Buffer.of(0), encodeInt(-1), encodeReadBody("/megabyte")]);
     const multiReadBody = Buffer.concat([
       ...Array.from({ length: 20_000 }, () => readOp),
@@ -185,7 +186,7 @@ describe("a server with misbehaving clients", () => {
       Buffer.of(1),
       encodeInt(-1),
     ]);
-    const reply = await client.request(2, 22, multiReadBody);
+    const reply = await client.request(2, Op.multiRead, multiReadBody);
     expect({ err: reply.err, length: reply.body.length }).to.deep.equal({ err: -5, length: 0 });
     await expectServed(client);
     client.close();
@@ -196,15 +197,15 @@ describe("a server with misbehaving clients", () => {
     const watcher = await openSession(fixture.server);
     const path = `/${"p".repeat(8000)}`;
     const writer = await openSession(fixture.server);
-    await writer.request(1, 1, encodeCreateBody(path, Buffer.alloc(0)));
+    await writer.request(1, Op.create, encodeCreateBody(path, Buffer.alloc(0)));
     const baselineBytes = measureMemoryUsage();
-    await watcher.request(1, 106, encodeString(path), encodeInt(0));
+    await watcher.request(1, Op.addWatch, encodeString(path), encodeInt(0));
     watcher.socket.pause();
     const body = encodeSetDataBody(path, Buffer.alloc(0));
     const batchSize = 500;
     let isDisconnected = false;
     for (let sentCount = 0; sentCount < 30_000 && !isDisconnected; sentCount += batchSize) {
-      for (let xid = 0; xid < batchSize; xid++) writer.send(xid, 5, body);
+      for (let xid = 0; xid < batchSize; xid++) writer.send(xid, Op.setData, body);
       for (let xid = 0; xid < batchSize; xid++) expect((await writer.next())?.err).to.equal(0);
       isDisconnected = (await countAliveConnections(fixture.port)) === 3;
     }

@@ -5,6 +5,7 @@ import {
   encodeInt,
   encodeLong,
   encodeString,
+  Op,
   RawClient,
 } from "../harness/rawClient.ts";
 import {
@@ -42,13 +43,13 @@ describe("a server that receives malformed or very large frames", () => {
 
   it("enforces the jute.maxbuffer limit to the byte", async () => {
     const client = await openSession(fixture.server);
-    await client.request(1, 1, encodeCreateBody("/large", Buffer.alloc(0)));
-    const reply = await client.request(2, 5, buildSetDataBody("/large", maxFrameBytes));
+    await client.request(1, Op.create, encodeCreateBody("/large", Buffer.alloc(0)));
+    const reply = await client.request(2, Op.setData, buildSetDataBody("/large", maxFrameBytes));
     expect(reply.err).to.equal(0);
-    const readReply = await client.request(3, 4, encodeReadBody("/large"));
+    const readReply = await client.request(3, Op.getData, encodeReadBody("/large"));
     const dataBytes = maxFrameBytes - headerBytes - encodeSetDataBody("/large", Buffer.alloc(0)).length;
     expect(readReply.body.readInt32BE(0)).to.equal(dataBytes);
-    client.send(4, 5, buildSetDataBody("/large", maxFrameBytes + 1));
+    client.send(4, Op.setData, buildSetDataBody("/large", maxFrameBytes + 1));
     await expectClosed(client);
     client.close();
   });
@@ -133,34 +134,38 @@ describe("a server that receives malformed or very large frames", () => {
     const depth = 2000;
     let path = "";
     for (let level = 0; level < depth; level++)
-      client.send(level, 1, encodeCreateBody((path += "/d"), Buffer.alloc(0)));
+      client.send(level, Op.create, encodeCreateBody((path += "/d"), Buffer.alloc(0)));
     for (let level = 0; level < depth; level++) expect((await client.next())?.err).to.equal(0);
     const deepestPath = path;
-    expect((await client.request(1, 3, encodeReadBody(deepestPath))).err).to.equal(0);
-    expect((await client.request(2, 104, encodeString("/d"))).body.readInt32BE(0)).to.equal(depth - 1);
+    expect((await client.request(1, Op.exists, encodeReadBody(deepestPath))).err).to.equal(0);
+    expect(
+      (await client.request(2, Op.getAllChildrenNumber, encodeString("/d"))).body.readInt32BE(0),
+    ).to.equal(depth - 1);
     for (let level = 0; level < depth; level++) {
-      client.send(level, 2, encodeString(path), encodeInt(-1));
+      client.send(level, Op.delete, encodeString(path), encodeInt(-1));
       path = path.slice(0, -2);
     }
     for (let level = 0; level < depth; level++) expect((await client.next())?.err).to.equal(0);
 
     const longPath = `/${"n".repeat(500_000)}`;
-    expect((await client.request(3, 1, encodeCreateBody(longPath, Buffer.alloc(0)))).err).to.equal(0);
-    expect((await client.request(4, 8, encodeReadBody("/"))).err).to.equal(0);
-    expect((await client.request(5, 2, encodeString(longPath), encodeInt(-1))).err).to.equal(0);
+    expect((await client.request(3, Op.create, encodeCreateBody(longPath, Buffer.alloc(0)))).err).to.equal(0);
+    expect((await client.request(4, Op.getChildren, encodeReadBody("/"))).err).to.equal(0);
+    expect((await client.request(5, Op.delete, encodeString(longPath), encodeInt(-1))).err).to.equal(0);
     // Expect NoNode, because the server looks up the parent before it validates the path.
     const slashOnlyPath = "/".repeat(100_000);
-    expect((await client.request(6, 1, encodeCreateBody(slashOnlyPath, Buffer.alloc(0)))).err).to.equal(-101);
+    expect(
+      (await client.request(6, Op.create, encodeCreateBody(slashOnlyPath, Buffer.alloc(0)))).err,
+    ).to.equal(-101);
     const dotSegmentPath = "/..".repeat(100_000);
-    expect((await client.request(7, 1, encodeCreateBody(dotSegmentPath, Buffer.alloc(0)))).err).to.equal(
-      -101,
-    );
+    expect(
+      (await client.request(7, Op.create, encodeCreateBody(dotSegmentPath, Buffer.alloc(0)))).err,
+    ).to.equal(-101);
     client.close();
   });
 
   it("replies in order to thousands of requests pipelined in one write", async () => {
     const client = await openSession(fixture.server);
-    await client.request(0, 1, encodeCreateBody("/pipelined", Buffer.of(1)));
+    await client.request(0, Op.create, encodeCreateBody("/pipelined", Buffer.of(1)));
     const count = 5000;
     const frames: Buffer[] = [];
     for (let xid = 1; xid <= count; xid++) {

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import zookeeper from "node-zookeeper-client";
 import { getLoadFactor } from "../harness/loadFactor.ts";
-import { encodeCreateBody, encodeInt, encodeString, openAcl, RawClient } from "../harness/rawClient.ts";
+import { encodeCreateBody, encodeInt, encodeString, Op, openAcl, RawClient } from "../harness/rawClient.ts";
 import { connectClient, decodeLong } from "./nodeClient.ts";
 import { TestServer } from "./testServer.ts";
 
@@ -117,7 +117,8 @@ describe("session handling with node-zookeeper-client", () => {
     // Send more requests than the server's per-client in-flight limit.
     const requestCount = 5000;
     const { event } = await otherClient.watchExists(`/n${requestCount}`);
-    for (let xid = 1; xid <= requestCount; xid++) rawClient.send(xid, 1, encodeCreateBody(`/n${xid}`));
+    for (let xid = 1; xid <= requestCount; xid++)
+      rawClient.send(xid, Op.create, encodeCreateBody(`/n${xid}`));
     rawClient.socket.end();
     expect((await event).name).to.equal("NODE_CREATED");
     expect((await otherClient.getChildren("/")).length).to.equal(requestCount + 1);
@@ -134,7 +135,7 @@ describe("session handling with node-zookeeper-client", () => {
       const rawClient = await RawClient.open(server.runningServer.port);
       expect(await rawClient.connect(500)).to.equal(true);
       const body = [encodeString("/here"), encodeString(""), openAcl, encodeInt(CreateMode.EPHEMERAL)];
-      expect((await rawClient.request(1, 1, ...body)).err).to.equal(0);
+      expect((await rawClient.request(1, Op.create, ...body)).err).to.equal(0);
       const { value, event } = await otherClient.watchExists("/here");
       expect(value === null ? null : decodeLong(value.ephemeralOwner)).to.equal(rawClient.sessionId);
       injectFailure(rawClient);

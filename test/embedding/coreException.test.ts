@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { ZooKeeperServer } from "../../src/core/requests/zooKeeperServer.ts";
 import { startServer } from "../../src/index.ts";
-import { RawClient } from "../harness/rawClient.ts";
+import { Op, RawClient } from "../harness/rawClient.ts";
 
 type CoreMethodName =
   "accept" | "recordFourLetterCommand" | "onDisconnect" | "handleFrame" | "onLogSynced" | "tick";
@@ -28,8 +28,8 @@ function injectCoreException(method: CoreMethodName): () => void {
 
 describe("an unexpected exception in ZooKeeperServer", () => {
   const triggers: [CoreMethodName, (client: RawClient) => unknown][] = [
-    ["handleFrame", (client) => client.send(1, 11)],
-    ["onLogSynced", (client) => client.send(1, -11)],
+    ["handleFrame", (client) => client.send(1, Op.ping)],
+    ["onLogSynced", (client) => client.send(1, Op.closeSession)],
     ["tick", () => undefined],
     ["onDisconnect", (client) => client.close()],
     ["accept", async (client) => RawClient.open(client.socket.remotePort ?? 0)],

@@ -9,7 +9,7 @@ import { runFourLetterCommand } from "../ensemble/testEnsemble.ts";
 import { createCertificate } from "../harness/certificates.ts";
 import { sendHttpRequest, type HttpResponse } from "../harness/httpClient.ts";
 import { getSampleValue, parsePrometheus } from "../harness/prometheusText.ts";
-import { encodeCreateBody, encodeString, RawClient } from "../harness/rawClient.ts";
+import { encodeCreateBody, encodeString, Op, RawClient } from "../harness/rawClient.ts";
 
 const providerClassName = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 const exporterConfig = {
@@ -40,7 +40,7 @@ describe("the Prometheus exporter", () => {
     const { port, metricsPort } = await start({ config: exporterConfig });
     const client = await RawClient.open(port);
     await client.connect();
-    for (let i = 0; i < 3; i++) await client.request(i + 1, 1, encodeCreateBody(`/a${i}`));
+    for (let i = 0; i < 3; i++) await client.request(i + 1, Op.create, encodeCreateBody(`/a${i}`));
     const { status, headers, body } = await scrape(metricsPort);
     expect([status, headers["content-type"]]).to.deep.equal([
       200,
@@ -114,8 +114,8 @@ describe("the Prometheus exporter", () => {
     });
     const client = await RawClient.open(port);
     await client.connect();
-    for (let i = 0; i < 2; i++) await client.request(i + 1, 1, encodeCreateBody(`/a${i}`));
-    for (let i = 0; i < 4; i++) await client.request(i + 1, 3, encodeString("/a"), Buffer.of(0));
+    for (let i = 0; i < 2; i++) await client.request(i + 1, Op.create, encodeCreateBody(`/a${i}`));
+    for (let i = 0; i < 4; i++) await client.request(i + 1, Op.exists, encodeString("/a"), Buffer.of(0));
     const families = parsePrometheus((await scrape(metricsPort)).body);
     const getValue = (name: string, labels = {}): number => getSampleValue(families, name, labels) ?? -1;
     expect(getValue("zabra_write_seconds_count")).to.equal(3);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { startServer } from "../../src/index.ts";
 import { skipUnless } from "../harness/platform.ts";
-import { encodeCreateBody, RawClient } from "../harness/rawClient.ts";
+import { encodeCreateBody, Op, RawClient } from "../harness/rawClient.ts";
 
 function readDataFiles(dataDir: string): Record<string, string> {
   const names = readdirSync(join(dataDir, "version-2")).sort();
@@ -30,13 +30,13 @@ describe("a second server on the same data directory", () => {
     const firstServer = await startServer({ dataDir });
     const client = await RawClient.open(firstServer.port);
     await client.connect();
-    expect((await client.request(1, 1, encodeCreateBody("/a"))).err).to.equal(0);
+    expect((await client.request(1, Op.create, encodeCreateBody("/a"))).err).to.equal(0);
     const initialFiles = readDataFiles(dataDir);
     const error = await getRejection(startServer({ dataDir }));
     expect(error.message).to.include(dataDir).and.to.include("in use");
     expect(error.exitCode).to.equal(3);
     expect(readDataFiles(dataDir)).to.deep.equal(initialFiles);
-    expect((await client.request(2, 1, encodeCreateBody("/b"))).err).to.equal(0);
+    expect((await client.request(2, Op.create, encodeCreateBody("/b"))).err).to.equal(0);
     client.close();
     await firstServer.stop();
     const restartedServer = await startServer({ dataDir });

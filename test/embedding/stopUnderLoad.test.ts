@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { startServer } from "../../src/index.ts";
-import { encodeCreateBody, encodeString, RawClient } from "../harness/rawClient.ts";
+import { encodeCreateBody, encodeString, Op, RawClient } from "../harness/rawClient.ts";
 
 describe("stop() under load", () => {
   const dataDir = mkdtempSync(join(tmpdir(), "zabra-stop-"));
@@ -15,7 +15,7 @@ describe("stop() under load", () => {
     await client.connect(60_000);
     let ackCount = 0;
     let sentCount = 0;
-    const send = (): void => client.send(++sentCount, 1, encodeCreateBody(`/n${sentCount}`));
+    const send = (): void => client.send(++sentCount, Op.create, encodeCreateBody(`/n${sentCount}`));
     for (let i = 0; i < 200; i++) send();
     let stopPromise: Promise<void> | null = null;
     for (let reply = await client.next(); reply !== null; reply = await client.next()) {
@@ -32,7 +32,7 @@ describe("stop() under load", () => {
     await reader.connect();
     for (let i = 1; i <= ackCount; i++) {
       expect(
-        (await reader.request(i, 3, encodeString(`/n${i}`), Buffer.from([0]))).err,
+        (await reader.request(i, Op.exists, encodeString(`/n${i}`), Buffer.from([0]))).err,
         `node ${i}`,
       ).to.equal(0);
     }

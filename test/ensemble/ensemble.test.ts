@@ -7,7 +7,7 @@ import zookeeper from "node-zookeeper-client";
 import { LoadRun } from "../../src/cli/bench/loadRun.ts";
 import { startServer } from "../../src/index.ts";
 import { connectClient, type NodeClient } from "../client/nodeClient.ts";
-import { encodeCreateBody, encodeString, RawClient } from "../harness/rawClient.ts";
+import { encodeCreateBody, encodeString, Op, RawClient } from "../harness/rawClient.ts";
 import {
   runFourLetterCommand,
   TestEnsemble,
@@ -100,7 +100,13 @@ describe("servers in an ensemble", function () {
     const other = await RawClient.open(secondFollower.port);
     await (await connectTo(firstFollower)).create("/there");
     expect(
-      (await rawClient.request(1, 1, encodeCreateBody("/mine", Buffer.alloc(0), CreateMode.EPHEMERAL))).err,
+      (
+        await rawClient.request(
+          1,
+          Op.create,
+          encodeCreateBody("/mine", Buffer.alloc(0), CreateMode.EPHEMERAL),
+        )
+      ).err,
     ).to.equal(0);
     rawClient.close();
     expect(await other.connect(10_000, rawClient.sessionId, rawClient.password)).to.equal(true);
@@ -108,7 +114,7 @@ describe("servers in an ensemble", function () {
     await waitForSync(secondFollower);
     const existsWatch = await watcherClient.watchExists("/mine");
     expect(existsWatch.value?.ephemeralOwner.readBigInt64BE(0)).to.equal(rawClient.sessionId);
-    await other.request(2, -11);
+    await other.request(2, Op.closeSession);
     expect((await existsWatch.event).name).to.equal("NODE_DELETED");
   });
 
@@ -142,7 +148,7 @@ describe("servers in an ensemble", function () {
       const newClient = await RawClient.open(newServer.port);
       expect(await newClient.connect(10_000, oldClient.sessionId, oldClient.password)).to.equal(true);
       if (oldServer === leader) oldClient.send(1, existsOpCode, encodeString("/late"), Buffer.of(0));
-      else oldClient.send(1, 1, encodeCreateBody("/late"));
+      else oldClient.send(1, Op.create, encodeCreateBody("/late"));
       expect(await oldClient.next()).to.equal(null);
       expect((await newClient.request(1, existsOpCode, encodeString("/late"), Buffer.of(0))).err).to.equal(
         -101,

@@ -31,6 +31,8 @@ export const Op = {
   multiRead: 22,
   auth: 100,
   setWatches: 101,
+  getAllChildrenNumber: 104,
+  addWatch: 106,
   closeSession: -11,
 } as const;
 

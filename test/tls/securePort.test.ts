@@ -4,7 +4,7 @@ import { connect as connectTls, type TLSSocket } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { startServer, type StartedServer } from "../../src/index.ts";
-import { encodeInt, encodeString, RawClient } from "../harness/rawClient.ts";
+import { encodeInt, encodeString, Op, RawClient } from "../harness/rawClient.ts";
 
 const fixtureDir = fileURLToPath(new URL("../fixtures/tls/", import.meta.url));
 const clientSubject = "CN=zk client,1.2.840.113549.1.9.1=#1603614062,OU=Ops+UID=u1,O=Zabra\\, Inc.,C=DE";
@@ -77,12 +77,16 @@ describe("the TLS client port", () => {
       const ownerClient = new RawClient(await openTlsSocket(server.securePort, true));
       expect(await ownerClient.connect()).to.equal(true);
       expect(
-        (await ownerClient.request(1, 1, ...encodeCreateWithAcl("/mine", "x509", clientSubject))).err,
+        (await ownerClient.request(1, Op.create, ...encodeCreateWithAcl("/mine", "x509", clientSubject))).err,
       ).to.equal(0);
-      expect((await ownerClient.request(2, 4, encodeString("/mine"), Buffer.from([0]))).err).to.equal(0);
+      expect(
+        (await ownerClient.request(2, Op.getData, encodeString("/mine"), Buffer.from([0]))).err,
+      ).to.equal(0);
       const otherClient = await RawClient.open(server.port);
       await otherClient.connect();
-      expect((await otherClient.request(1, 4, encodeString("/mine"), Buffer.from([0]))).err).to.equal(-102);
+      expect(
+        (await otherClient.request(1, Op.getData, encodeString("/mine"), Buffer.from([0]))).err,
+      ).to.equal(-102);
       ownerClient.close();
       otherClient.close();
     });
@@ -120,14 +124,16 @@ describe("the TLS client port", () => {
     const plaintextClient = await RawClient.open(server.port);
     await plaintextClient.connect();
     expect(
-      (await plaintextClient.request(1, 1, ...encodeCreateWithAcl("/locked", "ip", "10.1.2.3"))).err,
+      (await plaintextClient.request(1, Op.create, ...encodeCreateWithAcl("/locked", "ip", "10.1.2.3"))).err,
     ).to.equal(0);
-    expect((await plaintextClient.request(2, 4, encodeString("/locked"), Buffer.from([0]))).err).to.equal(
-      -102,
-    );
+    expect(
+      (await plaintextClient.request(2, Op.getData, encodeString("/locked"), Buffer.from([0]))).err,
+    ).to.equal(-102);
     const superUserClient = new RawClient(await openTlsSocket(server.securePort, true));
     await superUserClient.connect();
-    expect((await superUserClient.request(1, 4, encodeString("/locked"), Buffer.from([0]))).err).to.equal(0);
+    expect(
+      (await superUserClient.request(1, Op.getData, encodeString("/locked"), Buffer.from([0]))).err,
+    ).to.equal(0);
     plaintextClient.close();
     superUserClient.close();
   });
@@ -173,7 +179,7 @@ describe("the TLS client port", () => {
     const records: Buffer[] = [];
     socket.on("data", (record: Buffer) => records.push(record));
     const requests = [...Array(50).keys()].map((n) =>
-      client.request(n + 1, 4, encodeString("/"), Buffer.from([0])),
+      client.request(n + 1, Op.getData, encodeString("/"), Buffer.from([0])),
     );
     await Promise.all(requests);
     const frameCounts = records.map(countFrames);
@@ -211,9 +217,11 @@ describe("the TLS client port", () => {
     const tlsClient = new RawClient(await openTlsSocket(server.port, true));
     expect(await tlsClient.connect()).to.equal(true);
     expect(
-      (await tlsClient.request(1, 1, ...encodeCreateWithAcl("/both", "x509", clientSubject))).err,
+      (await tlsClient.request(1, Op.create, ...encodeCreateWithAcl("/both", "x509", clientSubject))).err,
     ).to.equal(0);
-    expect((await plaintextClient.request(1, 4, encodeString("/both"), Buffer.from([0]))).err).to.equal(-102);
+    expect(
+      (await plaintextClient.request(1, Op.getData, encodeString("/both"), Buffer.from([0]))).err,
+    ).to.equal(-102);
     plaintextClient.close();
     tlsClient.close();
   });

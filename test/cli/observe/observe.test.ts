@@ -19,7 +19,7 @@ import { runFourLetterCommand, TestEnsemble } from "../../ensemble/testEnsemble.
 import { findFreePort } from "../../harness/freePorts.ts";
 import { sendHttpRequest } from "../../harness/httpClient.ts";
 import { skipUnless } from "../../harness/platform.ts";
-import { encodeCreateBody, encodeString, RawClient } from "../../harness/rawClient.ts";
+import { encodeCreateBody, encodeString, Op, RawClient } from "../../harness/rawClient.ts";
 import { ObserverProcess, parsePort } from "./observerProcess.ts";
 
 describe("zabra observe", function () {
@@ -72,8 +72,8 @@ describe("zabra observe", function () {
     const feed = await FeedReader.open(parsePort(startupLine["console"]), client, { login: authorization });
     expect((await feed.waitForEvent("server")).guest).to.include({ by: "digests" });
     // The observer rejects the create only after the preceding sync completes.
-    client.send(1, 9, encodeString("/"));
-    client.send(2, 1, encodeCreateBody("/mine"));
+    client.send(1, Op.sync, encodeString("/"));
+    client.send(2, Op.create, encodeCreateBody("/mine"));
     expect([await client.next(), await client.next()].map((reply) => [reply?.xid, reply?.err])).to.deep.equal(
       [
         [1, 0],
@@ -105,7 +105,7 @@ describe("zabra observe", function () {
     expect(await movedClient.connect(30_000, originalClient.sessionId, originalClient.password)).to.equal(
       false,
     );
-    expect((await originalClient.request(1, 1, encodeCreateBody("/still"))).err).to.equal(0);
+    expect((await originalClient.request(1, Op.create, encodeCreateBody("/still"))).err).to.equal(0);
     originalClient.close();
   });
 
