@@ -2,7 +2,7 @@
 // frames, and appends writes to a file in batches, each followed by fdatasync. It has no data tree, sessions
 // or validation.
 //
-// serverProcess.ts runs it as a single bundled file: baselineServer.ts <zoo.cfg>
+// servers.ts runs it as a single bundled file: baselineServer.ts <zoo.cfg>
 import { closeSync, fdatasync, openSync, readFileSync, write } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { join } from "node:path";

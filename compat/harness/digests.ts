@@ -1,10 +1,10 @@
 import type { Member } from "./ensemble.ts";
 import type { Server } from "./server.ts";
-import { readZabraSyncs, toSecondsOfDay } from "./syncs.ts";
+import { readSyncsFromZabra } from "./syncs.ts";
 
 /**
  * Matches the messages that ZooKeeper and Zabra log when the tree digest differs from the digest in a
- * transaction log or snapshot.
+ * transaction log or snapshot. Zabra's messages are the ones that docs/logging.md lists for operators.
  */
 const mismatchPattern = /digests are not matching|digest mismatch|tree digest differs/i;
 
@@ -35,7 +35,7 @@ export function getMismatchCount(server: Server): Promise<string | undefined> {
  * Throws otherwise.
  *
  * One known cause: a ZooKeeper leader sends fuzzy snapshots, and the ZooKeeper follower compares digests
- * before its tree is consistent. This cause is accepted only if Zabra's logs show that no Zabra server sent
+ * before its tree is consistent. This cause is accepted only if the logs show that a ZooKeeper server sent
  * the snapshot.
  */
 export async function verifyDigests(member: Member, members: readonly Member[]): Promise<boolean> {
@@ -68,7 +68,7 @@ function isCausedByApacheSnapshotFile(member: Member): boolean {
   return (
     mismatches.length > 0 &&
     mismatches.every((line) => {
-      const zxid = /"zxid":"(0x[0-9a-f]+)".*from the one on disk/.exec(line)?.[1];
+      const zxid = /"zxid":"(0x[0-9a-f]+)","expected":/.exec(line)?.[1];
       return zxid !== undefined && snapshotZxids.has(zxid);
     })
   );
@@ -89,23 +89,13 @@ function isCausedByOwnSnapshotFile(member: Member): boolean {
 }
 
 function isCausedByApacheSnapshotSync(member: Member, members: readonly Member[]): boolean {
-  const zabraSnapshotTimes = members
-    .flatMap(readZabraSyncs)
-    .filter(({ sid, type }) => sid === member.sid && type === "SNAP")
-    .map(({ time }) => toSecondsOfDay(time));
-  let snapshotTimeSeconds: number | null = null;
+  const zabraSyncs = readSyncsFromZabra(member, members);
+  let isInApacheSync = false;
   for (const line of member.readLog("apache").split("\n")) {
-    const time = /^(\d\d:\d\d:\d\d)/.exec(line)?.[1];
-    if (time !== undefined && line.includes("Getting a snapshot from leader"))
-      snapshotTimeSeconds = toSecondsOfDay(time);
-    if (line.includes("Learner received NEWLEADER")) snapshotTimeSeconds = null;
-    if (!/digests are not matching/i.test(line)) continue;
-    const receivedAtSeconds = snapshotTimeSeconds;
-    if (
-      receivedAtSeconds === null ||
-      zabraSnapshotTimes.some((sentAtSeconds) => Math.abs(sentAtSeconds - receivedAtSeconds) <= 2)
-    )
-      return false;
+    if (line.includes("Getting a snapshot from leader"))
+      isInApacheSync = !zabraSyncs.some(({ time }) => line.startsWith(time));
+    if (line.includes("Learner received NEWLEADER")) isInApacheSync = false;
+    if (!isInApacheSync && /digests are not matching/i.test(line)) return false;
   }
   return true;
 }

@@ -7,6 +7,8 @@ interface LearnerSync {
   type: string;
 }
 
+/** Longest time between the leader's and the learner's log lines for the same sync. */
+const maxSyncDelaySeconds = 2;
 const syncTypes = ["DIFF", "TRUNC", "SNAP"];
 
 /**
@@ -18,41 +20,45 @@ export function summarizeMixedSyncs(members: readonly Member[]): string {
     members.some((member) => member.hasRun(kind)),
   );
   if (!hasBothImplementations) return "";
-  const counts = new Map<string, number>();
-  for (const leader of members)
-    for (const [kind, syncs] of Object.entries({
-      zabra: readZabraSyncs(leader),
-      apache: readApacheSyncs(leader),
-    }))
-      for (const { time, sid, type } of syncs) {
-        const learner = members.find((member) => member.sid === sid);
-        const key = `${kind} to ${learner === undefined ? kind : getImplementationAt(learner, time)} ${type}`;
-        counts.set(key, (counts.get(key) ?? 0) + 1);
-      }
-  return ["zabra to apache", "apache to zabra"]
-    .map(
-      (direction) =>
-        `${direction}: ${syncTypes.map((type) => `${type} ${counts.get(`${direction} ${type}`) ?? 0}`).join(", ")}\n`,
-    )
+  const syncsByDirection = {
+    "zabra to apache": members.flatMap((learner) => readSyncsFromZabra(learner, members)),
+    "apache to zabra": members
+      .flatMap(readSentSyncs)
+      .filter(({ sid, time }) =>
+        members.some((learner) => learner.sid === sid && getImplementationAt(learner, time) === "zabra"),
+      ),
+  };
+  const formatCounts = (syncs: readonly LearnerSync[]): string =>
+    syncTypes.map((type) => `${type} ${syncs.filter((sync) => sync.type === type).length}`).join(", ");
+  return Object.entries(syncsByDirection)
+    .map(([direction, syncs]) => `${direction}: ${formatCounts(syncs)}\n`)
     .join("");
 }
 
-/** Returns the syncs that the member has led while it ran Zabra. */
-export function readZabraSyncs(leader: Member): LearnerSync[] {
-  const pattern = /"time":"[^T]+T([0-9:]+)[^"]*","msg":"server (\d+) is at \S+ sending ([A-Z]+)/g;
-  return Array.from(leader.readLog("zabra").matchAll(pattern), ([, time, sid, type]) => ({
+/** Parses the syncs that a member has received while it ran ZooKeeper. */
+function readReceivedSyncs(learner: Member): LearnerSync[] {
+  const pattern = /^([0-9:]+).* (?:Getting a (diff|snap)|(Trunc)ating log to get in sync)/gm;
+  return Array.from(learner.readLog("apache").matchAll(pattern), ([, time, diffOrSnap, trunc]) => ({
     time,
-    sid: Number(sid),
-    type,
+    sid: learner.sid,
+    type: (diffOrSnap ?? trunc).toUpperCase(),
   }));
 }
 
+/** Returns the syncs that a ZooKeeper learner has received and no ZooKeeper server has logged as its own. */
+export function readSyncsFromZabra(learner: Member, members: readonly Member[]): LearnerSync[] {
+  const sentSyncs = members.flatMap(readSentSyncs).filter(({ sid }) => sid === learner.sid);
+  return readReceivedSyncs(learner).filter(({ time }) =>
+    sentSyncs.every((sent) => getSecondsBetween(sent.time, time) > maxSyncDelaySeconds),
+  );
+}
+
 /**
- * Parses the syncs in a ZooKeeper log. ZooKeeper logs a "Sending" line with the learner's ID for DIFFs and
- * most TRUNCs. For a SNAP, or a TRUNC of a learner that is ahead of the leader, the type must be inferred
- * from the zxids.
+ * Parses the syncs that a member has led while it ran ZooKeeper. ZooKeeper logs a "Sending" line with the
+ * learner's ID for DIFFs and most TRUNCs. For a SNAP, or a TRUNC of a learner that is ahead of the leader, the
+ * type must be inferred from the zxids.
  */
-function readApacheSyncs(leader: Member): LearnerSync[] {
+function readSentSyncs(leader: Member): LearnerSync[] {
   const syncs: LearnerSync[] = [];
   for (const line of leader.readLog("apache").split("\n")) {
     const startMatch =
@@ -73,15 +79,17 @@ function readApacheSyncs(leader: Member): LearnerSync[] {
   return syncs;
 }
 
-/** Returns the implementation that ran at `time`, an hh:mm:ss timestamp. Handles runs that cross midnight. */
+/** Returns the implementation that ran at `time`, an hh:mm:ss timestamp. */
 function getImplementationAt({ launches }: Member, time: string): string {
   const getAgeSeconds = (launchTime: Date): number =>
-    (toSecondsOfDay(time) - toSecondsOfDay(launchTime.toISOString().slice(11, 19)) + 86_400) % 86_400;
+    getSecondsBetween(launchTime.toTimeString().slice(0, 8), time);
   return launches.toReversed().sort((a, b) => getAgeSeconds(a.time) - getAgeSeconds(b.time))[0]
     .implementation;
 }
 
-export function toSecondsOfDay(time: string): number {
-  const [hours, minutes, seconds] = time.split(":").map(Number);
-  return hours * 3600 + minutes * 60 + seconds;
+/** Returns the time from one hh:mm:ss timestamp to the next occurrence of another, even across midnight. */
+function getSecondsBetween(start: string, end: string): number {
+  const toSeconds = (time: string): number =>
+    time.split(":").reduce((sum, part) => sum * 60 + Number(part), 0);
+  return (toSeconds(end) - toSeconds(start) + 86_400) % 86_400;
 }

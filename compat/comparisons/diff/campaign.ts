@@ -21,6 +21,17 @@ const maxShrinkMs = 90_000;
 const maxReplayAttempts = 3;
 const seedStride = 1_000_000;
 
+/** A confirmed difference, which the fuzzer sends to its parent process if there is an IPC channel. */
+export interface DifferenceMessage {
+  readonly summary: string;
+  /** When the difference first appeared, before it was reproduced and shrunk. */
+  readonly foundAtMs: number;
+}
+
+function notifyParent(message: DifferenceMessage): void {
+  process.send?.(message);
+}
+
 /** A named test sequence. `family` is the name prefix of the root znode under which the sequence runs. */
 interface NamedSequence {
   readonly name: string;
@@ -97,6 +108,7 @@ export class Campaign {
     this.#isTainted = false;
     if (differences.length === 0) return;
     this.failed++;
+    notifyParent({ summary: differences[0], foundAtMs: Date.now() });
     this.#print(`trees or data directories differ:\n${differences.join("\n")}`);
   }
 
@@ -139,13 +151,16 @@ export class Campaign {
    */
   async #handleDifference(sequence: NamedSequence, firstOutcome: Outcome): Promise<void> {
     const { name } = sequence;
+    const foundAtMs = Date.now();
     this.#print(`${name}: the servers differ`);
     const replayOutcome = await this.#reproduce(sequence);
     if (replayOutcome === null) {
       this.unconfirmed++;
       this.#print(`${formatReport(firstOutcome)}\n${name}: not reproduced in ${maxReplayAttempts} replays`);
-    } else if (await this.#reportDifference(sequence, replayOutcome)) this.failed++;
-    else this.unconfirmed++;
+    } else if (await this.#reportDifference(sequence, replayOutcome)) {
+      this.failed++;
+      notifyParent({ summary: summarizeOutcome(replayOutcome), foundAtMs });
+    } else this.unconfirmed++;
     await this.#stopServers();
   }
 

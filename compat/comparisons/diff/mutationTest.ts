@@ -6,24 +6,15 @@
  *   npm run compat:mutants -- [name…] [--sequences 500] [--seed N] [--no-control]
  */
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { fail, pass, printTotals, report } from "../../../test/harness/results.ts";
+import type { DifferenceMessage } from "./campaign.ts";
 import { buildMutant, findMutant } from "./mutants/buildMutant.ts";
 import { mutants } from "./mutants/mutants.ts";
 
 const fuzzerPath = fileURLToPath(new URL("main.ts", import.meta.url));
-/**
- * Matches the line that the fuzzer prints as soon as it sees a difference, before reproducing and shrinking
- * it.
- */
-const differencePattern = /: the servers differ|^trees or data directories differ:/m;
-/**
- * Matches the fuzzer's report of a confirmed failure: a reproduced difference in the replies, final trees or
- * data directories, or a sequence that could not be completed.
- */
-const confirmedDifferencePattern =
-  /^(?:trees or data directories differ:\n|seed \d+ sequence \d+: )(?!the servers differ|not reproduced|differed twice|no difference)(.+)$/m;
 
 interface FuzzResult {
   /** Time until the fuzzer found a difference, including server startup. Null if no difference was found. */
@@ -54,17 +45,20 @@ async function runFuzzer(program: string | null): Promise<FuzzResult> {
   const limitArgs = ["--seed", values.seed, "--sequences", values.sequences, "--minutes", "60", "--first"];
   const args = [...limitArgs, "--no-cases", "--no-save", "--no-shrink"];
   const child = spawn(process.execPath, ["--import", "tsx", fuzzerPath, ...args], {
-    stdio: ["ignore", "pipe", "inherit"],
+    stdio: ["ignore", "pipe", "inherit", "ipc"],
     env: { ...process.env, ...(program === null ? {} : { ZABRA_PROGRAM: program }) },
   });
   const startMs = Date.now();
   let output = "";
   let seconds: number | null = null;
-  for await (const chunk of child.stdout) {
-    output += String(chunk);
-    if (differencePattern.test(String(chunk))) seconds = (Date.now() - startMs) / 1000;
-  }
-  return { seconds, difference: confirmedDifferencePattern.exec(output)?.[1] ?? null, output };
+  let difference: string | null = null;
+  child.stdout?.on("data", (chunk: Buffer) => (output += String(chunk)));
+  child.once("message", ({ summary, foundAtMs }: DifferenceMessage) => {
+    seconds = (foundAtMs - startMs) / 1000;
+    difference = summary;
+  });
+  await once(child, "close");
+  return { seconds, difference, output };
 }
 
 const mutantNames = positionals.length > 0 ? positionals : mutants.map(({ name }) => name);

@@ -44,7 +44,7 @@ export function scheduleKill(
     for (const pod of cluster.pods) pod.signal("SIGCONT");
   };
   cluster.api.onStatefulSetRequest = (address) => {
-    const leader = cluster.logLines.findLast(({ line }) => line.includes("leader in epoch"))?.pod;
+    const leader = cluster.logLines.findLast(({ line }) => line.includes('"role":"leader"'))?.pod;
     if (!pauseFollowers || stepCount !== step - 1 || leader?.address !== address) return;
     resumeAll();
     for (const pod of cluster.pods) if (pod !== leader) pod.signal("SIGSTOP");

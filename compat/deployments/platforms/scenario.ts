@@ -7,14 +7,13 @@ import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { connectClient } from "../../../test/client/nodeClient.ts";
 import { sendFourLetterCommand } from "../../../test/harness/fourLetterClient.ts";
 import { findFreePort, findFreePorts } from "../../../test/harness/freePorts.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
+import { zabraBin } from "../../harness/paths.ts";
 import { eventually } from "../containers/commands.ts";
 
-const zabraBin = fileURLToPath(new URL("../../../dist/bin/zabra.js", import.meta.url));
 const [command = process.execPath, ...commandArgs] = process.argv.slice(2);
 // Put a space in the path, because home directories on Windows often contain one.
 const directory = mkdtempSync(join(tmpdir(), "zabra smoke-"));
