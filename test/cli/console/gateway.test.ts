@@ -103,7 +103,7 @@ describe("zabra console", () => {
     await startGateway(server.connectString, "--read");
     const { port, pathname } = new URL(getSocketUrl());
     const open = async () => (await openRawWebSocketClient(Number(port), {}, "ws", pathname)).client;
-    const owner = await RawClient.openSession(server.servers[0].port);
+    const owner = await RawClient.openSession(Number(server.connectString.split(":")[1]));
     await owner.create("/lock", "", CreateFlags.ephemeral);
     const intruder = await open();
     await intruder.connect(4000, owner.sessionId, owner.password);
