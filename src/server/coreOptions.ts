@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { AccessControl } from "../core/auth/accessControl.ts";
 import { AuthEnforcement } from "../core/auth/authEnforcement.ts";
 import { SaslNegotiation, type SaslOptions } from "../core/auth/sasl/negotiation.ts";
-import { defaultAuthSettings, type AuthSettings, type RegisteredProvider } from "../core/auth/settings.ts";
+import type { AuthSettings, RegisteredProvider } from "../core/auth/settings.ts";
 import { computeOutstandingLimitShare } from "../core/requests/limits/outstandingAndLargeRequests.ts";
 import type { ServerOptions } from "../core/requests/serverOptions.ts";
 import { nodeHashFunctions } from "../node/hashFunctions.ts";
@@ -14,71 +14,46 @@ import type { UnlistedObserver } from "./peers/memberDeps.ts";
 /** Maximum number of bytes, beyond a single reply, that may be queued for a client that is not reading. */
 const maxOutboundBytes = 64 * 1024 * 1024;
 
-/** Builds the `ZooKeeperServer` options from the server configuration. */
-export function buildCoreOptions(
-  config: ServerConfig,
-  extraOptions: Pick<
-    ServerOptions,
-    "access" | "authEnforcement" | "sasl" | "auditLog" | "traceMask" | "hooks" | "isUnlistedObserver"
-  >,
-): ServerOptions {
+/** The options that do not come from settings. The server or a test supplies them. */
+type RuntimeOptionName =
+  | "access"
+  | "authEnforcement"
+  | "sasl"
+  | "auditLog"
+  | "traceMask"
+  | "hooks"
+  | "isUnlistedObserver"
+  | "maxEndedSessions"
+  | "sessionLeases";
+
+/** Builds the `ZooKeeperServer` options that come from settings. Even an optional field must be set here. */
+export function buildCoreOptions(config: ServerConfig): Required<Omit<ServerOptions, RuntimeOptionName>> {
   const { sessions, limits, throttle, tree, containers, network } = config;
-  const { requests, connections } = throttle;
   return {
-    ...extraOptions,
+    ...sessions,
+    ...limits,
+    ...throttle,
+    ...containers,
     sessionServerId: config.ensemble === null ? 1 : Number(BigInt.asUintN(8, config.ensemble.sid)),
-    localSessionsEnabled: sessions.localSessionsEnabled,
-    localSessionsUpgradingEnabled: sessions.localSessionsUpgradingEnabled,
-    tickTimeMs: sessions.tickTimeMs,
-    minSessionTimeoutMs: sessions.minSessionTimeoutMs,
-    maxSessionTimeoutMs: sessions.maxSessionTimeoutMs,
     sessionlessCnxnTimeoutMs: network.sessionlessCnxnTimeoutMs,
     maxJuteLength: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
-    maxClientCnxns: limits.maxClientCnxns,
-    maxCnxns: limits.maxCnxns,
     globalOutstandingLimit: computeOutstandingLimitShare(
       limits.globalOutstandingLimit,
       config.ensemble?.config.votingMembers.size ?? 1,
     ),
-    largeRequestThresholdBytes: limits.largeRequestThresholdBytes,
-    largeRequestMaxBytes: limits.largeRequestMaxBytes,
-    multiReadMaxOps: limits.multiReadMaxOps,
-    multiReadMaxResponseBytes: limits.multiReadMaxResponseBytes,
-    requestThrottle: {
-      maxRequests: requests.maxRequests,
-      stallTimeMs: requests.stallTimeMs,
-      dropStale: requests.dropStale,
-      staleConnectionCheck: requests.staleConnectionCheck,
-      staleLatencyCheck: requests.staleLatencyCheck,
-      throttledOpWaitTimeMs: throttle.throttledOpWaitTimeMs,
-    },
-    connectionThrottle: { ...connections, maxTokens: connections.tokens },
-    connectionWeights: connections.weightEnabled
-      ? {
-          global: connections.globalSessionWeight,
-          local: connections.localSessionWeight,
-          renew: connections.renewSessionWeight,
-        }
-      : null,
-    containerCheckIntervalMs: containers.checkIntervalMs,
-    maxContainersPerMinute: containers.maxPerMinute,
-    containerMaxNeverUsedMs: containers.maxNeverUsedIntervalMs,
     maxOutboundBytes,
     ackLoggingFrequency: config.ensemble?.ackLoggingFrequency ?? 0,
     linearizableReads: config.ensemble?.linearizableReads ?? false,
     enableEagerAclCheck: config.auth.enableEagerAclCheck,
     slowRequestMs: config.misc.slowRequestMs > 0 ? config.misc.slowRequestMs : Infinity,
     prep: {
+      ...tree,
       skipAcl: config.auth.skipAcl,
-      enforceQuota: tree.enforceQuota,
-      extendedTypesEnabled: tree.extendedTypesEnabled,
-      emulate353TTLNodes: tree.emulate353TTLNodes,
       reconfigEnabled: config.misc.reconfigEnabled,
       multiAddressEnabled: config.ensemble?.isMultiAddress === true,
       closeSessionTxnEnabled: sessions.closeSessionTxnEnabled,
       maxTxnBytes: limits.juteMaxBufferBytes,
-      digestEnabled: tree.digestEnabled,
-    },
+    } satisfies Required<ServerOptions["prep"]>,
   };
 }
 
@@ -122,7 +97,7 @@ const providerClassByScheme: Readonly<Record<AuthProviderScheme, string>> = {
   key: "KeyAuthenticationProvider",
 };
 
-function buildAuthSettings({ auth }: ServerConfig, isSaslEnabled: boolean): AuthSettings {
+export function buildAuthSettings({ auth }: ServerConfig, isSaslEnabled: boolean): Required<AuthSettings> {
   const registeredProviders: RegisteredProvider[] = [...auth.schemes]
     .filter((scheme) => scheme !== "ip" && scheme !== "digest")
     .map((scheme) => ({
@@ -130,7 +105,6 @@ function buildAuthSettings({ auth }: ServerConfig, isSaslEnabled: boolean): Auth
       className: authProviderPackage + providerClassByScheme[scheme],
     }));
   return {
-    ...defaultAuthSettings,
     skipAcl: auth.skipAcl,
     digestEnabled: auth.schemes.has("digest"),
     digestAlg: auth.digestAlg,
@@ -144,6 +118,8 @@ function buildAuthSettings({ auth }: ServerConfig, isSaslEnabled: boolean): Auth
     ensembleAuthNames: auth.ensembleAuthNames,
     saslEnabled: isSaslEnabled,
     allowSaslFailedClients: auth.allowSaslFailedClients,
+    // The reader has already merged this setting into the next two.
+    sessionRequireClientSASLAuth: false,
     enforceAuthEnabled: auth.enforceAuthEnabled,
     enforceAuthSchemes: auth.enforceAuthSchemes,
   };

@@ -314,7 +314,8 @@ export class Server {
       this.#clientListener.kerberos = await this.#openKerberos();
       await this.#clientListener.listen();
       this.#httpServers.onStarting();
-      const options = buildCoreOptions(this.#config, {
+      const options: ServerOptions = {
+        ...buildCoreOptions(this.#config),
         ...buildAuthOptions(
           this.#config,
           this.#clientListener.kerberos?.beginExchange,
@@ -324,7 +325,7 @@ export class Server {
         isUnlistedObserver: this.#unlistedObserver !== undefined,
         hooks: this.#consoleSources.hooks,
         traceMask: () => (this.#log.level === "trace" ? this.#clientListener.traceMask.value : 0n),
-      });
+      };
       // Locking also creates any missing data directories.
       await this.#disk.lock();
       const data = await loadData(

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { SaslNegotiation } from "../../src/core/auth/sasl/negotiation.ts";
-import { defaultRequestThrottleOptions } from "../../src/core/requests/limits/requestThrottle.ts";
 import type { ServerOptions } from "../../src/core/requests/serverOptions.ts";
 import { createServerOptions } from "../harness/coreHarness.ts";
+import { defaultRequestThrottleOptions } from "../harness/defaultOptions.ts";
 import type { SeededRandom } from "../simulation/random.ts";
 import { nodeHashFunctions } from "../unit/core/auth/testHashFunctions.ts";
 

@@ -4,14 +4,12 @@ import { AuthEnforcement } from "../../src/core/auth/authEnforcement.ts";
 import type { AuthToLocal } from "../../src/core/auth/sasl/authToLocal.ts";
 import { createClientAuthExchange, type GssStep } from "../../src/core/auth/sasl/gssapi.ts";
 import { SaslNegotiation } from "../../src/core/auth/sasl/negotiation.ts";
-import { defaultAuthSettings, type AuthSettings } from "../../src/core/auth/settings.ts";
+import type { AuthSettings } from "../../src/core/auth/settings.ts";
 import type { Clock } from "../../src/core/clock.ts";
 import type { LogMessage } from "../../src/core/logMessage.ts";
 import { ServerMetrics } from "../../src/core/metrics/serverMetrics.ts";
 import type { ClientConnection, ConnectionOrigin } from "../../src/core/requests/clients/clientConnection.ts";
 import type { Effects } from "../../src/core/requests/effects.ts";
-import { defaultConnectionThrottleOptions } from "../../src/core/requests/limits/connectionLimits.ts";
-import { defaultRequestThrottleOptions } from "../../src/core/requests/limits/requestThrottle.ts";
 import type { ServerOptions } from "../../src/core/requests/serverOptions.ts";
 import type { Role } from "../../src/core/requests/serverRole.ts";
 import type { PrepOptions } from "../../src/core/requests/writes/prepContext.ts";
@@ -22,6 +20,7 @@ import { SeededRandom } from "../simulation/random.ts";
 import { nodeHashFunctions } from "../unit/core/auth/testHashFunctions.ts";
 import { CoreClient } from "./coreClient.ts";
 import type { ConnectFields } from "./coreFrames.ts";
+import { defaultAuthSettings, defaultCoreOptions } from "./defaultOptions.ts";
 
 /** A side effect that the core requested, recorded in order. `client` is the ID of a `CoreClient`. */
 export type Effect =
@@ -54,16 +53,7 @@ export interface HarnessOptions extends Partial<
   readonly clock?: Clock;
 }
 
-export const defaultPrepOptions: PrepOptions = {
-  skipAcl: false,
-  enforceQuota: false,
-  extendedTypesEnabled: false,
-  emulate353TTLNodes: false,
-  reconfigEnabled: false,
-  closeSessionTxnEnabled: true,
-  maxTxnBytes: 0xfffff,
-  digestEnabled: true,
-};
+export const defaultPrepOptions: PrepOptions = defaultCoreOptions.prep;
 
 /** Returns the server options related to authentication and access control. */
 export function createAuthOptions(
@@ -99,25 +89,9 @@ export function createServerOptions(options: HarnessOptions): ServerOptions {
     ...overrides
   } = options;
   return {
-    sessionServerId: 1,
-    localSessionsEnabled: false,
-    localSessionsUpgradingEnabled: false,
-    tickTimeMs: 2000,
-    minSessionTimeoutMs: 4000,
-    maxSessionTimeoutMs: 40_000,
-    sessionlessCnxnTimeoutMs: 10_000,
-    maxJuteLength: 2 * 0xfffff,
+    ...defaultCoreOptions,
     maxClientCnxns: 60,
-    maxCnxns: 0,
-    globalOutstandingLimit: 1000,
-    largeRequestThresholdBytes: -1,
-    largeRequestMaxBytes: 100 * 1024 * 1024,
-    requestThrottle: defaultRequestThrottleOptions,
-    connectionThrottle: defaultConnectionThrottleOptions,
-    connectionWeights: null,
-    containerCheckIntervalMs: 60_000,
-    maxContainersPerMinute: 10_000,
-    containerMaxNeverUsedMs: 0,
+    slowRequestMs: Infinity,
     maxOutboundBytes: 1 << 20,
     ...overrides,
     ...createAuthOptions(auth, kerberos),

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { computeRestoredZxid } from "../../src/core/requests/maintenance/loadRestoredState.ts";
 import { DiskStorage } from "../../src/core/storage/diskStorage.ts";
 import { createGzipDeflater, createGzipInflater } from "../../src/server/disk/gzip.ts";
+import { defaultStorageOptions } from "../harness/defaultOptions.ts";
 import { SeededRandom } from "./random.ts";
 import { SimulatedDisk } from "./simulatedDisk.ts";
 import { createTxnBody, ModelSnapshotSource, StorageModel } from "./storageModel.ts";
@@ -25,6 +26,7 @@ async function recoverStorage(
   const model = new StorageModel();
   const storage = new DiskStorage(
     {
+      ...defaultStorageOptions,
       dirs: { snapshots: snapshotDir, logs: snapshotDir },
       maxJuteLength: 1 << 20,
       trustEmptySnapshot: false,

@@ -1,10 +1,12 @@
 import { DiskStorage, type StorageOptions } from "../../src/core/storage/diskStorage.ts";
 import { loadEpochs, writeEpoch } from "../../src/core/storage/epochFiles.ts";
 import { createGzipDeflater, createGzipInflater } from "../../src/server/disk/gzip.ts";
+import { defaultStorageOptions } from "../harness/defaultOptions.ts";
 import type { SimulatedDisk } from "./simulatedDisk.ts";
 import { createTxnBody, keyCount, ModelSnapshotSource, StorageModel } from "./storageModel.ts";
 
 const storageOptions: StorageOptions = {
+  ...defaultStorageOptions,
   dirs: { snapshots: "/data/version-2", logs: "/log/version-2" },
   maxJuteLength: 1 << 20,
   trustEmptySnapshot: false,

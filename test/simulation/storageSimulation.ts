@@ -2,6 +2,7 @@ import { DiskStorage, type StorageOptions } from "../../src/core/storage/diskSto
 import { createGzipDeflater, createGzipInflater } from "../../src/server/disk/gzip.ts";
 import { isCausedBy } from "../../src/util/errorInspection.ts";
 import { ZabraError } from "../../src/util/zabraError.ts";
+import { defaultStorageOptions } from "../harness/defaultOptions.ts";
 import { SeededRandom } from "./random.ts";
 import { createDiskError, SimulatedDisk, type DiskOperation } from "./simulatedDisk.ts";
 import { createTxnBody, keyCount, ModelSnapshotSource, StorageModel } from "./storageModel.ts";
@@ -64,6 +65,7 @@ export class StorageSimulation {
     this.#random = new SeededRandom(seed);
     this.#hasSlowDisk = seed % 2 === 0;
     this.#options = {
+      ...defaultStorageOptions,
       dirs: { snapshots: snapshotDir, logs: this.#random.chance(0.3) ? "/log/version-2" : snapshotDir },
       maxJuteLength: 1 << 20,
       trustEmptySnapshot: false,

@@ -53,24 +53,6 @@ export interface AuthSettings {
   readonly legacyCharsets?: () => readonly JvmCharset[];
 }
 
-/** ZooKeeper's defaults: the ip and digest schemes, no enforced authentication, and no super user. */
-export const defaultAuthSettings: AuthSettings = {
-  skipAcl: false,
-  digestEnabled: true,
-  digestAlg: "SHA1",
-  superDigest: null,
-  x509SuperUser: null,
-  saslSuperUsers: [],
-  letAnySaslUserDoX: null,
-  registeredProviders: [],
-  ensembleAuthNames: null,
-  saslEnabled: false,
-  allowSaslFailedClients: false,
-  sessionRequireClientSASLAuth: false,
-  enforceAuthEnabled: false,
-  enforceAuthSchemes: [],
-};
-
 /**
  * Splits a comma-separated list like Java's String.split, and trims the parts. Trailing empty parts are
  * dropped, so `,` yields no parts, but an empty string yields one empty part. Used for enforce.auth.schemes

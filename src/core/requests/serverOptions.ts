@@ -12,10 +12,7 @@ export interface AuditLog {
   write(line: string, isFailure: boolean): void;
 }
 
-/**
- * Settings for `RequestThrottle`, each documented with its ZooKeeper property name. See
- * `defaultRequestThrottleOptions` for the defaults.
- */
+/** Settings for `RequestThrottle`, each documented with its ZooKeeper property name. */
 export interface RequestThrottleOptions {
   /**
    * request_throttle_max_requests: maximum number of requests in the pipeline. Additional requests are
@@ -42,43 +39,64 @@ export interface RequestThrottleOptions {
   readonly throttledOpWaitTimeMs: number;
 }
 
-/** Options that control how a server handles clients. The I/O layer builds them from the configuration. */
-export interface ServerOptions {
-  /** The high byte of new session IDs: myid, or 1 on a standalone server. */
-  readonly sessionServerId: number;
+/** Tick time and session settings. */
+export interface SessionOptions {
   readonly tickTimeMs: number;
   /** Whether new sessions are local. Has no effect on a standalone server. */
   readonly localSessionsEnabled: boolean;
   readonly localSessionsUpgradingEnabled: boolean;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
-  readonly sessionlessCnxnTimeoutMs: number;
-  /** Maximum length of a buffer or string in a request: jute.maxbuffer plus jute.maxbuffer.extrasize. */
-  readonly maxJuteLength: number;
+}
+
+/** Limits on connections and requests. */
+export interface LimitOptions {
   /** Maximum number of connections from one address; 0 means no limit. */
   readonly maxClientCnxns: number;
   /** Maximum number of connections in total; 0 means no limit. */
   readonly maxCnxns: number;
   readonly globalOutstandingLimit: number;
+  /** Requests above this size count toward `largeRequestMaxBytes`. Disabled if -1. */
   readonly largeRequestThresholdBytes: number;
   readonly largeRequestMaxBytes: number;
-  /** Limits for a single multiRead request. An omitted, zero or negative value means no limit. */
-  readonly multiReadMaxOps?: number;
-  readonly multiReadMaxResponseBytes?: number;
+  /** Limits for a single multiRead request. 0 or less means no limit. */
+  readonly multiReadMaxOps: number;
+  readonly multiReadMaxResponseBytes: number;
+}
+
+/** RequestThrottler and BlueThrottle settings. */
+export interface ThrottleOptions {
   readonly requestThrottle: RequestThrottleOptions;
   readonly connectionThrottle: ConnectionThrottleOptions;
   /** Token costs for the connection throttle. Null if every connection attempt costs one token. */
   readonly connectionWeights: ConnectionWeights | null;
+}
+
+/** ContainerManager settings. */
+export interface ContainerOptions {
   readonly containerCheckIntervalMs: number;
   readonly maxContainersPerMinute: number;
+  /** How long a container that never had a child may exist before it is deleted. 0 means forever. */
   readonly containerMaxNeverUsedMs: number;
+}
+
+/**
+ * Options that control how a server handles clients. The configuration readers return the inherited groups,
+ * which reach the core without a copy of each field. Defaults belong in the declarations of the settings.
+ */
+export interface ServerOptions extends SessionOptions, LimitOptions, ThrottleOptions, ContainerOptions {
+  /** The high byte of new session IDs: myid, or 1 on a standalone server. */
+  readonly sessionServerId: number;
+  readonly sessionlessCnxnTimeoutMs: number;
+  /** Maximum length of a buffer or string in a request: jute.maxbuffer plus jute.maxbuffer.extrasize. */
+  readonly maxJuteLength: number;
   /**
    * Maximum number of unsent bytes buffered for a client that is not reading. The connection is closed if
    * this is exceeded.
    */
   readonly maxOutboundBytes: number;
-  /** Sampling interval, in zxids, for the leader's ACK latency metric. Disabled if omitted or 0. */
-  readonly ackLoggingFrequency?: number;
+  /** Sampling interval, in zxids, for the leader's ACK latency metric. Disabled if 0. */
+  readonly ackLoggingFrequency: number;
   readonly prep: PrepOptions;
   readonly access: AccessControl;
   readonly authEnforcement: AuthEnforcement;
@@ -88,12 +106,12 @@ export interface ServerOptions {
    * If omitted, no requests are logged.
    */
   readonly traceMask?: () => bigint;
-  /** Threshold, in ms, at which a request is logged as slow. Disabled if omitted or Infinity. */
-  readonly slowRequestMs?: number;
-  /** Whether ensemble members check ACLs before passing a write to the leader. Defaults to false. */
-  readonly enableEagerAclCheck?: boolean;
-  /** Whether ensemble members serve every read as if it were preceded by a sync. Defaults to false. */
-  readonly linearizableReads?: boolean;
+  /** Threshold, in ms, at which a request is logged as slow. Disabled if Infinity. */
+  readonly slowRequestMs: number;
+  /** Whether ensemble members check ACLs before passing a write to the leader. */
+  readonly enableEagerAclCheck: boolean;
+  /** Whether ensemble members serve every read as if it were preceded by a sync. */
+  readonly linearizableReads: boolean;
   /**
    * Whether this server is an unlisted observer (one that is not in the ensemble's configuration). It
    * forwards only sync requests and requires local sessions. Defaults to false.

@@ -120,7 +120,7 @@ export class ZooKeeperServer extends CoreContext {
     }
     const writes = this.leaderWrites ?? this.learnerWrites ?? new ReadOnlyWriteHandler(this);
     const isEagerAclCheckEnabled =
-      options.enableEagerAclCheck === true && (role.kind === "leader" || role.kind === "learner");
+      options.enableEagerAclCheck && (role.kind === "leader" || role.kind === "learner");
     const writeHandler = isEagerAclCheckEnabled
       ? new EagerAclWriteHandler(this, readHandler, writes, localSessionHandler)
       : writes;

@@ -9,7 +9,7 @@ import type { RecoveryListener, RecoveryOptions } from "./types.ts";
  */
 export function canStartEmpty(
   dirs: StorageDirs,
-  { dbAutocreate = true, canSyncFromLeader = false, isEmptyStartExpected = false }: RecoveryOptions,
+  { dbAutocreate, canSyncFromLeader = false, isEmptyStartExpected = false }: RecoveryOptions,
   listener: RecoveryListener,
 ): boolean {
   if (dbAutocreate) return true;

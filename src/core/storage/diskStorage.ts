@@ -30,7 +30,7 @@ export interface StorageOptions {
   readonly maxJuteLength: number;
   readonly trustEmptySnapshot: boolean;
   readonly datadirAutocreate: boolean;
-  readonly dbAutocreate?: boolean;
+  readonly dbAutocreate: boolean;
   /** See `RecoveryOptions`. */
   readonly canSyncFromLeader?: boolean;
   readonly isEmptyStartExpected?: boolean;

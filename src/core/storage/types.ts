@@ -7,8 +7,8 @@ export interface RecoveryOptions {
   /** snapshot.trust.empty: logs without a snapshot are applied to an empty tree. */
   readonly trustEmptySnapshot: boolean;
   readonly datadirAutocreate: boolean;
-  /** db.autocreate: empty data directories are treated as a new database. Defaults to true. */
-  readonly dbAutocreate?: boolean;
+  /** db.autocreate: empty data directories are treated as a new database. */
+  readonly dbAutocreate: boolean;
   /**
    * True for an ensemble member. With db.autocreate=false, the member can start with empty data directories
    * and sync from a leader, but must not lead until it has synced. `lastZxid` is then -1, and the member's

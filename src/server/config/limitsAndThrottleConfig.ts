@@ -1,23 +1,13 @@
+import type { LimitOptions, ThrottleOptions } from "../../core/requests/serverOptions.ts";
 import type { Settings } from "./settingsStore.ts";
 import { getDefault, type NameWithDefault } from "./settingsTable.ts";
 
 /** Limits on connections and requests. */
-export interface LimitsConfig {
-  /** Maximum number of connections per client address. 0 means no limit. */
-  readonly maxClientCnxns: number;
-  /** Maximum total number of connections. 0 means no limit. */
-  readonly maxCnxns: number;
-  readonly globalOutstandingLimit: number;
+export interface LimitsConfig extends LimitOptions {
   /** Maximum size of a client frame or a transaction log record. */
   readonly juteMaxBufferBytes: number;
   /** Number of bytes by which a log or snapshot record may exceed `juteMaxBufferBytes`. */
   readonly juteMaxBufferExtraBytes: number;
-  readonly largeRequestMaxBytes: number;
-  /** Requests above this size are considered large. Disabled if -1. */
-  readonly largeRequestThresholdBytes: number;
-  /** Limits for a single multiRead request. 0 or less means no limit. */
-  readonly multiReadMaxOps: number;
-  readonly multiReadMaxResponseBytes: number;
 }
 
 export function buildLimitsConfig(settings: Settings): LimitsConfig {
@@ -66,46 +56,8 @@ function readLargeRequestLimits(
   };
 }
 
-/** Request and connection throttle settings. */
-export interface ThrottleConfig {
-  readonly requests: RequestThrottleConfig;
-  readonly connections: ConnectionThrottleConfig;
-  /** Requests that wait longer than this fail with THROTTLEDOP. Disabled if 0. */
-  readonly throttledOpWaitTimeMs: number;
-}
-
-/** RequestThrottler settings. */
-interface RequestThrottleConfig {
-  /** Maximum number of requests in the pipeline. 0 means no limit. */
-  readonly maxRequests: number;
-  readonly stallTimeMs: number;
-  readonly dropStale: boolean;
-  readonly staleLatencyCheck: boolean;
-  readonly staleConnectionCheck: boolean;
-}
-
-/**
- * BlueThrottle settings. If weights are enabled, tokens and fillCount are already multiplied by the global
- * session weight.
- */
-interface ConnectionThrottleConfig {
-  /** Size of the token bucket, or 0 to disable the throttle. */
-  readonly tokens: number;
-  readonly fillTimeMs: number;
-  readonly fillCount: number;
-  /** Interval at which the drop probability is adjusted, or -1 to disable probabilistic dropping. */
-  readonly freezeTimeMs: number;
-  readonly dropIncrease: number;
-  readonly dropDecrease: number;
-  readonly decreaseRatio: number;
-  readonly weightEnabled: boolean;
-  readonly globalSessionWeight: number;
-  readonly renewSessionWeight: number;
-  readonly localSessionWeight: number;
-}
-
 /** Reads the RequestThrottler and BlueThrottle settings. */
-export function buildThrottleConfig(settings: Settings): ThrottleConfig {
+export function buildThrottleConfig(settings: Settings): ThrottleOptions {
   const requestThrottle = {
     maxRequests: settings.getInt("request_throttle_max_requests"),
     stallTimeMs: settings.getInt("request_throttle_stall_time"),
@@ -116,9 +68,8 @@ export function buildThrottleConfig(settings: Settings): ThrottleConfig {
   // This setting has no effect. It is read only so that --print-config lists it.
   settings.getInt("request_throttler.shutdownTimeout");
   return {
-    requests: requestThrottle,
-    connections: buildConnectionThrottleConfig(settings),
-    throttledOpWaitTimeMs: settings.getInt("throttled_op_wait_time"),
+    ...buildConnectionThrottleConfig(settings),
+    requestThrottle: { ...requestThrottle, throttledOpWaitTimeMs: settings.getInt("throttled_op_wait_time") },
   };
 }
 
@@ -131,27 +82,31 @@ const LOCAL_WEIGHT_KEY = "connection_throttle_local_session_weight";
  * session weight. Non-positive weights fall back to their defaults, and the other weights are raised to at
  * least the local session weight.
  */
-function buildConnectionThrottleConfig(settings: Settings): ConnectionThrottleConfig {
+function buildConnectionThrottleConfig(
+  settings: Settings,
+): Pick<ThrottleOptions, "connectionThrottle" | "connectionWeights"> {
   const weightEnabled = settings.getBoolean("connection_throttle_weight_enabled");
   const localWeight = settings.getInt(LOCAL_WEIGHT_KEY);
   const globalSessionWeight = readSessionWeight(settings, GLOBAL_WEIGHT_KEY, localWeight);
   const tokenMultiplier = weightEnabled ? globalSessionWeight : 1;
-  return {
-    tokens: tokenMultiplier * settings.getInt("connection_throttle_tokens"),
+  const connectionThrottle = {
+    maxTokens: tokenMultiplier * settings.getInt("connection_throttle_tokens"),
     fillTimeMs: settings.getInt("connection_throttle_fill_time"),
     fillCount: tokenMultiplier * settings.getInt("connection_throttle_fill_count"),
     freezeTimeMs: settings.getInt("connection_throttle_freeze_time"),
     dropIncrease: readStrictDouble(settings, "connection_throttle_drop_increase"),
     dropDecrease: readStrictDouble(settings, "connection_throttle_drop_decrease"),
     decreaseRatio: readStrictDouble(settings, "connection_throttle_decrease_ratio"),
-    weightEnabled,
-    globalSessionWeight,
-    renewSessionWeight: readSessionWeight(settings, RENEW_WEIGHT_KEY, localWeight),
-    localSessionWeight:
+  };
+  const weights = {
+    global: globalSessionWeight,
+    renew: readSessionWeight(settings, RENEW_WEIGHT_KEY, localWeight),
+    local:
       localWeight <= 0
         ? settings.replaceInvalidValue(LOCAL_WEIGHT_KEY, getDefault(LOCAL_WEIGHT_KEY), "must be positive")
         : localWeight,
   };
+  return { connectionThrottle, connectionWeights: weightEnabled ? weights : null };
 }
 
 function readSessionWeight(settings: Settings, name: NameWithDefault<"int">, localWeight: number): number {

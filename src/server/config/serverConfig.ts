@@ -1,15 +1,12 @@
+import type { ContainerOptions, ThrottleOptions } from "../../core/requests/serverOptions.ts";
+import type { ZnodeOptions } from "../../core/requests/writes/prepContext.ts";
 import type { AuditConfig } from "../log/auditLog.ts";
 import type { MemoryLimit } from "../runtime/limits/memoryMonitor.ts";
 import { buildAdminConfig, type AdminConfig } from "./adminConfig.ts";
 import { buildAuthConfig, type AuthConfig } from "./authConfig.ts";
 import { buildNetworkConfig, type NetworkConfig } from "./clientPortConfig.ts";
 import type { EnsembleConfig } from "./ensembleConfig.ts";
-import {
-  buildLimitsConfig,
-  buildThrottleConfig,
-  type LimitsConfig,
-  type ThrottleConfig,
-} from "./limitsAndThrottleConfig.ts";
+import { buildLimitsConfig, buildThrottleConfig, type LimitsConfig } from "./limitsAndThrottleConfig.ts";
 import { buildLogConfig, type LogConfig } from "./logConfig.ts";
 import { buildMetricsConfig, type MetricsConfig } from "./metricsConfig.ts";
 import { buildSaslConfig, type SaslConfig } from "./saslAndJaasConfig.ts";
@@ -37,14 +34,14 @@ export interface ServerConfig {
   readonly network: NetworkConfig;
   readonly sessions: SessionsConfig;
   readonly limits: LimitsConfig;
-  readonly throttle: ThrottleConfig;
+  readonly throttle: ThrottleOptions;
   readonly disk: DiskConfig;
-  readonly tree: TreeConfig;
+  readonly tree: ZnodeOptions;
   readonly auth: AuthConfig;
   readonly sasl: SaslConfig;
   readonly tls: ClientTlsConfig;
   readonly fourLetterWords: FourLetterCommandsConfig;
-  readonly containers: ContainersConfig;
+  readonly containers: ContainerOptions;
   readonly jvmPause: JvmPauseConfig;
   readonly audit: AuditConfig;
   readonly log: LogConfig;
@@ -69,14 +66,6 @@ interface ConfigSource {
   readonly effective: ReadonlyMap<SettingName, EffectiveValue>;
 }
 
-/** Data tree feature flags. */
-interface TreeConfig {
-  readonly digestEnabled: boolean;
-  readonly enforceQuota: boolean;
-  readonly extendedTypesEnabled: boolean;
-  readonly emulate353TTLNodes: boolean;
-}
-
 /** Four-letter command settings. */
 interface FourLetterCommandsConfig {
   /** A comma-separated list or `*`. Null if not set, in which case only srvr is allowed. */
@@ -84,14 +73,6 @@ interface FourLetterCommandsConfig {
   /** Returns true if `mntr` is allowed regardless of the whitelist. Set only by `zabra observe`. */
   readonly isMntrAllowed?: () => boolean;
   readonly isReadOnlyModeEnabled: boolean;
-}
-
-/** ContainerManager settings. */
-interface ContainersConfig {
-  readonly checkIntervalMs: number;
-  readonly maxPerMinute: number;
-  /** How long a container that never had a child may exist before it is deleted. 0 means forever. */
-  readonly maxNeverUsedIntervalMs: number;
 }
 
 /** JvmPauseMonitor settings. In Zabra, the monitor measures event loop pauses. */
@@ -150,9 +131,9 @@ export function buildServerConfig(settings: Settings, input: ServerConfigInput):
       isReadOnlyModeEnabled: settings.getBoolean("readonlymode.enabled"),
     },
     containers: {
-      checkIntervalMs: readContainerCheckInterval(settings),
-      maxPerMinute: settings.getInt("znode.container.maxPerMinute"),
-      maxNeverUsedIntervalMs: settings.getLong("znode.container.maxNeverUsedIntervalMs"),
+      containerCheckIntervalMs: readContainerCheckInterval(settings),
+      maxContainersPerMinute: settings.getInt("znode.container.maxPerMinute"),
+      containerMaxNeverUsedMs: settings.getLong("znode.container.maxNeverUsedIntervalMs"),
     },
     jvmPause: {
       enabled: settings.getBoolean("jvm.pause.monitor"),

@@ -1,13 +1,9 @@
+import type { SessionOptions } from "../../core/requests/serverOptions.ts";
 import type { Settings } from "./settingsStore.ts";
 import type { NameOfType } from "./settingsTable.ts";
 
 /** Tick time and session settings. */
-export interface SessionsConfig {
-  readonly tickTimeMs: number;
-  readonly minSessionTimeoutMs: number;
-  readonly maxSessionTimeoutMs: number;
-  readonly localSessionsEnabled: boolean;
-  readonly localSessionsUpgradingEnabled: boolean;
+export interface SessionsConfig extends SessionOptions {
   readonly closeSessionTxnEnabled: boolean;
 }
 

@@ -1,5 +1,9 @@
+import { join } from "node:path";
+import type { ZnodeOptions } from "../../core/requests/writes/prepContext.ts";
+import type { StorageOptions } from "../../core/storage/diskStorage.ts";
 import { resolveLogDir } from "./dataDirResolution.ts";
 import { parseJavaInt } from "./javaNumberParser.ts";
+import type { LimitsConfig } from "./limitsAndThrottleConfig.ts";
 import { formatSuggestion, type Settings } from "./settingsStore.ts";
 import { getDefault, type NameWithDefault } from "./settingsTable.ts";
 
@@ -70,6 +74,43 @@ export function buildDiskConfig(settings: Settings, dataDir: string, isMemoryOnl
     serializeLastProcessedZxid: settings.getBoolean("serializeLastProcessedZxid.enabled"),
     autopurgeSnapRetainCount: readIntAtLeast(settings, "autopurge.snapRetainCount", 3),
     autopurgePurgeIntervalHours: readPurgeIntervalHours(settings),
+  };
+}
+
+/** The parts of the server configuration on which storage depends. */
+interface StorageInput {
+  readonly disk: DiskConfig;
+  readonly limits: LimitsConfig;
+  readonly tree: ZnodeOptions;
+  /** Null for a standalone server. */
+  readonly ensemble: object | null;
+}
+
+/** Builds the `DiskStorage` options. */
+export function buildStorageOptions({
+  disk,
+  limits,
+  tree,
+  ensemble,
+}: StorageInput): Required<StorageOptions> {
+  return {
+    dirs: { snapshots: join(disk.dataDir, "version-2"), logs: join(disk.dataLogDir, "version-2") },
+    maxJuteLength: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
+    trustEmptySnapshot: disk.snapshotTrustEmpty,
+    datadirAutocreate: disk.datadirAutocreate,
+    dbAutocreate: disk.dbAutocreate,
+    canSyncFromLeader: ensemble !== null,
+    isEmptyStartExpected: disk.isAutoScaled === true,
+    preAllocBytes: disk.preAllocSizeBytes,
+    forceSync: disk.forceSync,
+    txnLogSizeLimitBytes: disk.txnLogSizeLimitBytes,
+    snapCount: disk.snapCount,
+    snapSizeLimitBytes: disk.snapSizeLimitBytes,
+    snapshot: {
+      compression: disk.snapshotCompression,
+      includeDigest: tree.digestEnabled,
+      includeLastZxid: disk.serializeLastProcessedZxid,
+    },
   };
 }
 

@@ -1,6 +1,6 @@
 import type { StoreSettings, TlsPrefix, TlsSettings } from "../tls/settings.ts";
 import { describeSetting, type Settings } from "./settingsStore.ts";
-import { getDefault, type SettingName } from "./settingsTable.ts";
+import { getDefault, type NameWithDefault, type SettingName } from "./settingsTable.ts";
 
 /** TLS settings for client connections. */
 export interface ClientTlsConfig {
@@ -73,8 +73,14 @@ export function readTlsSettings(settings: Settings, prefix: "ssl." | "ssl.quorum
     crl: settings.getBoolean(`${prefix}crl`),
     ocsp: settings.getBoolean(`${prefix}ocsp`),
     fipsMode: settings.getBoolean("fips-mode"),
-    handshakeDetectionTimeoutMs: settings.getInt(`${prefix}handshakeDetectionTimeoutMillis`),
+    handshakeDetectionTimeoutMs: readTimeout(settings, `${prefix}handshakeDetectionTimeoutMillis`),
   };
+}
+
+/** Like ZooKeeper, ignores a timeout below 1 ms. */
+function readTimeout(settings: Settings, name: NameWithDefault<"int">): number {
+  const timeoutMs = settings.getInt(name);
+  return timeoutMs < 1 ? getDefault(name) : timeoutMs;
 }
 
 /** The common prefix of the settings of a key store or trust store. */

@@ -1,7 +1,7 @@
-import { join } from "node:path";
 import { DiskStorage, type StorageListener } from "../../core/storage/diskStorage.ts";
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import type { DiskConfig, ServerConfig } from "../config/serverConfig.ts";
+import { buildStorageOptions } from "../config/storageConfig.ts";
 import { DirectoryLock } from "./directoryLock.ts";
 import { createTimedFileSystem, type OpenLogs } from "./fsyncTiming.ts";
 import { createGzipDeflater, createGzipInflater } from "./gzip.ts";
@@ -39,7 +39,7 @@ export async function lockDataDirs(
  * @param fileSystem The file system that contains the directories. Defaults to the real one.
  */
 export function createStorage(
-  { disk, limits, tree, ensemble }: ServerConfig,
+  config: ServerConfig,
   listener: StorageListener,
   onSync: (elapsedMs: number) => void,
   canBlock: () => boolean,
@@ -47,25 +47,7 @@ export function createStorage(
   fileSystem: FileSystem = createBlockingFileSystem(canBlock, (message) => listener.warn(message)),
 ): DiskStorage {
   return new DiskStorage(
-    {
-      dirs: { snapshots: join(disk.dataDir, "version-2"), logs: join(disk.dataLogDir, "version-2") },
-      maxJuteLength: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
-      trustEmptySnapshot: disk.snapshotTrustEmpty,
-      datadirAutocreate: disk.datadirAutocreate,
-      dbAutocreate: disk.dbAutocreate,
-      canSyncFromLeader: ensemble !== null,
-      isEmptyStartExpected: disk.isAutoScaled === true,
-      preAllocBytes: disk.preAllocSizeBytes,
-      forceSync: disk.forceSync,
-      txnLogSizeLimitBytes: disk.txnLogSizeLimitBytes,
-      snapCount: disk.snapCount,
-      snapSizeLimitBytes: disk.snapSizeLimitBytes,
-      snapshot: {
-        compression: disk.snapshotCompression,
-        includeDigest: tree.digestEnabled,
-        includeLastZxid: disk.serializeLastProcessedZxid,
-      },
-    },
+    buildStorageOptions(config),
     {
       fileSystem: createTimedFileSystem(fileSystem, onSync, openLogs),
       random: Math.random,

@@ -250,7 +250,7 @@ export class EnsembleMember
 }
 
 /** Builds the `QuorumPeer` options for this member. Most settings are passed through under the same name. */
-function createPeerOptions({ ensemble, ...options }: MemberOptions): PeerOptions {
+function createPeerOptions({ ensemble, ...options }: MemberOptions): Required<PeerOptions> {
   const { forceSnapshotSync, observerMasterPort, oraclePath } = ensemble;
   return {
     ...options,

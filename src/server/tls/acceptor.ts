@@ -172,7 +172,6 @@ interface HandshakeServer {
 }
 
 const DEFAULT_HANDSHAKE_TIMEOUT_MS = 10_000;
-const DEFAULT_DETECTION_TIMEOUT_MS = 5_000;
 const ENDPOINT_FIELDS = ["remotePort", "remoteAddress", "localPort", "localAddress"] as const;
 
 /**
@@ -205,10 +204,7 @@ export class TlsAcceptor {
     this.#settings = settings;
     this.#clientAuth = server.clientAuth;
     this.#handshakeLimit = outstandingHandshakeLimit;
-    // Like ZooKeeper, ignore a timeout below 1 ms.
-    const { handshakeDetectionTimeoutMs } = settings;
-    this.#detectionTimeoutMs =
-      handshakeDetectionTimeoutMs < 1 ? DEFAULT_DETECTION_TIMEOUT_MS : handshakeDetectionTimeoutMs;
+    this.#detectionTimeoutMs = settings.handshakeDetectionTimeoutMs;
     this.#log = log;
     this.#reverseLookup = options.reverseLookup ?? reverseDnsLookup;
     this.#lookupNames = options.lookupNames;

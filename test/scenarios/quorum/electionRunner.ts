@@ -2,6 +2,7 @@ import { PeerState, type Notification } from "../../../protocol/records/election
 import { FastLeaderElection } from "../../../src/core/zab/election/fastLeaderElection.ts";
 import { noVote } from "../../../src/core/zab/election/votes.ts";
 import { QuorumConfig } from "../../../src/core/zab/quorum/quorumConfig.ts";
+import { defaultEnsembleConfig } from "../../harness/defaultOptions.ts";
 import { formatZxid, parseZxid } from "./learnerRunner.ts";
 
 interface ElectionPeer {
@@ -50,16 +51,21 @@ export class ElectionRunner {
       currentEpoch: BigInt(fields.get("epoch") ?? 0),
     };
     const configs = { committed: this.#config, lastSeen: null };
-    const election = new FastLeaderElection(electionState, configs, {
-      send: (to, notification) => this.#send(sid, to, notification),
-      onDecided: (state, vote) =>
-        this.#output.push(
-          state === PeerState.LEADING ? `${sid} LEADING` : `${sid} ${formatState(state)} ${vote.leader}`,
-        ),
-      adoptConfig: () => undefined,
-      onVoterLooking: () => undefined,
-      onSuspectCandidacy: () => undefined,
-    });
+    const election = new FastLeaderElection(
+      electionState,
+      configs,
+      {
+        send: (to, notification) => this.#send(sid, to, notification),
+        onDecided: (state, vote) =>
+          this.#output.push(
+            state === PeerState.LEADING ? `${sid} LEADING` : `${sid} ${formatState(state)} ${vote.leader}`,
+          ),
+        adoptConfig: () => undefined,
+        onVoterLooking: () => undefined,
+        onSuspectCandidacy: () => undefined,
+      },
+      defaultEnsembleConfig,
+    );
     this.#servers.set(sid, {
       election,
       startElection: () => election.startElection(electionState, configs, this.#nowMs),

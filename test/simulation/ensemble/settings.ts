@@ -1,8 +1,13 @@
-import { defaultConnectionThrottleOptions } from "../../../src/core/requests/limits/connectionLimits.ts";
 import type { PrepOptions } from "../../../src/core/requests/writes/prepContext.ts";
 import type { StorageOptions } from "../../../src/core/storage/diskStorage.ts";
 import type { PeerOptions } from "../../../src/core/zab/peer/options.ts";
 import type { HarnessOptions } from "../../harness/coreHarness.ts";
+import {
+  defaultConnectionThrottleOptions,
+  defaultCoreOptions,
+  defaultEnsembleConfig,
+  defaultStorageOptions,
+} from "../../harness/defaultOptions.ts";
 import { sampleConstants, type ConstantOverrides } from "./constants.ts";
 import { sampleBounds, type Bounds } from "./oracles/bounds.ts";
 import { SettingSampler } from "./settingSampler.ts";
@@ -36,8 +41,8 @@ type SampledPeerOptions = Required<
 >;
 
 /**
- * The configuration shared by all servers in a run. Every core option is required here, so adding an option
- * causes a compile error until this file chooses a value for it.
+ * The configuration shared by all servers in a run. An option that this file does not sample has its declared
+ * default.
  */
 export interface Settings {
   readonly server: SampledServerOptions;
@@ -83,6 +88,7 @@ export function getDefaultSettings(serverCount: number): Settings {
 
 function samplePrepOptions(sampler: SettingSampler, reconfigEnabled: boolean): Required<PrepOptions> {
   return {
+    ...defaultCoreOptions.prep,
     skipAcl: sampler.pickFlag("skipACL", false),
     enforceQuota: sampler.pickFlag("enforceQuota", false),
     extendedTypesEnabled: sampler.pickFlag("extendedTypesEnabled", true),
@@ -103,6 +109,7 @@ function sampleServerOptions(
 ): Omit<SampledServerOptions, "prep"> {
   const traceMask = sampler.pick("traceMask", 0n, 0x3ffn);
   return {
+    ...defaultCoreOptions,
     tickTimeMs,
     maxJuteLength,
     auth: { superDigest, skipAcl },
@@ -122,6 +129,7 @@ function sampleServerOptions(
     multiReadMaxOps: sampler.pick("multiRead.maxOps", 0, 3),
     multiReadMaxResponseBytes: sampler.pick("multiRead.maxResponseBytes", 0, 200),
     requestThrottle: {
+      ...defaultCoreOptions.requestThrottle,
       maxRequests: sampler.pick("request_throttle_max_requests", 0, 1, 3, 20),
       stallTimeMs: sampler.pick("request_throttle_stall_time", 100, 0, 5),
       dropStale: sampler.pickFlag("request_throttle_drop_stale", true),
@@ -162,6 +170,7 @@ function samplePeerOptions(
   const initLimit = sampler.pick("initLimit", 10, 5, 20);
   const maxConcurrentSyncs = sampler.pick("leader.maxConcurrentSyncs", 10, 1);
   return {
+    ...defaultEnsembleConfig,
     tickTimeMs,
     maxJuteLength,
     reconfigEnabled,
@@ -190,6 +199,7 @@ function sampleStorageOptions(sampler: SettingSampler, digestEnabled: boolean): 
   const snapshotDir = "/data/version-2";
   const dbAutocreate = sampler.pickFlag("db.autocreate", true);
   return {
+    ...defaultStorageOptions,
     dirs: { snapshots: snapshotDir, logs: sampler.pickMode("dataLogDir") ? "/logs/version-2" : snapshotDir },
     maxJuteLength,
     trustEmptySnapshot: sampler.pickFlag("snapshot.trust.empty", false),

@@ -101,10 +101,7 @@ export class ConnectionLimits {
   }
 }
 
-/**
- * Settings for `ConnectionThrottle`, each documented with its ZooKeeper property name. See
- * `defaultConnectionThrottleOptions` for the defaults.
- */
+/** Settings for `ConnectionThrottle`, each documented with its ZooKeeper property name. */
 export interface ConnectionThrottleOptions {
   /** connection_throttle_tokens: size of the token bucket. 0 disables the throttle. */
   readonly maxTokens: number;
@@ -133,17 +130,6 @@ export interface ConnectionThrottleOptions {
    */
   readonly decreaseRatio: number;
 }
-
-/** ZooKeeper's defaults, which disable the throttle. */
-export const defaultConnectionThrottleOptions: ConnectionThrottleOptions = {
-  maxTokens: 0,
-  fillTimeMs: 1,
-  fillCount: 1,
-  freezeTimeMs: -1,
-  dropIncrease: 0.02,
-  dropDecrease: 0.002,
-  decreaseRatio: 0,
-};
 
 /**
  * Decides whether to accept a ConnectRequest (BlueThrottle, based on the BLUE queue management algorithm).
@@ -220,9 +206,6 @@ export interface ConnectionWeights {
   readonly local: number;
   readonly renew: number;
 }
-
-/** ZooKeeper's defaults. */
-export const defaultConnectionWeights: ConnectionWeights = { global: 3, local: 1, renew: 2 };
 
 /**
  * Returns the token cost of a connect request: 1 if `weights` is null, otherwise the weight for its type. A

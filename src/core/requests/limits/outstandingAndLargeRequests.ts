@@ -88,9 +88,6 @@ export class OutstandingRequests {
   }
 }
 
-/** Default value of largeRequestMaxBytes. */
-export const defaultLargeRequestMaxBytes = 100 * 1024 * 1024;
-
 /**
  * Limits the total size of in-flight large requests (largeRequestThreshold, largeRequestMaxBytes). Rejecting
  * a request closes its connection (ZooKeeperServer.checkRequestSize*). The limit is checked against the frame
@@ -102,13 +99,10 @@ export class LargeRequestLimiter {
   readonly #maxBytes: number;
   #reservedBytes = 0;
 
-  /**
-   * A `thresholdBytes` below 1 disables the limit (ZooKeeper's default is -1). A `maxBytes` below 1 selects
-   * `defaultLargeRequestMaxBytes`.
-   */
+  /** A `thresholdBytes` below 1 disables the limit. */
   constructor(thresholdBytes: number, maxBytes: number) {
     this.#thresholdBytes = thresholdBytes < 1 ? -1 : thresholdBytes;
-    this.#maxBytes = maxBytes < 1 ? defaultLargeRequestMaxBytes : maxBytes;
+    this.#maxBytes = maxBytes;
   }
 
   /** Total size of the in-flight large requests, in bytes. */

@@ -5,16 +5,6 @@ import type { ConnectionManager } from "../clients/connectionManager.ts";
 import type { RequestThrottleOptions } from "../serverOptions.ts";
 import type { ServerState } from "../serverState.ts";
 
-/** ZooKeeper's defaults, which impose no limit. */
-export const defaultRequestThrottleOptions: RequestThrottleOptions = {
-  maxRequests: 0,
-  stallTimeMs: 100,
-  dropStale: true,
-  staleConnectionCheck: true,
-  staleLatencyCheck: false,
-  throttledOpWaitTimeMs: 0,
-};
-
 /** The request fields used by the throttle. Times are monotonic, in ms. */
 export interface ThrottledRequest {
   /** The request's opcode. */

@@ -23,7 +23,7 @@ export class LinearizableReads {
     this.#server = server;
     this.#readHandler = readHandler;
     this.#readBarrier = readBarrier;
-    this.#isEnabledForReads = server.options.linearizableReads === true;
+    this.#isEnabledForReads = server.options.linearizableReads;
   }
 
   /**

@@ -88,7 +88,7 @@ export class RequestRecorder {
     this.#commitMetrics = isEnsembleMember
       ? new CommitMetrics(metrics, clock, pendingRequests, this.counts)
       : null;
-    const { ackLoggingFrequency = 0 } = options;
+    const { ackLoggingFrequency } = options;
     this.#ackSampler =
       role.kind === "leader"
         ? new AckLatencySampler(metrics, clock, ackLoggingFrequency, lastProcessedZxid)

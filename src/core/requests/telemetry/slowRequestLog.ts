@@ -42,7 +42,7 @@ export class SlowRequestLog {
 
   constructor(state: ServerState) {
     this.#state = state;
-    this.thresholdMs = state.options.slowRequestMs ?? Infinity;
+    this.thresholdMs = state.options.slowRequestMs;
   }
 
   /** Records that all transactions up to `zxid` are on this server's disk. */

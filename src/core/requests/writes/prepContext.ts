@@ -7,22 +7,26 @@ import type { EnsembleState } from "../../zab/quorum/quorumConfig.ts";
 import { OutstandingChanges } from "./outstandingChanges.ts";
 import type { PreparedOp } from "./txnOp.ts";
 
+/** Settings that enable features of the data tree. */
+export interface ZnodeOptions {
+  readonly digestEnabled: boolean;
+  readonly enforceQuota: boolean;
+  readonly extendedTypesEnabled: boolean;
+  readonly emulate353TTLNodes: boolean;
+}
+
 /**
  * Settings that control which writes are allowed. All except reconfigEnabled must be the same on every
  * ensemble member.
  */
-export interface PrepOptions {
+export interface PrepOptions extends ZnodeOptions {
   readonly skipAcl: boolean;
-  readonly enforceQuota: boolean;
-  readonly extendedTypesEnabled: boolean;
-  readonly emulate353TTLNodes: boolean;
   readonly reconfigEnabled: boolean;
-  /** multiAddress.enabled: whether a server can have multiple quorum addresses. Defaults to false. */
-  readonly multiAddressEnabled?: boolean;
+  /** multiAddress.enabled: whether a server can have multiple quorum addresses. */
+  readonly multiAddressEnabled: boolean;
   readonly closeSessionTxnEnabled: boolean;
   /** jute.maxbuffer: the maximum transaction size that every member can decode, log, and send. */
   readonly maxTxnBytes: number;
-  readonly digestEnabled: boolean;
 }
 
 /**

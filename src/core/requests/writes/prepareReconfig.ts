@@ -43,7 +43,7 @@ export function prepareReconfig(
   // cannot start.
   if ([...newConfig.servers.values()].some(hasPortConflict)) return ErrorCode.BADARGUMENTS;
   const hasMultipleAddresses = [...newConfig.servers.values()].some(({ addresses }) => addresses.length > 1);
-  if (hasMultipleAddresses && settings.multiAddressEnabled !== true) return ErrorCode.BADARGUMENTS;
+  if (hasMultipleAddresses && !settings.multiAddressEnabled) return ErrorCode.BADARGUMENTS;
   if (!ensemble.hasSyncedQuorum(newConfig)) return ErrorCode.NEWCONFIGNOQUORUM;
   const node = context.changes.find(configPath);
   if (node === null) return ErrorCode.NONODE;

@@ -102,7 +102,7 @@ class ResendBackoff {
  */
 export class FastLeaderElection {
   readonly #listener: ElectionListener;
-  readonly #options: ElectionOptions;
+  readonly #options: Required<ElectionOptions>;
   #electionState: ElectionState;
   #configs: ElectionConfigs;
   #state: PeerState = PeerState.LOOKING;
@@ -151,7 +151,7 @@ export class FastLeaderElection {
     electionState: ElectionState,
     configs: ElectionConfigs,
     listener: ElectionListener,
-    options: Partial<ElectionOptions> = {},
+    options: ElectionOptions,
   ) {
     this.#electionState = electionState;
     this.#configs = configs;

@@ -142,7 +142,7 @@ export interface ElectionOptions {
   /**
    * How long to wait for a better proposal after reaching a quorum, in ms (FastLeaderElection.finalizeWait).
    */
-  readonly finalizeWaitMs: number;
+  readonly finalizeWaitMs?: number;
   /**
    * Initial idle time after which votes are resent, in ms. It doubles with each resend
    * (fastleader.minNotificationInterval).
@@ -151,15 +151,13 @@ export interface ElectionOptions {
   /** Maximum idle time before votes are resent, in ms (fastleader.maxNotificationInterval). */
   readonly maxNotificationIntervalMs: number;
   /** How long a server with a possibly corrupt tree waits for another candidate, in ms. */
-  readonly deferralTimeoutMs: number;
+  readonly deferralTimeoutMs?: number;
   /** True if newer configurations from other servers are adopted. */
-  readonly reconfigEnabled: boolean;
+  readonly reconfigEnabled?: boolean;
 }
 
-export const defaultElectionOptions: ElectionOptions = {
+export const defaultElectionOptions = {
   finalizeWaitMs: 200,
-  minNotificationIntervalMs: 200,
-  maxNotificationIntervalMs: 60_000,
   deferralTimeoutMs: 20_000,
   reconfigEnabled: false,
 };

@@ -33,10 +33,9 @@ export interface LearnerMasterOptions {
   readonly maxOutboundBytes: number;
   /**
    * Maximum number of concurrent syncs of each kind (zookeeper.leader.maxConcurrentSnapSyncs and
-   * maxConcurrentDiffSyncs). Observers above the limit are rejected. Defaults to 10 for SNAP and 100 for
-   * DIFF.
+   * maxConcurrentDiffSyncs). Observers above the limit are rejected.
    */
-  readonly maxConcurrentSyncs?: Readonly<Record<SyncKind, number>> | undefined;
+  readonly maxConcurrentSyncs: Readonly<Record<SyncKind, number>>;
   /** The server's metrics, which persist across elections. If omitted, no metrics are recorded. */
   readonly metrics?: ServerMetrics | undefined;
 }

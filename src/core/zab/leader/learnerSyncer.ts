@@ -331,9 +331,6 @@ export class LearnerSyncer {
   }
 }
 
-/** Default values of zookeeper.leader.maxConcurrentSnapSyncs and maxConcurrentDiffSyncs. */
-const defaultMaxConcurrentSyncs = { SNAP: 10, DIFF: 100 };
-
 /**
  * Tracks concurrent learner syncs and rejects observers above the limit. A sync lasts from its first packet
  * until the learner acknowledges NEWLEADER. The `mntr` metrics are updated at the same points as in ZooKeeper
@@ -345,10 +342,7 @@ export class LearnerSyncThrottler {
   readonly #counts: Record<SyncKind, number> = { SNAP: 0, DIFF: 0 };
 
   /** @param metrics If omitted, no metrics are recorded for `mntr`. */
-  constructor(
-    limitByKind: Readonly<Record<SyncKind, number>> = defaultMaxConcurrentSyncs,
-    metrics?: ServerMetrics,
-  ) {
+  constructor(limitByKind: Readonly<Record<SyncKind, number>>, metrics?: ServerMetrics) {
     this.#limitByKind = limitByKind;
     this.#metrics = metrics;
   }

@@ -285,10 +285,9 @@ export interface LearnerTimeouts {
   /** Read timeout on the leader connection until synchronization begins. Defaults to initLimit. */
   readonly discoveryLimit?: number | undefined;
   /**
-   * Maximum delay between connection attempts, in ms (zookeeper.leaderConnectDelayDuringRetryMs). Defaults to
-   * 100.
+   * Maximum delay between connection attempts, in ms (zookeeper.leaderConnectDelayDuringRetryMs).
    */
-  readonly connectDelayMs?: number | undefined;
+  readonly connectDelayMs: number;
 }
 
 /**
@@ -450,7 +449,7 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   onConnectionLost(reason: string): void {
     if (this.#isStopped) return;
     if (!this.#isConnected && this.#dialAttempts < maxDialAttempts) {
-      const { connectDelayMs = 100 } = this.#timeouts;
+      const { connectDelayMs } = this.#timeouts;
       const nextDialMs =
         this.#nowMs() + (dialBackoffFactors.at(this.#dialAttempts - 1) ?? 1) * connectDelayMs;
       if (nextDialMs < this.#getLeaderDeadlineMs()) {

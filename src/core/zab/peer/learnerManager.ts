@@ -171,7 +171,7 @@ export class LearnerManager {
    * that quorum. If this server knows that it is needed, it connects directly to the leader.
    */
   #findMaster(leaderSid: bigint): MasterSelection {
-    const { sid, hasObserverMasters = false, observerReconnectDelayMs = 0 } = this.#deps.options;
+    const { sid, hasObserverMasters, observerReconnectDelayMs } = this.#deps.options;
     const { isParticipant, committed, lastSeen } = this.#deps.config;
     if (isParticipant) return { sid: leaderSid, port: "quorum", delayMs: 0 };
     const delayMs = Math.floor(this.#random() * observerReconnectDelayMs);

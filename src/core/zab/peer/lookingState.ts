@@ -117,7 +117,7 @@ export class LookingState {
 
   constructor(deps: LookingStateDeps, random: () => number, listener: LookingStateListener) {
     const { options, config, history, io, clock } = deps;
-    const { reconfigEnabled, initLimit, tickTimeMs, readOnlyModeEnabled = false } = options;
+    const { reconfigEnabled, initLimit, tickTimeMs, readOnlyModeEnabled } = options;
     this.#deps = deps;
     this.#random = random;
     this.#listener = listener;

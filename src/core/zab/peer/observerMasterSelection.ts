@@ -76,7 +76,7 @@ export class ObserverMasterRole {
   start(server: ZooKeeperServer, epoch: number, learner: Learner): void {
     const { sid, tickTimeMs, initLimit, syncLimit, forceSnapshot, maxOutboundBytes } = this.#options;
     const { maxConcurrentSyncs, metrics } = this.#options;
-    if (this.#options.hasObserverMasters !== true) return;
+    if (!this.#options.hasObserverMasters) return;
     assert(this.#master === null, "observer master is already running");
     const { data } = this.#history;
     const { learners } = this.#io;

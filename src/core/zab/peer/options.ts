@@ -21,13 +21,13 @@ export interface PeerOptions {
   readonly initLimit: number;
   readonly syncLimit: number;
   /** Connection timeout and retry delay for connecting to the leader. See `LearnerTimeouts`. */
-  readonly connectLimit?: number;
-  readonly connectDelayMs?: number;
-  readonly election: Partial<ElectionOptions>;
+  readonly connectLimit: number;
+  readonly connectDelayMs: number;
+  readonly election: ElectionOptions;
   /** Whether to always sync learners with a snapshot (zookeeper.forceSnapshotSync). */
   readonly forceSnapshot: boolean;
   readonly maxOutboundBytes: number;
-  readonly maxConcurrentSyncs?: LearnerMasterOptions["maxConcurrentSyncs"];
+  readonly maxConcurrentSyncs: LearnerMasterOptions["maxConcurrentSyncs"];
   readonly metrics?: LearnerMasterOptions["metrics"];
   readonly maxJuteLength: number;
   /**
@@ -37,26 +37,22 @@ export interface PeerOptions {
   readonly observerDelayMs: number;
   /**
    * Maximum time, in ms, that an observer waits before connecting (zookeeper.observer.reconnectDelayMs).
-   * Defaults to 0.
    */
-  readonly observerReconnectDelayMs?: number;
+  readonly observerReconnectDelayMs: number;
   /**
    * Overrides how long a new leader waits for followers to connect (leader.maxTimeToWaitForEpoch). Ignored if
    * negative.
    */
-  readonly maxTimeToWaitForEpochMs?: number;
-  /**
-   * Whether followers accept observers and observers sync from followers (observerMasterPort). Defaults to
-   * false.
-   */
-  readonly hasObserverMasters?: boolean;
+  readonly maxTimeToWaitForEpochMs: number;
+  /** Whether followers accept observers and observers sync from followers (observerMasterPort). */
+  readonly hasObserverMasters: boolean;
   /**
    * Returns whether this server may form a quorum on its own when the other of two voters has failed
    * (oraclePath). Null or omitted if there is no oracle.
    */
   readonly queryOracle?: (() => boolean) | null;
-  /** Whether to serve reads while there is no leader (readonlymode.enabled). Defaults to false. */
-  readonly readOnlyModeEnabled?: boolean;
+  /** Whether to serve reads while there is no leader (readonlymode.enabled). */
+  readonly readOnlyModeEnabled: boolean;
 }
 
 /**
@@ -66,7 +62,7 @@ export interface PeerOptions {
 const minConnectWaitTicks = 2;
 
 /** Returns the minimum time, in ms, that a leader waits for followers to connect. */
-export function getMinConnectWaitMs({ tickTimeMs, maxTimeToWaitForEpochMs = -1 }: PeerOptions): number {
+export function getMinConnectWaitMs({ tickTimeMs, maxTimeToWaitForEpochMs }: PeerOptions): number {
   // DIFFERS: if leader.maxTimeToWaitForEpoch is not set, ZooKeeper waits for initLimit, even if the followers
   // have started a new election.
   return maxTimeToWaitForEpochMs < 0 ? minConnectWaitTicks * tickTimeMs : maxTimeToWaitForEpochMs;

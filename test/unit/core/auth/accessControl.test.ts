@@ -3,7 +3,8 @@ import { Perms } from "../../../../protocol/flags.ts";
 import type { ACL } from "../../../../protocol/records/client.ts";
 import { AccessControl } from "../../../../src/core/auth/accessControl.ts";
 import { mergeAuthIds, type AuthId } from "../../../../src/core/auth/authId.ts";
-import { defaultAuthSettings, type AuthSettings } from "../../../../src/core/auth/settings.ts";
+import type { AuthSettings } from "../../../../src/core/auth/settings.ts";
+import { defaultAuthSettings } from "../../../harness/defaultOptions.ts";
 import { nodeHashFunctions } from "./testHashFunctions.ts";
 
 const getProviderClassName = (name: string): string =>

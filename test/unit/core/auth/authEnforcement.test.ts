@@ -1,11 +1,8 @@
 import { expect } from "chai";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { AuthEnforcement } from "../../../../src/core/auth/authEnforcement.ts";
-import {
-  defaultAuthSettings,
-  splitCommaList,
-  type AuthSettings,
-} from "../../../../src/core/auth/settings.ts";
+import { splitCommaList, type AuthSettings } from "../../../../src/core/auth/settings.ts";
+import { defaultAuthSettings } from "../../../harness/defaultOptions.ts";
 
 const hasProvider = (scheme: string): boolean => ["ip", "digest", "sasl"].includes(scheme);
 const createEnforcer = (settings: Partial<AuthSettings>): AuthEnforcement =>

@@ -87,6 +87,7 @@ describe("recovery from a data directory written by ZooKeeper", () => {
             maxJuteLength: 4_000_000,
             trustEmptySnapshot: dataSet.endsWith("trusted"),
             datadirAutocreate: true,
+            dbAutocreate: true,
           },
           loader,
           loader,

@@ -3,10 +3,10 @@ import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { CreateMode } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { generateSessionPassword } from "../../../../src/core/jvm/sessionPassword.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import { CxidGenerator } from "../../../../src/core/requests/pipeline/learnerWriteHandler.ts";
 import { createErrorOp, type TxnOp } from "../../../../src/core/requests/writes/txnOp.ts";
 import { openAcl, type CoreClient } from "../../../harness/coreClient.ts";
+import { defaultRequestThrottleOptions } from "../../../harness/defaultOptions.ts";
 import { LearnerHarness } from "../../../harness/learnerHarness.ts";
 
 const data = new Uint8Array(0);

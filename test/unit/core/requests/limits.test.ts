@@ -1,10 +1,12 @@
 import { expect } from "chai";
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { OpCode, opCodeName } from "../../../../protocol/opcodes.ts";
-import { defaultConnectionThrottleOptions } from "../../../../src/core/requests/limits/connectionLimits.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import { openAcl } from "../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../harness/coreHarness.ts";
+import {
+  defaultConnectionThrottleOptions,
+  defaultRequestThrottleOptions,
+} from "../../../harness/defaultOptions.ts";
 
 const createRequest = (path: string, data: Uint8Array | null = null) => ({
   path,

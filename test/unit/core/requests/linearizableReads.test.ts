@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import type { Role } from "../../../../src/core/requests/serverRole.ts";
 import type { TxnOp } from "../../../../src/core/requests/writes/txnOp.ts";
 import { openAcl, type CoreClient } from "../../../harness/coreClient.ts";
 import { CoreHarness, type HarnessOptions } from "../../../harness/coreHarness.ts";
+import { defaultRequestThrottleOptions } from "../../../harness/defaultOptions.ts";
 import { createLeaderRole } from "../../../harness/leaderRole.ts";
 
 const data = new Uint8Array(0);

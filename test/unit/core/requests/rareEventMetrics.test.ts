@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { ServerMetrics } from "../../../../src/core/metrics/serverMetrics.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import { maxRemovalBatch, WatcherMode } from "../../../../src/core/requests/watches/watchManager.ts";
 import { LearnerHandler } from "../../../../src/core/zab/leader/learnerHandler.ts";
 import { LearnerSyncThrottler } from "../../../../src/core/zab/leader/learnerSyncer.ts";
 import { CoreHarness } from "../../../harness/coreHarness.ts";
+import { defaultEnsembleConfig, defaultRequestThrottleOptions } from "../../../harness/defaultOptions.ts";
 import { LeaderFixture, tickTimeMs } from "../zab/leader/leaderFixture.ts";
 
 /** Tests metrics that change only in rare cases. See test/ensemble/metrics.test.ts for the other metrics. */
@@ -51,7 +51,7 @@ describe("ServerMetrics for rare events", () => {
 
   it("counts SNAP and DIFF synchronizations separately", () => {
     const metrics = new ServerMetrics(() => 0);
-    const throttler = new LearnerSyncThrottler(undefined, metrics);
+    const throttler = new LearnerSyncThrottler(defaultEnsembleConfig.maxConcurrentSyncs, metrics);
     const [snapLearner, diffLearner] = [new LearnerHandler("a:1", 0), new LearnerHandler("b:1", 0)];
     throttler.tryAcquire(snapLearner, "SNAP");
     throttler.tryAcquire(diffLearner, "DIFF");

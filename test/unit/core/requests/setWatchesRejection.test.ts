@@ -3,9 +3,9 @@ import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { Xid } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { MemoryLevel } from "../../../../src/core/requests/limits/lowMemory.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import { openAcl, type CoreClient } from "../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../harness/coreHarness.ts";
+import { defaultRequestThrottleOptions } from "../../../harness/defaultOptions.ts";
 
 /** Paths with a total size of more than 64 KiB. */
 const largePathList = Array.from({ length: 1000 }, (_, i) => `/${"x".repeat(80)}/${i}`);

@@ -2,9 +2,9 @@ import { expect } from "chai";
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
 import { AddWatchMode } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { defaultRequestThrottleOptions } from "../../../../src/core/requests/limits/requestThrottle.ts";
 import { openAcl, type CoreClient } from "../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../harness/coreHarness.ts";
+import { defaultRequestThrottleOptions } from "../../../harness/defaultOptions.ts";
 
 /** The expected srvr, cons and mntr values were recorded from ZooKeeper 3.9.5 for the same requests. */
 describe("statistics", () => {

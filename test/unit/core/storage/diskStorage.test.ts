@@ -5,6 +5,7 @@ import { MemoryStorage } from "../../../../src/core/storage/memoryStorage.ts";
 import { SnapshotTrigger } from "../../../../src/core/storage/snapCountTrigger.ts";
 import { createGzipDeflater, createGzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { appendTxn } from "../../../harness/appendTxn.ts";
+import { defaultStorageOptions } from "../../../harness/defaultOptions.ts";
 import { SeededRandom } from "../../../simulation/random.ts";
 import { createDiskError, SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
 import { createTxnBody, ModelSnapshotSource, StorageModel } from "../../../simulation/storageModel.ts";
@@ -12,6 +13,7 @@ import { createTxnBody, ModelSnapshotSource, StorageModel } from "../../../simul
 const dataDir = "/data/version-2";
 
 const options: StorageOptions = {
+  ...defaultStorageOptions,
   dirs: { snapshots: dataDir, logs: dataDir },
   maxJuteLength: 1 << 20,
   trustEmptySnapshot: false,

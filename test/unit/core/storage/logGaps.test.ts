@@ -10,6 +10,7 @@ import { purgeDataDirs } from "../../../../src/core/storage/purge.ts";
 import { truncateAfter } from "../../../../src/core/storage/truncation.ts";
 import { createGzipDeflater, createGzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
+import { defaultStorageOptions } from "../../../harness/defaultOptions.ts";
 import { SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
 import { createTxnBody, ModelSnapshotSource, StorageModel } from "../../../simulation/storageModel.ts";
 
@@ -24,6 +25,7 @@ const noop = (): void => undefined;
 function openStorage(disk: SimulatedDisk): DiskStorage {
   return new DiskStorage(
     {
+      ...defaultStorageOptions,
       dirs: { snapshots: directory, logs: directory },
       maxJuteLength: 1 << 20,
       trustEmptySnapshot: false,

@@ -13,6 +13,7 @@ import { PeerData } from "../../../../src/core/zab/peer/peerData.ts";
 import { PeerDisk } from "../../../../src/core/zab/peer/peerDisk.ts";
 import { fileSystem as realDisk } from "../../../../src/server/disk/diskBackend.ts";
 import { createGzipDeflater, createGzipInflater } from "../../../../src/server/disk/gzip.ts";
+import { defaultStorageOptions } from "../../../harness/defaultOptions.ts";
 import { sampleCases } from "../../../harness/sampling.ts";
 import { createTxnBody, ModelSnapshotSource, StorageModel } from "../../../simulation/storageModel.ts";
 
@@ -55,6 +56,7 @@ describe("repair of corrupt files", () => {
     const versionDir = join(dataDir, "version-2");
     return new DiskStorage(
       {
+        ...defaultStorageOptions,
         dirs: { snapshots: versionDir, logs: versionDir },
         maxJuteLength: 1 << 20,
         trustEmptySnapshot: false,

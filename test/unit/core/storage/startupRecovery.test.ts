@@ -24,11 +24,13 @@ import { nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
 import { appendTxn } from "../../../harness/appendTxn.ts";
 import { createInvalidBackups, loadValidBackups } from "../../../harness/backupFixtures.ts";
+import { defaultStorageOptions } from "../../../harness/defaultOptions.ts";
 import { withGoldenCopy } from "../../../harness/goldenDisk.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 import { RecordingSink } from "../../../harness/recordingSink.ts";
 
 const options: RecoveryOptions = {
+  ...defaultStorageOptions,
   maxJuteLength: 2 * 0xfffff,
   trustEmptySnapshot: false,
   datadirAutocreate: true,

@@ -20,6 +20,7 @@ import type { LearnerHandler } from "../../../../src/core/zab/leader/learnerHand
 import { ObserverMaster, type ObserverMasterDeps } from "../../../../src/core/zab/observerMaster.ts";
 import { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";
 import type { SyncSourceHistory } from "../../../../src/core/zab/roleInterfaces.ts";
+import { defaultEnsembleConfig } from "../../../harness/defaultOptions.ts";
 
 const epoch = 3;
 const toZxid = (counter: number): bigint => makeZxid(epoch, counter);
@@ -72,6 +73,7 @@ class ObserverMasterFixture {
     };
     this.master = new ObserverMaster(
       {
+        ...defaultEnsembleConfig,
         sid: 1n,
         epoch,
         committedLog: this.#committedLog,

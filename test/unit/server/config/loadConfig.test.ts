@@ -128,6 +128,12 @@ describe("loadConfig", () => {
       ],
       ["jute.maxbuffer.extrasize=1", (config) => config.limits.juteMaxBufferExtraBytes, 1024],
       ["largeRequestThreshold=0", (config) => config.limits.largeRequestThresholdBytes, -1],
+      ["largeRequestMaxBytes=0", (config) => config.limits.largeRequestMaxBytes, 100 * 1024 * 1024],
+      [
+        "connection_throttle_weight_enabled=true",
+        (config) => config.throttle.connectionWeights,
+        { global: 3, local: 1, renew: 2 },
+      ],
       ["maxCnxns=-5", (config) => config.limits.maxCnxns, 0],
       ["4lw.commands.whitelist=ruok, srvr", (config) => config.fourLetterWords.whitelist, "ruok, srvr"],
       ["", (config) => config.fourLetterWords.whitelist, null],
@@ -136,17 +142,16 @@ describe("loadConfig", () => {
       ["secureClientPort=1", (config) => [...config.auth.schemes], ["ip", "digest", "x509"]],
       [
         "connection_throttle_tokens=5\nconnection_throttle_weight_enabled=true",
-        (config) => [config.throttle.connections.tokens, config.throttle.connections.fillCount],
+        (config) => [
+          config.throttle.connectionThrottle.maxTokens,
+          config.throttle.connectionThrottle.fillCount,
+        ],
         [15, 3],
       ],
       [
-        "connection_throttle_local_session_weight=9",
-        ({ throttle: { connections: config } }) => [
-          config.globalSessionWeight,
-          config.renewSessionWeight,
-          config.localSessionWeight,
-        ],
-        [9, 9, 9],
+        "connection_throttle_local_session_weight=9\nconnection_throttle_weight_enabled=true",
+        (config) => config.throttle.connectionWeights,
+        { global: 9, renew: 9, local: 9 },
       ],
       ["jvm.pause.monitor=true", (config) => config.jvmPause.enabled, true],
       [
@@ -158,6 +163,11 @@ describe("loadConfig", () => {
         "ssl.handshakeDetectionTimeoutMillis=9",
         (config) => config.tls.settings.handshakeDetectionTimeoutMs,
         9,
+      ],
+      [
+        "ssl.handshakeDetectionTimeoutMillis=0",
+        (config) => config.tls.settings.handshakeDetectionTimeoutMs,
+        5000,
       ],
       ["ssl.crl=false", (config) => config.tls.settings.crl, false],
       ["secureClientPort=1\nssl.crl=true", (config) => config.tls.settings.crl, true],
@@ -382,7 +392,7 @@ describe("loadConfig", () => {
       );
       expect(config.limits.juteMaxBufferBytes).to.equal(100);
       expect(config.fourLetterWords.isReadOnlyModeEnabled).to.equal(true);
-      expect(config.containers.checkIntervalMs).to.equal(7);
+      expect(config.containers.containerCheckIntervalMs).to.equal(7);
       expect(notices.map(({ level }) => level)).to.deep.equal(["info", "info", "info"]);
       expect(notices[0].text).to.match(
         /Zabra accepts jute.maxbuffer, .* only the JVM option -Djute.maxbuffer=100/,
@@ -395,16 +405,19 @@ describe("loadConfig", () => {
 
     it("accepts documented names that ZooKeeper ignores, but prefers the names that it reads", () => {
       const { config, notices } = load("connectionMaxTokens=7\nthrottledOpWaitTime=8");
-      expect([config.throttle.connections.tokens, config.throttle.throttledOpWaitTimeMs]).to.deep.equal([
-        7, 8,
-      ]);
+      expect([
+        config.throttle.connectionThrottle.maxTokens,
+        config.throttle.requestThrottle.throttledOpWaitTimeMs,
+      ]).to.deep.equal([7, 8]);
       expect(notices[0]).to.deep.include({ level: "info" });
       expect(notices[0].text).to.match(/Zabra accepts connectionMaxTokens, .* connection_throttle_tokens/);
       expect(
-        load("connectionMaxTokens=7\nconnection_throttle_tokens=9").config.throttle.connections.tokens,
+        load("connectionMaxTokens=7\nconnection_throttle_tokens=9").config.throttle.connectionThrottle
+          .maxTokens,
       ).to.equal(9);
       expect(
-        load("", { defines: ["-Dzookeeper.requestThrottleLimit=4"] }).config.throttle.requests.maxRequests,
+        load("", { defines: ["-Dzookeeper.requestThrottleLimit=4"] }).config.throttle.requestThrottle
+          .maxRequests,
       ).to.equal(4);
     });
 

@@ -14,6 +14,7 @@ import { ElectionConnections } from "../../../../src/server/peers/electionConnec
 import { PeerTransport, type DialTarget } from "../../../../src/server/peers/transport.ts";
 import { UnidentifiedConnections } from "../../../../src/server/peers/unidentifiedConnections.ts";
 import { DescriptorReserve } from "../../../../src/server/runtime/limits/fileDescriptors.ts";
+import { defaultEnsembleConfig } from "../../../harness/defaultOptions.ts";
 import { createRecordingLogger } from "../../../harness/recordingLogger.ts";
 import { createMajorityConfig } from "../../core/zab/election/simulatedEnsemble.ts";
 
@@ -461,13 +462,18 @@ async function startVoter(
   let resolveDecision: (decision: [PeerState, bigint]) => void = () => {};
   const decision = new Promise<[PeerState, bigint]>((resolve) => (resolveDecision = resolve));
   const endpoint = new TestEndpoint(sid);
-  const election = new FastLeaderElection(electionState, configs, {
-    send: (to, notification) => endpoint.connections.send(to, notification),
-    onDecided: (state, { leader }) => resolveDecision([state, leader]),
-    adoptConfig: () => {},
-    onVoterLooking: () => {},
-    onSuspectCandidacy: () => {},
-  });
+  const election = new FastLeaderElection(
+    electionState,
+    configs,
+    {
+      send: (to, notification) => endpoint.connections.send(to, notification),
+      onDecided: (state, { leader }) => resolveDecision([state, leader]),
+      adoptConfig: () => {},
+      onVoterLooking: () => {},
+      onSuspectCandidacy: () => {},
+    },
+    defaultEnsembleConfig,
+  );
   let timer: NodeJS.Timeout | undefined;
   const scheduleTick = (): void => {
     clearTimeout(timer);

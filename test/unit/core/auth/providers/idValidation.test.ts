@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { DigestProvider } from "../../../../../src/core/auth/providers/digest.ts";
 import { isX500Name } from "../../../../../src/core/auth/providers/x509.ts";
 import { getAuthorizedName, isKerberosName } from "../../../../../src/core/auth/sasl/userNameValidation.ts";
-import { defaultAuthSettings } from "../../../../../src/core/auth/settings.ts";
+import { defaultAuthSettings } from "../../../../harness/defaultOptions.ts";
 import { nodeHashFunctions } from "../testHashFunctions.ts";
 
 function describeIdValidation(

@@ -3,7 +3,7 @@ import { AuthEnforcement } from "../../../../../src/core/auth/authEnforcement.ts
 import type { AuthId } from "../../../../../src/core/auth/authId.ts";
 import type { DigestMd5Server } from "../../../../../src/core/auth/sasl/digestMd5.ts";
 import { SaslNegotiation, type SaslDecision } from "../../../../../src/core/auth/sasl/negotiation.ts";
-import { defaultAuthSettings } from "../../../../../src/core/auth/settings.ts";
+import { defaultAuthSettings } from "../../../../harness/defaultOptions.ts";
 import { readGoldenText } from "../../../../harness/golden.ts";
 import { nodeHashFunctions } from "../testHashFunctions.ts";
 

@@ -1,11 +1,10 @@
 import { expect } from "chai";
 import {
   ConnectionThrottle,
-  defaultConnectionThrottleOptions,
-  defaultConnectionWeights,
   getConnectCost,
   type ConnectionThrottleOptions,
 } from "../../../../../src/core/requests/limits/connectionLimits.ts";
+import { defaultConnectionThrottleOptions } from "../../../../harness/defaultOptions.ts";
 
 describe("ConnectionThrottle", () => {
   function createThrottle(settings: Partial<ConnectionThrottleOptions>): ConnectionThrottle {
@@ -101,8 +100,9 @@ describe("ConnectionThrottle", () => {
 describe("getConnectCost", () => {
   it("returns the weight for each type of connection request", () => {
     expect(getConnectCost(null, true, true)).to.equal(1);
-    expect(getConnectCost(defaultConnectionWeights, true, true)).to.equal(2);
-    expect(getConnectCost(defaultConnectionWeights, false, true)).to.equal(1);
-    expect(getConnectCost(defaultConnectionWeights, false, false)).to.equal(3);
+    const weights = { global: 3, local: 1, renew: 2 };
+    expect(getConnectCost(weights, true, true)).to.equal(2);
+    expect(getConnectCost(weights, false, true)).to.equal(1);
+    expect(getConnectCost(weights, false, false)).to.equal(3);
   });
 });

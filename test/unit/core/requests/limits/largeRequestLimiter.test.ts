@@ -1,8 +1,5 @@
 import { expect } from "chai";
-import {
-  defaultLargeRequestMaxBytes,
-  LargeRequestLimiter,
-} from "../../../../../src/core/requests/limits/outstandingAndLargeRequests.ts";
+import { LargeRequestLimiter } from "../../../../../src/core/requests/limits/outstandingAndLargeRequests.ts";
 
 describe("LargeRequestLimiter", () => {
   it("is disabled if the threshold is not positive", () => {
@@ -28,11 +25,5 @@ describe("LargeRequestLimiter", () => {
     limiter.release(0);
     expect(limiter.bytes).to.equal(149);
     expect(limiter.canReceive(101)).to.equal(true);
-  });
-
-  it("falls back to defaultLargeRequestMaxBytes if the maximum is not positive", () => {
-    const limiter = new LargeRequestLimiter(1, 0);
-    expect(limiter.canReceive(defaultLargeRequestMaxBytes)).to.equal(true);
-    expect(limiter.canReceive(defaultLargeRequestMaxBytes + 1)).to.equal(false);
   });
 });

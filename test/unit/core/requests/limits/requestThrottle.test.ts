@@ -1,12 +1,12 @@
 import { expect } from "chai";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import {
-  defaultRequestThrottleOptions,
   RequestThrottle,
   ThrottleDecision,
   type ThrottledRequest,
 } from "../../../../../src/core/requests/limits/requestThrottle.ts";
 import type { RequestThrottleOptions } from "../../../../../src/core/requests/serverOptions.ts";
+import { defaultRequestThrottleOptions } from "../../../../harness/defaultOptions.ts";
 
 const { SUBMIT, SUBMIT_THROTTLED, STALL, DROP, DROP_STALE } = ThrottleDecision;
 

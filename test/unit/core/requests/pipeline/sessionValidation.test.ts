@@ -5,10 +5,10 @@ import { JuteReader } from "../../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import { CreateRequest, CreateSessionRequest } from "../../../../../protocol/records/client.ts";
 import { generateSessionPassword } from "../../../../../src/core/jvm/sessionPassword.ts";
-import { defaultRequestThrottleOptions } from "../../../../../src/core/requests/limits/requestThrottle.ts";
 import { createErrorOp, readTxn, type TxnOp } from "../../../../../src/core/requests/writes/txnOp.ts";
 import { openAcl, type CoreClient } from "../../../../harness/coreClient.ts";
 import { CoreHarness, type HarnessOptions } from "../../../../harness/coreHarness.ts";
+import { defaultRequestThrottleOptions } from "../../../../harness/defaultOptions.ts";
 import { createLeaderRole } from "../../../../harness/leaderRole.ts";
 
 const data = new Uint8Array(0);

@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import { getConstantMetrics, ServerMetrics } from "../../../../../src/core/metrics/serverMetrics.ts";
-import { defaultRequestThrottleOptions } from "../../../../../src/core/requests/limits/requestThrottle.ts";
 import { Proposal } from "../../../../../src/core/requests/pipeline/proposal.ts";
 import { createErrorOp } from "../../../../../src/core/requests/writes/txnOp.ts";
 import { CoreHarness, type HarnessOptions } from "../../../../harness/coreHarness.ts";
+import { defaultRequestThrottleOptions } from "../../../../harness/defaultOptions.ts";
 
 /** Takes a snapshot of the metrics and returns a function that looks up a value by its `mntr` name. */
 function captureMetrics(harness: CoreHarness): (name: string) => number | undefined {

@@ -7,6 +7,7 @@ import {
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
 import type { ElectionConfig, ElectionState } from "../../../../../src/core/zab/election/types.ts";
 import { noVote } from "../../../../../src/core/zab/election/votes.ts";
+import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import { createMajorityConfig } from "./simulatedEnsemble.ts";
 
 const threeVoterConfig = createMajorityConfig([1n, 2n, 3n]);
@@ -60,7 +61,7 @@ class TestPeer {
         onVoterLooking: (lookingSid) => this.lookingSids.push(lookingSid),
         onSuspectCandidacy: () => this.suspectCandidacyCount++,
       },
-      { reconfigEnabled, deferralTimeoutMs: 5000 },
+      { ...defaultEnsembleConfig, reconfigEnabled, deferralTimeoutMs: 5000 },
     );
   }
 
@@ -450,13 +451,18 @@ describe("FastLeaderElection", () => {
     const decisions: PeerState[] = [];
     const electionState = { sid: 3n, isParticipant: true, lastLoggedZxid: 5n, currentEpoch: 1n };
     const configs = { committed: threeVoterConfig, lastSeen: createMajorityConfig([3n, 4n, 5n], 8n) };
-    const election = new FastLeaderElection(electionState, configs, {
-      send: () => {},
-      onDecided: (state) => decisions.push(state),
-      adoptConfig: () => {},
-      onVoterLooking: () => {},
-      onSuspectCandidacy: () => {},
-    });
+    const election = new FastLeaderElection(
+      electionState,
+      configs,
+      {
+        send: () => {},
+        onDecided: (state) => decisions.push(state),
+        adoptConfig: () => {},
+        onVoterLooking: () => {},
+        onSuspectCandidacy: () => {},
+      },
+      defaultEnsembleConfig,
+    );
     election.startElection(electionState, configs, 0);
     const vote = { leader: 3n, zxid: 5n, electionEpoch: 1n, peerEpoch: 1n, state: PeerState.LOOKING };
     const receiveVote = (sid: bigint): void =>
@@ -475,13 +481,18 @@ describe("FastLeaderElection", () => {
     const decisions: [PeerState, bigint][] = [];
     const electionState = { sid: 3n, isParticipant: true, lastLoggedZxid: 9n, currentEpoch: 1n };
     const configs = { committed: threeVoterConfig, lastSeen: createMajorityConfig([1n, 3n], 8n) };
-    const election = new FastLeaderElection(electionState, configs, {
-      send: () => {},
-      onDecided: (state, { leader }) => decisions.push([state, leader]),
-      adoptConfig: () => {},
-      onVoterLooking: () => {},
-      onSuspectCandidacy: () => {},
-    });
+    const election = new FastLeaderElection(
+      electionState,
+      configs,
+      {
+        send: () => {},
+        onDecided: (state, { leader }) => decisions.push([state, leader]),
+        adoptConfig: () => {},
+        onVoterLooking: () => {},
+        onSuspectCandidacy: () => {},
+      },
+      defaultEnsembleConfig,
+    );
     election.startElection(electionState, configs, 0);
     const vote = {
       leader: 2n,

@@ -3,6 +3,7 @@ import { expect } from "chai";
 import { Notification, PeerState } from "../../../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
 import { noVote } from "../../../../../src/core/zab/election/votes.ts";
+import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import { createMajorityConfig } from "./simulatedEnsemble.ts";
 
 /** A notification recorded between ZooKeeper servers. */
@@ -67,16 +68,21 @@ function replayElection(
   const sentBySid = new Map<bigint, string[]>();
   const decisions: string[] = [];
   const configs = { committed: config, lastSeen: null };
-  const election = new FastLeaderElection(electionState, configs, {
-    send: (to, notification) => {
-      const hex = Buffer.from(Notification.encode(notification)).toString("hex");
-      sentBySid.set(to, [...(sentBySid.get(to) ?? []), hex]);
+  const election = new FastLeaderElection(
+    electionState,
+    configs,
+    {
+      send: (to, notification) => {
+        const hex = Buffer.from(Notification.encode(notification)).toString("hex");
+        sentBySid.set(to, [...(sentBySid.get(to) ?? []), hex]);
+      },
+      onDecided: (state, { leader }) => decisions.push(`${state} ${leader}`),
+      adoptConfig: () => {},
+      onVoterLooking: () => {},
+      onSuspectCandidacy: () => {},
     },
-    onDecided: (state, { leader }) => decisions.push(`${state} ${leader}`),
-    adoptConfig: () => {},
-    onVoterLooking: () => {},
-    onSuspectCandidacy: () => {},
-  });
+    defaultEnsembleConfig,
+  );
   const relevantFrames = frames.filter(({ from, to }) => from === sid || to === sid);
   election.startElection(electionState, configs, relevantFrames[0].ms);
   for (const { ms, from, to, body } of relevantFrames) {

@@ -1,6 +1,7 @@
 import { PeerState, type Notification } from "../../../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
 import type { ElectionConfig, Vote } from "../../../../../src/core/zab/election/types.ts";
+import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import type { SeededRandom } from "../../../../simulation/random.ts";
 
 /** Returns a majority-quorum configuration of the given servers. Weights default to 1. */
@@ -206,7 +207,7 @@ export class SimulatedEnsemble {
         onSuspectCandidacy: () => {},
       },
       // Cap the backoff so that tests do not have to wait through long resend intervals.
-      { maxNotificationIntervalMs: 2000 },
+      { ...defaultEnsembleConfig, maxNotificationIntervalMs: 2000 },
     );
   }
 

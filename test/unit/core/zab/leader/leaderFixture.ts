@@ -16,6 +16,7 @@ import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts
 import type { LeaderHistory, RoleListener } from "../../../../../src/core/zab/roleInterfaces.ts";
 import { openAcl } from "../../../../harness/coreClient.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";
+import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 
 export const tickTimeMs = 1000;
 export const epochZxid = makeZxid(1, 0);
@@ -54,6 +55,7 @@ export class LeaderFixture {
     const deps = this.#createDeps(firstZxid);
     this.leader = new Leader(
       {
+        ...defaultEnsembleConfig,
         sid: 1n,
         acceptedEpoch: 0,
         currentEpoch: 0,

@@ -6,6 +6,7 @@ import { DigestRecovery } from "../../../../../src/core/zab/learner/digestMismat
 import { Learner, type LearnerTimeouts } from "../../../../../src/core/zab/learner/learner.ts";
 import type { LearnerHistory, ProposedTxn } from "../../../../../src/core/zab/roleInterfaces.ts";
 import { CoreHarness } from "../../../../harness/coreHarness.ts";
+import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import { defaultLearnerState } from "./defaultState.ts";
 
 const timeouts = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5 };
@@ -36,7 +37,7 @@ function createLearner(
   };
   const learner = new Learner(
     defaultLearnerState,
-    { ...timeouts, ...overrides },
+    { connectDelayMs: defaultEnsembleConfig.connectDelayMs, ...timeouts, ...overrides },
     1 << 20,
     { sid: 2n, port: "quorum" },
     history,

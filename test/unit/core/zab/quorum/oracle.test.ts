@@ -4,6 +4,7 @@ import { PacketType } from "../../../../../protocol/records/quorum.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
 import { Oracle } from "../../../../../src/core/zab/quorum/oracle.ts";
 import { QuorumConfig } from "../../../../../src/core/zab/quorum/quorumConfig.ts";
+import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import { createMajorityConfig } from "../election/simulatedEnsemble.ts";
 import {
   epochZxid,
@@ -41,13 +42,18 @@ describe("a server in a two-server ensemble with an oracle", () => {
     } {
       const decisions: string[] = [];
       const configs = { committed: createMajorityConfig(sids), lastSeen: null, oracle: stub.oracle };
-      const election = new FastLeaderElection(electionState, configs, {
-        send: () => undefined,
-        onDecided: (state, { leader }) => decisions.push(`${state} ${leader}`),
-        adoptConfig: () => undefined,
-        onVoterLooking: () => undefined,
-        onSuspectCandidacy: () => undefined,
-      });
+      const election = new FastLeaderElection(
+        electionState,
+        configs,
+        {
+          send: () => undefined,
+          onDecided: (state, { leader }) => decisions.push(`${state} ${leader}`),
+          adoptConfig: () => undefined,
+          onVoterLooking: () => undefined,
+          onSuspectCandidacy: () => undefined,
+        },
+        defaultEnsembleConfig,
+      );
       election.startElection(electionState, configs, 0);
       return { election, decisions };
     }
