@@ -245,7 +245,7 @@ class ReadExecutor {
   #multiRead(connection: ClientConnection, reader: JuteReader, out: JuteWriter): ErrorCode {
     const ops = readMultiOps(reader);
     if (ops === null) return ErrorCode.MARSHALLINGERROR;
-    const { multiReadMaxOps = 0, multiReadMaxResponseBytes = 0 } = this.#server.options;
+    const { multiReadMaxOps, multiReadMaxResponseBytes } = this.#server.options;
     if (multiReadMaxOps > 0 && ops.length > multiReadMaxOps) return ErrorCode.BADARGUMENTS;
     let responseBytes = 0;
     const maxOutputLength = out.length + this.#maxMultiReadBytes;
