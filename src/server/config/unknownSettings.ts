@@ -2,6 +2,7 @@ import { dirname, join } from "node:path";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { ConfigInput } from "./defaultsAndOverrides.ts";
 import { isUsedByJaas } from "./saslAndJaasConfig.ts";
+import { nonServerSettings } from "./settings/otherProperties.ts";
 import { Settings, type SourcedValue } from "./settingsStore.ts";
 import {
   findSettingSpec,
@@ -114,7 +115,7 @@ const COMMON_MISNOMERS: ReadonlyMap<string, SettingName> = new Map([
 
 /**
  * Returns true if ignoring an unknown setting would leave the server less secure than intended. Returns false
- * for settings of Java or other products, which get a separate warning.
+ * for settings of clients, Java or other products, which get a separate warning.
  */
 function isUnsafeToIgnore(settings: Settings, name: string, value: string): boolean {
   if (value === "" || !isSecuritySetting(name) || getForeignSettingHint(settings, name, value) !== undefined)
@@ -203,6 +204,18 @@ const KAFKA_BROKER_KEYS = new Set([
   "zookeeper.connect",
 ]);
 
+/**
+ * Settings of Kafka's ZooKeeper client, without the `zookeeper.` prefix. Excludes those that resemble a
+ * server setting, such as `ssl.crl.enable`, because the operator may have meant that setting.
+ */
+const KAFKA_CLIENT_KEYS = new Set(["ssl.client.enable", "ssl.endpoint.identification.algorithm", "set.acl"]);
+
+/** Returns true if the name configures a ZooKeeper client, with or without the `zookeeper.` prefix. */
+function isClientSetting(name: string): boolean {
+  const key = name.replace(/^zookeeper\./, "");
+  return KAFKA_CLIENT_KEYS.has(key) || nonServerSettings[key]?.kind === "client";
+}
+
 /** Variables used by ZooKeeper's start scripts. */
 const SCRIPT_VARIABLE_PATTERN =
   /^((SERVER_|CLIENT_)?JVMFLAGS|ZK_\w+_HEAP|ZOO_HEAP_SIZE|ZOO_LOG\w+|ZOOPIDFILE|JAVA_HOME|JMX\w+)$/;
@@ -216,9 +229,9 @@ function getShellHint({ file }: Settings, name: string, value: string): string |
 }
 
 /**
- * Returns a hint for a setting that belongs to a shell script, the JVM or another product, including the
- * Zabra equivalent if there is one. Returns undefined if the name is not recognized, or null if no hint is
- * needed.
+ * Returns a hint for a setting that belongs to a client, a shell script, the JVM or another product,
+ * including the Zabra equivalent if there is one. Returns undefined if the name is not recognized, or null if
+ * no hint is needed.
  */
 export function getForeignSettingHint(
   settings: Settings,
@@ -229,6 +242,7 @@ export function getForeignSettingHint(
   if (shellHint !== undefined) return shellHint;
   const javaHint = getJavaSecurityHint(name, value);
   if (javaHint !== undefined) return javaHint;
+  if (isClientSetting(name)) return "this is a client setting; move it to the client's configuration";
   if (name === "requireClientAuthScheme") return getAuthSchemeHint(settings, value.toLowerCase());
   if (name === "jaasLoginRenew") return "Kerberos tickets are renewed automatically; remove the setting";
   if (name === "ssl.client.auth") {

@@ -41,6 +41,8 @@ describe("migration checks", () => {
       "secrueClientPort=2281",
       "defaultAcl=creator",
       "audit.log.enable=true",
+      "zookeeper.ssl.crl.enable=true",
+      "zookeeper.sasl.client.required=true",
     ])
       it(`prevents startup if it is security-related: ${line}`, () => {
         expect(() => load(line))
@@ -77,6 +79,25 @@ describe("migration checks", () => {
       it(`causes only a warning if ignoring it does not weaken security: ${JSON.stringify(line)}`, () => {
         expect(load(line).warnings.join()).to.include("zoo.cfg line 3");
       });
+
+    for (const line of [
+      "zookeeper.sasl.client=true",
+      "zookeeper.sasl.clientconfig=Client",
+      "zookeeper.sasl.client.username=zk",
+      "zookeeper.client.secure=true",
+      "zookeeper.server.principal=zk/host",
+      "ssl.client.enable=true",
+      "zookeeper.ssl.client.enable=true",
+      "zookeeper.set.acl=true",
+    ])
+      it(`causes only a warning if it configures a client: ${line}`, () => {
+        expect(load(line).warnings.join()).to.match(/zoo\.cfg line 3: .* this is a client setting/);
+      });
+
+    it("causes only a warning if it is a JVM option for Kafka's ZooKeeper client", () => {
+      const { warnings } = load("", { SERVER_JVMFLAGS: "-Dzookeeper.ssl.client.enable=true" });
+      expect(warnings.join()).to.include("this is a client setting");
+    });
 
     it("is accepted if the logback configuration uses it as a variable", async () => {
       load("");
