@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the checks that take too long for .ci/run. Arguments select the check groups to run:
 #   fuzz kill folders older disk suites simulate matrix ensemble three apache310 recipes mutants difference
-#   packages engines kubernetes observe console platforms
+#   packages engines kubernetes observe console platforms certificates
 # SHARE scales each loop's duration, frame count and seed count, as a percentage (default: 100). The differential
 # fuzzer runs for DIFF_MINUTES (default: 60) on each of DIFF_SEEDS (default: three fixed seeds and a random one).
 # A full run takes all night.
@@ -85,6 +85,10 @@ is_selected platforms && .ci/tools wine=wine wineserver=wine64 qemu-aarch64=qemu
   /usr/aarch64-linux-gnu/lib/libatomic.so.1=libatomic1-arm64-cross
 for target in wine arm64; do
   is_selected platforms && run_check npx tsx compat/deployments/platforms/smoke.ts "$target"
+done
+is_selected certificates && run_check npx tsx compat/faults/certificates/rotation.ts
+for version in 20 24; do
+  is_selected certificates && run_check npx tsx compat/faults/certificates/memory.ts "$version"
 done
 is_selected packages && run_check npm run --silent compat:managers
 is_selected kill && run_check npm run --silent loop:kill -- --seconds "$(scale 600)"

@@ -27,8 +27,8 @@ export const clientTlsSettings = {
     kind: "prop",
     type: "path",
     description:
-      "Trust store with the CAs for client certificates. Without a trust store, every client certificate " +
-      "is rejected.",
+      "Trust store with the CAs for client certificates, also for `x509` identities on the AdminServer. " +
+      "Without a trust store, the client port rejects every certificate.",
   },
   "ssl.trustStore.password": {
     kind: "prop",
@@ -96,7 +96,7 @@ export const clientTlsSettings = {
     description:
       "Checks certificates against the revocation lists that they name. Skips certificates in the trust " +
       "store. A certificate whose status cannot be determined is rejected. Startup fails without a TLS " +
-      "client port.",
+      "client port or an AdminServer that requires certificates.",
   },
   "ssl.ocsp": {
     kind: "prop",
@@ -105,7 +105,7 @@ export const clientTlsSettings = {
     description:
       "Checks certificates with the OCSP responders that they name, and falls back to revocation lists. " +
       "Skips certificates in the trust store. A certificate whose status cannot be determined is rejected. " +
-      "Startup fails without a TLS client port.",
+      "Startup fails without a TLS client port or an AdminServer that requires certificates.",
   },
   "ssl.handshakeDetectionTimeoutMillis": {
     kind: "prop",
