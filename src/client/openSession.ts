@@ -3,10 +3,10 @@ import { booleanRule, signalRule, type OptionRules } from "../util/optionValidat
 import { onAbort } from "./abort.ts";
 import { toClientPath } from "./chroot.ts";
 import { parseConnectStringOrSrv } from "./connectString.ts";
-import { ConnectionLossError } from "./errors.ts";
 import { setIoTimeout, type ClientPlatform, type ServerAddress } from "./platform.ts";
 import { authenticate, authRules, checkAuthOptions, type AuthOptions } from "./session/authentication.ts";
 import { ClientSession, minHandshakeTimeoutMs, type SessionOptions } from "./session/clientSession.ts";
+import { createConnectError } from "./session/connectErrors.ts";
 import { reportOutages } from "./session/stateEvents.ts";
 import { WatchManager } from "./session/watchManager.ts";
 import { ZooKeeper } from "./zooKeeper.ts";
@@ -74,7 +74,8 @@ export async function openSession(
   // If the KDC is down during the first connection attempt, fail immediately. Later reconnects keep retrying
   // until the KDC is back.
   const onKdcDown = (reason: string): void => {
-    if (isFirstConnection) session.abandon(createConnectError(connectString, reason));
+    if (isFirstConnection)
+      session.abandon(createConnectError({ connectString, reasons: [new Error(reason)] }));
   };
   const session: ClientSession = new ClientSession(platform, sessionOptions, {
     async authenticate(sendRequest, { host }) {
@@ -102,12 +103,9 @@ async function lookUpServers(
   try {
     return await platform.resolveSrv(name, timeoutMs);
   } catch (error) {
-    throw createConnectError(`dns-srv://${name}`, `DNS SRV lookup failed (${getErrorMessage(error)})`);
+    const reason = new Error(`DNS SRV lookup failed (${getErrorMessage(error)})`, { cause: error });
+    throw createConnectError({ connectString: `dns-srv://${name}`, reasons: [reason] });
   }
-}
-
-function createConnectError(connectString: string, reason: string): ConnectionLossError {
-  return new ConnectionLossError("", `no server in ${connectString} is available: ${reason}`);
 }
 
 /** Resolves when a server accepts the session. Abandons the session and rejects on timeout. */
@@ -118,12 +116,12 @@ async function waitForSession(
   sessionTimeoutMs: number,
   abortSignal: AbortSignal | undefined,
 ): Promise<void> {
-  const abandon = (reason: string, cause?: Error): void =>
-    session.abandon(Object.assign(createConnectError(connectString, reason), cause && { cause }));
-  const fail = (cause?: Error): void => abandon(session.errorSummary, cause);
+  const abandon = (reasons: readonly Error[], cause?: Error): void =>
+    session.abandon(Object.assign(createConnectError({ connectString, reasons }), cause && { cause }));
+  const fail = (cause?: Error): void => abandon(session.recentErrors, cause);
   const cancelTimeout = setIoTimeout(platform, Math.max(minHandshakeTimeoutMs, sessionTimeoutMs), fail);
   void session.fatalError.then(fail);
-  const abort = (): void => abandon("aborted by the caller");
+  const abort = (): void => abandon([new Error("aborted by the caller")]);
   const cancelAbort = onAbort(abortSignal, abort);
   try {
     const sessionEnd = await Promise.race([session.opened, session.ended]);

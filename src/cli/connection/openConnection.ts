@@ -1,7 +1,12 @@
 import { ConnectionLossError, ZooKeeperError } from "../../client/errors.ts";
 import { connect, type ConnectOptions } from "../../client/node/nodeClient.ts";
+import {
+  formatConnectFailure,
+  getConnectFailure,
+  type LinkErrorCode,
+} from "../../client/session/connectErrors.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
-import { isError } from "../../util/errorInspection.ts";
+import { getErrorCode, inferErrorCode, isError } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import {
   defaultConnectString,
@@ -18,57 +23,70 @@ export class NoServerError extends ConnectionLossError {
   /** True if the failure is permanent for every server, so retrying will not help. */
   readonly isPermanent: boolean;
 
-  /** @param reasons The client library's error message for each server. */
-  constructor(message: string, reasons: readonly string[]) {
+  /** @param reasons The client library's error for each server. */
+  constructor(message: string, reasons: readonly Error[]) {
     super("", message);
-    this.isUnknownHost = reasons.every((reason) => reason.includes("ENOTFOUND"));
-    this.isPermanent = reasons.every((reason) => permanentFailurePattern.test(reason));
+    const codes = reasons.map(getRootCause).map((cause) => inferErrorCode(cause) || getErrorCode(cause));
+    this.isUnknownHost = codes.length > 0 && codes.every((code) => code === "ENOTFOUND");
+    this.isPermanent =
+      codes.length > 0 &&
+      codes.every((code) => wrongPortCodes.has(code) || permanentNodeCodePattern.test(code));
   }
 }
 
-const permanentFailurePattern =
-  /ENOTFOUND|the server speaks|not a ZooKeeper server|does not speak TLS|during the TLS handshake|certificate/;
+const wrongPortCodes: ReadonlySet<string> = new Set<LinkErrorCode>([
+  "HTTP_PORT",
+  "PLAINTEXT_PORT",
+  "TLS_PORT",
+  "UNKNOWN_PROTOCOL",
+]);
+/** Node's error codes for an unknown host and for certificate problems. */
+const permanentNodeCodePattern = /^ENOTFOUND$|CERT|LEAF_SIGNATURE|^INVALID_(?:CA|PURPOSE)$/;
+const unknownIssuerCodePattern = /SELF_SIGNED_CERT|^UNABLE_TO_(?:GET|VERIFY)_/;
 
-/** Maps the client library's error messages to user-friendly explanations. */
-const errorExplanations: readonly (readonly [pattern: RegExp, explanation: string])[] = [
-  [/getaddrinfo ENOTFOUND (\S+)/g, "unknown host $1"],
-  [/getaddrinfo EAI_AGAIN (\S+)/g, "DNS lookup failed for $1"],
-  [/connect ECONNREFUSED (\S+)/g, "nothing is listening on $1"],
-  [
-    /the server speaks HTTP[^;]*/g,
-    "the server responded with HTTP, so this may be the AdminServer port; use the client port (2181 by " +
+/** An error with the fields that Node adds for a failed system call. */
+type LinkError = Error & Partial<{ syscall: string; hostname: string; address: string; port: number }>;
+
+function getRootCause(error: Error): Error {
+  return isError(error.cause) ? getRootCause(error.cause) : error;
+}
+
+/** Describes a connection failure in terms of the command-line options. */
+function explainLinkError(error: LinkError, isTls: boolean): string {
+  const { message, syscall, hostname, address, port } = error;
+  const code = getErrorCode(error);
+  if (syscall === "getaddrinfo" && code === "ENOTFOUND") return `unknown host ${hostname}`;
+  if (syscall === "getaddrinfo" && code === "EAI_AGAIN") return `DNS lookup failed for ${hostname}`;
+  if (syscall === "connect" && code === "ECONNREFUSED") return `nothing is listening on ${address}:${port}`;
+  if (unknownIssuerCodePattern.test(code)) return `${message}; specify the CA certificate with --ca`;
+  const explanationByCode: Partial<Record<string, string>> = {
+    CLOSED_BY_SERVER: isTls
+      ? message
+      : "connection closed by the server, which may have no leader or require TLS (--tls)",
+    HANDSHAKE_TIMEOUT: `${message}; check that this is the client port, not a quorum or election port`,
+    HTTP_PORT:
+      "the server responded with HTTP, so this may be the AdminServer port; use the client port (2181 by " +
       "default)",
-  ],
-  [/the server speaks TLS[^;]*/g, "the server requires TLS; add --tls"],
-  [
-    /the server does not speak TLS[^;]*|the server closed the connection during the TLS handshake[^;]*/g,
-    "the server does not use TLS on this port; omit --tls, or use its secureClientPort",
-  ],
-  [
-    /(self.signed certificate[^;]*|unable to (?:verify|get)[^;]*)/g,
-    "$1; specify the CA certificate with --ca",
-  ],
-  [/(no reply within \d+ ms)/g, "$1; check that this is the client port, not a quorum or election port"],
-];
+    PLAINTEXT_PORT: "the server does not use TLS on this port; omit --tls, or use its secureClientPort",
+    TLS_PORT: "the server requires TLS; add --tls",
+    UNKNOWN_PROTOCOL: message,
+  } satisfies Record<LinkErrorCode, string>;
+  return explanationByCode[code] ?? message;
+}
 
 /**
  * Rewrites a "no server accepted the session" error with user-friendly explanations. Returns any other error
  * unchanged.
  */
 export function explainConnectionError(error: unknown, isTls: boolean): unknown {
-  const reasonsMarker = " is available: ";
-  if (!(error instanceof ConnectionLossError) || error instanceof NoServerError) return error;
-  let { message } = error;
-  const markerIndex = message.indexOf(reasonsMarker);
-  if (markerIndex === -1) return error;
-  const reasons = message.slice(markerIndex + reasonsMarker.length).split("; ");
-  for (const [pattern, explanation] of errorExplanations) message = message.replace(pattern, explanation);
-  if (!isTls)
-    message = message.replaceAll(
-      "the server closed the connection",
-      "connection closed by the server, which may have no leader or require TLS (--tls)",
-    );
-  return new NoServerError(message, reasons);
+  const failure = getConnectFailure(error);
+  if (failure === undefined) return error;
+  const message = formatConnectFailure(failure, (reason) => {
+    // Keep the context that surrounds the cause, such as a WebSocket URL.
+    const cause = getRootCause(reason);
+    return reason.message.replace(cause.message, () => explainLinkError(cause, isTls));
+  });
+  return new NoServerError(message, failure.reasons);
 }
 
 /**

@@ -6,7 +6,7 @@ import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quor
 import { wallMs } from "../../node/realTime.ts";
 import { isWildcardHost } from "../../server/config/hostNames.ts";
 import { formatAddress } from "../../server/runtime/serverAddress.ts";
-import { getErrorMessage } from "../../util/errorInspection.ts";
+import { getErrorMessage, isCausedBy } from "../../util/errorInspection.ts";
 import { sendFourLetterCommand } from "../fourLetterClient.ts";
 
 /** A server to probe, and its entry in /zookeeper/config, if known. */
@@ -156,7 +156,7 @@ export class ServerProber {
       { timeoutMs: 2000, timeoutMessage: "no response within 2 s", maxBytes: 128 * 1024 },
     );
     // Treat a TLS alert record (content type 0x15) as an error.
-    if (bytes[0] === 0x15) throw new Error(detectForeignProtocol(bytes));
+    if (bytes[0] === 0x15) throw new Error(detectForeignProtocol(bytes)?.message);
     if (bytes.length === 0 && error !== null) throw error;
     return `${bytes.toString()}${isTruncated ? `\n(truncated: ${error?.message})` : ""}`;
   }
@@ -217,5 +217,5 @@ function parseSrvrResponse(text: string): Pick<ProbedServer, "role" | "facts"> {
 function describeProbeError(error: unknown): string {
   const text = getErrorMessage(error);
   // Node's error has an empty message if the hostname resolves to multiple addresses.
-  return text === "" || text.includes("ECONNREFUSED") ? "connection refused" : text;
+  return text === "" || isCausedBy(error, "ECONNREFUSED") ? "connection refused" : text;
 }

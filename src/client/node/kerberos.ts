@@ -20,9 +20,9 @@ let lastExchangeId = 0;
  */
 export async function authenticateGssapi(options: KerberosOptions, exchange: SaslExchange): Promise<void> {
   const identity = createIdentity(options);
-  const createError = (reason: string): Error => {
+  const createError = (reason: string, isKdcDown = isKdcUnreachable(reason)): Error => {
     const message = `Kerberos authentication to ${exchange.host} failed: ${reason}`;
-    if (!isKdcUnreachable(reason)) return new AuthFailedError("", message);
+    if (!isKdcDown) return new AuthFailedError("", message);
     exchange.onKdcDown?.(message);
     return new Error(message);
   };
@@ -30,7 +30,7 @@ export async function authenticateGssapi(options: KerberosOptions, exchange: Sas
     new Promise((resolve, reject) => {
       const timeoutMessage = `Cannot contact any KDC within ${Math.round(exchange.timeoutMs)} ms`;
       const onTimeout = (): void =>
-        reject(createError(explainKerberosError(timeoutMessage, identity).join("; ")));
+        reject(createError(explainKerberosError(timeoutMessage, identity).join("; "), true));
       const timer = setTimeout(onTimeout, exchange.timeoutMs);
       promise.then(resolve, reject).finally(() => clearTimeout(timer));
     });

@@ -3,6 +3,7 @@ import type { Duplex } from "node:stream";
 import { nodeHashFunctions } from "../../node/hashFunctions.ts";
 import { clearTimeout, monotonicMs, setTimeout } from "../../node/realTime.ts";
 import type { ClientPlatform, Link, LinkListener } from "../platform.ts";
+import { setLinkErrorCode } from "../session/connectErrors.ts";
 
 /** The Node platform services for the client library, independent of the transport. */
 export const nodePlatform: Omit<ClientPlatform, "open"> = {
@@ -24,7 +25,7 @@ export function createStreamLink(
   listener: LinkListener,
   mapError: (error: Error) => Error,
 ): Link {
-  let reason = new Error("the server closed the connection");
+  let reason = setLinkErrorCode("CLOSED_BY_SERVER", new Error("the server closed the connection"));
   let isDestroyed = false;
   stream.on("data", (chunk: Uint8Array) => {
     if (!isDestroyed) listener.onBytes(chunk);

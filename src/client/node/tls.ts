@@ -3,6 +3,7 @@ import { checkServerIdentity } from "../../node/tlsHostNames.ts";
 import { withClientSecurityLevel } from "../../node/tlsSecurityLevel.ts";
 import { getErrorCode, inferErrorCode, toError } from "../../util/errorInspection.ts";
 import { booleanRule, checkOptions, type OptionRule, type OptionRules } from "../../util/optionValidation.ts";
+import { setLinkErrorCode } from "../session/connectErrors.ts";
 import { PermanentConnectionError } from "../session/serverConnection.ts";
 
 /** PEM-encoded certificates or keys: the contents of one or more files, as strings or bytes. */
@@ -72,9 +73,15 @@ export function createTlsSettings(tls: TlsOptions): TlsSettings {
 export function detectPlaintextPort(error: Error): Error | undefined {
   const code = inferErrorCode(error) || getErrorCode(error);
   if (code === "ERR_SSL_WRONG_VERSION_NUMBER" || code === "ERR_SSL_PACKET_LENGTH_TOO_LONG")
-    return new PermanentConnectionError("the server does not speak TLS on this port");
+    return setLinkErrorCode(
+      "PLAINTEXT_PORT",
+      new PermanentConnectionError("the server does not speak TLS on this port"),
+    );
   // An ECONNRESET without `syscall` comes from Node itself and means that the TLS handshake did not complete.
   if (code === "ECONNRESET" && !("syscall" in error))
-    return new Error("the server closed the connection during the TLS handshake (possibly a plaintext port)");
+    return setLinkErrorCode(
+      "PLAINTEXT_PORT",
+      new Error("the server closed the connection during the TLS handshake (possibly a plaintext port)"),
+    );
   return undefined;
 }

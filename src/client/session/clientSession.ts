@@ -14,6 +14,7 @@ import {
 import { ignoreError } from "../ignoreError.ts";
 import { encodeMultiOps } from "../operationCodec.ts";
 import type { ClientPlatform, ServerAddress } from "../platform.ts";
+import { createConnectError } from "./connectErrors.ts";
 import { LivenessTracker } from "./livenessTracker.ts";
 import {
   Call,
@@ -167,9 +168,8 @@ export class ClientSession {
   }
 
   /** Reasons why the most recent connections were lost or rejected. */
-  get errorSummary(): string {
-    const messages = new Set(this.#recentErrors.map(({ message }) => message));
-    return Array.from(messages).join("; ") || "no response yet";
+  get recentErrors(): readonly Error[] {
+    return this.#recentErrors;
   }
 
   /** Calls `listener` on every state change. Returns a function that removes the listener. */
@@ -243,7 +243,7 @@ export class ClientSession {
   async #runConnectLoop(): Promise<void> {
     while (this.#endState === null) {
       if (this.#options.oneRound && this.#id === 0n && this.#servers.isRoundDone)
-        return this.abandon(new ConnectionLossError("", `no server is available: ${this.errorSummary}`));
+        return this.abandon(createConnectError({ reasons: this.#recentErrors }));
       if (this.#servers.delayMs > 0) await this.#sleep(this.#servers.delayMs);
       if (this.#endState !== null) return;
       if (this.#closeCall !== null && this.#closeAttemptsLeft-- === 0)

@@ -14,6 +14,7 @@ import { getErrorCode, inferErrorCode, toError } from "../../util/errorInspectio
 import { Fifo } from "../../util/fifo.ts";
 import { ConnectionLossError, createErrorFromCode } from "../errors.ts";
 import { setIoTimeout, type ClientPlatform, type Link, type ServerAddress } from "../platform.ts";
+import { setLinkErrorCode, type LinkErrorCode } from "./connectErrors.ts";
 import { defaultMaxRequestBytes, type AnyCall } from "./pendingRequest.ts";
 
 /** Node error codes for unknown host names and for certificate problems. */
@@ -35,25 +36,28 @@ export function classifyLinkError(error: Error): Error {
 }
 
 /** The first bytes that servers of other protocols send, with a description of each protocol. */
-const protocolSignatures: readonly (readonly [RegExp, string])[] = [
+const protocolSignatures: readonly (readonly [RegExp, string, LinkErrorCode?])[] = [
   // A TLS alert, sent in response to a plaintext client.
-  [/^\x15\x03[\0-\x04]/, "TLS, so set the tls option"], // oxlint-disable-line no-control-regex
-  [/^HTTP\//, "HTTP, so this is not a ZooKeeper client port"],
+  [/^\x15\x03[\0-\x04]/, "TLS, so set the tls option", "TLS_PORT"], // oxlint-disable-line no-control-regex
+  [/^HTTP\//, "HTTP, so this is not a ZooKeeper client port", "HTTP_PORT"],
   [/^SSH-/, "SSH, so this is not a ZooKeeper client port"],
   [/^PROXY |^\r\n\r\n\0\r\nQUIT\n/, "the PROXY protocol, which a proxy must not send to clients"], // oxlint-disable-line no-control-regex
 ];
 
 /**
- * Returns an error message if the first bytes from a server show that it does not speak the client protocol.
+ * Returns an error if the first bytes from a server show that it does not speak the client protocol.
  * A valid response starts with a small length prefix, so its leading bytes are zero.
  */
-export function detectForeignProtocol(bytes: Uint8Array): string | undefined {
+export function detectForeignProtocol(bytes: Uint8Array): Error | undefined {
   if (bytes[0] === 0) return undefined;
   const prefix = String.fromCharCode(...bytes.subarray(0, 40));
-  const protocol = protocolSignatures.find(([pattern]) => pattern.test(prefix))?.[1];
-  if (protocol !== undefined) return `the server speaks ${protocol}`;
+  const [, protocol, code = "UNKNOWN_PROTOCOL"] =
+    protocolSignatures.find(([pattern]) => pattern.test(prefix)) ?? [];
+  const createError = (message: string): Error =>
+    setLinkErrorCode(code, new PermanentConnectionError(message));
+  if (protocol !== undefined) return createError(`the server speaks ${protocol}`);
   const [banner = ""] = /^[ -~]{4,}/.exec(prefix) ?? [];
-  return banner === "" ? undefined : `not a ZooKeeper server: it sent ${JSON.stringify(banner)}`;
+  return banner === "" ? undefined : createError(`not a ZooKeeper server: it sent ${JSON.stringify(banner)}`);
 }
 
 /** Maximum response size in bytes. This is enough for a list of several million children. */
@@ -138,7 +142,7 @@ export class ServerConnection {
         this.#lastReceivedMs = platform.nowMs();
         const protocolError = this.#onHandshake === null ? undefined : detectForeignProtocol(bytes);
         if (protocolError === undefined) this.#splitter.push(bytes);
-        else this.drop(new PermanentConnectionError(protocolError));
+        else this.drop(protocolError);
       },
       onFrame: (frame) => {
         this.#lastReceivedMs = platform.nowMs();
@@ -146,7 +150,10 @@ export class ServerConnection {
       },
       onClose: (reason) => this.#close(reason),
     });
-    const timeoutError = new Error(`no reply within ${Math.round(handshakeTimeoutMs)} ms`);
+    const timeoutError = setLinkErrorCode(
+      "HANDSHAKE_TIMEOUT",
+      new Error(`no reply within ${Math.round(handshakeTimeoutMs)} ms`),
+    );
     this.#cancelTimer = setIoTimeout(platform, handshakeTimeoutMs, () => this.drop(timeoutError));
   }
 

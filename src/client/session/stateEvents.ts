@@ -3,6 +3,7 @@ import { describeValue } from "../../util/optionValidation.ts";
 import { onAbort } from "../abort.ts";
 import { ConnectionLossError } from "../errors.ts";
 import { stableConnectionMs, type ClientSession, type SessionState } from "./clientSession.ts";
+import { formatReasons } from "./connectErrors.ts";
 
 /** The events of `zk.on`: a specific state, or any state change. */
 export type SessionEvent = SessionState | "state";
@@ -74,7 +75,7 @@ export function reportOutages(session: ClientSession): void {
   const scheduleReport = (outageMs: number): void => {
     cancelReportTimer = session.platform.setTimer(session.timeoutMs, () => {
       const subject = session.state === "connecting" ? "connection" : "stable connection";
-      const message = `no ${subject} for ${outageMs} ms: ${session.errorSummary}`;
+      const message = `no ${subject} for ${outageMs} ms: ${formatReasons(session.recentErrors)}`;
       reportRetry(session, new ConnectionLossError("", message));
       scheduleReport(outageMs + session.timeoutMs);
     });

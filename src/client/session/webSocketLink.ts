@@ -1,5 +1,6 @@
 import { toError } from "../../util/errorInspection.ts";
 import type { Link, LinkListener } from "../platform.ts";
+import { setLinkErrorCode } from "./connectErrors.ts";
 import { classifyLinkError, PermanentConnectionError } from "./serverConnection.ts";
 
 interface WebSocketCloseEvent {
@@ -56,7 +57,12 @@ export function openWebSocketLink(
   socket.addEventListener("message", ({ data }) => {
     if (isClosed) return;
     if (typeof data !== "string") return linkListener.onFrame(new Uint8Array(data));
-    notifyClosed(new PermanentConnectionError(`${url} is not a ZooKeeper server: received a text frame`));
+    notifyClosed(
+      setLinkErrorCode(
+        "UNKNOWN_PROTOCOL",
+        new PermanentConnectionError(`${url} is not a ZooKeeper server: received a text frame`),
+      ),
+    );
     socket.close();
   });
   socket.addEventListener("error", (event) => {
@@ -69,8 +75,10 @@ export function openWebSocketLink(
     });
   });
   socket.addEventListener("close", ({ code, reason }) => {
-    const detail = reason || (isOpen ? `the server closed the connection (${code})` : "failed to connect");
-    notifyClosed(socketError ?? new Error(`${url}: ${detail}`));
+    if (socketError !== null) return notifyClosed(socketError);
+    if (reason !== "" || !isOpen) return notifyClosed(new Error(`${url}: ${reason || "failed to connect"}`));
+    const cause = setLinkErrorCode("CLOSED_BY_SERVER", new Error("the server closed the connection"));
+    notifyClosed(new Error(`${url}: ${cause.message} (${code})`, { cause }));
   });
   return {
     send(bytes) {

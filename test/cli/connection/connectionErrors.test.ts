@@ -3,7 +3,7 @@ import { createServer, type AddressInfo, type Socket } from "node:net";
 import { expect } from "chai";
 import { explainConnectionError, openConnection } from "../../../src/cli/connection/openConnection.ts";
 import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
-import { ConnectionLossError } from "../../../src/client/errors.ts";
+import { createConnectError } from "../../../src/client/session/connectErrors.ts";
 
 describe("connection error reporting", () => {
   /** Returns the error message for connecting to a listener that is not a ZooKeeper server. */
@@ -32,8 +32,23 @@ describe("connection error reporting", () => {
     );
   });
 
+  it("keeps retrying a host whose name resembles a permanent error", () => {
+    const fields = { code: "EAI_AGAIN", syscall: "getaddrinfo", hostname: "certificates" };
+    const error = createConnectError({
+      reasons: [Object.assign(new Error("getaddrinfo EAI_AGAIN certificates"), fields)],
+    });
+    expect(explainConnectionError(error, false)).to.include({
+      message: "no server is available: DNS lookup failed for certificates",
+      isPermanent: false,
+    });
+  });
+
   it("reports ENOTFOUND as an unknown host", () => {
-    const error = new ConnectionLossError("", "no server in a is available: getaddrinfo ENOTFOUND a");
+    const fields = { code: "ENOTFOUND", syscall: "getaddrinfo", hostname: "a" };
+    const error = createConnectError({
+      connectString: "a",
+      reasons: [Object.assign(new Error("getaddrinfo ENOTFOUND a"), fields)],
+    });
     expect(explainConnectionError(error, false)).to.include({
       message: "no server in a is available: unknown host a",
       isUnknownHost: true,
