@@ -31,6 +31,8 @@ interface ErrorDetails {
   /** Byte offset from the start of the file. */
   readonly offset?: number;
   readonly zxid?: bigint;
+  /** Whether the hint is already written for a Kubernetes pod. */
+  readonly hasPodHint?: boolean;
   /** The underlying error. */
   readonly cause?: unknown;
 }
@@ -40,8 +42,11 @@ interface ErrorDetails {
  * - ENDING_CERTIFICATE: a certificate expires soon.
  * - OUTDATED_CERTIFICATE: a certificate is expired or not yet valid.
  * - REFUSED_MEMBER: the quorum certificate is expired or not yet valid, so other members reject this server.
+ * - FEW_VOTERS: the ensemble is too small to tolerate a failure.
+ * - OPEN_PEER_PORTS: other machines can reach the quorum and election ports without authentication.
  */
-export type NoticeCode = "ENDING_CERTIFICATE" | "OUTDATED_CERTIFICATE" | "REFUSED_MEMBER";
+export type NoticeCode =
+  "ENDING_CERTIFICATE" | "OUTDATED_CERTIFICATE" | "REFUSED_MEMBER" | "FEW_VOTERS" | "OPEN_PEER_PORTS";
 
 /** A nonfatal message for the operator. As in `ZabraError`, its text consists of a reason and a hint. */
 export class Notice {
@@ -75,6 +80,8 @@ export class ZabraError extends Error {
   readonly key?: string;
   readonly offset?: number;
   readonly zxid?: bigint;
+  /** @hidden */
+  declare readonly hasPodHint?: boolean;
   /** Notices emitted before the error. They often explain its cause. */
   notices?: readonly Notice[];
   readonly #reason: string;

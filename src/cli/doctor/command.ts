@@ -8,10 +8,16 @@ import { withProgress } from "../terminal/progress.ts";
 import { diagnoseConfig } from "./configChecks.ts";
 import { diagnoseData } from "./dataChecks.ts";
 import { getLocationFromPath } from "./dataLocation.ts";
-import { adaptFindingsToPod } from "./podHints.ts";
+import { formatFindingsForPod } from "./podHints.ts";
 import { diagnoseServers } from "./remoteServerChecks.ts";
 import { runRepair, type LocatedDiagnosis } from "./repairCommand.ts";
-import { formatDiagnosis, formatDiagnosisJson, needsAction, type Diagnosis } from "./reportFormat.ts";
+import {
+  formatDiagnosis,
+  formatDiagnosisJson,
+  formatFindingForHost,
+  needsAction,
+  type Diagnosis,
+} from "./reportFormat.ts";
 
 /** Runs `zabra doctor`. Resolves with the exit code. */
 export async function runDoctor({ values, positionals, tokens }: ArgumentsOf<"doctor">): Promise<ExitCode> {
@@ -25,12 +31,10 @@ export async function runDoctor({ values, positionals, tokens }: ArgumentsOf<"do
     const result = await withProgress(`examining ${target}`, () =>
       diagnose(target, values.logs, connectionArgs),
     );
-    const { location } = result;
-    return location === null
-      ? result
-      : { ...result, findings: adaptFindingsToPod(result, location, process.env) };
+    const podFindings = result.location === null ? null : formatFindingsForPod(result, process.env);
+    return { ...result, findings: podFindings ?? result.findings.map(formatFindingForHost) };
   };
-  const printDiagnosis = (diagnosis: Diagnosis): void => {
+  const printDiagnosis = (diagnosis: Diagnosis<string>): void => {
     process.stdout.write(values.json ? formatDiagnosisJson(diagnosis) : formatDiagnosis(diagnosis));
   };
   let currentDiagnosis = await runDiagnosis();
@@ -45,7 +49,7 @@ async function diagnose(
   target: string,
   logsPath: string | undefined,
   connectionArgs: ConnectionArgs,
-): Promise<LocatedDiagnosis> {
+): Promise<Diagnosis & Pick<LocatedDiagnosis, "location">> {
   const stats = statIfExists(target);
   if (stats?.isFile() === true) {
     if (logsPath !== undefined)

@@ -12,20 +12,20 @@ import { readPropertiesFile } from "../../server/config/zooCfgParser.ts";
 import { resolveListenAddresses } from "../../server/net/addresses.ts";
 import { checkPortOverlap } from "../../server/net/portListener.ts";
 import { getErrorCode, isError } from "../../util/errorInspection.ts";
-import { ZabraError, type Notice } from "../../util/zabraError.ts";
+import { ZabraError, type Notice, type NoticeCode } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { runPreflightChecks } from "../config/preflightChecks.ts";
 import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { readProblem } from "../scaling/problemReporter.ts";
 import { diagnoseData } from "./dataChecks.ts";
 import {
-  formatBackupCommand,
-  formatDigestCommand,
   getLocationFromConfig,
   getLocationFromPath,
+  getServerQueries,
   type DataLocation,
 } from "./dataLocation.ts";
 import { checkMembership, checkQuorum } from "./quorumChecks.ts";
+import { hasRemedyType } from "./remedy.ts";
 import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";
 
 /**
@@ -118,7 +118,7 @@ export async function diagnoseConfig(file: string, defines: readonly string[]): 
   // finding, which cites the line in zoo.cfg, and take the permissions advice from the data finding.
   if (configFindingIndex !== -1 && dataFindingIndex !== -1 && dataDiagnosis.dryRun === null) {
     const [{ next }] = dataFindings.splice(dataFindingIndex, 1);
-    if (next !== null && /^(run as the owner|chmod)/.test(next))
+    if (hasRemedyType(next, "runAsOwner", "chmod"))
       findings[configFindingIndex] = { ...findings[configFindingIndex], next };
   }
   if (loadedConfig !== null && dataDiagnosis.lockOwner === null && hasOwnVolumes(loadedConfig.config))
@@ -146,12 +146,15 @@ function hasOwnVolumes(config: ServerConfig): boolean {
 }
 
 function downgradeEmptyDirFinding(finding: Finding): Finding {
-  return finding.weight !== "todo" || finding.kind !== "folder" || finding.next?.startsWith("cd ") === true
+  return finding.weight !== "todo" || finding.kind !== "folder" || hasRemedyType(finding.next, "shell")
     ? finding
     : {
         ...finding,
         weight: "note",
-        next: "if this server had data before, mount its disk or correct dataDir",
+        next: {
+          type: "mountData",
+          hint: "if this server had data before, mount its disk or correct dataDir",
+        },
       };
 }
 
@@ -209,22 +212,35 @@ function errorToFinding(error: Error, args: string): Finding {
     weight: "refused",
     cause: isZabraError ? error.reason : error.message,
     loss: "none, because the server exits before loading any data",
-    next: `${hint}; then run: zabra --check-config ${args}`,
+    next: { type: "fixConfig", hint, args, hasPodHint: isZabraError && error.hasPodHint === true },
   };
 }
+
+const certificateNoticeCodes: readonly (NoticeCode | null)[] = [
+  "ENDING_CERTIFICATE",
+  "OUTDATED_CERTIFICATE",
+  "REFUSED_MEMBER",
+];
 
 /**
  * Converts a startup warning to a finding. An expiring certificate requires action, because it must be
  * renewed in time.
  */
 function noticeToFinding({ reason, hint, code }: Notice, args: string): Finding {
-  const isCertificateNotice = code !== null;
+  if (!certificateNoticeCodes.includes(code))
+    return {
+      kind: "configuration",
+      weight: "note",
+      cause: reason,
+      loss: "none",
+      next: { type: "notice", hint, code },
+    };
   return {
-    kind: isCertificateNotice ? "certificate" : "configuration",
-    weight: isCertificateNotice ? "todo" : "note",
+    kind: "certificate",
+    weight: "todo",
     cause: reason,
-    loss: isCertificateNotice ? "none, but TLS connections will fail once the certificate expires" : "none",
-    next: hint === "" ? null : isCertificateNotice ? `${hint} (zabra --check-config ${args})` : hint,
+    loss: "none, but TLS connections will fail once the certificate expires",
+    next: hint === "" ? null : { type: "renewCertificate", hint, args },
   };
 }
 
@@ -260,7 +276,7 @@ function buildSuggestedCommands(
   };
   try {
     const { config } = loadConfig({ keys: settings, overrides: { memory: true } });
-    return { saveCommand: formatBackupCommand(config), digestCommand: formatDigestCommand(config) };
+    return getServerQueries(config);
   } catch {
     return {};
   }

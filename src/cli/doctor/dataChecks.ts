@@ -24,6 +24,7 @@ import {
 } from "./directoryChecks.ts";
 import { checkDiskSpace } from "./diskSpaceChecks.ts";
 import { dryRunStartup, type DryRunResult } from "./dryRunStartup.ts";
+import type { Remedy } from "./remedy.ts";
 import { planRepair, type RepairPlan } from "./repair.ts";
 import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";
 import {
@@ -73,8 +74,7 @@ export async function diagnoseData(name: string, location: DataLocation): Promis
     } catch (error) {
       if (!isLastAttempt) continue;
       const cause = `cannot read the data files: ${getErrorMessage(error)}`;
-      const next =
-        findings.length === 0 ? "fix the file permissions, or check for disk errors with dmesg" : null;
+      const next: Remedy | null = findings.length === 0 ? { type: "checkDisk" } : null;
       findings.push({ kind: "disk", weight: "refused", cause, loss: "unknown", next });
       return { name, findings, state: null, lockOwner, repair: null, dryRun: null };
     }
@@ -96,7 +96,13 @@ function checkMissingLogs(location: DataLocation): Finding | null {
     const loss =
       "none if you restore the logs or the leader has the data; otherwise, all writes since the last " +
       "snapshot are lost";
-    return { kind: "missing-log", weight: "refused", cause: error.reason, loss, next: error.advice };
+    return {
+      kind: "missing-log",
+      weight: "refused",
+      cause: error.reason,
+      loss,
+      next: { type: "mountLogs", hint: error.advice },
+    };
   }
 }
 
@@ -148,7 +154,7 @@ function createDigestFinding(
   zxid: string,
   { tree }: DryRunResult,
   isRunning: boolean,
-  { digestCommand }: DataLocation,
+  location: DataLocation,
 ): Finding {
   if (tree.hasDeferredDigests || tree.hasNonAsciiPaths())
     return {
@@ -166,8 +172,7 @@ function createDigestFinding(
     cause: `digest mismatch at transaction ${zxid}: a file has been modified or belongs to another server`,
     loss: "unknown, but some znodes may be incorrect or missing",
     next: isRunning
-      ? "compare the digests of all members, and restore a backup on any member that differs; to print " +
-        `this server's digest, run: ${digestCommand}`
+      ? { type: "compareDigests", location }
       : "use another member's data directory, or restore a backup; zabra restore previews the changes " +
         "before applying them",
   };
@@ -181,7 +186,15 @@ function checkZnodeSizes({ tree }: DryRunResult, { maxBuffer }: DataLocation): F
   const notice = checkOversizedZnodes(tree, maxBuffer.bytes);
   if (notice === null) return [];
   const weight = maxBuffer.isKnown ? "todo" : "note";
-  return [{ kind: "configuration", weight, cause: notice.reason, loss: "none", next: notice.hint }];
+  return [
+    {
+      kind: "configuration",
+      weight,
+      cause: notice.reason,
+      loss: "none",
+      next: { type: "notice", hint: notice.hint, code: null },
+    },
+  ];
 }
 
 /** Reports a missing epoch file. The server recreates it at startup from the latest transaction. */
@@ -235,7 +248,7 @@ export async function createFailureFinding(failure: StartupFailure): Promise<Fin
       (error instanceof ZabraError ? error.reason : error.message) +
       (kind === "missing-log" ? ", and the transactions in between are missing" : ""),
     loss: await describeDataLoss(failure),
-    next: describeNextStep(failure),
+    next: chooseRemedy(failure),
   };
 }
 
@@ -266,40 +279,22 @@ export function describeState({ tree, lastZxid }: Pick<DryRunResult, "tree" | "l
   return `${tree.nodeCount} znodes up to ${formatHex(lastZxid)}`;
 }
 
-function describeNextStep({ location, error, plan, isRunning }: StartupFailure): string {
-  const repairHint =
-    `zabra doctor ${location.doctorArgs} --repair, unless you can restore the file from a backup or ` +
-    "another disk. The repair previews its changes and asks for confirmation";
-  const backupHint = `still has its data in memory, so back up the data first: ${location.saveCommand}`;
+function chooseRemedy({ location, error, plan, isRunning }: StartupFailure): Remedy {
   // Prefer the server's automatic repair, because after `zabra doctor --repair`, a member votes even though
   // it may be missing acknowledged writes.
   const canSelfRepair = location.isMember && isCorruptionError(error);
-  const selfRepairHint = "repairs itself once a majority of the ensemble has elected a leader without it";
-  if (isRunning && canSelfRepair)
-    return (
-      `if the server is serving clients, it ${backupHint}. After a restart, it ${selfRepairHint}. If that is not ` +
-      `possible, stop the server and run: ${repairHint}`
-    );
-  if (isRunning) return `the server ${backupHint}`;
-  if (plan !== null && plan.steps.length === 0)
-    return (
-      "if the snapshots are in another directory, run: zabra doctor <dataDir> --logs " +
-      `${quoteShellArg(location.dataLogDir)}; if the server has never written a snapshot, start the ` +
-      `server once with: ${getSudoPrefix(location)}zabra -Dzookeeper.snapshot.trust.empty=true ` +
-      `${location.serverArgs}`
-    );
-  if (plan !== null && canSelfRepair)
-    return (
-      `start the server: it ${selfRepairHint}. If that is not possible, or if the server does not start, run: ` +
-      `${repairHint}`
-    );
-  if (plan !== null) return repairHint;
+  if (isRunning) return { type: canSelfRepair ? "backUpAndSelfRepair" : "backUp", location };
+  if (plan?.steps.length === 0)
+    return { type: "trustEmptySnapshot", location, sudoPrefix: getSudoPrefix(location) };
+  if (plan !== null) return { type: canSelfRepair ? "selfRepair" : "repair", location };
   const { snapshots, logs } = location.dirs;
   const { code, file, advice: hint } = error instanceof ZabraError ? error : {};
   if (code !== "MIXED_FOLDERS") return hint || "see the server's error message";
-  return file?.startsWith(`${snapshots}/`) === true
-    ? `${getMkdirPrefix(logs, location)}mv -n ${quoteShellArg(snapshots)}/log.* ${quoteShellArg(logs)}/`
-    : `${getMkdirPrefix(snapshots, location)}mv -n ${quoteShellArg(logs)}/snapshot.* ${quoteShellArg(snapshots)}/`;
+  const command =
+    file?.startsWith(`${snapshots}/`) === true
+      ? `${getMkdirPrefix(logs, location)}mv -n ${quoteShellArg(snapshots)}/log.* ${quoteShellArg(logs)}/`
+      : `${getMkdirPrefix(snapshots, location)}mv -n ${quoteShellArg(logs)}/snapshot.* ${quoteShellArg(snapshots)}/`;
+  return { type: "shell", command };
 }
 
 /** Returns a command prefix that creates the directory if it is missing. */
@@ -330,7 +325,7 @@ const warningTemplates: Readonly<Record<StartupWarning["code"], FindingTemplate>
     kind: "damaged-snapshot",
     weight: "todo",
     loss: "none, because an older snapshot and the transaction logs contain all the data",
-    next: "start the server, which soon writes a new snapshot, and check for disk errors with dmesg",
+    next: { type: "rewriteSnapshot" },
   },
   MISSING_DATA: {
     kind: "folder",
@@ -361,12 +356,7 @@ const possibleGapLossMessage =
  */
 export function warningsToFindings(dryRun: DryRunResult, isRunning: boolean): Finding[] {
   const { warnings, error: startupError, hasPossibleGap } = dryRun;
-  return warnings.flatMap(({ message, reason = message, code, file }) => {
-    // Reword the warning, because a dry run does not create anything.
-    const cause = reason.replace(
-      "was missing and has been created",
-      "is missing and would be created at startup",
-    );
+  return warnings.flatMap(({ message, reason = message, dryRunReason: cause = reason, code, file }) => {
     let template = code && warningTemplates[code];
     if (isRunning && code === "TORN_LOG") return [];
     if (hasPossibleGap && code === "TORN_LOG")

@@ -12,22 +12,26 @@ import { formatListenAddress, getClientAddress } from "../health/statusCommand.t
  * The backup command to suggest when no zoo.cfg was given. It does not assume port 8080, which may belong to
  * another server on the same host.
  */
-const genericBackupCommand =
-  "zabra backup backups --from http://127.0.0.1:<admin.serverPort> --auth ip: (zabra doctor <zoo.cfg> " +
-  "prints the exact command)";
+function formatGenericBackupCommand(credentials = "ip:"): string {
+  return (
+    `zabra backup backups --from http://127.0.0.1:<admin.serverPort> --auth ${credentials} ` +
+    "(zabra doctor <zoo.cfg> prints the exact command)"
+  );
+}
 
 /**
  * Returns the command that backs up a running server's in-memory data. The command must run on the server's
  * host, and it writes to the current directory.
  */
-export function formatBackupCommand(config: ServerConfig): string {
+export function formatBackupCommand(config: ServerConfig, knownCredentials?: string): string {
   const { admin, auth } = config;
   if (admin !== null && admin.snapshotEnabled && admin.commandUrl !== "" && admin.address.port !== 0) {
     const tls = admin.tls?.allowsPlaintext === false ? admin.tls.settings : null;
     const path = admin.commandUrl === "/commands" ? "" : admin.commandUrl;
     // If no superuser is configured, suggest IP authentication, which works if the root ACL grants access to
     // this host.
-    const credentials = auth.superDigest === undefined ? "ip:" : "digest:super:<password>";
+    const credentials =
+      knownCredentials ?? (auth.superDigest === undefined ? "ip:" : "digest:super:<password>");
     const address = `${tls === null ? "http" : "https"}://${formatListenAddress(admin.address)}${path}`;
     const args = ["zabra backup backups --from", quoteShellArg(address), "--auth", credentials];
     return [...args, ...(tls === null ? [] : getTlsArgs(tls))].join(" ");
@@ -68,12 +72,23 @@ function getStoreArgs(name: string, store: StoreSettings | undefined): string[] 
   return hasInlinePassword ? [...args, `-Dzookeeper.ssl.${name}.password=<password>`] : args;
 }
 
-/** Returns the command that prints a running member's digest, for comparison with its peers. */
-export function formatDigestCommand({ admin }: ServerConfig): string {
+/** Returns the request for a running member's digest, for comparison with its peers. */
+function getDigestQuery({ admin }: ServerConfig): DataLocation["digestQuery"] {
   if (admin === null || admin.address.port === 0)
-    return "curl http://127.0.0.1:8080/commands/hash (with admin.enableServer=true)";
-  const scheme = admin.tls?.allowsPlaintext === false ? "-k https" : "http";
-  return `curl ${scheme}://${formatListenAddress(admin.address)}${admin.commandUrl}/hash`;
+    return { target: "http://127.0.0.1:8080/commands/hash (with admin.enableServer=true)", isTls: false };
+  const isTls = admin.tls?.allowsPlaintext === false;
+  return {
+    target: `${isTls ? "https" : "http"}://${formatListenAddress(admin.address)}${admin.commandUrl}/hash`,
+    isTls,
+  };
+}
+
+/** Returns the ways to get the data and the digest of the server while it is running. */
+export function getServerQueries(config: ServerConfig): Pick<DataLocation, "getSaveCommand" | "digestQuery"> {
+  return {
+    getSaveCommand: (credentials) => formatBackupCommand(config, credentials),
+    digestQuery: getDigestQuery(config),
+  };
 }
 
 /** The data directories of a server, and the settings that control how it loads them. */
@@ -104,10 +119,10 @@ export interface DataLocation {
    */
   readonly doctorArgs: string;
   readonly serverArgs: string;
-  /** The command that saves the running server's in-memory data. */
-  readonly saveCommand: string;
-  /** The command that prints the running server's digest. */
-  readonly digestCommand: string;
+  /** Returns the command that saves the running server's in-memory data, with a value for --auth if known. */
+  readonly getSaveCommand: (credentials?: string) => string;
+  /** The HTTP request for the running server's digest. `target` is the URL, as shown to the operator. */
+  readonly digestQuery: { readonly target: string; readonly isTls: boolean };
 }
 
 /**
@@ -128,8 +143,7 @@ export function getLocationFromConfig(config: ServerConfig, args: string): DataL
     preAllocBytes: disk.preAllocSizeBytes,
     doctorArgs: args,
     serverArgs: args,
-    saveCommand: formatBackupCommand(config),
-    digestCommand: formatDigestCommand(config),
+    ...getServerQueries(config),
   };
 }
 
@@ -153,8 +167,8 @@ export function getLocationFromPath(path: string, logsPath: string | undefined):
     preAllocBytes: disk.preAllocSizeBytes,
     doctorArgs: `${quoteShellArg(path)}${logsOption}`,
     serverArgs: "<zoo.cfg>",
-    saveCommand: genericBackupCommand,
-    digestCommand: "curl http://127.0.0.1:<admin.serverPort>/commands/hash",
+    getSaveCommand: formatGenericBackupCommand,
+    digestQuery: { target: "http://127.0.0.1:<admin.serverPort>/commands/hash", isTls: false },
   };
 }
 

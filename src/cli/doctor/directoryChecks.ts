@@ -6,6 +6,7 @@ import { quoteShellArg } from "../../node/shellQuote.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import type { DataLocation } from "./dataLocation.ts";
+import type { Remedy } from "./remedy.ts";
 import type { Finding } from "./reportFormat.ts";
 
 /** The owner and permissions of a file, as returned by `stat`. */
@@ -165,9 +166,12 @@ export function checkLayout({ dataDir, dataLogDir, dirs }: DataLocation): {
         loss:
           "none if this is a restored backup; otherwise, the logs are in another directory, and " +
           "starting the server without them would lose their transactions",
-        next: hasSeparateLogDir
-          ? "mount the log volume or correct dataLogDir before you start the server"
-          : "if zoo.cfg sets dataLogDir, run: zabra doctor <zoo.cfg>",
+        next: {
+          type: "mountLogs",
+          hint: hasSeparateLogDir
+            ? "mount the log volume or correct dataLogDir before you start the server"
+            : "if zoo.cfg sets dataLogDir, run: zabra doctor <zoo.cfg>",
+        },
       },
     ],
   };
@@ -186,7 +190,10 @@ function checkStrayFiles(dir: string): Finding | null {
     weight: "todo",
     cause: `${dataFiles[0]} is directly in ${dir}, but the server reads only ${join(dir, "version-2")}`,
     loss: "none yet, but the server would ignore these files at startup",
-    next: `cd ${quoteShellArg(dir)} && ${mkdirCommand} && mv -n ${dataFiles.map(quoteShellArg).join(" ")} version-2/`,
+    next: {
+      type: "shell",
+      command: `cd ${quoteShellArg(dir)} && ${mkdirCommand} && mv -n ${dataFiles.map(quoteShellArg).join(" ")} version-2/`,
+    },
   };
 }
 
@@ -257,15 +264,15 @@ export function checkReadability({ dataDir, dataLogDir, dirs, doctorArgs }: Data
   for (const name of ["acceptedEpoch", "currentEpoch"]) {
     const path = join(dirs.snapshots, name);
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true)
-      return createUnreadableFinding(
-        `${path} is a directory, not a file`,
-        `mv -n ${quoteShellArg(path)} ${quoteShellArg(join(dataDir, `${name}.folder`))}`,
-      );
+      return createUnreadableFinding(`${path} is a directory, not a file`, {
+        type: "shell",
+        command: `mv -n ${quoteShellArg(path)} ${quoteShellArg(join(dataDir, `${name}.folder`))}`,
+      });
   }
   return null;
 }
 
-function createUnreadableFinding(cause: string, next: string): Finding {
+function createUnreadableFinding(cause: string, next: Remedy): Finding {
   return {
     kind: "folder",
     weight: "refused",
@@ -294,13 +301,17 @@ function findDanglingLink(path: string): string | null {
  * Returns a hint for gaining read access to a directory, for example by running `zabra doctor` as the
  * directory's owner.
  */
-function getAccessHint(path: string, doctorArgs: string): string {
+function getAccessHint(path: string, doctorArgs: string): Remedy {
   let currentPath = path;
   for (;;)
     try {
       const { uid } = statSync(currentPath);
-      if (uid === process.getuid?.()) return `chmod u+rwx ${quoteShellArg(currentPath)}`;
-      return `run as the owner: sudo ${uid === 0 ? "" : `-u '#${uid}' `}zabra doctor ${doctorArgs}`;
+      if (uid === process.getuid?.())
+        return { type: "chmod", command: `chmod u+rwx ${quoteShellArg(currentPath)}` };
+      return {
+        type: "runAsOwner",
+        hint: `run as the owner: sudo ${uid === 0 ? "" : `-u '#${uid}' `}zabra doctor ${doctorArgs}`,
+      };
     } catch {
       if (dirname(currentPath) === currentPath) return `check that ${currentPath} is mounted and readable`;
       currentPath = dirname(currentPath);

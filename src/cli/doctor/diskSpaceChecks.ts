@@ -82,9 +82,16 @@ export async function checkDiskSpace(
       cause: `the volume containing ${dir} ${shortageDescription}`,
       loss: "no acknowledged writes are lost, but the server will exit on the next write if the volume is full",
       next: isPurgeWorthwhile
-        ? `zabra purge ${purgeDirs.map(quoteShellArg).join(" ")} -n ${snapshotRetainCount}`
-        : "other files are using the space; expand the volume or move those files. To find them, run: " +
-          `${formatDuCommand(dir, isOutOfInodes)}`,
+        ? {
+            type: "shell",
+            command: `zabra purge ${purgeDirs.map(quoteShellArg).join(" ")} -n ${snapshotRetainCount}`,
+          }
+        : {
+            type: "shell",
+            intro:
+              "other files are using the space; expand the volume or move those files. To find them, run: ",
+            command: formatDuCommand(dir, isOutOfInodes),
+          },
     });
   }
   return findings;

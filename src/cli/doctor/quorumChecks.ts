@@ -52,7 +52,10 @@ export function checkMembership({ ensemble, source }: ServerConfig, tree: Tree):
         loss:
           "none yet, but with this configuration the server would accept writes that are never " +
           "replicated to the other members",
-        next: `add the members to ${file}: printf '%s\\n' '' ${formatServerLines(storedConfig)} >> ${quoteShellArg(file)}`,
+        next: {
+          type: "editMembers",
+          hint: `add the members to ${file}: printf '%s\\n' '' ${formatServerLines(storedConfig)} >> ${quoteShellArg(file)}`,
+        },
       });
     return findings;
   }
@@ -65,7 +68,10 @@ export function checkMembership({ ensemble, source }: ServerConfig, tree: Tree):
         `${file} has membership version ${formatHex(version)}, but the ensemble has committed version ` +
         `${formatHex(storedConfig.version)}${haveCommonAddress(storedConfig, ensemble.config) ? "" : copiedDataWarning}`,
       loss: "none, but this member may try to connect to its peers at outdated addresses",
-      next: `replace the server.N lines with these entries, one per line: ${formatServerLines(storedConfig)}`,
+      next: {
+        type: "editMembers",
+        hint: `replace the server.N lines with these entries, one per line: ${formatServerLines(storedConfig)}`,
+      },
     });
   const dynamicFile = source.file === null ? null : findLatestDynamicFile(source.file);
   if (dynamicFile !== null && dynamicFile.version > version)
@@ -74,7 +80,10 @@ export function checkMembership({ ensemble, source }: ServerConfig, tree: Tree):
       weight: "todo",
       cause: `${file} does not refer to the latest member list, ${dynamicFile.path}`,
       loss: "none, but this member uses an outdated member list",
-      next: `set dynamicConfigFile=${dynamicFile.path} in ${file}, replacing the outdated member list`,
+      next: {
+        type: "editMembers",
+        hint: `set dynamicConfigFile=${dynamicFile.path} in ${file}, replacing the outdated member list`,
+      },
     });
   return findings;
 }
@@ -171,7 +180,7 @@ function createNoLeaderFinding(
       : "none, but clients cannot write until a leader is elected",
     next:
       unreachablePeers.length > 0
-        ? `start the unreachable servers, or correct their server.N lines: ${descriptions.join(", ")}`
+        ? { type: "startPeers", firstSid: unreachablePeers[0].sid, peerList: descriptions.join(", ") }
         : hasCorruptMember
           ? "members with corrupt data wait for the other members to elect a leader. If the intact " +
             "members cannot form a quorum, run zabra doctor on each corrupt member, and start by " +

@@ -5,11 +5,12 @@ import { promptForConfirmation } from "../terminal/confirmationPrompt.ts";
 import { createStopSignal } from "../transfer/interruption.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import { getSudoPrefix } from "./directoryChecks.ts";
+import { hostWording } from "./remedy.ts";
 import { applyRepair } from "./repair.ts";
 import { describeStep, formatDiagnosis, type Diagnosis } from "./reportFormat.ts";
 
 /** A diagnosis and the data directories that a repair would modify. `location` is null for remote servers. */
-export type LocatedDiagnosis = Diagnosis & { readonly location: DataLocation | null };
+export type LocatedDiagnosis = Diagnosis<string> & { readonly location: DataLocation | null };
 
 /**
  * Prints the repair plan, prompts for confirmation, and applies it. Resolves with false if nothing was
@@ -27,7 +28,7 @@ export async function runRepair(diagnosis: LocatedDiagnosis, skipPrompt: boolean
       `${location.dataDir} is in use by a server${lockOwner}`,
       findCurrentPod(process.env) === null
         ? `back up the server's data${location.isMember ? " if it is serving clients" : ""}, and then ` +
-            `stop the server before repairing. To back up the data, run: ${location.saveCommand}`
+            `stop the server before repairing. To back up the data, run: ${location.getSaveCommand()}`
         : "run the commands above from outside the pod",
       { code: "FAILED" },
     );
@@ -38,8 +39,6 @@ export async function runRepair(diagnosis: LocatedDiagnosis, skipPrompt: boolean
   const backupDirs = await applyRepair(location, repair.steps, wallMs());
   process.stderr.write(`repair complete; the original files are in ${backupDirs.join(" and ")}\n\n`);
   if (repair.needsTrustEmpty)
-    process.stderr.write(
-      `start the server once with: ${getSudoPrefix(location)}zabra -Dzookeeper.snapshot.trust.empty=true ${location.serverArgs}\n\n`,
-    );
+    process.stderr.write(`${hostWording.formatTrustEmpty(location, getSudoPrefix(location))}\n\n`);
   return true;
 }

@@ -1,6 +1,7 @@
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import { escapeInvisible } from "../../util/escapeInvisible.ts";
 import type { RepairStep } from "./dryRunStartup.ts";
+import { formatRemedy, type Remedy } from "./remedy.ts";
 import type { RepairPlan } from "./repair.ts";
 
 /** The machine-readable category of a finding. */
@@ -33,7 +34,7 @@ export type FindingKind =
 export type Severity = "refused" | "todo" | "note";
 
 /** A single finding of `zabra doctor`. The text fields are human-readable and contain no line breaks. */
-export interface Finding {
+export interface Finding<Next = Remedy> {
   readonly kind: FindingKind;
   readonly weight: Severity;
   /** The affected file, directory, setting or address, and what is wrong with it. */
@@ -41,14 +42,14 @@ export interface Finding {
   /** Which data is lost and which is intact. */
   readonly loss: string;
   /** The safest next step, usually a command. Null if no action is required. */
-  readonly next: string | null;
+  readonly next: Next | null;
 }
 
 /** The result of examining one server or ensemble. */
-export interface Diagnosis {
+export interface Diagnosis<Next = Remedy> {
   /** The directory, file or addresses that were examined. */
   readonly name: string;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly Finding<Next>[];
   /** The state after startup, such as "12 znodes up to 0x45". Null if unknown. */
   readonly state: string | null;
   /**
@@ -58,6 +59,11 @@ export interface Diagnosis {
   readonly lockOwner: string | null;
   /** The repair plan, or null if there is nothing to repair or no safe repair exists. */
   readonly repair: RepairPlan | null;
+}
+
+/** Words a finding's remedy for a server that runs directly on a host. */
+export function formatFindingForHost(finding: Finding): Finding<string> {
+  return { ...finding, next: formatRemedy(finding.next) };
 }
 
 /** Summarizes the diagnosis in one sentence. */
@@ -90,12 +96,12 @@ export function needsAction({ findings }: Diagnosis): boolean {
 
 const severityOrder = ["refused", "todo", "note"];
 
-function sortBySeverity(findings: readonly Finding[]): Finding[] {
+function sortBySeverity(findings: readonly Finding<string>[]): Finding<string>[] {
   return findings.toSorted((a, b) => severityOrder.indexOf(a.weight) - severityOrder.indexOf(b.weight));
 }
 
 /** Formats the verdict, followed by each finding with its cause, data loss and next step. */
-export function formatDiagnosis(diagnosis: Diagnosis): string {
+export function formatDiagnosis(diagnosis: Diagnosis<string>): string {
   const lines = [formatVerdict(diagnosis)];
   for (const { weight, cause, loss, next } of sortBySeverity(diagnosis.findings)) {
     lines.push("", `${weight === "note" ? "note: " : ""}${cause}`, `  data loss: ${loss}`);
@@ -105,7 +111,7 @@ export function formatDiagnosis(diagnosis: Diagnosis): string {
 }
 
 /** Formats the diagnosis as a single line of JSON. */
-export function formatDiagnosisJson(diagnosis: Diagnosis): string {
+export function formatDiagnosisJson(diagnosis: Diagnosis<string>): string {
   const { name, findings, state, lockOwner, repair } = diagnosis;
   return `${JSON.stringify({
     name,

@@ -62,7 +62,7 @@ export function checkVolumes(
     "if the addresses or volumes are misconfigured, correct them. To run a separate ensemble on these " +
       "volumes (for example, after copying them, renaming the release or changing the domain), " +
       `${getAdoptionHints(env).enable}`,
-    { code: "MEMBERS" },
+    { code: "MEMBERS", hasPodHint: Boolean(env["ZABRA_STATEFULSET"]) },
   );
 }
 
@@ -107,7 +107,7 @@ function assertSameNamespace({ ensemble, getServer }: ScalingSettings, domain: s
     `this pod runs in the namespace ${podNamespace}, but its address in ZABRA_MEMBER_ADDRESS is ${host}. This ` +
       `server has not contacted the servers in ${hostNamespace}`,
     `replace the namespace in ZABRA_MEMBER_ADDRESS and ZOO_SERVERS, and then delete the pods: kubectl -n ${podNamespace} edit statefulset`,
-    { code: "MEMBERS" },
+    { code: "MEMBERS", hasPodHint: true },
   );
 }
 

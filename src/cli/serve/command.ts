@@ -132,8 +132,10 @@ async function runUntilClosed(
     : null;
   const { log, onStarted } = createProcessLog(logOptions);
   const removeErrorHandlers = logProcessErrors(log);
-  for (const { level, text } of loadedConfig.notices)
-    log[level](podHints === null || level === "info" ? text : podHints.adaptWarningToPod(text, process.env));
+  for (const { level, text, code } of loadedConfig.notices)
+    log[level](
+      podHints === null || level === "info" ? text : podHints.adaptWarningToPod(text, code, process.env),
+    );
   let onMemoryCheck: ServerDeps["onMemoryCheck"];
   // Apply the resolved log format, which may come from a command-line option or an environment variable.
   const withLogFormat = ({ config }: LoadedConfig): ServerConfig => ({

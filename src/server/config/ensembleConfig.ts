@@ -211,7 +211,11 @@ function readPeerSettings(
   const listenOnAllIps = settings.getBoolean("quorumListenOnAllIPs");
   const exposedAddress = addresses.find(({ host }) => listenOnAllIps || !isLoopback(host));
   if (exposedAddress !== undefined && !isAuthRequired)
-    settings.notices.warn(`${origin}: ${formatOpenPortsWarning(myid, exposedAddress, observerMasterPort)}`);
+    settings.notices.warn(
+      `${origin}: ${formatOpenPortsWarning(myid, exposedAddress, observerMasterPort)}`,
+      "",
+      "OPEN_PEER_PORTS",
+    );
   return { addresses, isParticipant: isParticipant ?? isVoter, listenOnAllIps, observerMasterPort };
 }
 

@@ -321,6 +321,7 @@ function checkMemberCounts(settings: Settings, lines: readonly ServerLine[], ori
         `${origin}: ` +
           `${voterCount === 1 ? "an ensemble with one voter cannot tolerate any failure" : "an ensemble with two voters cannot tolerate any failure"}`,
         "with three voters, the ensemble tolerates one failure",
+        "FEW_VOTERS",
       );
     // Automatic scaling temporarily passes through even sizes, so do not warn in that case.
     else if (voterCount % 2 === 0 && !settings.environment["ZABRA_MEMBER_ADDRESS"])

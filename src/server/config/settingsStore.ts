@@ -1,4 +1,4 @@
-import { Notice, ZabraError, type MessageParts } from "../../util/zabraError.ts";
+import { Notice, ZabraError, type MessageParts, type NoticeCode } from "../../util/zabraError.ts";
 import {
   decodeJavaInt,
   decodeJavaLong,
@@ -30,8 +30,8 @@ export class ConfigNotices {
     this.add(new Notice("info", reason, hint));
   }
 
-  warn(reason: string, hint = ""): void {
-    this.add(new Notice("warn", reason, hint));
+  warn(reason: string, hint = "", code: NoticeCode | null = null): void {
+    this.add(new Notice("warn", reason, hint, code));
   }
 
   error(reason: string, hint = ""): void {

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { quoteShellArg } from "../../../node/shellQuote.ts";
 import type { Environment } from "../../../server/config/jvmOptionsAndEnv.ts";
-import { ZabraError, type ZabraErrorCode } from "../../../util/zabraError.ts";
+import { ZabraError, type NoticeCode, type ZabraErrorCode } from "../../../util/zabraError.ts";
 import type { OperatorInstructions } from "../replicasFile.ts";
 
 /** Where Kubernetes mounts a pod's token, its namespace, and the CA of the API server. */
@@ -188,7 +188,7 @@ export function getPodStartupHint(error: unknown, env: Environment): string | nu
   const pod = findCurrentPod(env);
   if (pod === null) return null;
   // Append nothing if the error's hint already contains the kubectl commands to run.
-  if (error instanceof ZabraError && error.advice.includes("kubectl ")) return "";
+  if (error instanceof ZabraError && error.hasPodHint === true) return "";
   const { commands, sid } = pod;
   const code = error instanceof ZabraError ? error.code : "FAILED";
   if (code === "REFUSED") return `. In this pod, ${commands.settingsHint}`;
@@ -201,10 +201,10 @@ export function getPodStartupHint(error: unknown, env: Environment): string | nu
 /**
  * Appends pod-specific instructions to a configuration warning. Outside a pod, returns the warning unchanged.
  */
-export function adaptWarningToPod(text: string, env: Environment): string {
+export function adaptWarningToPod(text: string, code: NoticeCode | null, env: Environment): string {
   const commands = findCurrentPod(env)?.commands;
-  if (commands === undefined || /\b(kubectl|helm) /.test(text)) return text;
-  if (text.includes("with three voters")) return `${text}. To scale up, ${commands.scale(3n)}`;
-  const hint = text.includes("Set up a firewall") ? commands.firewallHint : commands.settingsHint;
+  if (commands === undefined) return text;
+  if (code === "FEW_VOTERS") return `${text}. To scale up, ${commands.scale(3n)}`;
+  const hint = code === "OPEN_PEER_PORTS" ? commands.firewallHint : commands.settingsHint;
   return `${text}. In this pod, ${hint}`;
 }

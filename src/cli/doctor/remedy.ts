@@ -1,0 +1,124 @@
+import { quoteShellArg } from "../../node/shellQuote.ts";
+import type { NoticeCode } from "../../util/zabraError.ts";
+import type { DataLocation } from "./dataLocation.ts";
+
+/**
+ * The next step for a finding. A string is advice that applies everywhere. The other remedies are worded
+ * differently for a host and for a Kubernetes pod (see podHints.ts).
+ */
+export type Remedy =
+  | string
+  /** A shell command to run where the data is, with an optional introduction. */
+  | { readonly type: "shell" | "chmod"; readonly command: string; readonly intro?: string }
+  /** Steps for which `hint` applies only on a host. */
+  | { readonly type: "editMembers" | "mountData" | "mountLogs" | "runAsOwner"; readonly hint: string }
+  /** The hint of a startup error or certificate warning. `args` select the configuration to check. */
+  | { readonly type: "fixConfig"; readonly hint: string; readonly args: string; readonly hasPodHint: boolean }
+  | { readonly type: "renewCertificate"; readonly hint: string; readonly args: string }
+  /** The hint of a startup warning, which may be empty. */
+  | { readonly type: "notice"; readonly hint: string; readonly code: NoticeCode | null }
+  | { readonly type: "startPeers"; readonly firstSid: bigint; readonly peerList: string }
+  | { readonly type: "checkDisk" | "rewriteSnapshot" }
+  | {
+      readonly type: "backUp" | "backUpAndSelfRepair" | "compareDigests" | "repair" | "selfRepair";
+      readonly location: DataLocation;
+    }
+  | { readonly type: "trustEmptySnapshot"; readonly location: DataLocation; readonly sudoPrefix: string };
+
+/** The commands and phrases that depend on where the server runs. */
+export interface RemedyWording {
+  readonly dmesg: string;
+  /** A restart, as a noun. */
+  readonly restart: string;
+  /** Instructions to start the server. Each is followed by a verb that says what the server then does. */
+  readonly startAfterFailure: string;
+  readonly start: string;
+  formatShell(command: string): string;
+  formatBackup(location: DataLocation): string;
+  formatDigestQuery(location: DataLocation): string;
+  formatRepair(location: DataLocation): string;
+  formatTrustEmpty(location: DataLocation, sudoPrefix: string): string;
+}
+
+export const hostWording: RemedyWording = {
+  dmesg: "dmesg",
+  restart: "a restart",
+  startAfterFailure: "start the server: it",
+  start: "start the server, which",
+  formatShell: (command) => command,
+  formatBackup: ({ getSaveCommand }) => getSaveCommand(),
+  formatDigestQuery: ({ digestQuery: { target, isTls } }) => `curl ${isTls ? "-k " : ""}${target}`,
+  formatRepair: ({ doctorArgs }) => `zabra doctor ${doctorArgs} --repair`,
+  formatTrustEmpty: ({ serverArgs }, sudoPrefix) =>
+    `start the server once with: ${sudoPrefix}zabra -Dzookeeper.snapshot.trust.empty=true ${serverArgs}`,
+};
+
+const selfRepairHint = "repairs itself once a majority of the ensemble has elected a leader without it";
+
+/** Returns the text of a remedy, or null if there is nothing to do. */
+export function formatRemedy(remedy: Remedy | null, wording = hostWording): string | null {
+  if (remedy === null || typeof remedy === "string") return remedy;
+  switch (remedy.type) {
+    case "shell":
+    case "chmod":
+      return (remedy.intro ?? "") + wording.formatShell(remedy.command);
+    case "editMembers":
+    case "mountData":
+    case "mountLogs":
+    case "runAsOwner":
+    case "notice":
+      return remedy.hint || null;
+    case "fixConfig":
+      return `${remedy.hint}; then run: zabra --check-config ${remedy.args}`;
+    case "renewCertificate":
+      return `${remedy.hint} (zabra --check-config ${remedy.args})`;
+    case "startPeers":
+      return `start the unreachable servers, or correct their server.N lines: ${remedy.peerList}`;
+    case "checkDisk":
+      return `fix the file permissions, or check for disk errors with ${wording.dmesg}`;
+    case "rewriteSnapshot":
+      return `${wording.start} soon writes a new snapshot, and check for disk errors with ${wording.dmesg}`;
+    case "compareDigests":
+      return (
+        "compare the digests of all members, and restore a backup on any member that differs; to print " +
+        `this server's digest, run: ${wording.formatDigestQuery(remedy.location)}`
+      );
+    case "backUp":
+      return `the server ${formatBackupHint(remedy.location, wording)}`;
+    case "backUpAndSelfRepair":
+      return (
+        `if the server is serving clients, it ${formatBackupHint(remedy.location, wording)}. After ` +
+        `${wording.restart}, it ${selfRepairHint}. If that is not possible, stop the server and run: ` +
+        formatRepairHint(remedy.location, wording)
+      );
+    case "selfRepair":
+      return (
+        `${wording.startAfterFailure} ${selfRepairHint}. If that is not possible, or if the server does ` +
+        `not start, run: ${formatRepairHint(remedy.location, wording)}`
+      );
+    case "repair":
+      return formatRepairHint(remedy.location, wording);
+    case "trustEmptySnapshot":
+      return (
+        "if the snapshots are in another directory, run: zabra doctor <dataDir> --logs " +
+        `${quoteShellArg(remedy.location.dataLogDir)}; if the server has never written a snapshot, ` +
+        wording.formatTrustEmpty(remedy.location, remedy.sudoPrefix)
+      );
+  }
+}
+
+function formatBackupHint(location: DataLocation, wording: RemedyWording): string {
+  return `still has its data in memory, so back up the data first: ${wording.formatBackup(location)}`;
+}
+
+function formatRepairHint(location: DataLocation, wording: RemedyWording): string {
+  return (
+    `${wording.formatRepair(location)}, unless you can restore the file from a backup or another disk. ` +
+    "The repair previews its changes and asks for confirmation"
+  );
+}
+
+/** Returns whether a remedy has one of the given types. */
+export function hasRemedyType(remedy: Remedy | null, ...types: Exclude<Remedy, string>["type"][]): boolean {
+  return remedy !== null && typeof remedy !== "string" && types.includes(remedy.type);
+}
