@@ -172,6 +172,10 @@ ${formatTable(
     ["`live` or `ready`", "The result, as a boolean."],
     ["`codes`", "A stable [code](../monitoring/README.md#health-checks) for each problem."],
     ["`reasons`", "A description of each problem, in the same order."],
+    [
+      "`possibleDataLoss`",
+      "Only with `no_leader`: whether the election lacks a vote because data may be lost.",
+    ],
     ["`role`", "`standalone`, `leader`, `follower`, `observer`, `read-only` or `looking`."],
     ["`serverId`", "The ID from `myid`, or 0 on a standalone server."],
     ["`clientPort`, `secureClientPort`", "The client ports, or -1 for a port that is not configured."],

@@ -10,7 +10,8 @@ import { haveCommonAddress, parseFileVersion } from "../../server/config/dynamic
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import { createTransport, type PeerTransport } from "../../server/peers/transport.ts";
 import { destroySocket } from "../../server/peers/unidentifiedConnections.ts";
-import { checkHealth } from "../health/healthcheckCommand.ts";
+import { findCertificateProblem, type CertificateProblem } from "../../server/tls/handshakeErrors.ts";
+import { checkHealth, type LeaderlessState } from "../health/healthcheckCommand.ts";
 import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { checkCertificate } from "./certificateChecks.ts";
 import type { Finding } from "./reportFormat.ts";
@@ -120,6 +121,8 @@ interface PeerProbeResult {
   readonly error: string | null;
   /** Whether the peer was reachable, but either side rejected the other. */
   readonly isRejected: boolean;
+  /** `closed` means that the peer closed the connection after the handshake, without giving a reason. */
+  readonly problem: CertificateProblem | "closed" | undefined;
 }
 
 /**
@@ -133,11 +136,10 @@ export async function checkQuorum(config: ServerConfig, isRunning: boolean): Pro
   if (ensemble === null || checkVolumes(config, process.env) !== null) return [];
   const certificateFinding = await checkCertificate(ensemble);
   const results = await probePeers(config, ensemble);
-  const rejectionFindings = results.flatMap(({ sid, address, error, isRejected }): Finding[] =>
+  const rejectionFindings = results.flatMap(({ sid, address, error, isRejected, problem }): Finding[] =>
     error === null ||
     !isRejected ||
-    (certificateFinding !== null &&
-      /rejected this server's certificate|connection closed by the peer/.test(error))
+    (certificateFinding !== null && (problem === "rejectedByPeer" || problem === "closed"))
       ? []
       : [
           {
@@ -145,27 +147,23 @@ export async function checkQuorum(config: ServerConfig, isRunning: boolean): Pro
             weight: "refused",
             cause: `server ${sid} at ${address}: ${error}`,
             loss: "none, but these two members cannot communicate, so leader election may fail",
-            next: /certificate|trustStore|keyStore/.test(error)
-              ? "fix the certificate or store named in the error, and then run zabra doctor on each member"
-              : `check the log of server ${sid} for recent warnings; all members must set sslQuorum=true ` +
-                "and trust each other's certificates",
+            next:
+              problem === "rejectedByPeer" || problem === "other"
+                ? "fix the certificate or store named in the error, and then run zabra doctor on each member"
+                : `check the log of server ${sid} for recent warnings; all members must set sslQuorum=true ` +
+                  "and trust each other's certificates",
           },
         ],
   );
   const findings = [...(certificateFinding === null ? [] : [certificateFinding]), ...rejectionFindings];
   if (!isRunning || findings.some(({ weight }) => weight === "refused")) return findings;
-  const { isHealthy, message: healthMessage } = await checkHealth(config);
-  const reason = healthMessage.split("\n").find((line) => /^no leader|is not accepting writes: /.test(line));
-  if (isHealthy || reason === undefined) return findings;
-  // Also match "damaged", which earlier Zabra releases report instead of "corrupt".
-  const hasCorruptMember = /data is corrupt|is damaged/.test(healthMessage);
-  return [...findings, createNoLeaderFinding(reason, results, hasCorruptMember)];
+  const { leaderless } = await checkHealth(config);
+  return leaderless === undefined ? findings : [...findings, createNoLeaderFinding(leaderless, results)];
 }
 
 function createNoLeaderFinding(
-  reason: string,
+  { detail, possibleDataLoss, isCorrupt }: LeaderlessState,
   results: readonly PeerProbeResult[],
-  hasCorruptMember: boolean,
 ): Finding {
   const unreachablePeers = results.filter(({ error }) => error !== null);
   const descriptions = unreachablePeers.map(
@@ -174,14 +172,14 @@ function createNoLeaderFinding(
   return {
     kind: "server",
     weight: "refused",
-    cause: `the server is running without a leader: ${reason.replace(/^no leader: /, "")}`,
-    loss: /missing data|lost data|lost its logs|may be lost/.test(reason)
+    cause: `the server is running without a leader: ${detail}`,
+    loss: possibleDataLoss
       ? "unknown, because acknowledged writes may exist only in the missing or corrupt data"
       : "none, but clients cannot write until a leader is elected",
     next:
       unreachablePeers.length > 0
         ? { type: "startPeers", firstSid: unreachablePeers[0].sid, peerList: descriptions.join(", ") }
-        : hasCorruptMember
+        : isCorrupt
           ? "members with corrupt data wait for the other members to elect a leader. If the intact " +
             "members cannot form a quorum, run zabra doctor on each corrupt member, and start by " +
             "repairing the member that would lose the least data"
@@ -204,7 +202,7 @@ async function probePeers({ disk }: ServerConfig, ensemble: EnsembleConfig): Pro
     return await Promise.all(
       peers.map(async ({ sid, addresses: [{ host, electionPort }] }) => {
         const address = `${host}:${electionPort}`;
-        const { error, isRejected } = await probePeer(
+        const { error, isRejected, problem } = await probePeer(
           transport,
           host,
           electionPort,
@@ -212,7 +210,13 @@ async function probePeers({ disk }: ServerConfig, ensemble: EnsembleConfig): Pro
         );
         // Without TLS, a closed connection does not imply rejection, because a proxy may have failed to reach
         // the peer.
-        return { sid, address, error, isRejected: isRejected && ensemble.tls?.isOutboundTls === true };
+        return {
+          sid,
+          address,
+          error,
+          problem,
+          isRejected: isRejected && ensemble.tls?.isOutboundTls === true,
+        };
       }),
     );
   } finally {
@@ -225,20 +229,20 @@ function probePeer(
   host: string,
   port: number,
   handshakeTimeoutMs: number,
-): Promise<Pick<PeerProbeResult, "error" | "isRejected">> {
+): Promise<Pick<PeerProbeResult, "error" | "isRejected" | "problem">> {
   return new Promise((resolve) => {
     transport.dial({ host, port }, dialTimeoutMs, {
-      onError: (error, level) => resolve({ error, isRejected: level === "warn" }),
+      onError: (error, level, problem) => resolve({ error, problem, isRejected: level === "warn" }),
       onReady: (socket) => {
-        const finish = (error: string | null): void => {
+        const finish = (error: string | null, problem?: PeerProbeResult["problem"]): void => {
           clearTimeout(timer);
           destroySocket(socket);
-          resolve({ error, isRejected: error !== null });
+          resolve({ error, isRejected: error !== null, problem });
         };
         const timer = setTimeout(() => finish(null), Math.min(rejectionTimeoutMs, handshakeTimeoutMs / 2));
-        socket.on("error", ({ message }) => finish(`TLS: ${message}`));
+        socket.on("error", (error) => finish(`TLS: ${error.message}`, findCertificateProblem(error)));
         socket.on("close", () =>
-          finish("connection closed by the peer, probably because it rejected this server"),
+          finish("connection closed by the peer, probably because it rejected this server", "closed"),
         );
         socket.resume();
       },

@@ -1,5 +1,6 @@
 import { request as requestHttp, type IncomingMessage } from "node:http";
 import type { SecureContextOptions } from "node:tls";
+import { noLeaderPrefix, type HealthCode } from "../../core/metrics/healthChecks.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type {
   AdminConfig,
@@ -14,6 +15,7 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { loadCommandConfig } from "../config/loadCommandConfig.ts";
 import { ResponseTimeoutError, sendFourLetterCommand } from "../fourLetterClient.ts";
 import type { Command } from "../parsedCommand.ts";
+import { inferPossibleDataLoss } from "./olderServers.ts";
 import { connectAsClient, formatListenAddress, getClientAddress } from "./statusCommand.ts";
 
 type HealthcheckCommand = Extract<Command, { kind: "healthcheck" }>;
@@ -29,6 +31,17 @@ const maxResponseLength = 64 * 1024;
 interface HealthResult {
   readonly isHealthy: boolean;
   readonly message: string;
+  /** Set if the server is running without a leader. */
+  readonly leaderless?: LeaderlessState | undefined;
+}
+
+/** Why a running server has no leader. */
+export interface LeaderlessState {
+  readonly detail: string;
+  /** Whether a voter cannot vote because it may have lost acknowledged writes. */
+  readonly possibleDataLoss: boolean;
+  /** Whether the server's own data is corrupt. */
+  readonly isCorrupt: boolean;
 }
 
 /** The AdminServer's address according to the configuration. */
@@ -195,7 +208,25 @@ function evaluateHealthResponse(
   // /readyz reports a read-only server as ready, for load balancers. Treat it as unhealthy here, because
   // rolling restarts wait on this command and must not proceed without a leader.
   const isHealthy = response.isHealthy && !response.isReadOnly;
-  return { isHealthy, message: [isHealthy ? state : `not ${state}`, ...reasons].join("\n") };
+  return {
+    isHealthy,
+    message: [isHealthy ? state : `not ${state}`, ...reasons].join("\n"),
+    leaderless: getLeaderlessState(response),
+  };
+}
+
+function getLeaderlessState({
+  codes,
+  reasons,
+  possibleDataLoss,
+}: HealthResponse): LeaderlessState | undefined {
+  const reason = reasons.find((_, index) => codes[index] === "no_leader");
+  if (reason === undefined) return undefined;
+  return {
+    detail: reason.replace(noLeaderPrefix, ""),
+    possibleDataLoss: possibleDataLoss ?? inferPossibleDataLoss(reason),
+    isCorrupt: codes.includes("damaged"),
+  };
 }
 
 function matchesPort(configuredAddress: ListenAddress | null, port: number): boolean {
@@ -220,6 +251,8 @@ interface HealthResponse {
   readonly isHealthy: boolean;
   readonly isReadOnly: boolean;
   readonly reasons: readonly string[];
+  readonly codes: readonly HealthCode[];
+  readonly possibleDataLoss: boolean | null;
   readonly serverId: number;
   readonly clientPort: number;
   readonly secureClientPort: number;
@@ -237,12 +270,23 @@ function parseHealthResponse(body: string): HealthResponse | null {
   const fields = new Map<string, unknown>(Object.entries(value));
   const isHealthy = fields.get("ready") ?? fields.get("live");
   const reasons = fields.get("reasons");
+  const codes = fields.get("codes");
+  const possibleDataLoss = fields.get("possibleDataLoss");
   const [serverId, clientPort, secureClientPort] = ["serverId", "clientPort", "secureClientPort"].map(
     (name) => Number(fields.get(name) ?? NaN),
   );
   if (typeof isHealthy !== "boolean" || !Array.isArray(reasons) || Number.isNaN(serverId)) return null;
   const isReadOnly = fields.has("ready") && fields.get("role") === "read-only";
-  return { isHealthy, isReadOnly, reasons: reasons.map(String), serverId, clientPort, secureClientPort };
+  return {
+    isHealthy,
+    isReadOnly,
+    reasons: reasons.map(String),
+    codes: Array.isArray(codes) ? codes : [],
+    possibleDataLoss: typeof possibleDataLoss === "boolean" ? possibleDataLoss : null,
+    serverId,
+    clientPort,
+    secureClientPort,
+  };
 }
 
 function formatAdminHint(admin: ServerConfig["admin"]): string {
@@ -288,11 +332,14 @@ async function probeClientPort(config: ServerConfig, isLivenessCheck: boolean): 
     return { isHealthy: true, message: `${hostPort} is live, but not serving requests` };
   if (isLivenessCheck && isReadOnly)
     return { isHealthy: true, message: `${hostPort} is live, but read-only` };
-  if (mode === undefined || isReadOnly)
+  if (mode === undefined || isReadOnly) {
+    const message = `${hostPort} is not accepting writes: ${response.trim().split("\n", 2).join("; ")}`;
     return {
       isHealthy: false,
-      message: `${hostPort} is not accepting writes: ${response.trim().split("\n", 2).join("; ")}`,
+      message,
+      leaderless: { detail: message, possibleDataLoss: false, isCorrupt: false },
     };
+  }
   return {
     isHealthy: true,
     message:

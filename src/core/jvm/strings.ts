@@ -60,3 +60,10 @@ export function javaTrim(text: string): string {
   while (end > start && text.charCodeAt(end - 1) <= 0x20) end--;
   return text.slice(start, end);
 }
+
+/** Parses ASCII digits like Long.parseLong. Returns null if the text is not a number or overflows a long. */
+export function parseLong(text: string | undefined): bigint | null {
+  if (text === undefined || !/^[+-]?\d+$/.test(text)) return null;
+  const value = BigInt(text.startsWith("+") ? text.slice(1) : text);
+  return BigInt.asIntN(64, value) === value ? value : null;
+}

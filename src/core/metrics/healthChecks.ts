@@ -22,6 +22,8 @@ export interface LookingConnectivity {
    * normally.
    */
   readonly waitReason?: string | null;
+  /** True if this member withholds its vote because it may have lost data. */
+  readonly isAbstaining?: boolean;
 }
 
 /** Connectivity of the elected leader. */
@@ -128,7 +130,12 @@ export function canAcceptWrites(codes: readonly HealthCode[]): boolean {
 export interface HealthReason {
   readonly code: HealthCode;
   readonly text: string;
+  /** For `no_leader`: whether a voter cannot vote because it may have lost acknowledged writes. */
+  readonly possibleDataLoss?: boolean;
 }
+
+/** The start of the text for `no_leader`, which is followed by the details. */
+export const noLeaderPrefix = "no leader: ";
 
 /** The lifecycle state of a server. */
 export type LifecycleState = "starting" | "serving" | "stopping" | "failed" | "stopped";
@@ -227,7 +234,8 @@ function checkElection(connectivity: LookingConnectivity): readonly HealthReason
   const detail = causes.join("; ") || "the election is in progress";
   const reason = {
     code: "no_leader",
-    text: `no leader: in the LOOKING state for ${formatSeconds(durationMs)}; ${detail}`,
+    text: `${noLeaderPrefix}in the LOOKING state for ${formatSeconds(durationMs)}; ${detail}`,
+    possibleDataLoss: sidsWithoutData.length > 0 || connectivity.isAbstaining === true,
   } as const;
   return corruption === null ? [reason] : [{ code: "damaged", text: corruption }, reason];
 }

@@ -33,6 +33,8 @@ export interface HealthIdentity {
 export type HealthResponse = HealthIdentity & {
   readonly reasons: readonly string[];
   readonly codes: readonly HealthCode[];
+  /** Present only with the code `no_leader`. See `HealthReason`. */
+  readonly possibleDataLoss?: boolean;
 } & ({ readonly live: boolean } | { readonly ready: boolean });
 
 /**
@@ -85,8 +87,15 @@ function isHealthy(response: HealthResponse): boolean {
   return "ready" in response ? response.ready : response.live;
 }
 
-function toReasonFields(conditions: readonly HealthReason[]): Pick<HealthResponse, "reasons" | "codes"> {
-  return { reasons: conditions.map(({ text }) => text), codes: conditions.map(({ code }) => code) };
+function toReasonFields(
+  conditions: readonly HealthReason[],
+): Pick<HealthResponse, "reasons" | "codes" | "possibleDataLoss"> {
+  const possibleDataLoss = conditions.find(({ code }) => code === "no_leader")?.possibleDataLoss;
+  return {
+    reasons: conditions.map(({ text }) => text),
+    codes: conditions.map(({ code }) => code),
+    ...(possibleDataLoss === undefined ? {} : { possibleDataLoss }),
+  };
 }
 
 function getIdentity({ context, clients }: HealthSources): HealthIdentity {

@@ -9,7 +9,13 @@ import { readStoreFile } from "../net/clientTlsStores.ts";
 import { TlsAcceptor } from "../tls/acceptor.ts";
 import { StoreMonitor } from "../tls/certificateReload.ts";
 import { CertificateVerifier } from "../tls/certificateVerifier.ts";
-import { describeEarlyClose, describeHandshakeFailure, type ConnectionInfo } from "../tls/handshakeErrors.ts";
+import {
+  describeEarlyClose,
+  describeHandshakeFailure,
+  findCertificateProblem,
+  type CertificateProblem,
+  type ConnectionInfo,
+} from "../tls/handshakeErrors.ts";
 import { selectStores } from "../tls/keyStore.ts";
 import {
   createHandshakeError,
@@ -149,14 +155,14 @@ export class QuorumTls {
       destroySocket(socket);
       rawSocket.destroy();
     };
-    const fail = (reason: string): void => {
+    const fail = (reason: string, certificateProblem?: CertificateProblem): void => {
       if (isDone) return;
       cancel();
-      listener.onError(`TLS: ${reason}`, "warn");
+      listener.onError(`TLS: ${reason}`, "warn", certificateProblem);
     };
     const onError = (error: Error): void =>
-      fail(createHandshakeError(error, socket, this.#connectionInfo).message);
-    const onClose = (): void => fail(describeEarlyClose(this.#connectionInfo));
+      fail(createHandshakeError(error, socket, this.#connectionInfo).message, findCertificateProblem(error));
+    const onClose = (): void => fail(describeEarlyClose(this.#connectionInfo), "rejectedByPeer");
     const onSecure = (): void => {
       checkCertificate().then(
         () => {
@@ -165,7 +171,7 @@ export class QuorumTls {
           socket.on("error", (error: Error) => rewriteErrorMessage(error, this.#connectionInfo));
           listener.onReady(socket);
         },
-        (error: unknown) => fail(getErrorMessage(error)),
+        (error: unknown) => fail(getErrorMessage(error), "other"),
       );
     };
     const timer = setTimeout(() => fail("handshake timed out"), timeoutMs);

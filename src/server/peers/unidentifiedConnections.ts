@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import type { CertificateProblem } from "../tls/handshakeErrors.ts";
 
 /**
  * Log level of a failure: `debug` if harmless, `info` if the peer may be down, `warn` if one side rejected
@@ -9,7 +10,7 @@ export type FailureLevel = "debug" | "info" | "warn";
 /** Receives the result of an outbound or inbound connection setup. Exactly one of the callbacks is called. */
 export interface HandshakeListener {
   onReady(socket: Socket): void;
-  onError(reason: string, level: FailureLevel): void;
+  onError(reason: string, level: FailureLevel, certificateProblem?: CertificateProblem): void;
 }
 
 /** Destroys a socket, ignoring late errors so that they cannot crash the process. */

@@ -21,6 +21,10 @@ function getTrustStoreSetting({ prefix, trustStoreName = "trustStore" }: Connect
   return prefix + trustStoreName;
 }
 
+/** Matches the OpenSSL error reasons that a different certificate may fix. */
+const KEY_STORE_REASON_PATTERN =
+  /certificate|alert (handshake failure|insufficient security)|no shared cipher|no suitable signature/;
+
 /** Matches the OpenSSL error reasons that indicate non-TLS input. */
 const NON_TLS_REASON_PATTERN =
   /^(wrong version number|packet length too long|unknown protocol|http request|https proxy request)$/;
@@ -53,6 +57,22 @@ export function describeHandshakeFailure(reason: string, connection: ConnectionI
     default:
       return reason;
   }
+}
+
+/**
+ * How certificates are involved in a failed handshake:
+ * - `rejectedByPeer`: the peer rejected this server's certificate, or closed the connection as if it had.
+ * - `other`: this server rejected the peer's certificate, or its key store has no suitable certificate.
+ */
+export type CertificateProblem = "rejectedByPeer" | "other";
+
+/** Classifies a socket error of an outbound handshake. Returns undefined if no certificate is involved. */
+export function findCertificateProblem(error: Error): CertificateProblem | undefined {
+  const reason = String(Reflect.get(error, "reason") ?? Reflect.get(error, "code"));
+  const alert = /\balert (.+)$/.exec(reason)?.[1] ?? "";
+  const hint = getCertificateAlertHint(alert, { peer: "other server", prefix: "ssl.quorum." });
+  if (reason === "ECONNRESET" || hint !== undefined) return "rejectedByPeer";
+  return KEY_STORE_REASON_PATTERN.test(reason) ? "other" : undefined;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from "../../auth/utf8AndLatin1.ts";
+import { parseLong } from "../../jvm/strings.ts";
 
 /** Names of the quota znodes (ZooKeeper's Quotas class). */
 export const quotaRoot = "/zookeeper/quota";
@@ -98,11 +99,4 @@ export class StatsTrack {
       if (!hasValue || parsedValue === null) this.#isWellFormed = false;
     }
   }
-}
-
-/** Parses ASCII digits like Long.parseLong. Returns null if the text is not a number or overflows a long. */
-function parseLong(text: string | undefined): bigint | null {
-  if (text === undefined || !/^[+-]?\d+$/.test(text)) return null;
-  const value = BigInt(text.startsWith("+") ? text.slice(1) : text);
-  return BigInt.asIntN(64, value) === value ? value : null;
 }

@@ -233,7 +233,7 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
     const sidsWithoutData = otherVoterSids.filter(
       (voter) => this.#outageTracker.sidsWithoutData.has(voter) && !unresponsiveSids.includes(voter),
     );
-    const { repairCooldown, waitReason } = this.#lookingState;
+    const { repairCooldown, waitReason, election } = this.#lookingState;
     return {
       state: "looking",
       durationMs: outageMs,
@@ -241,6 +241,7 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
       sidsWithoutData,
       corruption: repairCooldown.waitReason,
       waitReason,
+      isAbstaining: election.awaitedVoters.length > 0,
     };
   }
 

@@ -1,3 +1,4 @@
+import { parseLong } from "../../../core/jvm/strings.ts";
 import { LOG_LEVELS, parseLogLevel, type LogLevel } from "../../log/levels.ts";
 import type { Log } from "../../log/logger.ts";
 import { toJsonFields } from "../json.ts";
@@ -86,14 +87,4 @@ export function runLogLevelCommand(log: Log, requestedLevel: string | null): Log
 
 function isMoreVerbose(newLevel: LogLevel, level: string): boolean {
   return LOG_LEVELS.indexOf(newLevel) < LOG_LEVELS.findIndex((name) => name === level);
-}
-
-/** The range that Java's Long.parseLong accepts. */
-const minLong = -(2n ** 63n);
-const maxLong = 2n ** 63n - 1n;
-
-function parseLong(text: string): bigint | null {
-  if (!/^[+-]?\d{1,40}$/.test(text)) return null;
-  const value = BigInt(text.replace("+", ""));
-  return value >= minLong && value <= maxLong ? value : null;
 }

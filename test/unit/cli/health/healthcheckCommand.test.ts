@@ -4,8 +4,9 @@ import { createServer as createTcpServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { PassThrough } from "node:stream";
 import { expect } from "chai";
-import { runHealthcheck } from "../../../../src/cli/health/healthcheckCommand.ts";
+import { checkHealth, runHealthcheck } from "../../../../src/cli/health/healthcheckCommand.ts";
 import { startServer } from "../../../../src/index.ts";
+import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
 import { createCertificate } from "../../../harness/certificates.ts";
 import { join } from "../../../harness/portablePaths.ts";
 import { AdminTestServer } from "../../server/admin/adminServer.ts";
@@ -97,6 +98,31 @@ describe("zabra healthcheck", () => {
       reasons: ["no leader: looking for 12 s", "read-only mode"],
     });
     expect(await runCheck()).to.deep.equal([1, "not ready\nno leader: looking for 12 s\nread-only mode\n"]);
+  });
+
+  async function hasPossibleDataLoss(reason: string, fields = {}): Promise<boolean | undefined> {
+    handleRequest = createHandler({ ready: false, codes: ["no_leader"], reasons: [reason], ...fields });
+    await runCheck();
+    return (await checkHealth(loadConfig({ file: join(dir, "zoo.cfg") }).config)).leaderless
+      ?.possibleDataLoss;
+  }
+
+  it("reads possible data loss from its field, whatever the reason says", async () => {
+    expect(await hasPossibleDataLoss("reworded", { possibleDataLoss: true })).to.equal(true);
+    expect(await hasPossibleDataLoss("no missing data", { possibleDataLoss: false })).to.equal(false);
+  });
+
+  it("infers possible data loss from the reason of an older server", async () => {
+    for (const detail of [
+      "without a vote, for damaged or missing data: server 2",
+      "server 2 cannot vote because of corrupt or missing data",
+      "this server has lost its logs, so it does not vote",
+      "this server is empty or has lost data, so it does not vote",
+    ])
+      expect(await hasPossibleDataLoss(`no leader: looking for 3 s; ${detail}`), detail).to.equal(true);
+    expect(await hasPossibleDataLoss("no leader: looking for 3 s; the election is not decided yet")).to.equal(
+      false,
+    );
   });
 
   it("treats a degraded server as ready unless the server is read-only", async () => {
