@@ -194,7 +194,10 @@ for (const [name, kind] of apacheScrape.kinds)
       `${name}: ZooKeeper ${kind}, Zabra ${zabraScrape.kinds.get(name) ?? "none"}`,
     );
 for (const name of zabraScrape.kinds.keys())
-  check(apacheScrape.kinds.has(name) || isAddedMetric(name), `${name}: exported only by Zabra`);
+  check(
+    apacheScrape.kinds.has(name) || isAddedMetric(name) || isAddedMetric(`${name}_total`),
+    `${name}: exported only by Zabra`,
+  );
 for (const name of comparableMetrics) {
   const [apacheValue, zabraValue] = [apacheScrape.values.get(name), zabraScrape.values.get(name)];
   check(
