@@ -142,8 +142,8 @@ export class ZxidOrderChecker {
     if (this.#epoch >= 0) this.#maxSeenZxid = this.#lastZxid = this.lastZxid;
     this.#epoch = -1;
     this.#counter = NaN;
-    // A jump that the snapshot covers is no gap. A ZooKeeper follower keeps appending to its open log after it
-    // has received a snapshot.
+    // A jump that the snapshot covers is no gap. A ZooKeeper follower keeps appending to its open log after
+    // it has received a snapshot.
     if (zxid > this.#lastZxid && !isNextZxid(this.#lastZxid, zxid)) {
       throw new ZabraError(
         `log ${path} at offset ${offset}: transaction ${formatHex(zxid)} follows ${formatHex(this.#lastZxid)}`,

@@ -320,8 +320,8 @@ export class FastLeaderElection {
   }
 
   /**
-   * Withdraws a vote that this server cast before it learned that it must abstain. If the round may contain old
-   * votes, moves to the next round, which every LOOKING voter joins with a new vote.
+   * Withdraws a vote that this server cast before it learned that it must abstain. If the round may contain
+   * old votes, moves to the next round, which every LOOKING voter joins with a new vote.
    */
   #abstain(nowMs: number): void {
     if (this.#isFinalizing) this.#resetTimeout(nowMs);
