@@ -5,5 +5,6 @@ import { availableParallelism, loadavg } from "node:os";
  * by this factor so that they do not fire prematurely on a busy machine.
  */
 export function getLoadFactor(): number {
-  return Math.max(1, loadavg()[0] / availableParallelism());
+  const [load = 0] = loadavg();
+  return Math.max(1, load / availableParallelism());
 }

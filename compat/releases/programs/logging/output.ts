@@ -1,0 +1,78 @@
+/* Log formats and destinations, including the file appenders in logback.xml. */
+import { existsSync, readFileSync, renameSync } from "node:fs";
+import { assertMatches, release3, waitUntil } from "../support/checks.ts";
+import { run, serve, workDir, writeFile } from "../support/processes.ts";
+import { writeServerConfig } from "../support/servers.ts";
+
+function writeConfig(name: string, text: string): void {
+  writeServerConfig(name, `admin.enableServer=false\n${text}`);
+}
+
+const apachePattern =
+  /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3} \[myid:\d*\] - INFO  \[main:Zabra@1\] - ready: serving clients on /m;
+const readyPattern = /ready: serving clients on /;
+
+function readText(path: string): string {
+  return readFileSync(`${workDir}/${path}`, "utf8");
+}
+
+const formats = [
+  ["log.format=apache in zoo.cfg", "log.format=apache\n", [], {}, apachePattern],
+  ["--log-format apache", "", ["--log-format", "apache"], {}, apachePattern],
+  ["ZABRA_LOG_FORMAT=apache", "", [], { ZABRA_LOG_FORMAT: "apache" }, apachePattern],
+  ["log.format=json", "log.format=json\n", [], {}, /^\{.*"msg":"ready: serving clients on /m],
+  ["log.format=text", "log.format=text\n", [], {}, /^[^{]*ready: serving clients on /m],
+] as const;
+
+for (const [description, text, args, env, pattern] of formats)
+  await release3.check(`applies ${description}`, async () => {
+    writeConfig("format", text);
+    const server = await serve([...args, "zoo.cfg"], { cwd: `${workDir}/format`, env, readyPattern });
+    await server.stop();
+    const lines = server.log.map((entry) => entry.text ?? JSON.stringify(entry)).join("\n");
+    assertMatches(pattern.test(lines), true, lines);
+  });
+
+await release3.check("exits with code 2 for an unknown format", async () => {
+  writeConfig("format", "log.format=xml\n");
+  assertMatches((await run(["--check-config", "format/zoo.cfg"])).code, 2);
+});
+
+await release3.check("reopens log.file on SIGHUP", async () => {
+  writeConfig("file", "log.file=./logs/zookeeper.log\n");
+  const server = await serve(["zoo.cfg"], { cwd: `${workDir}/file` });
+  await waitUntil("the line in the file", () => readyPattern.test(readText("file/logs/zookeeper.log")));
+  renameSync(`${workDir}/file/logs/zookeeper.log`, `${workDir}/file/logs/moved`);
+  process.kill(server.pid, "SIGHUP");
+  await waitUntil("a new file", () => existsSync(`${workDir}/file/logs/zookeeper.log`));
+  assertMatches(await server.stop(), 0);
+});
+
+await release3.check("writes to the file appender in logback.xml", async () => {
+  writeConfig("logback", "");
+  writeFile(
+    `${workDir}/logback/logback.xml`,
+    `<configuration>
+  <property name="zookeeper.log.file" value="zookeeper.log" />
+  <appender name="ROLLINGFILE" class="ch.qos.logback.core.rolling.RollingFileAppender">
+    <File>\${zookeeper.log.dir}/\${zookeeper.log.file}</File>
+    <encoder><pattern>%d{ISO8601} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n</pattern></encoder>
+    <rollingPolicy class="ch.qos.logback.core.rolling.FixedWindowRollingPolicy">
+      <maxIndex>3</maxIndex>
+      <FileNamePattern>\${zookeeper.log.dir}/\${zookeeper.log.file}.%i</FileNamePattern>
+    </rollingPolicy>
+    <triggeringPolicy class="ch.qos.logback.core.rolling.SizeBasedTriggeringPolicy">
+      <MaxFileSize>10MB</MaxFileSize>
+    </triggeringPolicy>
+  </appender>
+  <root level="INFO"><appender-ref ref="ROLLINGFILE" /></root>
+</configuration>
+`,
+  );
+  const server = await serve(["zoo.cfg"], {
+    cwd: `${workDir}/logback`,
+    env: { ZOO_LOG_DIR: `${workDir}/logback/logs` },
+  });
+  await waitUntil("the line in the file", () => apachePattern.test(readText("logback/logs/zookeeper.log")));
+  await server.stop();
+});

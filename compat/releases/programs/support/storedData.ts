@@ -1,0 +1,85 @@
+/* Reads the files in data/, and compares servers with the recorded state. */
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readFileSync } from "node:fs";
+import { assertMatches, type Json } from "./checks.ts";
+import { workDir } from "./processes.ts";
+import { connectAsSuperuser, superCredentials } from "./servers.ts";
+import { WireClient, type Session, type Tree } from "./wireClient.ts";
+
+export function readStoredText(path: string): string {
+  return readFileSync(`data/${path}`, "utf8");
+}
+
+/** Extracts `<name>.tgz` and returns the target directory. */
+export function extractArchive(name: string, directory = workDir): string {
+  mkdirSync(directory, { recursive: true });
+  execFileSync("tar", ["--no-same-owner", "-xzf", `data/${name}.tgz`, "-C", directory]);
+  return directory;
+}
+
+/** Reads `<name>.json`, the trees and sessions that a client saw before the archive was created. */
+export function readRecordedState(name: string): Json {
+  return JSON.parse(readStoredText(`${name}.json`), (key, value) => {
+    // As in ZooKeeper, every startup rewrites the configuration znode.
+    if (key === "/zookeeper/config") delete value.stat.mtime;
+    return value;
+  });
+}
+
+export async function readServerTree(port: number, credentials = superCredentials): Promise<Tree> {
+  const client = await WireClient.connect(port);
+  await client.auth("digest", credentials);
+  const tree = await client.tree();
+  await client.close();
+  return tree;
+}
+
+/** Asserts that a server has exactly the recorded znodes. */
+export async function assertTree(port: number, expected: Tree): Promise<void> {
+  const client = await connectAsSuperuser(port);
+  const actual = await client.tree();
+  await client.close();
+  assertMatches(actual, expected, "tree");
+  assertMatches(
+    Object.keys(actual).filter((path) => !(path in expected)),
+    [],
+    "unexpected znodes",
+  );
+}
+
+/** Asserts that a recorded session can be resumed and still owns its ephemeral znodes. */
+export async function assertSession(
+  port: number,
+  session: Session & { ephemerals: string[] },
+): Promise<void> {
+  const client = await WireClient.connect(port, { session, timeoutMs: 600_000 });
+  assertMatches([client.session.id, await client.ephemerals()], [session.id, session.ephemerals]);
+  client.disconnect();
+}
+
+/** Space-separated names by group, such as metric names by type. */
+export type NameGroups = Record<string, string>;
+
+export interface Reference {
+  settings: NameGroups;
+  aliases: Record<string, string>;
+  options: NameGroups;
+  commands: NameGroups;
+  metrics: NameGroups;
+  exports: Record<string, { values: string; types: string; members: NameGroups }>;
+  chart: NameGroups;
+  alerts: NameGroups;
+}
+
+/** The names that release 5 documented in docs/reference. */
+export const reference: Reference = JSON.parse(readStoredText("release5/reference.json"));
+
+export function splitNames(list: string): string[] {
+  return list.split(" ").filter(Boolean);
+}
+
+export function flattenGroups(groups: NameGroups): [name: string, group: string][] {
+  return Object.entries(groups).flatMap(([group, list]) =>
+    splitNames(list).map((name): [string, string] => [name, group]),
+  );
+}
