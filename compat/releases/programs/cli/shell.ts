@@ -19,7 +19,6 @@ import { CreateMode, WireClient } from "../support/wireClient.ts";
 const closedPort = await findFreePort();
 const server = await serve(["--port", 0, "--memory", "-Dzookeeper.extendedTypesEnabled=true"]);
 const address = `127.0.0.1:${server.port}`;
-const client = await WireClient.connect(server.port);
 
 function runShell(args: Arguments, options?: CommandOptions): Promise<CommandResult> {
   return run(["shell", "--server", address, ...args], options);
@@ -106,6 +105,7 @@ for (const [command, ...results] of commands.filter((item) => item.length > 1)) 
 }
 
 await release3.check("prints JSON for each watch event", async () => {
+  const client = await WireClient.connect(server.port);
   await client.create("/seen", "");
   // The command prints nothing when the watch is set, so keep changing the znode until it reports an event.
   let isSeen = false;
@@ -184,6 +184,7 @@ await release3.check("edit opens $EDITOR", async () => {
   writeFile(`${workDir}/editor`, '#!/bin/sh\necho edited >"$1"\n');
   chmodSync(`${workDir}/editor`, 0o755);
   assertMatches((await runShell(["edit", "/z"], { env: { EDITOR: `${workDir}/editor` } })).code, 0);
+  const client = await WireClient.connect(server.port);
   assertMatches((await client.getText("/z")).trim(), "edited");
 });
 
@@ -227,6 +228,7 @@ await release3.check("zkCli.sh accepts -server and a JAAS file in CLIENT_JVMFLAG
 });
 
 await release4.check("cp keeps the next sequence number, and diff detects changes", async () => {
+  const client = await WireClient.connect(server.port);
   await client.create("/a", "text");
   await client.delete(await client.create("/a/s-", "", { flags: CreateMode.sequential }));
   assertMatches(
@@ -242,7 +244,6 @@ await release4.check("cp keeps the next sequence number, and diff detects change
   );
 });
 
-await client.close();
 await server.stop();
 
 await release5.check("shell and export connect to ZABRA_CONNECT_STRING", async () => {

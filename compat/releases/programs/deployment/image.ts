@@ -75,7 +75,7 @@ const variables = {
   ZOO_AUTOPURGE_SNAPRETAINCOUNT: "autopurge.snapRetainCount=4",
   ZOO_AUTOPURGE_PURGEINTERVAL: "autopurge.purgeInterval=2",
   ZOO_MAX_CLIENT_CNXNS: "maxClientCnxns=70",
-  ZOO_STANDAlone_ENABLED: "standaloneEnabled=false",
+  ZOO_STANDALONE_ENABLED: "standaloneEnabled=false",
   ZOO_ADMINSERVER_ENABLED: "admin.enableServer=false",
   ZOO_4LW_COMMANDS_WHITELIST: "4lw.commands.whitelist=mntr,srvr",
   ZOO_SERVERS: "server.1=one:2888:3888;2181 server.2=two:2888:3888;2181",

@@ -131,7 +131,12 @@ export function serveEnsemble(directory: string, ports: PortLayout): Promise<Mem
   return Promise.all(
     [1, 2, 3].map(async (id) => {
       const server = await serveMonitored(`${directory}/${id}`, ports.getMember(id));
-      return { ...server, port: server.clientPort, role: requireValue(await getMode(server.clientPort)) };
+      // A member in read-only mode is ready before the election has finished.
+      const role = await waitUntil(`server ${id} to join the quorum`, async () => {
+        const mode = await getMode(server.clientPort);
+        return mode !== "read-only" && mode;
+      });
+      return { ...server, port: server.clientPort, role };
     }),
   );
 }
