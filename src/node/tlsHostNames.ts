@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { checkServerIdentity as checkWithNode, type PeerCertificate } from "node:tls";
 
 /**
- * Whether a certificate's names match a host name, by the rules of ZooKeeper's ZKHostnameVerifier. `*` matches
+ * Whether a certificate matches a host name, by the rules of ZooKeeper's ZKHostnameVerifier. `*` matches
  * within one label. OpenSSL and Node also require two labels after the wildcard, which excludes the short
  * names of Kubernetes pods. A trailing dot is ignored.
  *

@@ -35,8 +35,8 @@ export class ReadOnlyFilter {
   #isConnected = false;
 
   /**
-   * @param canResume Returns true only for a session without ephemeral znodes. A client could otherwise delete
-   *   those znodes by taking over the session, and then closing it or letting it expire.
+   * @param canResume Returns true only for a session without ephemeral znodes. A client could otherwise
+   *   delete those znodes by taking over the session, and then closing it or letting it expire.
    */
   constructor(canResume: (sessionId: bigint) => boolean) {
     this.#canResume = canResume;

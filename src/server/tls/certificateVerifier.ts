@@ -19,7 +19,7 @@ export interface TlsIdentity {
   readonly id: string;
 }
 
-/** The certificates of a peer that has completed a handshake, and has thereby proved that it owns the leaf. */
+/** The certificates of a peer that has completed a handshake, which proves that it owns the leaf. */
 export interface PeerCertificates {
   readonly chain: CertificateChain;
   /** The trust store against which OpenSSL validated the chain. */
@@ -56,9 +56,9 @@ export class CertificateVerifier {
   }
 
   /**
-   * Returns a function that reads the peer's certificates after a handshake with the current trust store, even
-   * if the store has been replaced by then. The function returns undefined if the peer sent no certificate, and
-   * throws {@link ZabraError} if OpenSSL rejected the certificate.
+   * Returns a function that reads the peer's certificates after a handshake with the current trust store,
+   * even if the store has been replaced by then. The function returns undefined if the peer sent no
+   * certificate, and throws {@link ZabraError} if OpenSSL rejected the certificate.
    */
   createHandshakeReader(): (socket: TLSSocket) => PeerCertificates | undefined {
     const handshakeTrustStore = this.#trustStore;

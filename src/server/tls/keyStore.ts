@@ -9,6 +9,7 @@ import { decodePemKey, parsePem } from "./pem.ts";
 import { parsePkcs12 } from "./pkcs12.ts";
 import type { StoreSettings, TlsRole, TlsSettings } from "./settings.ts";
 import {
+  corruptStoreHint,
   StoreFormatError,
   StorePasswordError,
   type ReadFile,
@@ -197,7 +198,7 @@ function loadStore(
     return openWithTrimmedFallback(open, password, trimBlanks(password));
   } catch (error) {
     if (error instanceof StoreFormatError)
-      throw new ZabraError(`${label}: ${error.message}`, "", { code: "ERR_TLS_STORE" });
+      throw new ZabraError(`${label}: ${error.message}`, error.hint, { code: "ERR_TLS_STORE" });
     if (error instanceof StorePasswordError) {
       throw new ZabraError(`${label}: ${error.message}`, getPasswordHint(settings, password, settingName), {
         code: "ERR_TLS_PASSWORD",
@@ -217,7 +218,7 @@ function readStoreBytes(location: string, readFile: ReadFile, label: string): Ui
   if (bytes.length > maxStoreBytes) {
     throw new ZabraError(
       `${label} is too large (${bytes.length} bytes; the limit is ${maxStoreBytes} bytes)`,
-      "",
+      "check that the path is correct",
       { code: "ERR_TLS_STORE" },
     );
   }
@@ -238,9 +239,13 @@ function parseKey(pkcs8: Uint8Array, label: string): KeyObject {
   try {
     return createPrivateKey({ key: Buffer.from(pkcs8), format: "der", type: "pkcs8" });
   } catch (error) {
-    throw new ZabraError(`${label} has an unsupported key type: ${getErrorMessage(error)}`, "", {
-      code: "ERR_TLS_STORE",
-    });
+    throw new ZabraError(
+      `${label} has an unsupported key type: ${getErrorMessage(error)}`,
+      "use an RSA or EC key",
+      {
+        code: "ERR_TLS_STORE",
+      },
+    );
   }
 }
 
@@ -248,9 +253,13 @@ function parseCertificate(der: Uint8Array, label: string): X509Certificate {
   try {
     return new X509Certificate(der);
   } catch (error) {
-    throw new ZabraError(`${label}: cannot parse a certificate: ${getErrorMessage(error)}`, "", {
-      code: "ERR_TLS_STORE",
-    });
+    throw new ZabraError(
+      `${label}: cannot parse a certificate: ${getErrorMessage(error)}`,
+      corruptStoreHint,
+      {
+        code: "ERR_TLS_STORE",
+      },
+    );
   }
 }
 

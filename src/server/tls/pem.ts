@@ -22,6 +22,10 @@ export interface PemKey {
   readonly encryption: "no" | "pkcs8" | "old";
 }
 
+const convertKeyHint =
+  "convert it with openssl pkcs8 -topk8 -provider default -provider legacy -in <old> -out <new>, " +
+  "and append the certificates to the new file";
+
 const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----\s+(?!\s)((?:(?!-----)[^])*)-----END \1-----/g;
 
 /** Splits PEM text into blocks without decrypting them. Throws {@link StoreFormatError}. */
@@ -34,8 +38,8 @@ export function parsePem(text: string): PemContent {
     else if (label.endsWith("PRIVATE KEY")) keys.push(decodeKey(label, body));
     else if (label === "PKCS7" || label === "CMS") {
       throw new StoreFormatError(
-        "the file contains a PKCS #7 bundle; extract the certificates with openssl pkcs7 -print_certs " +
-          "-in <old> -out <new>",
+        "the file contains a PKCS #7 bundle",
+        "extract the certificates with openssl pkcs7 -print_certs -in <old> -out <new>",
       );
     }
   }
@@ -67,10 +71,7 @@ function decodeBase64(body: string): Uint8Array {
 /** Returns a key as PKCS #8. Throws {@link StoreFormatError} or {@link StorePasswordError}. */
 export function decodePemKey({ type, der, encryption }: PemKey, password: string): Uint8Array {
   if (encryption === "old") {
-    throw new StoreFormatError(
-      "the private key uses OpenSSL's legacy encryption; convert it with openssl pkcs8 -topk8 -in " +
-        "<old> -out <new>, and append the certificates to the new file",
-    );
+    throw new StoreFormatError("the private key uses OpenSSL's legacy encryption", convertKeyHint);
   }
   if (encryption === "pkcs8") return decryptPkcs8(der, password);
   if (type === "pkcs8") return der;
@@ -92,9 +93,8 @@ function decryptPkcs8(der: Uint8Array, password: string): Uint8Array {
   } catch (error) {
     if (error instanceof UnsupportedAlgorithmError) {
       throw new StoreFormatError(
-        `the private key uses ${error.message}, which is not supported; convert it with openssl pkcs8 ` +
-          "-topk8 -v2 aes256 -provider default -provider legacy -in <old> -out <new>, and append the " +
-          "certificates to the new file",
+        `the private key uses ${error.message}, which is not supported`,
+        convertKeyHint,
       );
     }
     throw new StorePasswordError("cannot decrypt the private key with the configured password");

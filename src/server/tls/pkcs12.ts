@@ -65,14 +65,12 @@ export function parsePkcs12(bytes: Uint8Array, password: string): StoreContent {
 
 /** Converts a low-level parsing error into a user-facing error. */
 function toStoreError(error: unknown): unknown {
-  if (error instanceof DerError)
-    return new StoreFormatError(
-      `not a valid PKCS #12 file: ${error.message}; copy or export the store again`,
-    );
+  if (error instanceof DerError) return new StoreFormatError(`not a valid PKCS #12 file: ${error.message}`);
   if (error instanceof UnsupportedAlgorithmError) {
     return new StoreFormatError(
-      `the file uses ${error.message}, which is not supported; convert it with openssl pkcs12 -legacy ` +
-        "-nodes -in <old> -out <new>.pem, and use the new file with the store type PEM",
+      `the file uses ${error.message}, which is not supported`,
+      "convert it with openssl pkcs12 -legacy -nodes -in <old> -out <new>.pem, and use the new file " +
+        "with the store type PEM",
     );
   }
   return error;

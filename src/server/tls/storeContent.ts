@@ -16,11 +16,21 @@ export interface StoredKey {
   readonly chain: readonly Uint8Array[];
 }
 
+export const corruptStoreHint = "copy or export the store again, or replace it with a PEM file";
+
 /**
  * Thrown when a store is unreadable for any reason other than a wrong password. The message is meant to
  * follow "<file>: ".
  */
-export class StoreFormatError extends Error {}
+export class StoreFormatError extends Error {
+  /** How to fix the store. */
+  readonly hint: string;
+
+  constructor(message: string, hint = corruptStoreHint) {
+    super(message);
+    this.hint = hint;
+  }
+}
 
 /** Thrown when the password does not decrypt the store or one of its keys. */
 export class StorePasswordError extends Error {}
