@@ -130,7 +130,7 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
       roleListener: this,
     };
     this.#learnerManager = new LearnerManager(deps, random, conflictDetector);
-    this.#commitTracker = new CommitTracker(options.readOnlyModeEnabled === true, data, io.disk);
+    this.#commitTracker = new CommitTracker(options.readOnlyModeEnabled, data, io.disk);
     this.#lookingState = new LookingState(
       {
         ...deps,
