@@ -75,7 +75,7 @@ const sizes: number[] = [];
 while (sizes.length * handshakesPerRound < Number(handshakeCount))
   sizes.push(await runRound(sizes.length + 1));
 await server.kill();
-console.log(`MB after each round: ${sizes.map((size) => Math.round(size / 1e6)).join(" ")}`);
+process.stdout.write(`MB after each round: ${sizes.map((size) => Math.round(size / 1e6)).join(" ")}\n`);
 // Compare the second and the last quarter, because the heap grows to its working size in the first.
 const quarter = Math.floor(sizes.length / 4);
 const getMedian = (index: number): number =>

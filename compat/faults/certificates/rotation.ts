@@ -104,7 +104,7 @@ const clients: RawClient[] = [];
 async function runStep(description: string, step: () => Promise<void>): Promise<void> {
   const done = step().then(() => true);
   do await Promise.all(clients.map((client, i) => client.setData(`/client-${i}`, description)));
-  while (!(await Promise.race([done, sleep(50, false)])));
+  while (!(await Promise.race([done, sleep(250, false)])));
   pass(description);
 }
 
@@ -144,7 +144,7 @@ try {
   await startEnsemble();
   await runStep("replace the leaves", () => replaceLeaves(firstIssuer));
   await runStep("renew the intermediate CA before it expires", async () => {
-    const expiryMs = Date.now() + 30_000;
+    const expiryMs = Date.now() + 120_000;
     const { name, key } = firstIssuer;
     const expiringIssuer = createCertificate({
       name,
@@ -157,7 +157,7 @@ try {
     await replaceLeaves(expiringIssuer);
     for (const member of members) await waitForOutcome(member, leaf, "accepted");
     await replaceLeaves(firstIssuer);
-    await waitFor("the expiry", () => Date.now() > expiryMs + 1000);
+    await sleep(Math.max(0, expiryMs + 1000 - Date.now()));
     const renewedLeaf = { ...leaf, pem: leaf.keyPem + leaf.certPem + firstIssuer.certPem };
     for (const member of members) await waitForOutcome(member, renewedLeaf, "accepted");
   });

@@ -59,7 +59,7 @@ export const fetchUrl: FetchUrl = async (url, body) => {
   } catch (error) {
     const reason: unknown = controller.signal.aborted ? controller.signal.reason : error;
     // A host with several addresses fails with one error for each address.
-    const cause: unknown = reason instanceof AggregateError ? reason.errors[0] : reason;
+    const cause: unknown = (reason as Partial<AggregateError>).errors?.[0] ?? reason;
     throw new Error(getErrorMessage(cause), { cause: error });
   } finally {
     clearTimeout(idleTimer);
