@@ -121,6 +121,7 @@ is_selected ensemble && run_check npx tsx compat/faults/ensemble/addressChanges.
 is_selected ensemble && run_check npx tsx compat/faults/ensemble/scale.ts
 is_selected ensemble && run_check npx tsx compat/deployments/deploy/scaling.ts --all
 is_selected ensemble && run_check npm run --silent compat:stalls
+is_selected ensemble && run_check npx tsx compat/faults/ensemble/rollingUpgrade.ts
 is_selected ensemble && run_check npm run --silent compat:migrate
 is_selected ensemble && run_check npm run --silent compat:migrate -- --voters 5 --observers 2 --from apache
 is_selected ensemble && run_check npm run --silent compat:migrate -- --observers 1 --reconfig
