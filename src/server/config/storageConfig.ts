@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import type { ZnodeOptions } from "../../core/requests/writes/prepContext.ts";
 import type { StorageOptions } from "../../core/storage/diskStorage.ts";
+import type { SnapshotCompression } from "../../core/storage/fileNames.ts";
 import { resolveLogDir } from "./dataDirResolution.ts";
 import { parseJavaInt } from "./javaNumberParser.ts";
 import type { LimitsConfig } from "./limitsAndThrottleConfig.ts";
@@ -40,8 +41,6 @@ export interface DiskConfig {
   /** Interval between purges, possibly fractional. Purging is disabled if it is 0 or negative. */
   readonly autopurgePurgeIntervalHours: number;
 }
-
-export type SnapshotCompression = "none" | "gz" | "snappy";
 
 const KIB = 1024;
 
