@@ -1,8 +1,9 @@
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { createServer, type AddressInfo } from "node:net";
+import { createServer, type AddressInfo, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { expect } from "chai";
+import { createServer as createTlsServer } from "node:tls";
 import { createDefaultConnectionArgs } from "../../../src/cli/connection/options.ts";
 import { diagnoseConfig } from "../../../src/cli/doctor/configChecks.ts";
 import { formatBackupCommand } from "../../../src/cli/doctor/dataLocation.ts";
@@ -210,6 +211,27 @@ describe("zabra doctor", function () {
       );
       writeTlsConfig(createCertificate({ hosts: ["127.0.0.1"] }).pem);
       expect((await getFindings()).filter(({ weight: severity }) => severity !== "note")).to.deep.equal([]);
+    });
+
+    it("blames a certificate for a failed handshake with a peer only if one is involved", async () => {
+      writeTlsConfig(createCertificate({ hosts: ["127.0.0.1"] }).pem);
+      const getNextStep = async (peer: Server): Promise<string | null> => {
+        await once(peer.listen(ports[4], "127.0.0.1"), "listening");
+        const findings = await getFindings().finally(() => void peer.close());
+        return getSingleFinding(findings, "certificate").next;
+      };
+      const { pem } = createCertificate({ hosts: ["other.example"] });
+      const untrustedPeer = createTlsServer({ cert: pem, key: pem }, (socket) =>
+        socket.on("error", () => {}).resume(),
+      );
+      expect(await getNextStep(untrustedPeer)).to.match(/^fix the certificate/);
+      const plaintextPeer = createServer((socket) =>
+        socket
+          .on("error", () => {})
+          .resume()
+          .end("not a TLS record"),
+      );
+      expect(await getNextStep(plaintextPeer)).to.match(/^check the log of server 2/);
     });
 
     it("lists the unreachable peers if the server has no leader", async () => {

@@ -3,6 +3,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { layerOrder } from "./layerOrder.ts";
+import { findTextMatching, textSourceByFile } from "./textMatching.ts";
 
 const repoRoot = fileURLToPath(new URL("../../..", import.meta.url));
 const maxColumns = 110;
@@ -225,19 +226,28 @@ describe("the repository", () => {
     expect(longLines).to.deep.equal([]);
   });
 
-  /**
-   * Files that may inspect error messages. errorInspection.ts handles third-party errors that carry no
-   * structured data, and openConnection.ts rewords errors from the client library.
-   */
-  const exemptFiles = ["src/util/errorInspection.ts", "src/cli/connection/openConnection.ts"];
-  const messageInspectionPattern =
-    /(?:\bmessage|\bgetErrorMessage\([^()]*\)|\bString\((?:error|cause|reason|thrown)\))\s*\??\.(?:match(?:All)?|includes|startsWith|endsWith|slice|substring|replace(?:All)?|split|indexOf|search)\(|\.(?:test|exec)\(\s*(?:[\w.]+\.)?(?:message\b|getErrorMessage\()/;
+  it("has no code that makes decisions by matching Zabra's own messages", () => {
+    const simulatorFiles = listFiles(["test/simulation"], ".ts").filter((file) => !file.endsWith(".test.ts"));
+    const files = [...sourceAndViewFiles, ...simulatorFiles, ...listFiles(["scripts"], ".mjs")];
+    const findMatches = (file: string): string[] =>
+      findTextMatching(readText(file)).map((match) => `${file}: ${match}`);
+    expect(files.filter((file) => !(file in textSourceByFile)).flatMap(findMatches)).to.deep.equal([]);
+    const unusedExemptions = Object.keys(textSourceByFile).filter((file) => findMatches(file).length === 0);
+    expect(unusedExemptions).to.deep.equal([]);
+  });
 
-  it("has no source files that classify errors by message text", () => {
-    const offendingFiles = sourceFiles.filter(
-      (file) => !exemptFiles.includes(file) && messageInspectionPattern.test(readText(file)),
-    );
-    expect(offendingFiles).to.deep.equal([]);
+  it("recognizes the usual ways of matching a message", () => {
+    const samples = [
+      'text.includes("Set up a firewall")',
+      'finding.next?.startsWith("cd ")',
+      'label.endsWith("disk")',
+      "/digest/.test(message)",
+      "const pattern = /lost its logs/;",
+      'reason === "the peer did not authenticate"',
+      "error.message === timeoutMessage",
+      "getErrorMessage(error).slice(5)",
+    ];
+    expect(samples.filter((sample) => findTextMatching(sample).length === 0)).to.deep.equal([]);
   });
 
   it("has no install scripts that npm would run or warn about", () => {

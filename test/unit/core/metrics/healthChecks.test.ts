@@ -64,6 +64,15 @@ describe("the health check", () => {
     ).to.deep.equal(["loading: loading data: snapshot loaded, 7 transactions replayed so far"]);
   });
 
+  it("reports possible data loss only if a voter cannot vote for lack of data", () => {
+    const looking = { state: "looking", durationMs: 0, unresponsiveSids: [2n] } as const;
+    const results = [{}, { sidsWithoutData: [3n] }, { isAbstaining: true }].map(
+      (fields) =>
+        getHealthReasons({ ...healthyInputs, connectivity: { ...looking, ...fields } })[0].possibleDataLoss,
+    );
+    expect(results).to.deep.equal([false, true, true]);
+  });
+
   it("reports no_leader with the unresponsive voters during an election", () => {
     const connectivity = { state: "looking", durationMs: 12_300, unresponsiveSids: [2n, 3n] } as const;
     expect(formatReasons({ connectivity })).to.deep.equal([
