@@ -9,8 +9,10 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { build } from "esbuild";
 import type * as Client from "../../../src/client/node/nodeClient.ts";
+import { createCertificate } from "../../../test/harness/certificates.ts";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
 import { repoRoot } from "../../harness/paths.ts";
+import { allocatePort, startStandalone } from "../../harness/server.ts";
 import { findChromium, launchChromium } from "../../tools/console/chromium.ts";
 import { checkReconnects } from "./reconnects.ts";
 import { runScenarios, type ScenarioResult } from "./scenarios.mjs";
@@ -49,7 +51,7 @@ function runInRuntime(
   const scenariosUrl = new URL("scenarios.mjs", import.meta.url).href;
   const file = join(projectDir, "scenarios.mjs");
   const code = `import * as client from "zabra/client";
-    import { runScenarios, type ScenarioResult } from ${JSON.stringify(scenariosUrl)};
+    import { runScenarios } from ${JSON.stringify(scenariosUrl)};
     const disconnect = (id) => fetch(${JSON.stringify(serverInfo.control)} + "/sessions/" + id + "/disconnect", { method: "POST" });
     console.log(JSON.stringify(await runScenarios({ client, url: ${JSON.stringify(serverInfo.connectString)}, disconnect })));
     process.exit();`;
@@ -57,6 +59,31 @@ function runInRuntime(
   const { stdout, stderr } = spawnSync(program, [...args, file], { encoding: "utf8", timeout: 60_000 });
   if (!stdout.startsWith("{")) throw new Error(`${stdout}${stderr}`);
   reportResult(program, JSON.parse(stdout) as ScenarioResult);
+}
+
+/** Connects with a client certificate from another JavaScript runtime. Throws on failure. */
+async function connectWithTls([program, ...args]: readonly string[], projectDir: string): Promise<void> {
+  const issuer = createCertificate({ name: "CA", isCa: true });
+  const { keyPem: key, certPem: cert } = createCertificate({ name: "app", issuer, hosts: ["127.0.0.1"] });
+  const [store, file] = ["store.pem", "tls.mjs"].map((name) => join(projectDir, name));
+  const port = await allocatePort();
+  const code = `import { connect } from "zabra/client";
+    const zk = await connect("127.0.0.1:${port}", ${JSON.stringify({ tls: { ca: issuer.certPem, cert, key } })});
+    console.log(await zk.whoAmI());
+    await zk.close();`;
+  writeFileSync(file, code);
+  writeFileSync(store, key + cert + issuer.certPem);
+  const server = await startStandalone("zabra", {
+    settings: {
+      secureClientPort: port,
+      secureClientPortAddress: "127.0.0.1",
+      "ssl.keyStore.location": store,
+      "ssl.trustStore.location": store,
+    },
+  });
+  const { stdout, stderr } = spawnSync(program, [...args, file], { encoding: "utf8", timeout: 60_000 });
+  await server.destroy();
+  if (!stdout.includes("CN=app")) throw new Error(`${stdout}${stderr}`);
 }
 
 /** Creates a project with the package installed. */
@@ -129,10 +156,12 @@ try {
   for (const command of [["bun"], ["deno", "run", "--allow-all"]])
     if (spawnSync(command[0], ["--version"]).error !== undefined)
       process.stdout.write(`skipping ${command[0]}: not found on the PATH\n`);
-    else
+    else {
       await check(`passes the scenarios in ${command[0]}`, async () =>
         runInRuntime(command, projectDir, serverInfo),
       );
+      await check(`connects with TLS in ${command[0]}`, () => connectWithTls(command, projectDir));
+    }
   const chromiumPath = findChromium();
   if (chromiumPath === undefined) process.stdout.write("skipping Chromium: not found on the PATH\n");
   else {
