@@ -18,12 +18,19 @@ import { repoRoot } from "../harness/paths.ts";
 import { allocatePort } from "../harness/server.ts";
 
 /** If ZooKeeper deliberately decides the opposite, returns the text in docs/differences.md that says so. */
-function findDifference(state: State, crlSetting: CrlSetting, entryPoint: EntryPoint): string | undefined {
+function findDifference(
+  state: State,
+  crlSetting: CrlSetting,
+  entryPoint: EntryPoint,
+  apacheOutcome: string | undefined,
+): string | undefined {
   if (state === "under an expired root") return "An expired CA in a trust store is not trusted";
   if (entryPoint === "admin") {
     if (crlSetting === "ssl.quorum.crl" && state.includes("revoked")) return "also apply to the AdminServer";
-    if (state === "resumed after its issuer was renewed") return "checks the session's original chain";
-  } else if (entryPoint !== "client" && /^resumed .* expired$/.test(state))
+    // Java sometimes does a full handshake instead of resuming, and then decides as Zabra does.
+    if (state === "resumed after its issuer was renewed" && apacheOutcome === "rejected")
+      return "checks the session's original chain";
+  } else if (entryPoint !== "client" && apacheOutcome === "resumed" && /^resumed .* expired$/.test(state))
     return "resumes sessions even after a certificate has expired";
   return undefined;
 }
@@ -56,7 +63,7 @@ async function compare(crlSetting: CrlSetting): Promise<void> {
       for (const [i, [entryPoint]] of targets.entries()) {
         const [zabra, apache] = [getExpectedOutcome(state, crlSetting, entryPoint), outcomes.get(state)?.[i]];
         const isSame = (zabra === "rejected") === (apache === "rejected");
-        const difference = findDifference(state, crlSetting, entryPoint);
+        const difference = findDifference(state, crlSetting, entryPoint, apache);
         const isOk =
           apache !== undefined &&
           (difference === undefined ? isSame : !isSame && manual.includes(difference));
