@@ -156,7 +156,7 @@ describe("HttpConnection.getThroughput", () => {
     const connection = new HttpConnection(socket, false, 0);
     const rates = [10, 1000, 30_000].map((nowMs) => Math.round(connection.getThroughput(nowMs)));
     expect(rates).to.deep.equal([102_400, 1024, 34]);
-    connection.onReady(socket, [], 30_000);
+    connection.onReady(socket, undefined, 30_000);
     expect(Math.round(connection.getThroughput(31_000))).to.equal(1024);
     socket.destroy();
   });
