@@ -7,9 +7,9 @@ import { WebSocket } from "ws";
 import { FeedReader } from "../test/console/feedReader.ts";
 import { openRawWebSocketClient } from "../test/console/webSocketClient.ts";
 import { findFreePort } from "../test/harness/freePorts.ts";
-import { encodeInt, Op, RawClient, requests, Xid } from "../test/harness/rawClient.ts";
+import { Code, encodeInt, Op, RawClient, requests, Xid } from "../test/harness/rawClient.ts";
 import { reportConditionsOnExit } from "./conditions.ts";
-import { getCpuSeconds, startBenchServer, type BenchServer } from "./servers.ts";
+import { getCpuSeconds, longSessionSettings, startBenchServer, type BenchServer } from "./servers.ts";
 import { median, printTable } from "./table.ts";
 
 reportConditionsOnExit();
@@ -29,6 +29,8 @@ const maxInFlightFrames = 50;
 async function withServer<T>(action: (server: BenchServer, adminPort: number) => Promise<T>): Promise<T> {
   const adminPort = await findFreePort();
   const settings = {
+    // The clients send no pings while the idle server is measured.
+    ...longSessionSettings,
     "zabra.console": "true",
     "admin.enableServer": "true",
     "admin.serverAddress": "127.0.0.1",
@@ -94,7 +96,8 @@ async function measureConsoleCosts(): Promise<void> {
         const startMs = performance.now();
         for (let tick = 0; tick < 400; tick++) {
           for (let n = 0; n < writesPerTick; n++) client.submit(requests.setData("/a", "x"));
-          for (let n = 0; n < writesPerTick; n++) await client.next();
+          for (let n = 0; n < writesPerTick; n++)
+            if ((await client.next())?.err !== Code.ok) throw new Error("a write failed");
           await delay(startMs + 10 * tick - performance.now());
         }
         const cpuPercent = ((getCpuSeconds(pid) - cpuBefore) * 100_000) / (performance.now() - startMs);
