@@ -17,10 +17,9 @@ import {
   splitArgs,
   type ShellResult,
 } from "../../../test/harness/shellRunner.ts";
-import { getLauncher } from "../../harness/paths.ts";
+import { getLauncher, zabraBin } from "../../harness/paths.ts";
 
 const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const zabraBin = resolvePath("../../../dist/bin/zabra.js");
 const goldenFile = resolvePath("../../../test/golden/shell/answers.json");
 const commands = readFileSync(resolvePath("commands.txt"), "utf8").trimEnd().split("\n").map(splitArgs);
 

@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { printTotals } from "../../../test/harness/results.ts";
-import { getLauncher } from "../../harness/paths.ts";
+import { getLauncher, zabraBin } from "../../harness/paths.ts";
 import { allFaults } from "./faults/allFaults.ts";
 import { namespaceCommandPrefix, runIsolatedRow } from "./isolatedRow.ts";
 import { parseOptions, type Options } from "./options.ts";
@@ -92,7 +92,7 @@ const specs = skipReason === undefined ? options.specs.filter(canRun) : [];
 if (specs.length === 0) {
   process.exit(printTotals());
 }
-if (!existsSync(process.env["ZABRA_PROGRAM"] ?? resolvePath("../../../dist/bin/zabra.js")))
+if (!existsSync(process.env["ZABRA_PROGRAM"] ?? zabraBin))
   throw new Error("the program is not built; run npm run build");
 
 const abortController = new AbortController();
