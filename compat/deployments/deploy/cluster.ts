@@ -15,12 +15,15 @@ import zookeeper from "node-zookeeper-client";
 import { connectClient } from "../../../test/client/nodeClient.ts";
 import { check, finishAndExit } from "../../../test/harness/results.ts";
 import { enterNamespace } from "../../harness/networkNamespaces.ts";
+import { ensureKubernetesTools } from "./image.ts";
 import type { Pod } from "./pod.ts";
 import { SimulatedCluster, waitUntil } from "./simulatedCluster.ts";
 
 const { values } = parseArgs({ options: { most: { type: "string", default: "5000" } } });
 const dnsDelayMs = 1000;
 
+// Downloads need the real network.
+ensureKubernetesTools();
 enterNamespace();
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-cluster-"));
 const cluster = new SimulatedCluster(tempDir);

@@ -16,6 +16,7 @@ import { parseArgs } from "node:util";
 import { connect, NoAuthError } from "../../../src/client/node/nodeClient.ts";
 import { check, fail, finishAndExit } from "../../../test/harness/results.ts";
 import { enterNamespace } from "../../harness/networkNamespaces.ts";
+import { ensureKubernetesTools } from "./image.ts";
 import type { Pod } from "./pod.ts";
 import { killTargets, scheduleKill, type KillOptions } from "./scalingFaults.ts";
 import { SimulatedCluster, waitUntil } from "./simulatedCluster.ts";
@@ -25,6 +26,8 @@ const { values } = parseArgs({
   options: { all: { type: "boolean" }, only: { type: "string", default: "" } },
 });
 
+// Downloads need the real network.
+ensureKubernetesTools();
 enterNamespace();
 const tempDir = mkdtempSync(join(tmpdir(), "zabra-scaling-"));
 const cluster = new SimulatedCluster(tempDir);
