@@ -1,12 +1,9 @@
 import { splitShellArgs } from "../../node/shellQuote.ts";
 import type { ConfigInput } from "../../server/config/defaultsAndOverrides.ts";
-import {
-  getSharedVariables,
-  isServerProperty,
-  type Environment,
-} from "../../server/config/jvmOptionsAndEnv.ts";
+import { getSharedVariables, isServerProperty } from "../../server/config/jvmOptionsAndEnv.ts";
 import { loadConfig, type LoadedConfig } from "../../server/config/loadConfig.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
+import type { Environment } from "../../server/config/settingsStore.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import type { Command } from "../parsedCommand.ts";
 import { applyLogback, isUsedByLogback } from "./logbackXml.ts";

@@ -2,10 +2,9 @@ import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { readTextFile } from "../../node/textFile.ts";
-import type { Environment } from "../../server/config/jvmOptionsAndEnv.ts";
 import type { LoadedConfig } from "../../server/config/loadConfig.ts";
 import { parseJavaProperties, standardJvmProperties } from "../../server/config/propertiesFileParser.ts";
-import { ConfigNotices, type Settings } from "../../server/config/settingsStore.ts";
+import { ConfigNotices, type Settings, type Environment } from "../../server/config/settingsStore.ts";
 import { LOG_LEVELS, parseLogLevel, type LogLevel } from "../../server/log/levels.ts";
 import {
   apacheLogPattern,

@@ -1,5 +1,5 @@
 import { quoteShellArg } from "../../node/shellQuote.ts";
-import type { Environment } from "../../server/config/jvmOptionsAndEnv.ts";
+import type { Environment } from "../../server/config/settingsStore.ts";
 import { adaptWarningToPod, findCurrentPod, type PodCommands } from "../scaling/kubernetes/kubectlHints.ts";
 import { formatRemedy, hasRemedyType, type RemedyWording } from "./remedy.ts";
 import type { Diagnosis, Finding, FindingKind } from "./reportFormat.ts";

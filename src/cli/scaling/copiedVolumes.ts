@@ -13,7 +13,7 @@ import {
   readOptionalFile,
   replaceFile,
 } from "../../server/config/dynamicConfigFile.ts";
-import type { Environment } from "../../server/config/jvmOptionsAndEnv.ts";
+import type { Environment } from "../../server/config/settingsStore.ts";
 import type { ServerConfig } from "../../server/config/serverConfig.ts";
 import type { Log } from "../../server/log/logger.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";

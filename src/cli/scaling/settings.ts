@@ -1,5 +1,5 @@
 import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
-import type { Environment } from "../../server/config/jvmOptionsAndEnv.ts";
+import type { Environment } from "../../server/config/settingsStore.ts";
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { StatefulSet } from "./kubernetes/statefulSet.ts";

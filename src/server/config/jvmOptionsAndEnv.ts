@@ -14,7 +14,7 @@ import {
   type Assignment,
   type ParsedScript,
 } from "./envFileParser.ts";
-import type { ConfigNotices, Settings, SourcedValue } from "./settingsStore.ts";
+import type { ConfigNotices, Settings, SourcedValue, Environment } from "./settingsStore.ts";
 import {
   findSettingSpec,
   getPropertyName,
@@ -26,8 +26,6 @@ import {
 } from "./settingsTable.ts";
 import { normalizeName } from "./spellingSuggestions.ts";
 import { isSecuritySetting } from "./unknownSettings.ts";
-
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
  * Environment variables shared with other Java programs: Kafka's heap options, and three that the JVM itself

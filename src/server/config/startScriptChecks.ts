@@ -2,8 +2,9 @@ import { readFileSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { getErrorCode } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
-import { isServerProperty, type Environment } from "./jvmOptionsAndEnv.ts";
+import { isServerProperty } from "./jvmOptionsAndEnv.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
+import type { Environment } from "./settingsStore.ts";
 import { findSettingSpec } from "./settingsTable.ts";
 import { isSecuritySetting } from "./unknownSettings.ts";
 

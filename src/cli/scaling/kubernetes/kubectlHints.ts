@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { quoteShellArg } from "../../../node/shellQuote.ts";
-import type { Environment } from "../../../server/config/jvmOptionsAndEnv.ts";
+import type { Environment } from "../../../server/config/settingsStore.ts";
 import { ZabraError, type NoticeCode, type ZabraErrorCode } from "../../../util/zabraError.ts";
 import type { OperatorInstructions } from "../replicasFile.ts";
 

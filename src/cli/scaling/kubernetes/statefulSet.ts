@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { get } from "node:https";
 import { isIP } from "node:net";
 import { json } from "node:stream/consumers";
-import type { Environment } from "../../../server/config/jvmOptionsAndEnv.ts";
+import type { Environment } from "../../../server/config/settingsStore.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { ZabraError } from "../../../util/zabraError.ts";
 import { maxSid } from "../problemReporter.ts";
