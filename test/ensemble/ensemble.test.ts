@@ -221,8 +221,11 @@ describe("servers in an ensemble", function () {
     const [wipedMember] = await ensemble.getFollowers();
     const leader = await ensemble.getLeader();
     const writer = await connectTo(leader);
-    for (let i = 0; i < 700; i++)
-      await writer.create("/n-", "x".repeat(100), CreateMode.PERSISTENT_SEQUENTIAL);
+    await Promise.all(
+      Array.from({ length: 700 }, () =>
+        writer.create("/n-", "x".repeat(100), CreateMode.PERSISTENT_SEQUENTIAL),
+      ),
+    );
     await wipedMember.stop();
     await rm(wipedMember.dir, { recursive: true });
     await ensemble.start([wipedMember]);

@@ -1,14 +1,16 @@
-import { execFileSync } from "node:child_process";
 import process from "node:process";
 import { expect } from "chai";
+import { formatJavaDate } from "../../../../../src/server/admin/fourLetter/javaDate.ts";
 
-/** Runs formatJavaDate in a child process, because a process's time zone is fixed at startup. */
 function formatDateInZone(zone: string, timeMs: number): string {
-  const moduleUrl = new URL("../../../../../src/server/admin/fourLetter/javaDate.ts", import.meta.url).href;
-  const script = `import(${JSON.stringify(moduleUrl)}).then((m) => process.stdout.write(m.formatJavaDate(${timeMs})))`;
-  return execFileSync(process.execPath, ["--import", "tsx", "-e", script], {
-    env: { ...process.env, TZ: zone },
-  }).toString();
+  const originalZone = process.env["TZ"];
+  process.env["TZ"] = zone;
+  try {
+    return formatJavaDate(timeMs);
+  } finally {
+    if (originalZone === undefined) delete process.env["TZ"];
+    else process.env["TZ"] = originalZone;
+  }
 }
 
 describe("formatJavaDate", () => {
