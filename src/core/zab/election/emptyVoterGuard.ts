@@ -30,11 +30,6 @@ export class EmptyVoterGuard {
   /** Whether any voter has reported transactions, including transactions written in standalone mode. */
   #hasSeenData = false;
   /**
-   * Whether this process took part in the ensemble's first election, in which case it cannot have lost any
-   * data.
-   */
-  #hasBootstrapped = false;
-  /**
    * Voters with db.autocreate=false and no database. They neither vote nor hold data, so this server does not
    * wait for them.
    */
@@ -61,10 +56,6 @@ export class EmptyVoterGuard {
     return [...this.#firstRoundBySid.values()].includes(round);
   }
 
-  onDecided(vote: Candidate): void {
-    this.#hasBootstrapped ||= !this.#hasSeenPriorLeader && !indicatesPriorLeader(vote);
-  }
-
   /**
    * Returns whether the guard applies, that is, whether this server may have lost data that the ensemble
    * relies on.
@@ -74,7 +65,6 @@ export class EmptyVoterGuard {
     if (currentEpoch !== 0n || hasOverride || lastLoggedZxid < 0n) return false;
     if (!committed.votingMembers.has(sid)) return false;
     if (electionState.hasLostLogs === true) return true;
-    if (this.#hasBootstrapped) return false;
     // Data from epoch 0 comes from a standalone server. Treat that data as complete only if the ensemble has
     // never had a leader. Otherwise, it may be an old snapshot whose logs were lost.
     if (lastLoggedZxid > 0n && !hasPositiveEpoch(lastLoggedZxid) && !this.#hasSeenPositiveEpoch) return false;

@@ -287,7 +287,7 @@ export class FastLeaderElection {
     }
     if (notification.state === PeerState.LOOKING) this.#deferredCandidacy?.onVoterLooking(sid, notification);
     this.#countVote(sid, notification, nowMs);
-    if (this.#isLooking() && this.#shouldAbstain()) this.#abstain(nowMs);
+    if (this.#isLooking() && this.#shouldAbstain()) this.#withdrawVote(nowMs);
     this.#drainSelfNotifications(nowMs);
   }
 
@@ -304,6 +304,7 @@ export class FastLeaderElection {
       this.#decide(this.#toVote(this.#proposal));
       return;
     }
+    this.#requestFreshVotes();
     // Sending opens the connection if necessary, so no separate connect step is needed.
     this.#broadcast(nowMs);
     this.#backoff.increase();
@@ -320,15 +321,20 @@ export class FastLeaderElection {
   }
 
   /**
-   * Withdraws a vote that this server cast before it learned that it must abstain. If the round may contain
-   * old votes, moves to the next round, which every LOOKING voter joins with a new vote.
+   * Moves to the next round if this server abstains because of votes that may be old. Every LOOKING voter
+   * joins that round with a new vote. This is done only after a timeout, because a new round would split the
+   * voters that are about to elect a leader without this server.
    */
-  #abstain(nowMs: number): void {
+  #requestFreshVotes(): void {
+    if (!this.#shouldAbstain() || !this.#emptyVoterGuard.canHaveOldVotes(this.#logicalClock)) return;
+    this.#logicalClock = BigInt.asIntN(64, this.#logicalClock + 1n);
+    this.#roundVotes.clear();
+  }
+
+  /** Withdraws a vote that this server cast before it learned that it must abstain. */
+  #withdrawVote(nowMs: number): void {
     if (this.#isFinalizing) this.#resetTimeout(nowMs);
-    if (this.#emptyVoterGuard.canHaveOldVotes(this.#logicalClock)) {
-      this.#logicalClock = BigInt.asIntN(64, this.#logicalClock + 1n);
-      this.#roundVotes.clear();
-    } else if (this.#proposal === noCandidate || this.#proposal.leader === this.#electionState.sid) return;
+    if (this.#proposal === noCandidate || this.#proposal.leader === this.#electionState.sid) return;
     this.#proposal = this.#getInitialProposal();
     this.#broadcast(nowMs);
   }
@@ -557,7 +563,6 @@ export class FastLeaderElection {
     const learnerState = isParticipant ? PeerState.FOLLOWING : PeerState.OBSERVING;
     this.#state = vote.leader === sid ? PeerState.LEADING : learnerState;
     this.#currentVote = { ...vote, state: PeerState.LOOKING, version: 0 };
-    this.#emptyVoterGuard.onDecided(vote);
     this.#hasAbstained =
       this.#emptyVoterGuard.isActive(this.#electionState, this.#configs) &&
       this.#proposal.leader !== vote.leader;

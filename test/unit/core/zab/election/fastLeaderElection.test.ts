@@ -561,6 +561,7 @@ describe("FastLeaderElection on a server with no data", () => {
   /** Sends a voter's first vote, and its vote in the round that the empty server then starts. */
   const takePart = (peer: TestPeer, sid: bigint, vote: Partial<Notification>): void => {
     peer.receive(sid, vote);
+    peer.election.tick(peer.election.deadlineMs);
     peer.receive(sid, { ...vote, electionEpoch: peer.election.logicalClock });
   };
   const waitForDecisions = (peer: TestPeer): unknown => {
@@ -588,6 +589,7 @@ describe("FastLeaderElection on a server with no data", () => {
     for (let i = 0; i < 3; i++) {
       peer.receive(1n, { electionEpoch: peer.election.logicalClock });
       peer.receive(3n, oldVote);
+      peer.election.tick(peer.election.deadlineMs);
     }
     expect(waitForDecisions(peer)).to.deep.equal([]);
     expect(peer.election.awaitedVoters).to.deep.equal([3n]);
@@ -643,15 +645,19 @@ describe("FastLeaderElection on a server with no data", () => {
     expect(waitForDecisions(peer)).to.deep.equal([[PeerState.FOLLOWING, 1n]]);
   });
 
-  it("votes again if the leader it helped elect fails", () => {
+  it("abstains after following a repeated vote from the ensemble's first election", () => {
     const peer = createEmptyPeer();
     peer.receive(3n, emptyVote);
     peer.election.tick(200);
-    peer.startElection(300).receive(1n, { zxid: 0n, electionEpoch: 2n }, 300);
-    expect(waitForDecisions(peer)).to.deep.equal([
-      [PeerState.FOLLOWING, 3n],
-      [PeerState.FOLLOWING, 1n],
-    ]);
+    takePart(peer.startElection(300), 1n, { electionEpoch: 2n });
+    expect(waitForDecisions(peer)).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
+    expect(peer.election.awaitedVoters).to.deep.equal([3n]);
+  });
+
+  it("stays in the round while the other voters exchange their votes", () => {
+    const peer = createEmptyPeer();
+    for (const sid of [1n, 3n]) peer.receive(sid, {});
+    expect(peer.election.logicalClock).to.equal(1n);
   });
 
   it("votes if the operator override is set", () => {
