@@ -59,3 +59,8 @@ export function toError(value: unknown): Error {
 export function getAggregatedErrors(error: unknown): readonly unknown[] {
   return isError(error) && "errors" in error && Array.isArray(error.errors) ? error.errors : [];
 }
+
+/** Returns whether a TLS handshake failed because the peer's certificate does not lead to a trusted CA. */
+export function isUnknownIssuerError(error: unknown): boolean {
+  return /SELF_SIGNED_CERT|^UNABLE_TO_(?:GET|VERIFY)_/.test(getErrorCode(error));
+}

@@ -6,7 +6,7 @@ import {
   type LinkErrorCode,
 } from "../../client/session/connectErrors.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
-import { getErrorCode, inferErrorCode, isError } from "../../util/errorInspection.ts";
+import { getErrorCode, inferErrorCode, isError, isUnknownIssuerError } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import {
   defaultConnectString,
@@ -42,7 +42,6 @@ const wrongPortCodes: ReadonlySet<string> = new Set<LinkErrorCode>([
 ]);
 /** Node's error codes for an unknown host and for certificate problems. */
 const permanentNodeCodePattern = /^ENOTFOUND$|CERT|LEAF_SIGNATURE|^INVALID_(?:CA|PURPOSE)$/;
-const unknownIssuerCodePattern = /SELF_SIGNED_CERT|^UNABLE_TO_(?:GET|VERIFY)_/;
 
 /** An error with the fields that Node adds for a failed system call. */
 type LinkError = Error & Partial<{ syscall: string; hostname: string; address: string; port: number }>;
@@ -58,7 +57,7 @@ function explainLinkError(error: LinkError, isTls: boolean): string {
   if (syscall === "getaddrinfo" && code === "ENOTFOUND") return `unknown host ${hostname}`;
   if (syscall === "getaddrinfo" && code === "EAI_AGAIN") return `DNS lookup failed for ${hostname}`;
   if (syscall === "connect" && code === "ECONNREFUSED") return `nothing is listening on ${address}:${port}`;
-  if (unknownIssuerCodePattern.test(code)) return `${message}; specify the CA certificate with --ca`;
+  if (isUnknownIssuerError(error)) return `${message}; specify the CA certificate with --ca`;
   const explanationByCode: Partial<Record<string, string>> = {
     CLOSED_BY_SERVER: isTls
       ? message

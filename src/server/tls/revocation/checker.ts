@@ -97,10 +97,12 @@ export class RevocationChecker {
   readonly #timeoutMs: number;
   readonly #hedgeDelayMs: number;
   readonly #crlCache: CrlCache;
+  /** The trust store of the latest check, whose CAs may also certify the HTTPS server of a CRL. */
+  #httpsTrustStore: readonly X509Certificate[] = [];
 
   constructor(settings: Pick<TlsSettings, "prefix" | "crl" | "ocsp">, options: RevocationOptions = {}) {
     this.#settings = settings;
-    this.#fetchUrl = options.fetchUrl ?? fetchUrl;
+    this.#fetchUrl = options.fetchUrl ?? ((url, body) => fetchUrl(url, body, this.#httpsTrustStore));
     this.#now = options.now ?? wallMs;
     this.#timeoutMs = options.timeoutMs ?? defaultTimeoutMs;
     this.#hedgeDelayMs = options.hedgeDelayMs ?? defaultHedgeDelayMs;
@@ -113,6 +115,7 @@ export class RevocationChecker {
    */
   async check(chain: CertificateChain, trustedCertificates: readonly X509Certificate[]): Promise<void> {
     if (!this.#settings.crl && !this.#settings.ocsp) return;
+    this.#httpsTrustStore = trustedCertificates;
     const path = buildCertificationPath(chain, trustedCertificates, this.#now());
     let rejectOnTimeout: (error: ZabraError) => void = () => undefined;
     const timeoutPromise = new Promise<never>((_resolve, reject) => (rejectOnTimeout = reject));

@@ -1,9 +1,11 @@
+import type { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { clearTimeout, setTimeout } from "../../../node/realTime.ts";
-import { getErrorMessage } from "../../../util/errorInspection.ts";
+import { getAggregatedErrors, getErrorMessage, isUnknownIssuerError } from "../../../util/errorInspection.ts";
+import { getHttpsContext } from "./httpsTrust.ts";
 
 /** Idle timeout of a request, as in Java. */
 const idleTimeoutMs = 15_000;
@@ -21,8 +23,12 @@ const maxRedirects = 5;
 /** Fetches a URL, or POSTs `body` to it if given. Rejects with an Error that has a human-readable message. */
 export type FetchUrl = (url: string, body?: Uint8Array) => Promise<Uint8Array>;
 
-/** Fetches http, https and file URLs. */
-export const fetchUrl: FetchUrl = async (url, body) => {
+/** Fetches http, https and file URLs. `trustStore` has additional CAs for HTTPS servers. */
+export async function fetchUrl(
+  url: string,
+  body?: Uint8Array,
+  trustStore: readonly X509Certificate[] = [],
+): Promise<Uint8Array> {
   if (/^file:/i.test(url)) return readFile(fileURLToPath(url));
   if (!/^https?:/i.test(url)) throw new Error("only http, https and file URLs are supported");
   const controller = new AbortController();
@@ -35,7 +41,7 @@ export const fetchUrl: FetchUrl = async (url, body) => {
     totalTimeoutMs,
   );
   try {
-    const response = await sendRequest(url, body, controller.signal);
+    const response = await sendRequest(url, body, trustStore, controller.signal);
     const chunks: Uint8Array[] = [];
     let receivedBytes = 0;
     let expectedBytes: number | undefined;
@@ -59,13 +65,17 @@ export const fetchUrl: FetchUrl = async (url, body) => {
   } catch (error) {
     const reason: unknown = controller.signal.aborted ? controller.signal.reason : error;
     // A host with several addresses fails with one error for each address.
-    const cause: unknown = (reason as Partial<AggregateError>).errors?.[0] ?? reason;
-    throw new Error(getErrorMessage(cause), { cause: error });
+    const cause: unknown = getAggregatedErrors(reason).at(0) ?? reason;
+    const hint = isUnknownIssuerError(cause)
+      ? "; add the root CA of that HTTPS server to the system's CAs or to the file in NODE_EXTRA_CA_CERTS, " +
+        "and restart this server"
+      : "";
+    throw new Error(`${getErrorMessage(cause)}${hint}`, { cause: error });
   } finally {
     clearTimeout(idleTimer);
     clearTimeout(totalTimer);
   }
-};
+}
 
 /** Some object stores compress a response even if the request did not ask for compression. */
 async function decodeBody(response: IncomingMessage): Promise<AsyncIterable<Uint8Array>> {
@@ -74,20 +84,17 @@ async function decodeBody(response: IncomingMessage): Promise<AsyncIterable<Uint
   return pipeline(response, createUnzip(), () => undefined);
 }
 
-/**
- * Sends a request and follows redirects. Rejects unless the final status is 2xx.
- *
- * DIFFERS: The certificate of an HTTPS server is not verified. ZooKeeper verifies it against the JVM's trust
- * store, which Zabra does not have. As with HTTP, CRLs and OCSP responses are protected by their signatures.
- */
+/** Sends a request and follows redirects. Rejects unless the final status is 2xx. */
 async function sendRequest(
   url: string,
   body: Uint8Array | undefined,
+  trustStore: readonly X509Certificate[],
   signal: AbortSignal,
 ): Promise<IncomingMessage> {
   let currentUrl = url;
   for (let redirectCount = 0; redirectCount <= maxRedirects; redirectCount++) {
-    const { request } = /^https:/i.test(currentUrl) ? await import("node:https") : await import("node:http");
+    const isHttps = /^https:/i.test(currentUrl);
+    const { request } = isHttps ? await import("node:https") : await import("node:http");
     const headers = {
       accept: "*/*",
       connection: "close",
@@ -98,7 +105,9 @@ async function sendRequest(
       method: body === undefined ? "GET" : "POST",
       headers,
       signal,
-      rejectUnauthorized: false,
+      // A shared agent would resume TLS sessions that were verified with another trust store.
+      agent: false,
+      ...(isHttps ? { secureContext: await getHttpsContext(trustStore) } : {}),
     };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request(currentUrl, options, resolve).on("error", reject).end(body);

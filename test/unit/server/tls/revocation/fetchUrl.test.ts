@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type RequestListener, type Server, type ServerResponse } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
@@ -33,8 +34,18 @@ describe("fetchUrl", () => {
   });
 
   it("fetches CRLs and OCSP responses from an HTTPS server with a private CA", async () => {
-    await serve((_request, response) => response.end(derValue), createCertificate().pem);
-    expect([await fetchUrl(url), await fetchUrl(url, derValue)]).to.deep.equal([derValue, derValue]);
+    const { pem } = createCertificate({ hosts: ["127.0.0.1"] });
+    await serve((_request, response) => response.end(derValue), pem);
+    for (const body of [undefined, derValue])
+      expect(await fetchUrl(url, body, [new X509Certificate(pem)])).to.deep.equal(derValue);
+  });
+
+  it("rejects an untrusted HTTPS server, which could replay an older response", async () => {
+    await serve(
+      (_request, response) => response.end(derValue),
+      createCertificate({ hosts: ["127.0.0.1"] }).pem,
+    );
+    expect(await fetchUrl(url).catch(String)).to.match(/self.signed.*NODE_EXTRA_CA_CERTS/);
   });
 
   it("decompresses a response", async () => {
