@@ -1,8 +1,8 @@
 import { basename } from "node:path";
-import { formatHex, parseHex } from "../../../protocol/zxidAndHex.ts";
+import { formatHex, getCounter, parseHex } from "../../../protocol/zxidAndHex.ts";
 import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
-import { readRecordZxid } from "../../core/storage/logGapsAndDuplicates.ts";
+import { isNextZxid, readRecordZxid } from "../../core/storage/logGapsAndDuplicates.ts";
 import { readLog, type LogScan } from "../../core/storage/logReader.ts";
 import type { StartupWarning } from "../../core/storage/types.ts";
 import { readInt64 } from "../../core/tree/znode/statLayout.ts";
@@ -89,6 +89,8 @@ export async function scanLog(
 export interface TimeLookupResult {
   /** The last zxid at the target time. Null if the logs start later. */
   readonly zxid: bigint | null;
+  /** The transaction that follows `zxid` in the logs, if any. */
+  readonly nextZxid: bigint | null;
   /** Whether any transaction is later than the target time. */
   readonly hasLaterTxn: boolean;
   /** The earliest timestamp in the logs, or Infinity if there are no logs. */
@@ -128,6 +130,7 @@ export class PointInTimeLocator {
   #score = 0;
   #bestScore = 0;
   #bestZxid: bigint | null = null;
+  #nextZxid: bigint | null = null;
   /** The last zxid before the first transaction that is later than the target time. */
   #zxidBeforeFirstLaterTxn: bigint | null = null;
   #lastZxidBeforeTarget: bigint | null = null;
@@ -141,6 +144,7 @@ export class PointInTimeLocator {
   /** Processes the next transaction. */
   addTxn(zxid: bigint, txnTimeMs: number): void {
     this.#earliestMs = Math.min(this.#earliestMs, txnTimeMs);
+    if (this.#bestZxid !== null && zxid > this.#bestZxid) this.#nextZxid ??= zxid;
     // Ignore timestamps in the future, which cannot be correct.
     if (txnTimeMs > this.#nowMs) return;
     if (txnTimeMs > this.#targetMs) {
@@ -153,6 +157,7 @@ export class PointInTimeLocator {
     if (++this.#score <= this.#bestScore) return;
     this.#bestScore = this.#score;
     this.#bestZxid = zxid;
+    this.#nextZxid = null;
   }
 
   getResult(): TimeLookupResult {
@@ -168,7 +173,13 @@ export class PointInTimeLocator {
           `${zxid === null ? "" : `using the state after ${formatHex(zxid)}, but `}you may want ` +
           `${alternativeZxids.map((candidate) => `--zxid ${formatHex(candidate ?? 0n)}`).join(" or ")} ` +
           "instead";
-    return { zxid, hasLaterTxn: this.#hasLaterTxn, earliestMs: this.#earliestMs, ambiguityWarning };
+    return {
+      zxid,
+      nextZxid: this.#nextZxid,
+      hasLaterTxn: this.#hasLaterTxn,
+      earliestMs: this.#earliestMs,
+      ambiguityWarning,
+    };
   }
 }
 
@@ -213,9 +224,17 @@ export async function resolveZxidAtTime(
   timeMs: number,
   listener: LoadListener,
 ): Promise<bigint> {
-  const { zxid, earliestMs, ambiguityWarning } = await findZxidAtTime(dirs, timeMs);
+  const { zxid, nextZxid, earliestMs, ambiguityWarning } = await findZxidAtTime(dirs, timeMs);
   if (ambiguityWarning !== null) listener.onSuspect(ambiguityWarning);
-  if (zxid !== null) return zxid;
+  if (zxid !== null) {
+    if (await hasUnloggedTxns(dirs, zxid, nextZxid))
+      listener.onSuspect(
+        `the logs in ${dirs.logs} lack the transactions that follow ${formatHex(zxid)}, so writes before ` +
+          `${new Date(timeMs).toISOString()} may be missing. A member has such a gap after it has received ` +
+          "a snapshot; use the data or a backup of another member",
+      );
+    return zxid;
+  }
   const coverageDescription =
     earliestMs === Infinity
       ? "has no transaction logs"
@@ -227,16 +246,27 @@ export async function resolveZxidAtTime(
   );
 }
 
+/** Returns whether there were transactions between `zxid` and the next logged transaction. */
+async function hasUnloggedTxns(dirs: StorageDirs, zxid: bigint, nextZxid: bigint | null): Promise<boolean> {
+  if (nextZxid !== null && !isNextZxid(zxid, nextZxid)) return true;
+  // At the end of an epoch, only a snapshot reveals the gap. The start of an epoch is not a transaction.
+  return (await listSnapshotZxids(dirs)).some(
+    (other) => other > zxid && (nextZxid === null || other < nextZxid) && getCounter(other) !== 0,
+  );
+}
+
+async function listSnapshotZxids(dirs: StorageDirs): Promise<bigint[]> {
+  const entries = (await nodeFileSystem.list(dirs.snapshots)) ?? [];
+  return entries.flatMap(({ name }) => parseSnapshotName(name)?.zxid ?? []).filter((zxid) => zxid >= 0n);
+}
+
 /** Rejects a point in time that precedes the oldest snapshot. */
 export async function checkTargetIsCovered(
   dirs: StorageDirs,
   target: RecoveryTarget,
   zxid: bigint,
 ): Promise<void> {
-  const entries = (await nodeFileSystem.list(dirs.snapshots)) ?? [];
-  const zxids = entries
-    .flatMap(({ name }) => parseSnapshotName(name)?.zxid ?? [])
-    .filter((candidate) => candidate >= 0n);
+  const zxids = await listSnapshotZxids(dirs);
   if (zxids.length === 0 || zxids.some((candidate) => candidate <= zxid)) return;
   const oldestZxid = zxids.reduce((a, b) => (a < b ? a : b));
   throw new ZabraError(

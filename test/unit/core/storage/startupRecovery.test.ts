@@ -13,16 +13,13 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { OpCode } from "../../../../protocol/opcodes.ts";
-import { encodeTxn } from "../../../../protocol/records/txnCodec.ts";
 import { formatHex, makeZxid } from "../../../../protocol/zxidAndHex.ts";
-import { LogWriter } from "../../../../src/core/storage/logWriter.ts";
 import { recover } from "../../../../src/core/storage/startupRecovery.ts";
 import type { RecoveryOptions } from "../../../../src/core/storage/types.ts";
 import { createGzipInflater } from "../../../../src/server/disk/gzip.ts";
 import { nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
 import { ZabraError } from "../../../../src/util/zabraError.ts";
-import { appendTxn } from "../../../harness/appendTxn.ts";
+import { writeErrorLog } from "../../../harness/appendTxn.ts";
 import { createInvalidBackups, loadValidBackups } from "../../../harness/backupFixtures.ts";
 import { defaultStorageOptions } from "../../../harness/defaultOptions.ts";
 import { withGoldenCopy } from "../../../harness/goldenDisk.ts";
@@ -78,21 +75,6 @@ async function runRecovery(
 
 const recoverCopy = (dataSet: string, overrides: Partial<RecoveryOptions> = {}): Promise<RecoveryOutcome> =>
   withGoldenCopy(`${dataSet}/data/version-2`, (dir) => runRecovery(dir, dir, overrides));
-
-/** Writes a log that contains a single error transaction. */
-async function writeErrorLog(dir: string, zxid: bigint): Promise<void> {
-  const header = { clientId: 1n, cxid: 1, zxid, time: 1n, type: OpCode.error };
-  const body = encodeTxn({ header, op: { type: OpCode.error, record: { err: -101 } }, digest: null });
-  await new Promise<void>((resolve, reject) => {
-    const writer = new LogWriter(
-      nodeFileSystem,
-      { directory: dir, preAllocBytes: 0, forceSync: true, sizeLimitBytes: 0 },
-      { onSynced: () => void writer.close().then(resolve, reject), onFatal: reject },
-    );
-    appendTxn(writer, zxid, body);
-    writer.flush();
-  });
-}
 
 describe("recovery of data directories written by ZooKeeper", () => {
   const recoverableDataSets: [set: string, snapshot: string, last: string][] = [
