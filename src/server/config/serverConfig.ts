@@ -103,6 +103,7 @@ interface ServerConfigInput {
 export function buildServerConfig(settings: Settings, input: ServerConfigInput): ServerConfig {
   const network = buildNetworkConfig(settings, input.membership);
   const admin = buildAdminConfig(settings, input.source.file !== null);
+  const hasAdminCertificates = admin?.tls?.settings.clientAuth === "NEED";
   // A reconfiguration may open a secure client port while the server runs.
   const canOpenTlsPort =
     settings.getBoolean("reconfigEnabled") && (settings.find("ssl.keyStore.location")?.value ?? "") !== "";
@@ -121,11 +122,14 @@ export function buildServerConfig(settings: Settings, input: ServerConfigInput):
     },
     auth: buildAuthConfig(settings, {
       hasSecureClientPort: network.secureClientAddress !== null,
-      hasOtherTlsPort:
-        network.portUnification || canOpenTlsPort || admin?.tls?.settings.clientAuth === "NEED",
+      hasOtherTlsPort: network.portUnification || canOpenTlsPort || hasAdminCertificates,
     }),
     sasl: buildSaslConfig(settings),
-    tls: buildClientTlsConfig(settings, network.secureClientAddress !== null || network.portUnification),
+    tls: buildClientTlsConfig(
+      settings,
+      network.secureClientAddress !== null || network.portUnification,
+      hasAdminCertificates,
+    ),
     fourLetterWords: {
       whitelist: readWhitelist(settings),
       isReadOnlyModeEnabled: settings.getBoolean("readonlymode.enabled"),

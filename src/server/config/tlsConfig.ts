@@ -11,13 +11,16 @@ export interface ClientTlsConfig {
 
 /**
  * Reads the `ssl.*` settings. The stores are not opened until TLS starts, and unsupported settings have
- * already been rejected. `hasTlsPort` is true if any client port accepts TLS.
+ * already been rejected. `hasTlsPort` is true if any client port accepts TLS. `hasAdminCertificates` is true
+ * if the AdminServer requires client certificates, to which it applies the revocation settings too.
  */
-export function buildClientTlsConfig(settings: Settings, hasTlsPort: boolean): ClientTlsConfig {
+export function buildClientTlsConfig(
+  settings: Settings,
+  hasTlsPort: boolean,
+  hasAdminCertificates: boolean,
+): ClientTlsConfig {
   if (!hasTlsPort) {
-    // The AdminServer also applies the revocation settings to client certificates.
-    const hasHttps = settings.getBoolean("admin.forceHttps") || settings.getBoolean("admin.portUnification");
-    if (!hasHttps || !settings.getBoolean("admin.needClientAuth")) rejectUnusedRevocationChecks(settings);
+    if (!hasAdminCertificates) rejectUnusedRevocationChecks(settings);
     warnAboutUnusedKeyStore(settings, "ssl.", "no client port uses TLS; set secureClientPort");
   }
   return {

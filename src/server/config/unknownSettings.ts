@@ -242,6 +242,8 @@ export function getForeignSettingHint(
   if (shellHint !== undefined) return shellHint;
   const javaHint = getJavaSecurityHint(name, value);
   if (javaHint !== undefined) return javaHint;
+  // Members read this client property too, because they are Kerberos clients of each other.
+  if (name === "zookeeper.server.realm") return `to set the realm of the other members, pass -D${name}`;
   if (isClientSetting(name)) return "this is a client setting; move it to the client's configuration";
   if (name === "requireClientAuthScheme") return getAuthSchemeHint(settings, value.toLowerCase());
   if (name === "jaasLoginRenew") return "Kerberos tickets are renewed automatically; remove the setting";

@@ -267,6 +267,11 @@ describe("loadConfig", () => {
         /authProvider\.my specifies a Java class that Zabra cannot load/,
       ],
       ["a custom ssl.context.supplier.class", "ssl.context.supplier.class=my.S", /Java class/],
+      [
+        "revocation for a disabled AdminServer",
+        "ssl.crl=true\nadmin.enableServer=false\nadmin.forceHttps=true\nadmin.needClientAuth=true",
+        /ssl\.crl.*would have no effect/,
+      ],
       ["revocation without TLS", "ssl.crl=true", /ssl\.crl.*would have no effect.*secureClientPort/],
       ["a testingonly.* setting", "testingonly.initialZxid=5", /not supported/],
       ["a test.* setting", "test.allowDiscontinuousProposals=true", /not supported/],

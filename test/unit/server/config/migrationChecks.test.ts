@@ -94,6 +94,10 @@ describe("migration checks", () => {
         expect(load(line).warnings.join()).to.match(/zoo\.cfg line 3: .* this is a client setting/);
       });
 
+    it("recommends the system property for the realm of the other members", () => {
+      expect(load("zookeeper.server.realm=R").warnings.join()).to.include("-Dzookeeper.server.realm");
+    });
+
     it("causes only a warning if it is a JVM option for Kafka's ZooKeeper client", () => {
       const { warnings } = load("", { SERVER_JVMFLAGS: "-Dzookeeper.ssl.client.enable=true" });
       expect(warnings.join()).to.include("this is a client setting");
