@@ -1,15 +1,6 @@
 // Restores the paths of earlier releases, because users' scripts still depend on them. Git ignores the results.
 // The deployment files and test helpers are copied, because an npm package cannot contain links.
-import {
-  cpSync,
-  existsSync,
-  lstatSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, existsSync, lstatSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 
 /** Maps each current path to the path in earlier releases. */
@@ -58,17 +49,17 @@ const renamedChecks = {
 };
 
 /**
- * Links `path` to `target`. Git leaves a moved directory behind if it has untracked files. Such a directory
- * is renamed, so that the files are not lost.
+ * Links `path` to `target`. A failure is only a warning, because the program does not need the link. For
+ * example, Git leaves a moved directory behind if it has untracked files.
  */
 function link(target, path) {
-  const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (stats?.isSymbolicLink() === true) return;
-  if (stats !== undefined) {
-    renameSync(path, `${path}.old`);
-    process.stderr.write(`${path} has moved to ${target}; its untracked files are in ${path}.old\n`);
+  if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true) return;
+  try {
+    symlinkSync(relative(dirname(path), target), path);
+  } catch (error) {
+    const reason = error.code === "EEXIST" ? "it exists; remove it and build again" : error.message;
+    process.stderr.write(`cannot link ${path} to its new location, ${target}: ${reason}\n`);
   }
-  symlinkSync(relative(dirname(path), target), path);
 }
 
 /**

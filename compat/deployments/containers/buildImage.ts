@@ -2,7 +2,7 @@
 // only the first build is slow.
 //
 //   npx tsx compat/deployments/containers/buildImage.ts
-import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { repoRoot } from "../../harness/paths.ts";
@@ -82,5 +82,5 @@ export async function buildImageArchive(): Promise<string> {
   }
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url))
+if (realpathSync(process.argv[1]) === fileURLToPath(import.meta.url))
   process.stdout.write(`${await buildImageArchive()}\n`);
