@@ -103,7 +103,10 @@ export class ServiceSetup {
         this.#protectedPaths.push(createdPath);
       });
       const logText = member.readLog("zabra");
-      const line = /.*(will request a snapshot|did not resolve|differs from the leader).*/.exec(logText)?.[0];
+      // These log lines are stable, because docs/logging.md lists them.
+      const line = /.*(its tree is not what the digests say|did not resolve|differs from the leader).*/.exec(
+        logText,
+      )?.[0];
       if (line !== undefined) throw new Error(`server ${member.sid} reports: ${line}`);
     }
   }
