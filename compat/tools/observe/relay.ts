@@ -9,11 +9,11 @@ export const relayHost = "127.0.0.2";
 
 /** Proxies port 2181 on each member's host to that member, and returns those addresses. */
 export async function proxyDefaultPorts({ members }: ProductionEnsemble): Promise<string> {
-  for (const { host, port } of members) {
-    const proxy = await TcpProxy.start(port, 2181, host);
+  for (const { hostname, port } of members) {
+    const proxy = await TcpProxy.start(port, 2181, hostname);
     addCleanup(() => proxy.close());
   }
-  return members.map(({ host }) => `${host}:2181`).join();
+  return members.map(({ hostname }) => `${hostname}:2181`).join();
 }
 
 /**
