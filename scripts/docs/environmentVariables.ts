@@ -44,6 +44,11 @@ export const variableGroups: readonly VariableGroup[] = [
         "none",
         "JVM options, read only if the configuration file is named `zookeeper.properties`.",
       ],
+      [
+        "NODE_EXTRA_CA_CERTS SSL_CERT_FILE",
+        "none",
+        "PEM files with additional root CAs for the HTTPS servers of CRLs and OCSP responders.",
+      ],
       ["NODE_OPTIONS", "none", "Options for Node.js. If they set the heap size, the server ignores `-Xmx`."],
       [
         "ZOO_DATADIR_AUTOCREATE_DISABLE",
