@@ -406,15 +406,23 @@ export async function findLastWrittenLog(
   paths: readonly string[],
   maxBodyBytes: number,
 ): Promise<number> {
-  for (let index = paths.length - 1; index > 0; index--) {
-    const file = await fileSystem.open(paths[index], "r");
-    try {
-      if (await startsWithRecord(file, maxBodyBytes)) return index;
-    } finally {
-      await file.close();
-    }
-  }
+  for (let index = paths.length - 1; index > 0; index--)
+    if (await hasTransactions(fileSystem, paths[index], maxBodyBytes)) return index;
   return 0;
+}
+
+/** Returns whether a log starts with a valid record. */
+export async function hasTransactions(
+  fileSystem: FileSystem,
+  path: string,
+  maxBodyBytes: number,
+): Promise<boolean> {
+  const file = await fileSystem.open(path, "r");
+  try {
+    return await startsWithRecord(file, maxBodyBytes);
+  } finally {
+    await file.close();
+  }
 }
 
 async function startsWithRecord(file: ReadableFile, maxBodyBytes: number): Promise<boolean> {

@@ -3,7 +3,7 @@ import { ZabraError } from "../../util/zabraError.ts";
 import { parseLogName, parseSnapshotName } from "./fileNames.ts";
 import { hasErrorCode, wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
 import { listExistingDir, type StorageDirs } from "./findDataFiles.ts";
-import { findLastWrittenLog } from "./logReader.ts";
+import { hasTransactions } from "./logReader.ts";
 import { inspectSnapshot } from "./snapshotFormat.ts";
 
 /**
@@ -109,8 +109,9 @@ export async function purgeDataDirs(
 }
 
 /**
- * Returns the planned logs that are followed by a log with transactions. The plan goes by names, but the name
- * of a log without transactions does not show where the previous log ends.
+ * Returns the planned logs that are safe to delete. The plan goes by names, but the name of a log without
+ * transactions does not show where the previous log ends. If the first retained log is such a log, the last
+ * log with transactions before it is retained too.
  */
 async function confirmObsoleteLogs(
   fileSystem: FileSystem,
@@ -118,12 +119,14 @@ async function confirmObsoleteLogs(
   logNames: readonly string[],
   plannedLogs: readonly string[],
 ): Promise<readonly string[]> {
-  const paths = listOldestFirst(parseLogNames(logNames))
-    .slice(0, plannedLogs.length + 1)
-    .map((name) => `${dirs.logs}/${name}`);
+  if (plannedLogs.length === 0) return [];
+  const names = listOldestFirst(parseLogNames(logNames));
   try {
-    // The size of the file limits the length of its first record.
-    return plannedLogs.slice(0, await findLastWrittenLog(fileSystem, paths, Number.POSITIVE_INFINITY));
+    // The size of a file limits the length of its first record.
+    for (let index = plannedLogs.length; index >= 0; index--)
+      if (await hasTransactions(fileSystem, `${dirs.logs}/${names[index]}`, Number.POSITIVE_INFINITY))
+        return plannedLogs.slice(0, index);
+    return plannedLogs;
   } catch (error) {
     if (isMissingFileError(error)) return [];
     throw error;

@@ -37,7 +37,7 @@ describe("ZxidOrderChecker", () => {
       "- - 3 4 | 4 | 0 warnings",
     ],
     ["rejects a gap", checkZxids(0n, 1n, 3n), "1 GAP | 1 | 0 warnings"],
-    ["rejects a gap before the snapshot's zxid", checkZxids(9n, 1n, 3n), "- GAP | 9 | 0 warnings"],
+    ["accepts a gap that the snapshot covers", checkZxids(9n, 1n, 3n), "- - | 9 | 0 warnings"],
     ["rejects a gap directly after the snapshot", checkZxids(5n, 7n), "GAP | 5 | 0 warnings"],
     [
       "accepts a new epoch that starts at counter 1",
