@@ -82,12 +82,14 @@ function createAdminPort(admin: AdminConfig, context: AdminContext): HttpPort | 
     addConsoleRoutes(router, getConsolePath(admin), admin, context.getFaultControllerUrl?.());
   const tls = createAdminTls(admin, log);
   if (tls === undefined) return null;
+  guard.certificateAuthenticator.start();
   const options = {
     name: "AdminServer",
     idleTimeoutMs: admin.idleTimeoutMs,
     tls,
     allowsPlaintext: admin.tls?.allowsPlaintext ?? true,
     webSockets: admin.isConsoleEnabled ? new UpgradeGuard(context, guard, router.checkHost) : null,
+    onClose: () => guard.certificateAuthenticator.close(),
     onPlaintextConnection: () => stateMachines.core?.metrics.counters.insecureAdminCount.add(1),
   };
   return new HttpPort(router, descriptors, options, (message) => log.warn(message));

@@ -1,10 +1,15 @@
 import { writeFileSync } from "node:fs";
+import { Agent } from "node:https";
 import { join } from "node:path";
 import { TLSSocket } from "node:tls";
+import { pathToFileURL } from "node:url";
 import { expect } from "chai";
+import { runPreflightChecks } from "../../src/cli/config/preflightChecks.ts";
+import { loadConfig } from "../../src/server/config/loadConfig.ts";
 import { openRawWebSocketClient } from "../console/webSocketClient.ts";
 import { createCertificate } from "../harness/certificates.ts";
 import { waitFor } from "../harness/poll.ts";
+import { buildCrl, encodeCrlDistributionPoints } from "../harness/revocations.ts";
 import { AdminTestServer } from "../unit/server/admin/adminServer.ts";
 import { presentCertificate, superUserName } from "./entryPoints.ts";
 
@@ -63,10 +68,67 @@ describe("the client trust store", () => {
     expect(await result.catch(String)).to.match(/403 .*cannot determine whether CN=admin is revoked/);
   });
 
-  it("grants no identity if it is unusable", async () => {
+  it("is reported before the first request if it is unusable, and grants no identity", async () => {
     await start([], "");
-    expect(await isAdmin(client.pem)).to.equal(false);
     expect(server.warnings.join()).to.include("clients.pem is empty");
+    const notices = await runPreflightChecks(loadConfig({ file: join(server.dir, "zoo.cfg") }).config);
+    expect(notices.map(({ text }) => text).join()).to.include("clients.pem is empty");
+    expect(await isAdmin(client.pem)).to.equal(false);
+  });
+
+  it("stays in use while its file is partly written", async () => {
+    await start(["client.certReload=true"]);
+    writeFileSync(join(server.dir, "clients.pem"), clientCa.certPem.slice(0, 100));
+    expect(await isAdmin(client.pem)).to.equal(true);
+    await waitFor("the reload", () => server.warnings.join().includes("remain in use"), {
+      timeoutMs: 90_000,
+      intervalMs: 100,
+    });
+    expect(await isAdmin(client.pem)).to.equal(true);
+  });
+
+  it("grants an AdminServer identity through the second certificate of an issuer", async () => {
+    await start([]);
+    const issuer = createCertificate({ name: "issuer", isCa: true, issuer: memberCa });
+    const { certPem } = createCertificate({ name: "issuer", isCa: true, issuer: clientCa, key: issuer.key });
+    expect(await isAdmin(createCertificate({ issuer }).pem + certPem)).to.equal(true);
+  });
+
+  /** Returns a function that requests a snapshot on one connection, and resolves to the status. */
+  function keepAlive(pem: string): () => Promise<number> {
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    const options = { ...getTlsOptions(pem), agent, isTls: true, headers: { authorization: "x509" } };
+    return async () => (await server.request("/commands/snapshot", options)).status;
+  }
+
+  it("grants no identity to a keep-alive connection that the quorum settings now reject", async () => {
+    await start(["sslQuorumReloadCertFiles=true"]);
+    const getStatus = keepAlive(client.pem);
+    expect(await getStatus()).to.equal(200);
+    writeFileSync(join(server.dir, "both.pem"), memberCa.certPem);
+    await waitFor("status 401", async () => (await getStatus()) === 401, {
+      timeoutMs: 90_000,
+      intervalMs: 100,
+    });
+  });
+
+  it("is not needed for the identity of a keep-alive connection to expire", async () => {
+    await start(["ssl.trustStore.location="]);
+    // OpenSSL uses the real clock. Repeat with a longer lifetime if the machine is too slow.
+    for (let lifetimeMs = 2000; ; lifetimeMs *= 2) {
+      const expiryMs = Math.floor((Date.now() + lifetimeMs) / 1000) * 1000;
+      const getStatus = keepAlive(
+        createCertificate({ issuer: clientCa, notAfter: new Date(expiryMs).toISOString() }).pem,
+      );
+      const status = await getStatus().catch(String);
+      if (Date.now() >= expiryMs) continue;
+      expect(status).to.equal(200);
+      await waitFor("status 401", async () => (await getStatus()) === 401, {
+        timeoutMs: lifetimeMs + 10_000,
+        intervalMs: 100,
+      });
+      return;
+    }
   });
 
   for (const settings of [securePort, []])
@@ -78,13 +140,41 @@ describe("the client trust store", () => {
       expect(await isAdmin(client.pem)).to.equal(false);
     });
 
+  const crossCertificates = [
+    [clientCa, memberCa],
+    [memberCa, clientCa],
+  ]
+    .map(([{ name, key }, issuer]) => createCertificate({ name, key, issuer, isCa: true }).certPem)
+    .join("");
+
   it("can contain CAs that have signed each other", async () => {
-    const crossCertificates = [
-      [clientCa, memberCa],
-      [memberCa, clientCa],
-    ].map(([{ name, key }, issuer]) => createCertificate({ name, key, issuer, isCa: true }).certPem);
-    await start(securePort, crossCertificates.join(""));
+    await start(securePort, crossCertificates);
     expect([await isClient(client.pem), await isAdmin(client.pem)]).to.deep.equal([true, true]);
+  });
+
+  it("checks each connection's own issuer for revocation if its CAs have signed each other", async () => {
+    await start([...securePort, "ssl.crl=true"], clientCa.certPem + memberCa.certPem + crossCertificates);
+    const [rootCrl, issuerCrl] = ["root.crl", "issuer.crl"].map((name) =>
+      pathToFileURL(join(server.dir, name)),
+    );
+    const spec = {
+      name: "issuer",
+      isCa: true,
+      issuer: clientCa,
+      extensions: [encodeCrlDistributionPoints([rootCrl.href])],
+    };
+    const revoked = createCertificate(spec);
+    const reissued = createCertificate({ ...spec, key: revoked.key });
+    const validity = { thisUpdateMs: Date.now(), nextUpdateMs: Date.now() + 86_400_000 };
+    writeFileSync(rootCrl, buildCrl(clientCa, { ...validity, revoked: [{ certificate: revoked }] }));
+    writeFileSync(issuerCrl, buildCrl(reissued, validity));
+    const { keyPem, certPem } = createCertificate({
+      name: superUserName,
+      issuer: reissued,
+      extensions: [encodeCrlDistributionPoints([issuerCrl.href])],
+    });
+    for (const issuer of [reissued, revoked, reissued])
+      expect(await isClient(keyPem + certPem + issuer.certPem)).to.equal(issuer === reissued);
   });
 
   it("verifies full chains without the call that leaks issuers before Node 24", async function () {

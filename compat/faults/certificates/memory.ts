@@ -37,7 +37,6 @@ function write(name: string, content: string): string {
 
 const root = createCertificate({ name: "root", isCa: true });
 const issuer = createCertificate({ name: "issuer", isCa: true, issuer: root });
-// There are more clients than the server caches chains for.
 const contexts = Array.from({ length: handshakesPerRound }, (_, i) => {
   const { pem } = createCertificate({ name: `client ${i}`, issuer });
   return createSecureContext({ key: pem, cert: pem + root.certPem, ca: root.certPem });

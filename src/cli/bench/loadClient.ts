@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { createHistogram } from "node:perf_hooks";
-import type { ConnectionOptions } from "node:tls";
+import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { errorCodeName } from "../../../protocol/errorCodes.ts";
 import { FrameSplitter } from "../../../protocol/frameSplitter.ts";
 import { JuteReader } from "../../../protocol/jute/reader.ts";
@@ -11,6 +11,7 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import { ConnectRequest, ConnectResponse, Empty } from "../../../protocol/records/client.ts";
 import { enableDirectIo, writeDirectly } from "../../node/directSocketIo.ts";
 import { clearTimeout, monotonicMs, setTimeout } from "../../node/realTime.ts";
+import { disableIssuerLookup } from "../../node/tlsIssuerCycles.ts";
 
 /** Upper bound of the histogram, about two minutes. Higher latencies are clamped. */
 const maxLatencyMicros = 2 ** 27;
@@ -123,16 +124,17 @@ export class LoadClient {
    * established.
    */
   static async open({ host, port, localAddress, tls }: Address): Promise<LoadClient> {
-    const connectTls = tls === undefined ? null : (await import("node:tls")).connect;
     const socket =
-      connectTls === null ? connect({ host, port, localAddress }) : connectTls({ ...tls, host, port });
+      tls === undefined
+        ? connect({ host, port, localAddress })
+        : disableIssuerLookup(connectTls({ ...tls, host, port }));
     const connectTimer = setTimeout(
       () => socket.destroy(new Error(`session not established within ${connectTimeoutMs / 1000} s`)),
       connectTimeoutMs,
     );
     try {
-      await once(socket, connectTls === null ? "connect" : "secureConnect");
-      const client = new LoadClient(socket, connectTls !== null);
+      await once(socket, tls === undefined ? "connect" : "secureConnect");
+      const client = new LoadClient(socket, tls !== undefined);
       await client.#openSession();
       return client;
     } finally {

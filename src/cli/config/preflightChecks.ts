@@ -1,5 +1,6 @@
 import { accessSync, constants, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { checkIdentityTrustStore } from "../../server/admin/certificateAuth.ts";
 import {
   getAdminClaims,
   getClientClaims,
@@ -37,6 +38,7 @@ export async function runPreflightChecks(config: ServerConfig): Promise<readonly
   }
   warnings.push(
     ...checkAdminTls(config),
+    ...checkIdentityTrustStore(config),
     ...(await checkHttpAddresses(config)),
     ...checkConfigDirWritable(config),
   );

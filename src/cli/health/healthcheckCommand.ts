@@ -148,6 +148,7 @@ async function httpGet(admin: AdminAddress, path: string): Promise<{ status: num
   const sendRequest = tls === null ? requestHttp : (await import("node:https")).request;
   const clientCertificate =
     tls !== null && isClientCertRequired(admin) ? await loadServerCertificate(tls) : {};
+  const issuerCycles = tls === null ? null : await import("../../node/tlsIssuerCycles.ts");
   const options = { ...clientCertificate, host, port, path, agent: false, rejectUnauthorized: false };
   return new Promise((resolve, reject) => {
     const request = sendRequest(options, (response: IncomingMessage) => {
@@ -164,6 +165,7 @@ async function httpGet(admin: AdminAddress, path: string): Promise<{ status: num
       () => request.destroy(new ResponseTimeoutError(timeoutMessage)),
       responseTimeoutMs,
     );
+    if (issuerCycles !== null) request.on("socket", issuerCycles.disableIssuerLookup);
     request.on("close", () => clearTimeout(timer));
     request.on("error", reject);
     request.end();

@@ -1,5 +1,6 @@
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
+import { disableIssuerLookup } from "../../node/tlsIssuerCycles.ts";
 import type { ListenAddress, ServerConfig } from "../../server/config/serverConfig.ts";
 import { describeConnectError } from "../../server/net/addresses.ts";
 import { openClientStores } from "../../server/net/clientTlsStores.ts";
@@ -79,7 +80,9 @@ export async function connectAsClient(config: ServerConfig, address: ListenAddre
   if (address === config.network.clientAddress) return connect(toSocketOptions(address));
   const { context } = await openClientStores(config, "client");
   // Neither the request nor the response is confidential, so the server certificate is not verified.
-  return connectTls({ ...context, ...toSocketOptions(address), rejectUnauthorized: false });
+  return disableIssuerLookup(
+    connectTls({ ...context, ...toSocketOptions(address), rejectUnauthorized: false }),
+  );
 }
 
 /**

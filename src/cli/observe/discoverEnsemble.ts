@@ -6,6 +6,7 @@ import { createTlsSettings } from "../../client/node/tls.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { parseQuorumServer, type QuorumServer } from "../../core/zab/quorum/quorumServer.ts";
+import { disableIssuerLookup } from "../../node/tlsIssuerCycles.ts";
 import { isLoopback, isWildcardHost } from "../../server/config/hostNames.ts";
 import { describeConnectError } from "../../server/net/addresses.ts";
 import type { DialTarget } from "../../server/peers/transport.ts";
@@ -239,7 +240,7 @@ async function runFourLetterCommand(
   const socket =
     tls === false
       ? connectTcp({ host, port })
-      : connectTls({ host, port, servername, ...createTlsSettings(tls) });
+      : disableIssuerLookup(connectTls({ host, port, servername, ...createTlsSettings(tls) }));
   const { bytes, error } = await sendFourLetterCommand(socket, command, {
     timeoutMs: responseTimeoutMs,
     timeoutMessage: `no response within ${responseTimeoutMs / 1000} s`,

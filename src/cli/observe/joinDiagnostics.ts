@@ -10,6 +10,7 @@ import {
   QuorumAuthStatus,
 } from "../../../protocol/records/quorum.ts";
 import { delay, monotonicMs } from "../../node/realTime.ts";
+import { disableIssuerLookup } from "../../node/tlsIssuerCycles.ts";
 import type { EnsembleConfig } from "../../server/config/serverConfig.ts";
 import type { ElectionFailure } from "../../server/peers/electionDialer.ts";
 import type { DialTarget } from "../../server/peers/transport.ts";
@@ -106,7 +107,7 @@ async function findClosedPorts(ports: readonly DialTarget[]): Promise<Map<DialTa
 async function usesTls(port: DialTarget): Promise<boolean> {
   // No application data is sent, so the peer's certificate does not need to be verified.
   const result = await waitForEventAndClose(
-    connectTls({ ...port, rejectUnauthorized: false }),
+    disableIssuerLookup(connectTls({ ...port, rejectUnauthorized: false })),
     "secureConnect",
   );
   return Array.isArray(result) || getErrorCode(result).includes("ALERT");

@@ -3,6 +3,7 @@ import { request as requestHttps, type RequestOptions } from "node:https";
 import { parseHex } from "../../../protocol/zxidAndHex.ts";
 import { delay } from "../../node/realTime.ts";
 import { checkServerIdentity } from "../../node/tlsHostNames.ts";
+import { disableIssuerLookup, preferRoots } from "../../node/tlsIssuerCycles.ts";
 import { withClientSecurityLevel } from "../../node/tlsSecurityLevel.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -64,7 +65,7 @@ export async function requestSnapshot(
   const { ca, cert, key, anyName: shouldSkipHostnameCheck } = typeof tls === "object" ? tls : {};
   // Node accepts any byte array here, but its type definitions allow only Buffer.
   const tlsOptions: object = {
-    ...(ca === undefined ? {} : { ca }),
+    ...(ca === undefined ? {} : { ca: preferRoots(ca) }),
     ...(cert === undefined ? {} : { cert, key }),
   };
   const options: RequestOptions = {
@@ -124,7 +125,7 @@ async function requestSnapshotFrom(
 function httpGet(address: string, options: RequestOptions): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const sendRequest = address.startsWith("https:") ? requestHttps : requestHttp;
-    const request = sendRequest(address, options, resolve);
+    const request = sendRequest(address, options, resolve).on("socket", disableIssuerLookup);
     request.setTimeout(idleTimeoutMs, () =>
       request.destroy(new Error(`did not respond for ${idleTimeoutMs / 60_000} minutes`)),
     );

@@ -1,5 +1,6 @@
 import { connect, isIP } from "node:net";
 import { connect as connectTls } from "node:tls";
+import { disableIssuerLookup } from "../../node/tlsIssuerCycles.ts";
 import type { Link, LinkListener, ServerAddress } from "../platform.ts";
 import { classifyLinkError } from "../session/serverConnection.ts";
 import { createStreamLink } from "./platform.ts";
@@ -13,7 +14,10 @@ export function openTcpLink(
 ): Link {
   // IP addresses are not allowed in SNI.
   const servername = isIP(host) === 0 ? host : "";
-  const socket = tls === undefined ? connect({ host, port }) : connectTls({ host, port, servername, ...tls });
+  const socket =
+    tls === undefined
+      ? connect({ host, port })
+      : disableIssuerLookup(connectTls({ host, port, servername, ...tls }));
   socket.setNoDelay(true);
   return createStreamLink(
     socket,

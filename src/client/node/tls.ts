@@ -1,5 +1,6 @@
 import { createSecureContext, type SecureContext } from "node:tls";
 import { checkServerIdentity } from "../../node/tlsHostNames.ts";
+import { preferRoots } from "../../node/tlsIssuerCycles.ts";
 import { withClientSecurityLevel } from "../../node/tlsSecurityLevel.ts";
 import { getErrorCode, inferErrorCode, toError } from "../../util/errorInspection.ts";
 import { booleanRule, checkOptions, type OptionRule, type OptionRules } from "../../util/optionValidation.ts";
@@ -61,7 +62,7 @@ export function createTlsSettings(tls: TlsOptions): TlsSettings {
         `${cert === undefined ? "key is set without cert" : "cert is set without key"}; set both`,
       );
     // Node accepts any byte view, but its typings allow only Buffer.
-    const pemOptions: object = { ca, cert, key };
+    const pemOptions: object = { ca: ca && preferRoots(ca), cert, key };
     const secureContext = createSecureContext(withClientSecurityLevel(pemOptions));
     return { secureContext, checkServerIdentity: anyName ? () => undefined : checkServerIdentity };
   } catch (error) {

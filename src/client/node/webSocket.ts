@@ -1,4 +1,5 @@
 import { WebSocket } from "ws";
+import { disableIssuerLookup } from "../../node/tlsIssuerCycles.ts";
 import type { WebSocketLike } from "../session/webSocketLink.ts";
 import type { TlsSettings } from "./tls.ts";
 
@@ -11,6 +12,7 @@ export function openNodeWebSocket(url: string, tls: TlsSettings | undefined): We
   const tlsOptions: object = tls ?? {};
   return new WebSocket(url, {
     ...tlsOptions,
+    finishRequest: (request) => void request.on("socket", disableIssuerLookup).end(),
     perMessageDeflate: false,
     maxPayload: maxMessageBytes,
   });

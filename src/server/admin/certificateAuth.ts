@@ -3,10 +3,13 @@ import type { AuthId } from "../../core/auth/authId.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { LogRateLimiter } from "../../util/logRateLimiter.ts";
-import { ZabraError } from "../../util/zabraError.ts";
-import { readStoreFile } from "../net/clientTlsStores.ts";
+import { Notice, ZabraError } from "../../util/zabraError.ts";
+import type { ServerConfig } from "../config/serverConfig.ts";
+import { isTlsEnabled, readStoreFile } from "../net/clientTlsStores.ts";
+import { CertReloader } from "../tls/certificateReload.ts";
 import { CertificateVerifier, type PeerCertificates } from "../tls/certificateVerifier.ts";
 import { loadTrustStore, selectStores } from "../tls/keyStore.ts";
+import type { ReadFile } from "../tls/storeContent.ts";
 import type { AdminContext } from "./http/context.ts";
 
 /** What the certificate of an HTTPS client grants. */
@@ -18,19 +21,64 @@ export interface CertificateResult {
   readonly isDenied?: boolean;
 }
 
+/** Whether the AdminServer needs the client trust store although no client port loads it. */
+function isOnlyTrustStoreUser(config: ServerConfig): boolean {
+  return config.admin?.tls?.settings.clientAuth === "NEED" && !isTlsEnabled(config);
+}
+
+/** Throws ZabraError if the store is unusable. */
+function loadClientTrustStore({ tls: { settings } }: ServerConfig, readFile: ReadFile): X509Certificate[] {
+  const { trustStore, trustStoreName } = selectStores(settings, "server");
+  if (trustStore === undefined) return [];
+  return loadTrustStore(trustStore, readFile, settings.prefix + trustStoreName).map(
+    (pem) => new X509Certificate(pem),
+  );
+}
+
+function createStoreWarning(error: unknown, { tls }: ServerConfig): Notice {
+  return new Notice(
+    "warn",
+    `the AdminServer grants no x509 identities: ${getErrorMessage(error)}`,
+    `fix the trust store${tls.certReload ? "" : " and restart the server"}`,
+  );
+}
+
+/** Returns the warnings that `CertificateAuthenticator.start` would log. */
+export function checkIdentityTrustStore(config: ServerConfig): Notice[] {
+  try {
+    if (isOnlyTrustStoreUser(config)) loadClientTrustStore(config, readStoreFile);
+    return [];
+  } catch (error) {
+    return [createStoreWarning(error, config)];
+  }
+}
+
 /**
  * Authenticates the AdminServer's clients by certificate. The handshake uses `ssl.quorum.*`, but as in
  * ZooKeeper, only `ssl.*` can grant an identity. The check runs whenever an identity is needed, so that a
- * health probe never waits for a CRL and a keep-alive connection does not outlast a revocation.
+ * health probe never waits for a CRL and a keep-alive connection loses its identity when a certificate
+ * expires, is revoked or is no longer trusted.
  */
 export class CertificateAuthenticator {
   readonly #context: AdminContext;
   readonly #logLimiter = new LogRateLimiter();
   /** Used if no client port has loaded a trust store. */
   #ownVerifier: CertificateVerifier | undefined;
+  #reloader: CertReloader | undefined;
+  /** Set until the trust store has been loaded successfully. */
+  #storeWarning: Notice | undefined;
 
   constructor(context: AdminContext) {
     this.#context = context;
+  }
+
+  /** Loads the client trust store unless a client port does. Logs a warning if the store is unusable. */
+  start(): void {
+    if (isOnlyTrustStoreUser(this.#context.config)) this.#ownVerifier = this.#createVerifier();
+  }
+
+  close(): void {
+    this.#reloader?.close();
   }
 
   /** Never rejects. Logs why a certificate grants no identity. */
@@ -39,7 +87,8 @@ export class CertificateAuthenticator {
     let verifier: CertificateVerifier | undefined;
     try {
       verifier = this.#getVerifier(certificates);
-      return { identities: await verifier.authenticate(certificates) };
+      await certificates.handshakeVerifier.reauthenticate(certificates);
+      return { identities: await verifier.reauthenticate(certificates) };
     } catch (cause) {
       const error = `the client at ${address} has no x509 identity: ${getErrorMessage(cause)}`;
       const omitted = this.#logLimiter.tryAcquire(error, monotonicMs());
@@ -55,23 +104,40 @@ export class CertificateAuthenticator {
    *
    * DIFFERS: Without a client trust store, the quorum trust store grants identities. ZooKeeper grants none.
    */
-  #getVerifier({ handshakeTrustStore }: PeerCertificates): CertificateVerifier {
+  #getVerifier({ handshakeVerifier }: PeerCertificates): CertificateVerifier {
     const { clients, config } = this.#context;
+    const hasTrustStore = selectStores(config.tls.settings, "server").trustStore !== undefined;
+    if (hasTrustStore && clients.certificateVerifier !== undefined) return clients.certificateVerifier;
+    this.#ownVerifier ??= this.#createVerifier();
+    if (this.#storeWarning !== undefined) throw new Error(this.#storeWarning.text);
+    if (!hasTrustStore) this.#ownVerifier.setTrustStore(handshakeVerifier.trustStore);
+    return this.#ownVerifier;
+  }
+
+  #createVerifier(): CertificateVerifier {
+    const { config, log } = this.#context;
     const { settings, certReload } = config.tls;
-    const { trustStore, trustStoreName } = selectStores(settings, "server");
-    let trustedCertificates = handshakeTrustStore;
-    if (trustStore !== undefined) {
-      const verifier = clients.certificateVerifier ?? (certReload ? undefined : this.#ownVerifier);
-      if (verifier !== undefined) return verifier;
-      const pems = loadTrustStore(trustStore, readStoreFile, settings.prefix + trustStoreName);
-      trustedCertificates = pems.map((pem) => new X509Certificate(pem));
-    }
-    this.#ownVerifier ??= new CertificateVerifier(settings, [], {
+    const { trustStoreName } = selectStores(settings, "server");
+    const verifier = new CertificateVerifier(settings, [], {
       peer: "client",
       prefix: "ssl.",
       trustStoreName,
     });
-    this.#ownVerifier.setTrustStore(trustedCertificates);
-    return this.#ownVerifier;
+    const load = (readFile: ReadFile): void => {
+      verifier.setTrustStore(loadClientTrustStore(config, readFile));
+      this.#storeWarning = undefined;
+    };
+    if (certReload)
+      this.#reloader = new CertReloader(
+        { settings: { ...settings, keyStore: undefined }, readFile: readStoreFile, log },
+        load,
+      );
+    try {
+      load(readStoreFile);
+    } catch (error) {
+      this.#storeWarning = createStoreWarning(error, config);
+      log.warn(this.#storeWarning.text);
+    }
+    return verifier;
   }
 }

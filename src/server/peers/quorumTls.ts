@@ -2,6 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import { connect, createSecureContext, type SecureContext } from "node:tls";
 import { clearTimeout, setTimeout, wallMs } from "../../node/realTime.ts";
+import { disableIssuerLookup } from "../../node/tlsIssuerCycles.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { QuorumTlsConfig } from "../config/serverConfig.ts";
@@ -137,6 +138,7 @@ export class QuorumTls {
       // The host name is verified below, because resolving an address to a name is asynchronous.
       checkServerIdentity: () => undefined,
     });
+    disableIssuerLookup(socket);
     const readCertificates = this.#outboundVerifier.createHandshakeReader();
     const checkCertificate = async (): Promise<void> => {
       const certificates = readCertificates(socket);

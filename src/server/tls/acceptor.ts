@@ -250,7 +250,7 @@ export class TlsAcceptor {
       !replaceSecureContext(server, createSecureContext(context))
     )
       server.setSecureContext({ ...context, ca: this.#trustedCertificates.map(formatTrustAnchor) });
-    const readCertificates = this.verifier.createHandshakeReader();
+    const readCertificates = this.verifier.createHandshakeReader(context.ciphers?.endsWith("@SECLEVEL=0"));
     const handshakeServer = { tlsServer: server, readCertificates, resumableUntilMs: Infinity };
     // Only this event exposes the socket before the end of every handshake. The key material is not used.
     if (this.#clientAuth === "NEED") server.on("keylog", (_line, socket) => keepUnauthorizedSocket(socket));

@@ -52,7 +52,8 @@ const RELOAD_SETTING_BY_PREFIX = {
  * files change again.
  */
 export class CertReloader {
-  readonly #options: CertReloadOptions;
+  readonly #options: Omit<CertReloadOptions, "apply">;
+  readonly #reload: (readFile: ReadFile) => void;
   readonly #files: readonly string[];
   readonly #watchers: FSWatcher[] = [];
   readonly #pollTimer: NodeJS.Timeout | undefined;
@@ -60,7 +61,9 @@ export class CertReloader {
   #debounceRestartCount = 0;
   #fingerprint: string;
 
-  constructor(options: CertReloadOptions) {
+  /** @param reload Loads and applies the changed stores. Throws if they are unusable. */
+  constructor(options: Omit<CertReloadOptions, "apply">, reload: (readFile: ReadFile) => void) {
+    this.#reload = reload;
     this.#options = options;
     this.#files = getStoreFiles(selectStores(options.settings, options.role ?? "server"));
     this.#fingerprint = this.#readStoreFiles().fingerprint;
@@ -74,7 +77,7 @@ export class CertReloader {
 
   /** Reads the files and applies them if they have changed. */
   check(): void {
-    const { settings, role, log, apply } = this.#options;
+    const { settings, log } = this.#options;
     const { fingerprint, readFile } = this.#readStoreFiles();
     if (fingerprint === this.#fingerprint) return;
     this.#fingerprint = fingerprint;
@@ -87,7 +90,7 @@ export class CertReloader {
       return;
     }
     try {
-      apply(buildSecureContextOptions(settings, readFile, wallMs(), role));
+      this.#reload(readFile);
       log.info(`reloaded the ${settings.prefix}* key and trust stores because their files changed`);
     } catch (error) {
       log.error(
@@ -173,12 +176,10 @@ export class StoreMonitor {
   constructor(serverOptions: TlsServerOptions, options: CertReloadOptions) {
     const { settings, log, apply } = options;
     this.#expiryMonitor = new ExpiryMonitor({ prefix: settings.prefix, stores: serverOptions, log });
-    this.#reloader = new CertReloader({
-      ...options,
-      apply: (reloadedOptions) => {
-        apply(reloadedOptions);
-        this.#expiryMonitor.replaceStores(reloadedOptions);
-      },
+    this.#reloader = new CertReloader(options, (readFile) => {
+      const reloadedOptions = buildSecureContextOptions(settings, readFile, wallMs(), options.role);
+      apply(reloadedOptions);
+      this.#expiryMonitor.replaceStores(reloadedOptions);
     });
   }
 

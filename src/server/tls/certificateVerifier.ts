@@ -2,10 +2,16 @@ import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { wallMs } from "../../node/realTime.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { canCertifyClient, findPath, isValidAt, type CertificateChain } from "./certificationPath.ts";
+import {
+  canCertifyClient,
+  findPath,
+  hasWeakSignature,
+  isValidAt,
+  type CertificateChain,
+} from "./certificationPath.ts";
 import { describeUntrustedCertificate, type ConnectionInfo } from "./handshakeErrors.ts";
 import { getValidityPeriod } from "./keyUsageAndValidity.ts";
-import { PeerChainReader } from "./peerChainReader.ts";
+import { PeerChainReader, type PeerChain } from "./peerChainReader.ts";
 import { parseCertificateFields } from "./revocation/certificateFields.ts";
 import { RevocationChecker, type RevocationOptions } from "./revocation/checker.ts";
 import { formatUtcTime } from "./revocation/status.ts";
@@ -20,8 +26,11 @@ export interface TlsIdentity {
 }
 
 /** The certificates of a peer that has completed a handshake, which proves that it owns the leaf. */
-export interface PeerCertificates {
-  readonly chain: CertificateChain;
+export interface PeerCertificates extends PeerChain {
+  /** The verifier of the port that performed the handshake. */
+  readonly handshakeVerifier: CertificateVerifier;
+  /** True if that port accepts SHA-1 signatures, because its own certificate has one. */
+  readonly allowsWeakSignatures?: boolean;
   /** The trust store against which OpenSSL validated the chain. */
   readonly handshakeTrustStore: readonly X509Certificate[];
 }
@@ -49,6 +58,10 @@ export class CertificateVerifier {
     this.#chainReader = new PeerChainReader(trustStore);
   }
 
+  get trustStore(): readonly X509Certificate[] {
+    return this.#trustStore;
+  }
+
   /** Replaces the trusted certificates for subsequent decisions. */
   setTrustStore(trustStore: readonly X509Certificate[]): void {
     this.#trustStore = trustStore;
@@ -60,13 +73,15 @@ export class CertificateVerifier {
    * even if the store has been replaced by then. The function returns undefined if the peer sent no
    * certificate, and throws {@link ZabraError} if OpenSSL rejected the certificate.
    */
-  createHandshakeReader(): (socket: TLSSocket) => PeerCertificates | undefined {
+  createHandshakeReader(allowsWeakSignatures = false): (socket: TLSSocket) => PeerCertificates | undefined {
     const handshakeTrustStore = this.#trustStore;
     const chainReader = this.#chainReader;
     return (socket) => {
-      const chain = chainReader.read(socket, this.#now());
+      const peerChain = chainReader.read(socket, this.#now());
+      const { chain } = peerChain;
       if (chain.length === 0) return undefined;
-      if (socket.authorized) return { chain, handshakeTrustStore };
+      if (socket.authorized)
+        return { ...peerChain, handshakeTrustStore, handshakeVerifier: this, allowsWeakSignatures };
       throw this.#createError(String(socket.authorizationError), chain);
     };
   }
@@ -77,30 +92,48 @@ export class CertificateVerifier {
    * identity for the superuser. Otherwise throws {@link ZabraError}, with the key `trustStore` if the
    * certificate has no valid path to the trust store.
    */
-  async authenticate({ chain, handshakeTrustStore }: PeerCertificates): Promise<TlsIdentity[]> {
+  async authenticate(certificates: PeerCertificates): Promise<TlsIdentity[]> {
+    const { chain, handshakeTrustStore } = certificates;
+    return handshakeTrustStore === this.#trustStore
+      ? this.#identify(chain)
+      : this.reauthenticate(certificates);
+  }
+
+  /** Like `authenticate`, but does not rely on the path of the handshake, which may have expired since. */
+  async reauthenticate(certificates: PeerCertificates): Promise<TlsIdentity[]> {
+    return this.#identify(this.#validatePath(certificates));
+  }
+
+  async #identify(validChain: CertificateChain): Promise<TlsIdentity[]> {
     const trustStore = this.#trustStore;
-    // A peer can omit the intermediate CAs that are in the trust store of the handshake.
-    const validChain =
-      handshakeTrustStore === trustStore ? chain : this.#validatePath([...chain, ...handshakeTrustStore]);
     checkKeyLengths(validChain, trustStore);
     await this.#revocationChecker.check(validChain, trustStore);
-    const id = formatSubjectName(chain[0].raw);
+    const id = formatSubjectName(validChain[0].raw);
     const identity: TlsIdentity = { scheme: "x509", id };
     return id === this.#superUser ? [{ scheme: "super", id }, identity] : [identity];
   }
 
-  /** Returns the path to this trust store for a chain that OpenSSL validated against another trust store. */
-  #validatePath(chain: CertificateChain): CertificateChain {
+  /** Returns a currently valid path to this trust store. OpenSSL has checked the leaf's extensions. */
+  #validatePath(certificates: PeerCertificates): CertificateChain {
+    const { handshakeVerifier, readFullChain, allowsWeakSignatures = false } = certificates;
     const nowMs = this.#now();
-    const validPath = findPath(
-      chain,
-      this.#trustStore,
-      (certificate, path) =>
-        isValidAt(certificate, nowMs) && (path.length === 0 || canCertifyClient(certificate, path)),
-    );
+    const isTooWeak = (certificate: X509Certificate): boolean =>
+      !allowsWeakSignatures && hasWeakSignature(certificate);
+    const isAllowed = (certificate: X509Certificate, path: CertificateChain): boolean =>
+      isValidAt(certificate, nowMs) &&
+      !path.some(isTooWeak) &&
+      (path.length === 0 || canCertifyClient(certificate, path));
+    // A peer can omit the intermediate CAs that are in the trust store of its port.
+    const chain = [...certificates.chain, ...handshakeVerifier.trustStore];
+    let validPath = findPath(chain, this.#trustStore, isAllowed);
+    if (validPath === undefined && readFullChain !== undefined) {
+      chain.push(...readFullChain().filter(({ raw }) => !chain.some((known) => known.raw.equals(raw))));
+      validPath = findPath(chain, this.#trustStore, isAllowed);
+    }
     if (validPath !== undefined) return validPath;
     const path = findPath(chain, this.#trustStore);
     if (path === undefined) throw this.#createError("UNABLE_TO_GET_ISSUER_CERT_LOCALLY", chain);
+    if (path.slice(0, -1).some(isTooWeak)) throw this.#createError("UNSPECIFIED", path);
     const outdated = path.find((certificate) => !isValidAt(certificate, nowMs));
     if (outdated === undefined) throw this.#createError("INVALID_CA", path);
     const isExpired = getValidityPeriod(outdated).untilMs <= nowMs;

@@ -1,8 +1,8 @@
 import type { X509Certificate } from "node:crypto";
 import { DER_INTEGER, DerReader } from "./derReader.ts";
 import { getValidityPeriod, isWithinPeriod } from "./keyUsageAndValidity.ts";
-import { DIRECTORY_NAME_TAG, parseCertificateFields } from "./revocation/certificateFields.ts";
-import { normalizeDistinguishedName, readSubject } from "./x500Name.ts";
+import { hasPermittedNames } from "./nameConstraints.ts";
+import { parseCertificateFields } from "./revocation/certificateFields.ts";
 
 /** A leaf certificate, followed by possible issuers in any order. Empty if a peer has no certificate. */
 export type CertificateChain = readonly X509Certificate[];
@@ -56,8 +56,13 @@ export function isValidAt(certificate: X509Certificate, nowMs: number): boolean 
 const BASIC_CONSTRAINTS_OID = "2.5.29.19";
 const NAME_CONSTRAINTS_OID = "2.5.29.30";
 const CLIENT_AUTH_OID = "1.3.6.1.5.5.7.3.2";
-/** The standard extensions of RFC 5280, and Netscape's certificate type. */
-const KNOWN_EXTENSION_PATTERN = /^(2\.5\.29\.\d+|2\.16\.840\.1\.113730\.1\.1)$/;
+const KEY_USAGE_OID = "2.5.29.15";
+/** The extensions of RFC 5280 that OpenSSL allows to be critical, and Netscape's certificate type. */
+const KNOWN_EXTENSION_PATTERN = /^(2\.5\.29\.(15|17|19|3[0-3]|36|37|54)|2\.16\.840\.1\.113730\.1\.1)$/;
+/** RSA, ECDSA and DSA with SHA-1 or an older digest. */
+const WEAK_SIGNATURE_PATTERN =
+  /^(1\.2\.840\.(113549\.1\.1\.[2-5]|10045\.4\.1|10040\.4\.3)|1\.3\.14\.3\.2\.\d+)$/;
+const RSA_PSS_OID = "1.2.840.113549.1.1.10";
 
 /**
  * Whether the extensions of `issuer` allow it to certify the client whose path so far is `path` (RFC 5280,
@@ -70,8 +75,11 @@ export function canCertifyClient(issuer: X509Certificate, path: CertificateChain
     return value === undefined ? undefined : new DerReader(value).enter();
   };
   const basicConstraints = enterExtension(BASIC_CONSTRAINTS_OID);
-  // A version 1 root has no extensions.
-  if (!isCa && (basicConstraints !== undefined || !hasSigned(issuer, issuer))) return false;
+  // OpenSSL accepts a root without basic constraints if it has version 1 or a key usage.
+  const isLegacyCa =
+    basicConstraints === undefined &&
+    (extensions.length === 0 || extensions.some(({ oid }) => oid === KEY_USAGE_OID));
+  if (!isCa && !(isLegacyCa && hasSigned(issuer, issuer))) return false;
   if (extensions.some(({ oid, isCritical }) => isCritical && !KNOWN_EXTENSION_PATTERN.test(oid)))
     return false;
   const purposes: readonly string[] | undefined = issuer.keyUsage;
@@ -83,28 +91,22 @@ export function canCertifyClient(issuer: X509Certificate, path: CertificateChain
     basicConstraints?.peekTag() === DER_INTEGER ? basicConstraints.readSmallInteger() : Infinity;
   return (
     constrainedPath.length - 1 <= maxCaCount &&
-    constrainedPath.every((current) => isSubjectPermitted(current, enterExtension(NAME_CONSTRAINTS_OID)))
+    constrainedPath.every((current, index) =>
+      hasPermittedNames(current, index === 0, enterExtension(NAME_CONSTRAINTS_OID)),
+    )
   );
 }
 
-/** Applies name constraints to the subject, which is the only name that becomes an identity. */
-function isSubjectPermitted({ raw }: X509Certificate, constraints: DerReader | undefined): boolean {
-  if (constraints === undefined) return true;
-  const permittedNames = readDirectoryNames(constraints, 0xa0);
-  const excludedNames = readDirectoryNames(constraints, 0xa1);
-  const subject = normalizeDistinguishedName(readSubject(raw));
-  // A normalized name is a JSON array, so it becomes a prefix without its closing bracket.
-  const isAncestor = (name: string): boolean => subject.startsWith(name.slice(0, -1));
-  return (permittedNames.length === 0 || permittedNames.some(isAncestor)) && !excludedNames.some(isAncestor);
-}
-
-/** Reads the normalized directory names of the optional GeneralSubtrees with the given tag. */
-function readDirectoryNames(constraints: DerReader, tag: number): string[] {
-  const names: string[] = [];
-  if (constraints.peekTag() !== tag) return names;
-  for (const subtrees = constraints.enter(tag); !subtrees.isAtEnd;) {
-    const name = subtrees.enter().readOptional(DIRECTORY_NAME_TAG);
-    if (name !== undefined) names.push(normalizeDistinguishedName(name.content));
-  }
-  return names;
+/** Whether OpenSSL accepts the signature of a certificate only at security level 0. */
+export function hasWeakSignature({ raw }: X509Certificate): boolean {
+  const certificate = new DerReader(raw).enter();
+  certificate.read(); // tbsCertificate
+  const algorithm = certificate.enter();
+  const oid = algorithm.readOid();
+  if (oid !== RSA_PSS_OID) return WEAK_SIGNATURE_PATTERN.test(oid);
+  // The default digest is SHA-1.
+  const parameters = algorithm.enter();
+  return (
+    parameters.peekTag() !== 0xa0 || WEAK_SIGNATURE_PATTERN.test(parameters.enter(0xa0).enter().readOid())
+  );
 }

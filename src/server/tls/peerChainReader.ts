@@ -1,10 +1,18 @@
 import { X509Certificate } from "node:crypto";
-import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
+import { TLSSocket, type DetailedPeerCertificate } from "node:tls";
+import { hasIssuerCycle } from "../../node/tlsIssuerCycles.ts";
 import { findPath, isValidAt, type CertificateChain } from "./certificationPath.ts";
 
 const hasIssuerLeak = Number.parseInt(process.versions.node) < 24;
 const maxChainLength = 20;
-const maxCachedChains = 256;
+
+/** The certificates of one connection. */
+export interface PeerChain {
+  /** Includes a path to the trust store if OpenSSL found one. A resumed session has only the leaf. */
+  readonly chain: CertificateChain;
+  /** Present if `chain` may omit certificates that the peer sent. Returns none if the socket has closed. */
+  readonly readFullChain?: () => CertificateChain;
+}
 
 /**
  * Reads the certificates that peers present. Before Node 24, neither of Node's methods is enough by itself:
@@ -13,42 +21,34 @@ const maxCachedChains = 256;
  * - `getPeerCertificate(true)` follows only the first matching issuer, even if it has expired, and can miss
  *   issuers that are out of order. It never returns if trusted certificates have issued each other.
  *
- * The reader uses the first method only if the second yields no valid path, and caches the result.
+ * The reader uses the first method only if the second yields no valid path. It caches nothing across
+ * connections, because the same leaf can arrive with different issuers.
  */
 export class PeerChainReader {
   readonly #trustedCertificates: readonly X509Certificate[];
   readonly #canFollowIssuers: boolean;
-  readonly #cache = new Map<string, { readonly chain: CertificateChain; readonly path: CertificateChain }>();
 
   constructor(trustedCertificates: readonly X509Certificate[]) {
     this.#trustedCertificates = trustedCertificates;
     this.#canFollowIssuers = hasIssuerLeak && !hasIssuerCycle(trustedCertificates);
   }
 
-  /** Returns the peer's certificates. A resumed session has only the leaf. Call once for each socket. */
-  read(socket: TLSSocket, nowMs: number): CertificateChain {
-    if (!hasIssuerLeak || socket.isSessionReused()) return readAllCertificates(socket);
-    const linkedCertificates = readLinkedCertificates(socket, this.#canFollowIssuers);
-    if (linkedCertificates.length === 0) return readAllCertificates(socket);
-    const parse = (): CertificateChain =>
-      linkedCertificates.map(
-        ({ raw }) =>
-          this.#trustedCertificates.find((trusted) => trusted.raw.equals(raw)) ?? new X509Certificate(raw),
-      );
-    if (!socket.authorized) return parse();
+  /** Call once for each socket. */
+  read(socket: TLSSocket, nowMs: number): PeerChain {
+    if (!hasIssuerLeak || socket.isSessionReused()) return { chain: readAllCertificates(socket) };
+    const chain = readLinkedCertificates(socket, this.#canFollowIssuers).map(
+      ({ raw }) =>
+        this.#trustedCertificates.find((trusted) => trusted.raw.equals(raw)) ?? new X509Certificate(raw),
+    );
     const isValid = (certificate: X509Certificate): boolean => isValidAt(certificate, nowMs);
-    const key = linkedCertificates.map(({ fingerprint256 }) => fingerprint256).join();
-    const cached = this.#cache.get(key);
-    if (cached?.path.every(isValid) === true) return cached.chain;
-    let chain = parse();
-    let path = findPath(chain, this.#trustedCertificates, isValid);
-    if (path === undefined) {
-      chain = readAllCertificates(socket);
-      path = findPath(chain, this.#trustedCertificates, isValid);
-    }
-    if (this.#cache.size >= maxCachedChains) this.#cache.clear();
-    if (path !== undefined) this.#cache.set(key, { chain, path });
-    return chain;
+    if (
+      chain.length === 0 ||
+      (socket.authorized && findPath(chain, this.#trustedCertificates, isValid) === undefined)
+    )
+      return { chain: readAllCertificates(socket) };
+    // Node returns the issuers only once.
+    let fullChain: CertificateChain | undefined;
+    return { chain, readFullChain: () => (fullChain ??= readAllCertificates(socket)) };
   }
 }
 
@@ -61,18 +61,11 @@ function readAllCertificates(socket: TLSSocket): CertificateChain {
 
 function readLinkedCertificates(socket: TLSSocket, canFollowIssuers: boolean): DetailedPeerCertificate[] {
   const chain: DetailedPeerCertificate[] = [];
+  // Use the prototype, because `disableIssuerLookup` overrides the method on outbound sockets.
   // Node returns an empty object if there is no certificate, and links a root to itself.
-  let current = socket.getPeerCertificate(canFollowIssuers) as DetailedPeerCertificate | undefined;
+  let current = TLSSocket.prototype.getPeerCertificate.call(socket, canFollowIssuers) as
+    DetailedPeerCertificate | undefined;
   for (; current?.raw !== undefined && !chain.includes(current); current = current.issuerCertificate)
     chain.push(current);
   return chain.slice(0, maxChainLength);
-}
-
-/** Whether some certificates have issued each other, as the cross-certificates of two CAs do. */
-function hasIssuerCycle(certificates: readonly X509Certificate[]): boolean {
-  const issuedCertificates = certificates.filter(
-    (current) => !current.checkIssued(current) && certificates.some((issuer) => current.checkIssued(issuer)),
-  );
-  if (issuedCertificates.length === 0) return false;
-  return issuedCertificates.length === certificates.length || hasIssuerCycle(issuedCertificates);
 }

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { get } from "node:https";
 import { isIP } from "node:net";
 import { json } from "node:stream/consumers";
+import { disableIssuerLookup, preferRoots } from "../../../node/tlsIssuerCycles.ts";
 import type { Environment } from "../../../server/config/settingsStore.ts";
 import { getErrorMessage } from "../../../util/errorInspection.ts";
 import { ZabraError } from "../../../util/zabraError.ts";
@@ -158,14 +159,16 @@ export class StatefulSet implements SizeSource {
     const headers = { authorization: `Bearer ${token.trim()}`, accept: "application/json" };
     return new Promise((resolve, reject) => {
       get(
-        { host, port, path, headers, ca, signal: AbortSignal.timeout(Math.ceil(timeoutMs)) },
+        { host, port, path, headers, ca: preferRoots(ca), signal: AbortSignal.timeout(Math.ceil(timeoutMs)) },
         (response) => {
           const { statusCode: status = 0 } = response;
           if (status === 200) return void json(response).then((body) => resolve({ status, body }), reject);
           response.on("error", reject).resume();
           resolve({ status, body: null });
         },
-      ).on("error", reject);
+      )
+        .on("socket", disableIssuerLookup)
+        .on("error", reject);
     });
   }
 }

@@ -142,6 +142,8 @@ interface HttpPortOptions {
   readonly allowsPlaintext: boolean;
   /** Called for each plaintext connection on a TLS port. */
   readonly onPlaintextConnection?: () => void;
+  /** Called when the port closes. */
+  readonly onClose?: () => void;
   /** Handles WebSocket upgrades, if the port supports them. */
   readonly webSockets?: WebSocketHandler | null;
 }
@@ -231,6 +233,7 @@ export class HttpPort {
     const closePromise = this.#listener.close();
     for (const { rawSocket } of this.#connections) rawSocket.destroy();
     this.#options.tls?.close();
+    this.#options.onClose?.();
     this.#options.webSockets?.close();
     await closePromise;
   }

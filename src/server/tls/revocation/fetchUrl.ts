@@ -4,6 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { clearTimeout, setTimeout } from "../../../node/realTime.ts";
+import { disableIssuerLookup } from "../../../node/tlsIssuerCycles.ts";
 import { getAggregatedErrors, getErrorMessage, isUnknownIssuerError } from "../../../util/errorInspection.ts";
 import { getHttpsContext } from "./httpsTrust.ts";
 
@@ -110,7 +111,7 @@ async function sendRequest(
       ...(isHttps ? { secureContext: await getHttpsContext(trustStore) } : {}),
     };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(currentUrl, options, resolve).on("error", reject).end(body);
+      request(currentUrl, options, resolve).on("socket", disableIssuerLookup).on("error", reject).end(body);
     });
     const { statusCode = 0 } = response;
     if (statusCode >= 200 && statusCode < 300) return response;

@@ -1,6 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createSecureContext, rootCertificates, type SecureContext } from "node:tls";
+import { preferRoots } from "../../../node/tlsIssuerCycles.ts";
 
 /** The CA bundles of Debian, Red Hat, SUSE, and Alpine or macOS. */
 const systemBundlePaths = [
@@ -29,6 +30,6 @@ async function createHttpsContext(trustStore: readonly X509Certificate[]): Promi
   const paths = [process.env["NODE_EXTRA_CA_CERTS"], process.env["SSL_CERT_FILE"], ...systemBundlePaths];
   const bundles = await Promise.all(paths.map((path = "") => readFile(path, "latin1").catch(() => "")));
   return createSecureContext({
-    ca: [...new Set([...trustStore.map(String), ...bundles, ...rootCertificates])],
+    ca: [...new Set([...preferRoots([...trustStore.map(String), ...bundles]), ...rootCertificates])],
   });
 }

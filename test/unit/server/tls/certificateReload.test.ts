@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { getDefaultTlsSettings } from "../../../../src/server/config/tlsConfig.ts";
 import { CertReloader, type CertReloadOptions } from "../../../../src/server/tls/certificateReload.ts";
+import { buildSecureContextOptions } from "../../../../src/server/tls/secureContext.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 
 const fixturesDir = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));
@@ -36,7 +37,7 @@ describe("CertReloader", () => {
   let recorder: EventRecorder;
 
   const start = (location: string, overrides: Partial<CertReloadOptions> = {}): void => {
-    reloader = new CertReloader({
+    const options: CertReloadOptions = {
       settings: {
         ...getDefaultTlsSettings("ssl."),
         keyStore: { location },
@@ -51,7 +52,10 @@ describe("CertReloader", () => {
       debounceMs: 5,
       pollMs: longDelayMs,
       ...overrides,
-    });
+    };
+    reloader = new CertReloader(options, (readFile) =>
+      options.apply(buildSecureContextOptions(options.settings, readFile)),
+    );
   };
 
   beforeEach(() => {

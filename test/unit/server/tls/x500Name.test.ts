@@ -52,7 +52,7 @@ describe("x500Name", () => {
     const authenticate = (superUser: string | undefined) => {
       const settings = { ...getDefaultTlsSettings("ssl."), superUser };
       const verifier = new CertificateVerifier(settings, chain, { peer: "client", prefix: "ssl." });
-      return verifier.authenticate({ chain, handshakeTrustStore: chain });
+      return verifier.authenticate({ chain, handshakeTrustStore: chain, handshakeVerifier: verifier });
     };
     const subject = formatSubjectName(loadCertificate("client"));
     expect(await authenticate(undefined)).to.deep.equal([{ scheme: "x509", id: subject }]);
