@@ -1,6 +1,5 @@
 // Builds the project before `npm start` if dist is missing or older than the sources. When dist is up to
 // date, the check costs only a few stat calls.
-import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -18,13 +17,7 @@ const isStale =
   !existsSync(bundlePath) ||
   Math.max(getLatestMtime(join(root, "src")), getLatestMtime(join(root, "protocol"))) >
     statSync(bundlePath).mtimeMs;
-if (isStale) {
-  for (const script of [join("node_modules", "typescript", "bin", "tsc"), join("scripts/bundle.mjs")]) {
-    const args = script.endsWith("tsc") ? [join(root, script), "-b"] : [join(root, script)];
-    const { status } = spawnSync(process.execPath, args, { cwd: root, stdio: "inherit" });
-    if (status !== 0) process.exit(status ?? 1);
-  }
-}
+if (isStale) await import("./bundle.mjs");
 
 // `npm start` uses exec so that signals reach the server directly. The Windows shell has no exec builtin, so
 // provide a shim.

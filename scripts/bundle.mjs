@@ -1,8 +1,10 @@
-// Builds dist/bin (the executable) and dist/package (the code loaded by `import` and `require`).
-import { spawnSync } from "node:child_process";
+// Compiles the sources into dist without checking their types, and builds dist/bin (the executable) and
+// dist/package (the code loaded by `import` and `require`).
+import { execFile } from "node:child_process";
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { build } from "esbuild";
 import { buildBrowserClient, buildConsole } from "./bundleConsole.mjs";
 import { bundleModules, bundleToFile } from "./bundleModules.mjs";
@@ -16,6 +18,10 @@ const distDir = join(root, "dist");
 const binDir = join(distDir, "bin");
 const packageDir = join(distDir, "package");
 const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+
+function runNode(args, options = {}) {
+  return promisify(execFile)(process.execPath, args, { cwd: root, ...options });
+}
 
 /**
  * Builds the launcher. It targets old Node versions so that it can print an "unsupported version" error on
@@ -92,6 +98,11 @@ async function buildPackage() {
   const protocolBundle = await bundleModules({ input: { protocol: "protocol/index.ts" }, first: "formats" });
   for (const { fileName, code } of [...serverBundle.files, ...clientBundle.files, ...protocolBundle.files])
     writeFileSync(join(packageDir, fileName), code);
+  const browserModules = await buildBrowserClient(packageDir);
+  return [...serverBundle.modules, ...clientBundle.modules, ...protocolBundle.modules, ...browserModules];
+}
+
+function copyPackageTypes() {
   for (const entry of [
     "src/index.d.ts",
     "src/client/node/nodeClient.d.ts",
@@ -100,10 +111,20 @@ async function buildPackage() {
     "protocol/index.d.ts",
   ])
     copyTypes(entry, distDir, join(packageDir, "types"));
-  const browserModules = await buildBrowserClient(packageDir);
-  return [...serverBundle.modules, ...clientBundle.modules, ...protocolBundle.modules, ...browserModules];
 }
 
+async function createCodeCache(script) {
+  try {
+    await runNode([join(root, "scripts", script)], { timeout: 60_000 });
+  } catch ({ stderr }) {
+    process.stderr.write(
+      `failed to create the V8 code cache, so startup will be slightly slower: ${stderr}\n`,
+    );
+  }
+}
+
+// The bundlers read the sources, so the compiler can run beside them.
+const compilation = runNode([join(root, "node_modules", "typescript", "bin", "tsc"), "-b", "--noCheck"]);
 for (const dir of [binDir, packageDir]) {
   rmSync(dir, { recursive: true, force: true });
   mkdirSync(dir, { recursive: true });
@@ -112,16 +133,8 @@ for (const dir of [binDir, packageDir]) {
 await buildLauncher();
 const modules = [...(await buildConsole()), ...(await buildPrograms()), ...(await buildPackage())];
 writeFileSync(join(distDir, "licences.txt"), collectLicenses(modules));
+await compilation;
+copyPackageTypes();
 copyToLegacyPaths(root);
 linkLegacyChecks(root);
-
-for (const script of ["codeCache.mjs", "toolCodeCache.mjs"]) {
-  const { status, stderr } = spawnSync(process.execPath, [join(root, "scripts", script)], {
-    encoding: "utf8",
-    timeout: 60_000,
-  });
-  if (status !== 0)
-    process.stderr.write(
-      `failed to create the V8 code cache, so startup will be slightly slower: ${stderr}\n`,
-    );
-}
+await Promise.all(["codeCache.mjs", "toolCodeCache.mjs"].map(createCodeCache));

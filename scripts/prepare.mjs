@@ -1,7 +1,6 @@
 // Builds the project after `npm ci` in a checkout and before packing. Prints instructions if the build tools
 // are missing. Not registered as the `prepare` script, because npm warns users who install a package that has
 // such a script.
-import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,12 +8,7 @@ import { fileURLToPath } from "node:url";
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
 if (existsSync(join(root, "node_modules", "typescript"))) {
-  execFileSync("npm", ["run", "build", "--silent"], {
-    cwd: root,
-    stdio: "inherit",
-    // On Windows, npm is a script that can only be started through a shell.
-    shell: process.platform === "win32",
-  });
+  await import("./bundle.mjs");
 } else if (!existsSync(join(root, "dist", "bin", "program.js"))) {
   // When installing from a git URL with -g, npm installs the devDependencies globally too, so they are
   // missing here.
