@@ -2,22 +2,22 @@ import { randomInt } from "node:crypto";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
 import type { LogMessage } from "../../core/logMessage.ts";
 import { ServerMetrics } from "../../core/metrics/serverMetrics.ts";
-import { TreeLoader } from "../../core/requests/maintenance/treeAndSessionRecovery.ts";
-import type { SessionTimeouts } from "../../core/requests/sessions/sessionTracker.ts";
+import {
+  createInitialSnapshot,
+  loadStartupData,
+  type StartupData,
+} from "../../core/requests/maintenance/startupData.ts";
+import type { TreeLoader } from "../../core/requests/maintenance/treeAndSessionRecovery.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
-import { CommittedLog, createCommittedLogAppender } from "../../core/storage/committedLog.ts";
 import type { ServerStorage, StorageListener } from "../../core/storage/diskStorage.ts";
-import { isCorruptionError } from "../../core/storage/errors.ts";
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import { MemoryStorage } from "../../core/storage/memoryStorage.ts";
-import type { RecoveryResult } from "../../core/storage/startupRecovery.ts";
 import { DataTree } from "../../core/tree/dataTree.ts";
 import { getLegacyCharsets } from "../../node/jvmCharsets.ts";
 import { monotonicMs } from "../../node/realTime.ts";
 import { getErrorMessage, isVolumeFull } from "../../util/errorInspection.ts";
 import { ExitCode, getExitCode } from "../../util/exitCodes.ts";
 import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
-import type { ZabraError } from "../../util/zabraError.ts";
 import type { DiskConfig, ServerConfig } from "../config/serverConfig.ts";
 import type { Log } from "../log/logger.ts";
 import type { ServerContext, StateMachines } from "../runtime/context.ts";
@@ -167,14 +167,13 @@ export class ServerDisk implements StorageListener {
   // ---- snapshots ---------------------------------------------------------------------------------------
 
   /**
-   * Purges old files, then writes an initial snapshot if none exists. This must happen before clients are
-   * served, because recovery rejects a log without a snapshot. ZooKeeper's standalone server writes a
+   * Purges old files, then writes an initial snapshot if none exists. ZooKeeper's standalone server writes a
    * snapshot on every startup; Zabra writes such later snapshots in the background.
    */
-  async writeInitialSnapshot({ tree, timeouts, lastZxid, recovery, metrics }: LoadedData): Promise<void> {
+  async writeInitialSnapshot(data: LoadedData): Promise<void> {
     await this.#autopurge?.purgeNow();
-    if (recovery?.snapshotZxid === null && lastZxid !== -1n)
-      await this.#timeSnapshot(metrics, this.storage.takeSnapshot(tree.createSnapshot(lastZxid, timeouts)));
+    const source = createInitialSnapshot(data);
+    if (source !== null) await this.#timeSnapshot(data.metrics, this.storage.takeSnapshot(source));
     await this.storage.refreshSizes();
   }
 
@@ -235,22 +234,9 @@ function estimateSnapshotSize(core: ZooKeeperServer | null, isCompressed: boolea
   return (approximateDataSize + nodeCount * nodeOverheadBytes) * (isCompressed ? minCompressionRatio : 1);
 }
 
-/** The data loaded at startup, which the server uses to serve clients and to join its ensemble. */
-export interface LoadedData {
-  readonly tree: DataTree;
-  readonly timeouts: SessionTimeouts;
-  readonly lastZxid: bigint;
+/** The data loaded at startup, and the metrics of the server that uses it. */
+export interface LoadedData extends StartupData {
   readonly metrics: ServerMetrics;
-  readonly loader: TreeLoader;
-  /** Recently committed transactions. Populated only in an ensemble. */
-  readonly committedLog: CommittedLog;
-  /** Result of recovery from disk. Null for an in-memory server or if the data is corrupt. */
-  readonly recovery: RecoveryResult | null;
-  /**
-   * Why an ensemble member's data cannot be read, or null if the data is intact. The member may then repair
-   * itself from the other members.
-   */
-  readonly corruption: ZabraError | null;
 }
 
 export function createTree(treeConfig: ServerConfig["tree"]): DataTree {
@@ -258,9 +244,7 @@ export function createTree(treeConfig: ServerConfig["tree"]): DataTree {
 }
 
 /**
- * Loads the snapshot and logs into a new tree, and repairs incomplete writes left by a killed server. Rejects
- * with ZabraError if recovery would lose data. On an ensemble member, a corruption error is returned in
- * `corruption` instead. An in-memory server starts with an empty tree.
+ * Runs `loadStartupData` on a new tree, and records the startup metrics.
  * @param onStart Called with the loader before anything is read, so that the caller can report progress.
  */
 export async function loadData(
@@ -270,28 +254,22 @@ export async function loadData(
   onStart: (loader: TreeLoader) => void = () => undefined,
 ): Promise<LoadedData> {
   const tree = createTree(treeConfig);
-  const timeouts: SessionTimeouts = new Map();
-  const maxJuteLength = getReadLimitBytes(limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes);
-  const loader = new TreeLoader(tree, timeouts, treeConfig.digestEnabled, maxJuteLength, report);
-  onStart(loader);
+  const options = {
+    isMember: ensemble !== null,
+    digestEnabled: treeConfig.digestEnabled,
+    maxJuteLength: getReadLimitBytes(limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes),
+    commitLogCount: disk.commitLogCount,
+  };
   const startupTimer = new StartupTimer();
-  // A member must know the digest of its data before it joins the ensemble.
-  loader.shouldDeferDigests = ensemble === null;
-  loader.onSnapshotLoaded = () => startupTimer.onSnapshotLoaded();
-  const committedLog = new CommittedLog(disk.commitLogCount);
-  if (ensemble !== null) loader.onTxn = createCommittedLogAppender(committedLog);
-  let recovery: RecoveryResult | null = null;
-  let corruption: ZabraError | null = null;
-  try {
-    recovery = await storage.recover(loader, loader);
-  } catch (error) {
-    if (ensemble === null || !isCorruptionError(error)) throw error;
-    corruption = error;
-  }
-  if (recovery === null) tree.reset();
+  const data = await loadStartupData(options, tree, storage, {
+    onStart: (loader) => {
+      onStart(loader);
+      loader.onSnapshotLoaded = () => startupTimer.onSnapshotLoaded();
+    },
+    onDigestMismatch: report,
+  });
   const metrics = new ServerMetrics(Math.random);
   if (metricsConfig !== null) metrics.enableExport();
-  if (recovery !== null) startupTimer.recordMetrics(metrics, recovery, loader.mismatchCount);
-  const lastZxid = recovery?.lastZxid ?? 0n;
-  return { tree, timeouts, lastZxid, metrics, loader, committedLog, recovery, corruption };
+  if (data.recovery !== null) startupTimer.recordMetrics(metrics, data.recovery, data.loader.mismatchCount);
+  return { ...data, metrics };
 }

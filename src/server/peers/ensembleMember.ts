@@ -2,21 +2,16 @@ import { closeSync, constants, openSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { PeerState, type Notification } from "../../../protocol/records/election.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
-import {
-  checkRepairable,
-  createUnrepairableError,
-  readRepairTimes,
-} from "../../core/storage/automaticRepair.ts";
 import { DiskStorage, type ServerStorage } from "../../core/storage/diskStorage.ts";
-import { loadEpochs } from "../../core/storage/epochFiles.ts";
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import { maxLearnerQueueBytes } from "../../core/zab/leader/learnerHandler.ts";
 import type { ConfigFiles } from "../../core/zab/peer/configStore.ts";
 import type { PeerOptions } from "../../core/zab/peer/options.ts";
-import { PeerData } from "../../core/zab/peer/peerData.ts";
+import type { PeerData } from "../../core/zab/peer/peerData.ts";
 import { PeerDisk } from "../../core/zab/peer/peerDisk.ts";
 import type { ClientListenerControl, ElectionNetwork } from "../../core/zab/peer/peerIo.ts";
 import { QuorumPeer } from "../../core/zab/peer/quorumPeer.ts";
+import { loadPeerData } from "../../core/zab/peer/startup.ts";
 import type { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import type { ServerAddress } from "../../core/zab/quorum/quorumServer.ts";
 import { monotonicMs, setImmediate } from "../../node/realTime.ts";
@@ -307,21 +302,13 @@ export async function createMember(
     throw new Error("an ensemble member requires disk storage");
   const { config, descriptors, log } = context;
   const { disk, limits, sessions } = config;
-  const { tree, timeouts, committedLog, loader, lastZxid, metrics, corruption } = loadedData;
+  const { tree, metrics } = loadedData;
   const dir = join(disk.dataDir, "version-2");
-  if (corruption !== null && !hasQuorumWithoutSelf(ensemble))
-    throw createUnrepairableError(corruption, "the other voters cannot form a quorum without this server");
-  const epochs = await (corruption === null
-    ? loadEpochs(fileSystem, dir, lastZxid)
-    : checkRepairable(fileSystem, dir, corruption));
+  const hasOracle = ensemble.oraclePath !== null;
+  const data = await loadPeerData({ ...ensemble, hasOracle, dir }, fileSystem, loadedData);
+  data.unlistedObserver = unlistedObserver ?? null;
   const warning = unlistedObserver === undefined ? checkStaleMembership(ensemble, disk.dataDir, tree) : null;
   if (warning !== null) log.warn(warning);
-  const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
-  data.repairTimesMs = await readRepairTimes(fileSystem, dir);
-  data.hasOverride = loadedData.recovery?.hadInitializeFile ?? false;
-  if (loadedData.recovery?.hasLostLogs === true) data.markLogsLost();
-  data.unlistedObserver = unlistedObserver ?? null;
-  if (corruption !== null) data.discard(corruption);
   // Like ZooKeeper, back up zoo.cfg, because reconfigurations rewrite it.
   if (ensemble.reconfigEnabled && ensemble.isStatic && ensemble.configFile !== null)
     backUpConfig(ensemble.configFile, log);
@@ -345,13 +332,4 @@ export async function createMember(
   );
   unlistedObserver?.onOpen({ context, data, member });
   return member;
-}
-
-/**
- * Checks whether the other voters can elect a leader without this member. With an oracle, one of two voters
- * can lead alone.
- */
-function hasQuorumWithoutSelf({ config, sid, oraclePath }: EnsembleConfig): boolean {
-  const otherVoters = new Set([...config.votingMembers].filter((voter) => voter !== sid));
-  return config.containsQuorum(otherVoters) || (oraclePath !== null && otherVoters.size === 1);
 }

@@ -10,23 +10,21 @@ import type { ClientConnection } from "../../../src/core/requests/clients/client
 import type { Effects } from "../../../src/core/requests/effects.ts";
 import type { MemoryState } from "../../../src/core/requests/limits/lowMemory.ts";
 import { maxHeldRequests } from "../../../src/core/requests/limits/outstandingAndLargeRequests.ts";
-import { TreeLoader } from "../../../src/core/requests/maintenance/treeAndSessionRecovery.ts";
+import {
+  createInitialSnapshot,
+  loadStartupData,
+  type StartupData,
+} from "../../../src/core/requests/maintenance/startupData.ts";
 import type { Role } from "../../../src/core/requests/serverRole.ts";
 import { ZooKeeperServer } from "../../../src/core/requests/zooKeeperServer.ts";
-import { checkRepairable, readRepairTimes } from "../../../src/core/storage/automaticRepair.ts";
-import {
-  CommittedLog,
-  createCommittedLogAppender,
-  minCommitLogCount,
-} from "../../../src/core/storage/committedLog.ts";
+import { minCommitLogCount, type CommittedLog } from "../../../src/core/storage/committedLog.ts";
 import { DiskStorage } from "../../../src/core/storage/diskStorage.ts";
-import { loadEpochs } from "../../../src/core/storage/epochFiles.ts";
-import { isCorruptionError, SnapshotAbortedError } from "../../../src/core/storage/errors.ts";
+import { SnapshotAbortedError } from "../../../src/core/storage/errors.ts";
 import type { TxnLog } from "../../../src/core/storage/types.ts";
 import { DataTree } from "../../../src/core/tree/dataTree.ts";
 import type { LearnerHandler } from "../../../src/core/zab/leader/learnerHandler.ts";
 import type { Learner, LearnerPort } from "../../../src/core/zab/learner/learner.ts";
-import { PeerData } from "../../../src/core/zab/peer/peerData.ts";
+import type { PeerData } from "../../../src/core/zab/peer/peerData.ts";
 import { PeerDisk, type LearnerStream, type SnapshotStream } from "../../../src/core/zab/peer/peerDisk.ts";
 import type {
   ClientListenerControl,
@@ -36,6 +34,7 @@ import type {
   PeerIo,
 } from "../../../src/core/zab/peer/peerIo.ts";
 import { QuorumPeer } from "../../../src/core/zab/peer/quorumPeer.ts";
+import { loadPeerData } from "../../../src/core/zab/peer/startup.ts";
 import { ChunkQueue } from "../../../src/server/peers/packetSocket.ts";
 import { createServerOptions } from "../../harness/coreHarness.ts";
 import { copyToPool } from "../bufferPool.ts";
@@ -139,28 +138,7 @@ export class SimulatedProcess
 
   async #load(): Promise<void> {
     const { sid, configs, settings, mutant } = this.#options;
-    const { digestEnabled, extendedTypesEnabled, emulate353TTLNodes } = settings.server.prep;
     const snapshotDir = settings.storage.dirs.snapshots;
-    const tree = new DataTree({ digestEnabled, extendedTypesEnabled, emulate353TTLNodes }, 7);
-    const timeouts = new Map<bigint, number>();
-    // The loader logs only digest mismatches. Buffer them during recovery, because they are violations only
-    // if recovery accepts the data.
-    let bufferedMessages: string[] | null = [];
-    const report = ({ message }: { message: string }): void => {
-      if (bufferedMessages === null) this.#reportDigestMismatch(message);
-      else bufferedMessages.push(message);
-    };
-    const loader = new TreeLoader(tree, timeouts, digestEnabled, maxJuteLength, report);
-    const committedLog = new CommittedLog();
-    const originalAdd = committedLog.add.bind(committedLog);
-    committedLog.add = (proposal) => {
-      const isCommitted = this.core !== null && this.core.role.kind !== "readOnly";
-      if (this.isAlive)
-        this.#deps.processListener.onApplied(sid, proposal, committedLog.maxZxid, isCommitted);
-      originalAdd(proposal);
-      this.#checkBound("committed transactions in memory", committedLog.size, minCommitLogCount);
-    };
-    loader.onTxn = createCommittedLogAppender(committedLog);
     await this.disk.makeDirectory("/data");
     await this.disk.makeDirectory("/logs");
     const fileSystem = mutant?.wrapDisk?.(this.disk) ?? this.disk;
@@ -182,24 +160,14 @@ export class SimulatedProcess
       },
     );
     this.#storage = storage;
-    const recoveryResult = await storage.recover(loader, loader).catch((error: unknown) => {
-      if (isCorruptionError(error)) return error;
-      throw error;
-    });
-    const isCorrupt = isCorruptionError(recoveryResult);
-    const { lastZxid, snapshotZxid } = isCorrupt ? { lastZxid: -1n, snapshotZxid: -1n } : recoveryResult;
-    if (!isCorrupt) for (const message of bufferedMessages) this.#reportDigestMismatch(message);
-    bufferedMessages = null;
-    if (snapshotZxid === null && lastZxid >= 0n)
-      await storage.takeSnapshot(tree.createSnapshot(lastZxid, timeouts));
-    const epochs = await (isCorrupt
-      ? checkRepairable(fileSystem, snapshotDir, recoveryResult)
-      : loadEpochs(fileSystem, snapshotDir, lastZxid));
-    const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
-    data.repairTimesMs = await readRepairTimes(fileSystem, snapshotDir);
-    if (isCorrupt) data.discard(recoveryResult);
-    else data.hasOverride = recoveryResult.hadInitializeFile;
-    if (!isCorrupt && recoveryResult.hasLostLogs) data.markLogsLost();
+    const startupData = await this.#loadData(storage);
+    await this.#purge();
+    const initialSnapshot = createInitialSnapshot(startupData);
+    if (initialSnapshot !== null) await storage.takeSnapshot(initialSnapshot);
+    const config = mutant?.patchConfig?.(configs.committed) ?? configs.committed;
+    const hasOracle = settings.oracleSid !== null;
+    const data = await loadPeerData({ sid, config, hasOracle, dir: snapshotDir }, fileSystem, startupData);
+    const { lastZxid, epochs } = data;
     if (!this.isAlive) return;
     this.#data = data;
     const peerDisk = new PeerDisk(
@@ -214,7 +182,6 @@ export class SimulatedProcess
         yieldToEventLoop: () => this.#time.sleep(1),
       },
     );
-    const config = mutant?.patchConfig?.(configs.committed) ?? configs.committed;
     this.#updateClock();
     this.peer = new QuorumPeer(
       {
@@ -241,6 +208,36 @@ export class SimulatedProcess
         `${epochs.current}`,
     );
     this.handleInput(() => this.peer?.start());
+  }
+
+  async #loadData(storage: DiskStorage): Promise<StartupData> {
+    const { digestEnabled, extendedTypesEnabled, emulate353TTLNodes } = this.#options.settings.server.prep;
+    const tree = new DataTree({ digestEnabled, extendedTypesEnabled, emulate353TTLNodes }, 7);
+    const options = { isMember: true, digestEnabled, maxJuteLength, commitLogCount: minCommitLogCount };
+    // Buffer digest mismatches during recovery, because they are violations only if recovery accepts the data.
+    let bufferedMessages: string[] | null = [];
+    const data = await loadStartupData(options, tree, storage, {
+      onStart: (_loader, committedLog) => this.#instrumentCommittedLog(committedLog),
+      onDigestMismatch: ({ message }) => {
+        if (bufferedMessages === null) this.#reportDigestMismatch(message);
+        else bufferedMessages.push(message);
+      },
+    });
+    if (data.corruption === null) for (const message of bufferedMessages) this.#reportDigestMismatch(message);
+    bufferedMessages = null;
+    return data;
+  }
+
+  /** Reports each applied transaction to the oracles. */
+  #instrumentCommittedLog(committedLog: CommittedLog): void {
+    const originalAdd = committedLog.add.bind(committedLog);
+    committedLog.add = (proposal) => {
+      const isCommitted = this.core !== null && this.core.role.kind !== "readOnly";
+      if (this.isAlive)
+        this.#deps.processListener.onApplied(this.sid, proposal, committedLog.maxZxid, isCommitted);
+      originalAdd(proposal);
+      this.#checkBound("committed transactions in memory", committedLog.size, minCommitLogCount);
+    };
   }
 
   #createMutantContext(data: PeerData): MutantContext {
@@ -341,13 +338,17 @@ export class SimulatedProcess
     const source = this.core?.createSnapshotSource();
     if (source === undefined) return;
     this.#reportTransientState("snapshotting");
-    const { snapRetainCount } = this.#options.settings;
     try {
       await this.#storage?.takeSnapshot(source);
     } catch (error) {
       if (!(error instanceof Error && error.cause instanceof SnapshotAbortedError))
         return this.#onFatalError(error);
     }
+    await this.#purge();
+  }
+
+  async #purge(): Promise<void> {
+    const { snapRetainCount } = this.#options.settings;
     // As in the real server, a failed purge is retried later.
     if (snapRetainCount > 0 && this.isAlive)
       await this.#storage?.purge(snapRetainCount).catch(() => undefined);

@@ -1,0 +1,46 @@
+import type { StartupData } from "../../requests/maintenance/startupData.ts";
+import { checkRepairable, createUnrepairableError, readRepairTimes } from "../../storage/automaticRepair.ts";
+import { loadEpochs } from "../../storage/epochFiles.ts";
+import type { FileSystem } from "../../storage/fileSystem.ts";
+import type { QuorumConfig } from "../quorum/quorumConfig.ts";
+import { PeerData } from "./peerData.ts";
+
+interface PeerStartupOptions {
+  readonly sid: bigint;
+  readonly config: QuorumConfig;
+  readonly hasOracle: boolean;
+  /** The directory that holds the snapshots and epoch files. */
+  readonly dir: string;
+}
+
+/**
+ * Reads a member's epochs and repair history, and decides how far its data can be trusted. Rejects with
+ * ZabraError if the data is corrupt and cannot be repaired automatically.
+ */
+export async function loadPeerData(
+  options: PeerStartupOptions,
+  fileSystem: FileSystem,
+  { tree, timeouts, committedLog, loader, lastZxid, recovery, corruption }: StartupData,
+): Promise<PeerData> {
+  const { dir } = options;
+  if (corruption !== null && !hasQuorumWithoutSelf(options))
+    throw createUnrepairableError(corruption, "the other voters cannot form a quorum without this server");
+  const epochs = await (corruption === null
+    ? loadEpochs(fileSystem, dir, lastZxid)
+    : checkRepairable(fileSystem, dir, corruption));
+  const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
+  data.repairTimesMs = await readRepairTimes(fileSystem, dir);
+  data.hasOverride = recovery?.hadInitializeFile ?? false;
+  if (recovery?.hasLostLogs === true) data.markLogsLost();
+  if (corruption !== null) data.discard(corruption);
+  return data;
+}
+
+/**
+ * Checks whether the other voters can elect a leader without this member. With an oracle, one of two voters
+ * can lead alone.
+ */
+function hasQuorumWithoutSelf({ config, sid, hasOracle }: PeerStartupOptions): boolean {
+  const otherVoters = new Set([...config.votingMembers].filter((voter) => voter !== sid));
+  return config.containsQuorum(otherVoters) || (hasOracle && otherVoters.size === 1);
+}
