@@ -33,7 +33,7 @@ function getReasonCodesByServer({ processes }: IdleEnsemble): Record<string, str
 
 describe("getHealthReasons in an ensemble", () => {
   it("reports no_quorum on a partitioned leader within two ticks", async () => {
-    const ensemble = new IdleEnsemble(1);
+    const ensemble = new IdleEnsemble(1, { leaderTimeoutMs: 0 });
     while (Object.values(getReasonCodesByServer(ensemble)).includes("starting")) await ensemble.advance(1);
     expect(getReasonCodesByServer(ensemble)).to.deep.equal({
       1: "no_leader",

@@ -82,6 +82,11 @@ export const clientMetrics = {
   staleSessionsExpired: define("counter", "stale_sessions_expired", "zk3.9", {
     description: "Sessions that timed out.",
   }),
+  leaseDisconnects: define("counter", "lease_disconnects", "zabra", {
+    description:
+      "Connections of sessions with ephemeral znodes that ended because a " +
+      "[lease](../reliability.md#locks) was not renewed in time.",
+  }),
   authFailedCount: define("gauge", "auth_failed_count", "zk3.9", {
     description: "Failed TLS handshakes on the client port. Wrong passwords are not counted.",
   }),

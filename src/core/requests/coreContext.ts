@@ -51,7 +51,7 @@ export class CoreContext extends ServerState {
     );
     this.authThrottle = new SuperuserAuthThrottle(this.connections, clock);
     this.throttleQueue = new RequestThrottleQueue(this, this.connections);
-    this.leases = new SessionLeases(this, this.connections);
+    this.leases = new SessionLeases(this, this.connections, this.rejectionLog);
     this.replies = new ReplySender(this, this.connections, this.throttleQueue, this.recorder, this.leases);
     this.connectResponder = new ConnectResponder(this, this.connections, this.replies);
     this.watchNotifier = new WatchNotifier(watches, options.access, metrics, stats, this.replies, this.hooks);

@@ -11,7 +11,7 @@ import { ContainerCleaner } from "./maintenance/containerAndTtlCleaner.ts";
 import { DigestVerifier } from "./maintenance/digestVerification.ts";
 import { OrphanedEphemeralCleaner } from "./maintenance/orphanedEphemerals.ts";
 import { Committer } from "./pipeline/committer.ts";
-import { ConnectHandler, SessionRevalidator, SessionValidator } from "./pipeline/connectHandler.ts";
+import { ConnectHandler } from "./pipeline/connectHandler.ts";
 import { EagerAclWriteHandler } from "./pipeline/eagerAclCheck.ts";
 import { LeaderWriteHandler } from "./pipeline/leaderWriteHandler.ts";
 import { CxidGenerator, LearnerWriteHandler } from "./pipeline/learnerWriteHandler.ts";
@@ -19,6 +19,7 @@ import { LocalSessionHandler } from "./pipeline/localSessionHandler.ts";
 import { ReadHandler } from "./pipeline/readHandler.ts";
 import { ReadOnlyWriteHandler } from "./pipeline/readOnlyWriteHandler.ts";
 import { RequestDispatcher } from "./pipeline/requestDispatcher.ts";
+import { SessionRevalidator, SessionValidator } from "./pipeline/sessionValidation.ts";
 import { LinearizableReads, SyncTracker } from "./pipeline/syncAndLinearizableReads.ts";
 import { WritePipeline } from "./pipeline/writePipeline.ts";
 import type { ServerOptions } from "./serverOptions.ts";
@@ -79,7 +80,11 @@ export class ZooKeeperServer extends CoreContext {
     const { localSessions } = this;
     const sessionValidator =
       this.learnerSessions === null
-        ? new SessionValidator(this, () => this.writePath.getOutstanding())
+        ? new SessionValidator(
+            this,
+            () => this.writePath.getOutstanding(),
+            (sessionId) => this.connectHandler.disconnectSession(sessionId, "session moved"),
+          )
         : null;
     this.sessionValidator = sessionValidator;
     const localSessionHandler = localSessions === null ? null : new LocalSessionHandler(this, localSessions);
@@ -206,6 +211,7 @@ export class ZooKeeperServer extends CoreContext {
 
   /** Called when the client disconnects or sends invalid data. Its session stays alive until it times out. */
   onDisconnect(connection: ClientConnection): void {
+    this.leases.onDisconnect(connection);
     this.connections.onDisconnect(connection);
   }
 
@@ -242,15 +248,18 @@ export class ZooKeeperServer extends CoreContext {
     this.reads.tick();
   }
 
-  /** Runs the tasks that are due according to `clock`. */
-  tick(): void {
-    const nowMs = this.clock.monotonicMs;
+  /**
+   * Runs the tasks that are due according to `clock`. Sessions and connections that time out after
+   * `expiryLimitMs` are left for a later call.
+   */
+  tick(expiryLimitMs = Infinity): void {
+    const expiryMs = Math.min(this.clock.monotonicMs, expiryLimitMs);
     this.runDeferredWork();
     this.leases.tick();
     this.#orphanCleaner.closeBatch(maxExpirationsPerTick, (id) => this.leaderWrites?.closeSession(id));
     if (this.#expiryListener !== null)
-      this.sessions.expireDue(nowMs, this.#expiryListener, maxExpirationsPerTick);
-    this.connections.closeIdle(nowMs);
+      this.sessions.expireDue(expiryMs, this.#expiryListener, maxExpirationsPerTick);
+    this.connections.closeIdle(expiryMs);
     if (!this.stopped) this.#containerCleaner?.tick();
     this.throttleQueue.tick();
     this.authThrottle.tick();
@@ -259,11 +268,16 @@ export class ZooKeeperServer extends CoreContext {
 
   /** Monotonic time at which `tick` must next be called. */
   get nextDueMs(): number {
+    return this.getNextDueMs(Infinity);
+  }
+
+  /** Returns the time at which `tick(expiryLimitMs)` next has work to do. */
+  getNextDueMs(expiryLimitMs: number): number {
     if (this.#orphanCleaner.hasPending || this.hasDeferredWork) return this.clock.monotonicMs;
+    const expiryMs = Math.min(this.sessions.nextDueMs, this.connections.nextDueMs);
     return Math.min(
-      this.sessions.nextDueMs,
+      expiryMs <= expiryLimitMs ? expiryMs : Infinity,
       this.leases.nextDueMs,
-      this.connections.nextDueMs,
       this.#containerCleaner?.nextDueMs ?? Infinity,
       this.throttleQueue.nextDueMs,
       this.authThrottle.nextDueMs,

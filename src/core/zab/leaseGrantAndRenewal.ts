@@ -1,5 +1,6 @@
 import { PacketType, TouchTable, type Touch } from "../../../protocol/records/quorum.ts";
 import { Fifo } from "../../util/fifo.ts";
+import { leaseExtensionRatio } from "../requests/clients/sessionLeases.ts";
 import type { ReadBarrier } from "../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../requests/zooKeeperServer.ts";
 import type { LearnerConnections } from "./leader/learnerAdmissionAndTimeouts.ts";
@@ -21,7 +22,7 @@ export class LeaseGranter {
   readonly #tickTimeMs: number;
   /** Renewals waiting for leadership confirmation, oldest first. */
   readonly #pendingGrants = new Fifo<{ readonly ticket: number; readonly grant: () => void }>();
-  /** When the last periodic round of PINGs was sent. */
+  /** When the round of PINGs was sent that learners must answer within half a tick. */
   #lastPingMs = -Infinity;
 
   constructor(
@@ -80,6 +81,7 @@ export class LeaseGranter {
     const { sessions, tree, clock } = this.#server;
     const nowMs = clock.monotonicMs;
     const lastPingMs = this.#lastPingMs;
+    if (nowMs - lastPingMs < this.#tickTimeMs / 2) return;
     this.#lastPingMs = nowMs;
     for (const learner of this.#learners) {
       if (learner.supportsLeases || learner.phase !== "serving" || learner.lastReceivedMs >= lastPingMs)
@@ -100,7 +102,7 @@ export class LeaseGranter {
 
 /**
  * Renews a learner's session leases (`SessionLeases`). If the leader or observer master supports LEASE,
- * leases are renewed on demand with no disk I/O. Otherwise, each PING response that reports active sessions
+ * leases are renewed with no disk I/O. Otherwise, each PING response that reports active sessions
  * is followed by a sync, and the sync response confirms that the leader has received the report.
  */
 export class LeaseRenewer {
@@ -144,8 +146,10 @@ export class LeaseRenewer {
     if (startMs < leases.renewalDueMs) return;
     const sessions = leases.beginRenewal();
     if (!this.isSupported) return learnerWrites?.syncs.send(() => leases.endRenewal(startMs));
-    const touchTimesMs = sessions.map((session) => session.touchedMs);
-    // Request only the remainder of each session's timeout, so that a renewal never delays expiration.
+    const touchTimesMs = sessions.map(
+      ({ touchedMs, timeoutMs }) => touchedMs + leaseExtensionRatio * timeoutMs,
+    );
+    // Request only the remainder of each session's timeout, so that renewals keep no idle session alive.
     const touches = sessions.map(({ id, timeoutMs }, i) => ({
       sessionId: id,
       timeout: Math.max(0, Math.ceil(touchTimesMs[i] + timeoutMs - startMs)),

@@ -2,7 +2,6 @@ import { OpCode } from "../../../protocol/opcodes.ts";
 import {
   InformAndActivate,
   LearnerRequest,
-  leaseSupport,
   PacketType,
   packetTypeName,
   RevalidateRequest,
@@ -20,6 +19,7 @@ import {
 } from "./leader/learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "./leader/learnerHandler.ts";
 import { LearnerSyncer } from "./leader/learnerSyncer.ts";
+import { encodePingData } from "./packetCodec.ts";
 import type { QuorumConfig } from "./quorum/quorumConfig.ts";
 import type { ProposedTxn, RoleListener, SyncSourceHistory } from "./roleInterfaces.ts";
 
@@ -212,7 +212,14 @@ export class ObserverMaster {
     if (nowMs < this.#nextPingMs || this.#isStopped) return;
     this.#nextPingMs = nowMs + this.#options.tickTimeMs / 2;
     this.learners.tick();
-    const data = this.#follower.supportsLease() ? leaseSupport : null;
+    this.pingObservers([]);
+  }
+
+  /** Sends a PING to each observer. See `PingData.movedSessionIds`. */
+  pingObservers(movedSessionIds: readonly bigint[]): void {
+    const data = this.#follower.supportsLease()
+      ? encodePingData({ leaderTimeoutMs: 0, movedSessionIds })
+      : null;
     for (const learner of this.learners)
       if (learner.isForwarding) this.learners.send(learner, PacketType.PING, this.#lastForwardedZxid, data);
   }

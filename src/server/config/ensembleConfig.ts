@@ -81,6 +81,8 @@ export interface EnsembleConfig {
    * selects the default timeout.
    */
   readonly maxTimeToWaitForEpochMs: number;
+  /** The silence after which a quorum replaces its leader, or 0 for `syncLimit`. */
+  readonly leaderTimeoutMs: number;
   /** Maximum delay before an observer reconnects (`observer.reconnectDelayMs`). */
   readonly observerReconnectDelayMs: number;
   /**
@@ -180,12 +182,21 @@ export function buildEnsembleConfig(
     isMultiAddress,
     reachabilityCheckEnabled: isMultiAddress && settings.getBoolean("multiAddress.reachabilityCheckEnabled"),
     maxTimeToWaitForEpochMs: settings.getInt("leader.maxTimeToWaitForEpoch"),
+    leaderTimeoutMs: readLeaderTimeoutMs(settings),
     observerDelayMs: settings.getLong("observer.election.DelayMs"),
     observerReconnectDelayMs: settings.getLong("observer.reconnectDelayMs"),
     oraclePath: readOraclePath(settings, config, origin),
     readOnlyModeEnabled: settings.getBoolean("readonlymode.enabled"),
     leaderServes: settings.isEnabledUnlessNo("leaderServes"),
   };
+}
+
+/** A shorter timeout would cause constant elections, and is probably meant as seconds or ticks. */
+const minLeaderTimeoutMs = 100;
+
+function readLeaderTimeoutMs(settings: Settings): number {
+  const name = "zabra.leaderTimeoutMs";
+  return settings.getInt(name) === 0 ? 0 : readIntAtLeast(settings, name, minLeaderTimeoutMs);
 }
 
 /**

@@ -6,6 +6,15 @@ import type { Lifecycle } from "./lifecycle.ts";
 import { StallDetector } from "./pauseMonitor.ts";
 import type { ServerClock } from "./time/clock.ts";
 
+/** Maximum time for which an event-loop stall defers expiry. */
+const maxDeferralMs = 2000;
+
+/** Sessions and connections that time out after `startMs` do not expire before `endMs`. */
+interface Deferral {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
 /**
  * Calls `tick` on `ZooKeeperServer` and `QuorumPeer` when their `nextDueMs` is reached, then flushes the
  * output.
@@ -16,15 +25,12 @@ export class TickTimer {
   readonly #lifecycle: Lifecycle;
   readonly #flusher: FlushScheduler;
   readonly #log: Log;
-  /** Maximum time for which event-loop stalls can defer session expiry. */
-  readonly #maxDeferralMs: number;
   readonly #stallDetector: StallDetector;
   #timer: NodeJS.Timeout | null = null;
   #timerDueMs = Infinity;
-  /** No session expires before this time, in ms on the monotonic clock. */
-  #expiryDeferredUntilMs = 0;
-  /** When the current deferral started, and the total duration of its stalls. */
-  #deferral: { readonly startMs: number; stalledMs: number } | null = null;
+  #lastTimerMs = 0;
+  /** One deferral for each recent stall, oldest first. */
+  #deferrals: Deferral[] = [];
   #isWorkScheduled = false;
 
   constructor({ config, log, clock, lifecycle, flusher, stateMachines }: ServerContext) {
@@ -33,7 +39,6 @@ export class TickTimer {
     this.#lifecycle = lifecycle;
     this.#flusher = flusher;
     this.#log = log;
-    this.#maxDeferralMs = config.sessions.tickTimeMs * (config.ensemble?.syncLimit ?? 1);
     this.#stallDetector = new StallDetector(config.sessions.tickTimeMs);
   }
 
@@ -78,8 +83,9 @@ export class TickTimer {
 
   #getNextDueMs(): number {
     const { core, peer } = this.#stateMachines;
-    const coreDueMs = Math.max(core?.nextDueMs ?? Infinity, this.#expiryDeferredUntilMs);
-    return Math.min(coreDueMs, core?.leases.nextDueMs ?? Infinity, peer?.nextDueMs ?? Infinity);
+    const deferral = this.#deferrals.at(0);
+    const coreDueMs = core?.getNextDueMs(deferral?.startMs ?? Infinity) ?? Infinity;
+    return Math.min(coreDueMs, deferral?.endMs ?? Infinity, peer?.nextDueMs ?? Infinity);
   }
 
   /** Arms the timer for the next deadline. Must be called for each new `ZooKeeperServer`. */
@@ -95,39 +101,30 @@ export class TickTimer {
   }
 
   /**
-   * Runs a tick. After an event-loop stall, reads pending input first and defers session expiry by the length
-   * of the stall. A leader needs that time to receive session heartbeats from its learners, because a large
-   * transaction that stalls the leader then stalls the learners too. The total deferral is capped at one
-   * tick, or `syncLimit` ticks in an ensemble, so sessions still expire under continuous stalls. ZooKeeper
-   * needs no deferral, because it reads input and expires sessions on separate threads.
+   * Runs a tick. After an event-loop stall, reads pending input first, and defers new timeouts by twice the
+   * length of the stall. A leader needs that time to hear from its learners, because a large transaction
+   * that stalls the leader then stalls the learners too. Deferrals do not add up, so sessions still expire
+   * under repeated stalls. ZooKeeper reads input and expires sessions on separate threads.
    */
   #onTimer(expectedAtMs: number): void {
     this.#clock.update();
     const nowMs = this.#clock.monotonicMs;
+    const startMs = this.#lastTimerMs;
+    this.#lastTimerMs = nowMs;
+    this.#deferrals = this.#deferrals.filter(({ endMs }) => endMs > nowMs);
     const stallMs = this.#stallDetector.takeStallMs(nowMs - expectedAtMs);
     if (stallMs === 0) return this.#tick();
-    const deferral = (this.#deferral ??= { startMs: nowMs, stalledMs: 0 });
-    deferral.stalledMs += stallMs;
-    this.#expiryDeferredUntilMs = Math.min(
-      nowMs + deferral.stalledMs,
-      deferral.startMs + this.#maxDeferralMs,
-    );
+    this.#deferrals.push({ startMs, endMs: nowMs + Math.min(2 * stallMs, maxDeferralMs) });
     this.#log.debug({ stallMs: Math.round(stallMs) }, "the event loop stalled");
     setImmediate(() => {
+      this.#clock.update();
       if (this.#timer !== null) this.#tick();
     });
   }
 
   #tick(): void {
     const { core, peer } = this.#stateMachines;
-    this.#clock.update();
-    if (this.#clock.monotonicMs >= this.#expiryDeferredUntilMs) {
-      this.#deferral = null;
-      this.#lifecycle.runGuarded(() => core?.tick(), undefined);
-    } else {
-      // Lease expiry cannot be deferred, because another server may expire the leased sessions.
-      this.#lifecycle.runGuarded(() => core?.leases.tick(), undefined);
-    }
+    this.#lifecycle.runGuarded(() => core?.tick(this.#deferrals.at(0)?.startMs), undefined);
     this.#lifecycle.runGuarded(() => peer?.tick(), undefined);
     if (this.#lifecycle.hasFailed) return;
     this.#timerDueMs = Infinity;

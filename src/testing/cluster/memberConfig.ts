@@ -19,6 +19,7 @@ const defaultSettings: Readonly<Record<string, string | number | boolean>> = {
   tickTime: 100,
   initLimit: 100,
   syncLimit: 20,
+  "zabra.leaderTimeoutMs": 0,
   minSessionTimeout: 100,
   maxSessionTimeout: 2 ** 31 - 1,
   extendedTypesEnabled: true,

@@ -20,10 +20,12 @@ export class IdleEnsemble {
   readonly time = new VirtualTime();
   readonly network: SimulatedNetwork;
   readonly processes = new Map<bigint, SimulatedProcess>();
+  readonly #settings: typeof settings;
   readonly #random: SeededRandom;
   readonly #configFilesBySid = new Map<bigint, SimulatedConfigFiles>();
 
-  constructor(seed: number) {
+  constructor(seed: number, peerOptions: Partial<typeof settings.peer> = {}) {
+    this.#settings = { ...settings, peer: { ...settings.peer, ...peerOptions } };
     this.#random = new SeededRandom(seed);
     this.network = new SimulatedNetwork(this.time, new SeededRandom(seed));
     const config = QuorumConfig.fromEntries(sids.map((sid) => [`server.${sid}`, `10.0.0.${sid}:2888:3888`]));
@@ -36,7 +38,7 @@ export class IdleEnsemble {
   start(sid: bigint, disk: SimulatedDisk): void {
     const configs = this.#configFilesBySid.get(sid);
     if (configs === undefined) throw new Error(`unknown server ${sid}`);
-    const options = { sid, configs, settings, clockRate: 1, mutant: null };
+    const options = { sid, configs, settings: this.#settings, clockRate: 1, mutant: null };
     disk.onOperation = () => this.time.sleep(1);
     const random = new SeededRandom(this.#random.nextInt(2 ** 32));
     const process = new SimulatedProcess(options, disk, this.#createProcessDeps(), random);

@@ -190,6 +190,7 @@ function samplePeerOptions(
     observerDelayMs: sampler.pick("observer.election.DelayMs", 200, 0),
     observerReconnectDelayMs: sampler.pick("observer.reconnectDelayMs", 0, 300),
     maxTimeToWaitForEpochMs: sampler.pick("leader.maxTimeToWaitForEpoch", -1, 300),
+    leaderTimeoutMs: sampler.pick("zabra.leaderTimeoutMs", 2 * tickTimeMs, 0, tickTimeMs),
     hasObserverMasters: sampler.pickFlag("observerMasterPort", true),
     readOnlyModeEnabled: sampler.pickMode("readonlymode.enabled"),
   };

@@ -171,6 +171,8 @@ export class ClientConnection implements Watcher, Expirable {
    * closes first.
    */
   isOutputHeld = false;
+  /** Whether the session owned ephemeral znodes when output was last sent on this connection. */
+  mayHoldLock = false;
   readonly #requestQueue = new Fifo<HeldRequest | InFlightWrite>();
   #heldCount = 0;
   readonly #pendingRequests: PendingRequestCounter;

@@ -1,30 +1,26 @@
+import { formatHex } from "../../../../protocol/zxidAndHex.ts";
+import type { RejectionLog } from "../limits/connectionLimits.ts";
 import type { ServerState } from "../serverState.ts";
 import type { Session } from "../sessions/sessionTracker.ts";
 import type { ClientConnection } from "./clientConnection.ts";
 import type { ConnectionManager } from "./connectionManager.ts";
 
 // The following values are fractions of the session timeout.
-/** Lease age at which a background renewal starts. */
-const renewAgeRatio = 0.15;
-/** Lease age at which output is held until the lease is renewed. */
+/**
+ * Lease age at which output is held until the lease is renewed. The rest of the lease covers the client's
+ * read timeout of two thirds, and a margin for clock drift and network delay.
+ */
 const holdAgeRatio = 0.3;
+/** Time allowed for a renewal, or for a close to reach the client. Leases are renewed at this interval. */
+const roundTripRatio = 0.1;
 /**
- * The client's read timeout: two thirds of the session timeout, plus a margin for clock drift and network
- * delay.
+ * Time that a learner requests beyond the session timeout. Clients ping after a third of the timeout, so
+ * without it, the reply to every ping would be held.
  */
-const readTimeoutRatio = 1 - holdAgeRatio;
-/** Safety margin: a connection is closed this long before its lease expires. */
-const closeMarginRatio = 0.1;
-/** Minimum wait for a lease renewal before closing the connection of a client that may hold a lock. */
-const lockHolderWaitRatio = 0.05;
-/**
- * Minimum wait for a lease renewal before closing the connection of a client that has not yet learned that it
- * owns an ephemeral znode, and so had no earlier lease.
- */
-const newOwnerWaitRatio = 0.6;
+export const leaseExtensionRatio = 0.05;
 
 /** Minimum time between renewals, so that each renewal covers many sessions. */
-const renewalIntervalMs = 5;
+const minRenewalIntervalMs = 5;
 /** Maximum held output per connection. Beyond this, reading is paused until the output is released. */
 const maxHeldBytes = 64 * 1024;
 
@@ -62,6 +58,7 @@ export class SessionLeases {
   canReportTouches = false;
   readonly #state: ServerState;
   readonly #connections: ConnectionManager;
+  readonly #log: RejectionLog;
   readonly #isLearner: boolean;
   readonly #atRiskLeases = new Map<ClientConnection, LeaseState>();
   /** Sessions whose touches will be reported in the next renewal. */
@@ -69,14 +66,19 @@ export class SessionLeases {
   #isEnabled = false;
   /** The most recent time at which the current leader is known not to have been replaced. */
   #leaderConfirmedMs: number;
-  #needsRenewal = false;
   #isRenewing = false;
-  #nextRenewalMs = 0;
+  #lastRenewalMs = 0;
+  /** Renewals repeat at this interval until one starts after `#renewUntilMs`. Infinity if none is needed. */
+  #renewalIntervalMs = Infinity;
+  #renewUntilMs = -Infinity;
+  /** Whether output is waiting for the next renewal. */
+  #isRenewalUrgent = false;
   #nextDueMs = Infinity;
 
-  constructor(state: ServerState, connections: ConnectionManager) {
+  constructor(state: ServerState, connections: ConnectionManager, log: RejectionLog) {
     this.#state = state;
     this.#connections = connections;
+    this.#log = log;
     this.#isLearner = state.role.kind === "learner";
     this.#leaderConfirmedMs = state.role.kind === "alone" ? Infinity : -Infinity;
     if (state.role.kind === "alone") this.enable();
@@ -96,7 +98,11 @@ export class SessionLeases {
    * Time at which `beginRenewal` must be called, or Infinity if no renewal is needed or one is in progress.
    */
   get renewalDueMs(): number {
-    return this.#needsRenewal && !this.#isRenewing ? this.#nextRenewalMs : Infinity;
+    if (this.#isRenewing) return Infinity;
+    return (
+      this.#lastRenewalMs +
+      Math.max(minRenewalIntervalMs, this.#isRenewalUrgent ? 0 : this.#renewalIntervalMs)
+    );
   }
 
   /**
@@ -107,13 +113,13 @@ export class SessionLeases {
     const { session } = connection;
     if (session === null) return true;
     if (!this.#needsLease(connection, session)) {
-      session.mayHoldLock = false;
+      connection.mayHoldLock = false;
       if (this.#atRiskLeases.size > 0) this.#untrackConnection(connection);
       return true;
     }
     const nowMs = this.#state.clock.monotonicMs;
     const canFlush = this.#isLeaseFresh(connection, session);
-    session.mayHoldLock ||= canFlush;
+    connection.mayHoldLock ||= canFlush;
     let lease = this.#atRiskLeases.get(connection);
     if (lease === undefined) {
       if (canFlush && this.#willClientTimeOutFirst(connection, session, nowMs)) return true;
@@ -133,7 +139,7 @@ export class SessionLeases {
   isStale(connection: ClientConnection): boolean {
     const { session } = connection;
     if (session === null) return false;
-    const mayHoldLock = session.mayHoldLock && connection.phase === "open";
+    const mayHoldLock = connection.mayHoldLock && connection.phase === "open";
     return (mayHoldLock || this.#needsLease(connection, session)) && !this.#isLeaseFresh(connection, session);
   }
 
@@ -141,9 +147,9 @@ export class SessionLeases {
   beginRenewal(): readonly Session[] {
     const sessions = [...this.#sessionsToRenew];
     this.#sessionsToRenew.clear();
-    this.#needsRenewal = false;
     this.#isRenewing = true;
-    this.#nextRenewalMs = this.#state.clock.monotonicMs + renewalIntervalMs;
+    this.#lastRenewalMs = this.#state.clock.monotonicMs;
+    if (this.#lastRenewalMs >= this.#renewUntilMs) this.#renewalIntervalMs = Infinity;
     return sessions;
   }
 
@@ -153,6 +159,7 @@ export class SessionLeases {
    */
   endRenewal(startMs: number): void {
     this.#isRenewing = false;
+    this.#isRenewalUrgent = false;
     this.onLeaderConfirmed(startMs);
   }
 
@@ -190,9 +197,40 @@ export class SessionLeases {
         continue;
       }
       this.#atRiskLeases.delete(connection);
+      this.#reportDisconnect(connection, lease.session);
       this.#connections.close(connection, "session lease was not renewed");
     }
-    this.#nextDueMs = Math.max(nextDueMs, nowMs + renewalIntervalMs);
+    this.#nextDueMs = Math.max(nextDueMs, nowMs + minRenewalIntervalMs);
+  }
+
+  /** Called before a connection that its client has closed is removed. */
+  onDisconnect(connection: ClientConnection): void {
+    const lease = this.#atRiskLeases.get(connection);
+    if (lease === undefined || lease.heldSinceMs === null || connection.stale) return;
+    const heldMs = this.#state.clock.monotonicMs - lease.heldSinceMs;
+    if (heldMs >= roundTripRatio * this.#getTimeoutMs(connection))
+      this.#reportDisconnect(connection, lease.session);
+  }
+
+  #reportDisconnect(connection: ClientConnection, session: Session): void {
+    const { metrics, clock } = this.#state;
+    const leaderAgeMs = clock.monotonicMs - this.#getLeaderConfirmedMs(connection);
+    const hasLostContact =
+      leaderAgeMs >= holdAgeRatio * this.#getTimeoutMs(connection) ||
+      this.#hasUnconfirmedTouch(connection, session);
+    const cause = hasLostContact
+      ? "a quorum did not confirm it in time. Check the other members and the network between them"
+      : "the client sent nothing for most of its session timeout. Check the client and its network";
+    metrics.counters.leaseDisconnects.add(1);
+    this.#log.report(
+      cause,
+      `a session with ephemeral znodes lost its connection because its lease was not renewed: ${cause}`,
+      {
+        session: formatHex(session.id),
+        address: connection.origin.remoteAddress,
+        timeoutMs: connection.sessionTimeoutMs,
+      },
+    );
   }
 
   /**
@@ -215,9 +253,12 @@ export class SessionLeases {
     return Math.max(session.confirmedMs, connection.acceptedMs);
   }
 
-  #getLeaderConfirmedMs(connection: ClientConnection, session: Session): number {
-    if (!this.#isLearner) return this.#leaderConfirmedMs;
-    return Math.max(this.#leaderConfirmedMs, this.#getConfirmedTouchMs(connection, session));
+  #hasUnconfirmedTouch(connection: ClientConnection, session: Session): boolean {
+    return this.#isLearner && session.touchedMs > this.#getConfirmedTouchMs(connection, session);
+  }
+
+  #getLeaderConfirmedMs(connection: ClientConnection): number {
+    return Math.max(this.#leaderConfirmedMs, connection.acceptedMs);
   }
 
   /**
@@ -234,14 +275,11 @@ export class SessionLeases {
     const currentExpiryMs = this.#isLearner
       ? this.#getConfirmedTouchMs(connection, session) + connection.sessionTimeoutMs
       : session.expiryMs;
-    return Math.min(
-      currentExpiryMs,
-      this.#getLeaderConfirmedMs(connection, session) + this.#getTimeoutMs(connection),
-    );
+    return Math.min(currentExpiryMs, this.#getLeaderConfirmedMs(connection) + this.#getTimeoutMs(connection));
   }
 
   #getCloseDeadlineMs(connection: ClientConnection, session: Session): number {
-    return this.#getLeaseEndMs(connection, session) - closeMarginRatio * this.#getTimeoutMs(connection);
+    return this.#getLeaseEndMs(connection, session) - roundTripRatio * this.#getTimeoutMs(connection);
   }
 
   /**
@@ -249,28 +287,30 @@ export class SessionLeases {
    */
   #willClientTimeOutFirst(connection: ClientConnection, session: Session, lastWriteMs: number): boolean {
     return (
-      lastWriteMs + readTimeoutRatio * connection.sessionTimeoutMs <= this.#getLeaseEndMs(connection, session)
+      lastWriteMs + (1 - holdAgeRatio) * connection.sessionTimeoutMs <=
+      this.#getLeaseEndMs(connection, session)
     );
   }
 
   /**
-   * Returns whether the lease is fresh enough to send output, and requests a renewal if one is due. Client
+   * Returns whether the lease is fresh enough to send output, and schedules its renewal. Client
    * inactivity does not make a lease stale, so an idle client still receives its watch events.
    */
   #isLeaseFresh(connection: ClientConnection, session: Session<ClientConnection>): boolean {
     const nowMs = this.#state.clock.monotonicMs;
     const timeoutMs = this.#getTimeoutMs(connection);
-    const leaderAgeMs = nowMs - this.#getLeaderConfirmedMs(connection, session);
-    const confirmedMs = this.#getConfirmedTouchMs(connection, session);
-    const touchAgeMs = this.#isLearner && session.touchedMs > confirmedMs ? nowMs - confirmedMs : 0;
-    if (leaderAgeMs >= renewAgeRatio * timeoutMs) this.#needsRenewal = true;
-    if (touchAgeMs >= renewAgeRatio * timeoutMs && this.canReportTouches) {
-      this.#needsRenewal = true;
-      this.#sessionsToRenew.add(session);
-    }
+    const leaderAgeMs = nowMs - this.#getLeaderConfirmedMs(connection);
+    const touchAgeMs = this.#hasUnconfirmedTouch(connection, session)
+      ? nowMs - this.#getConfirmedTouchMs(connection, session)
+      : 0;
+    const holdAgeMs = holdAgeRatio * timeoutMs;
+    // Renew ahead of need, so that the lease is still fresh when the client's next request arrives.
+    this.#renewalIntervalMs = Math.min(this.#renewalIntervalMs, roundTripRatio * timeoutMs);
+    this.#renewUntilMs = Math.max(this.#renewUntilMs, nowMs + roundTripRatio * timeoutMs);
+    this.#isRenewalUrgent ||= leaderAgeMs >= holdAgeMs || (touchAgeMs >= holdAgeMs && this.canReportTouches);
+    if (this.canReportTouches) this.#sessionsToRenew.add(session);
     return (
-      Math.max(leaderAgeMs, touchAgeMs) < holdAgeRatio * timeoutMs &&
-      nowMs < this.#getCloseDeadlineMs(connection, session)
+      Math.max(leaderAgeMs, touchAgeMs) < holdAgeMs && nowMs < this.#getCloseDeadlineMs(connection, session)
     );
   }
 
@@ -280,7 +320,7 @@ export class SessionLeases {
     const needsLease = this.#needsLease(connection, lease.session);
     const canFlush = !needsLease || this.#isLeaseFresh(connection, lease.session);
     if (canFlush && lease.heldSinceMs !== null) {
-      lease.session.mayHoldLock = needsLease;
+      connection.mayHoldLock = needsLease;
       this.#releaseOutput(connection, lease);
       if (!connection.stale && !connection.flushing) {
         connection.flushing = true;
@@ -327,10 +367,11 @@ export class SessionLeases {
     }
     const timeoutMs = this.#getTimeoutMs(connection);
     let closeDeadlineMs = this.#getCloseDeadlineMs(connection, session);
-    const waitMs = (session.mayHoldLock ? lockHolderWaitRatio : newOwnerWaitRatio) * timeoutMs;
+    // A client that has not learned of its lock may wait for as long as its own read timeout.
+    const waitMs = (connection.mayHoldLock ? roundTripRatio : 1 - holdAgeRatio) * timeoutMs;
     if (willTimeOutFirst && heldSinceMs !== null)
       closeDeadlineMs = Math.max(closeDeadlineMs, heldSinceMs + waitMs);
-    lease.dueMs = Math.min(closeDeadlineMs, this.#state.clock.monotonicMs + renewAgeRatio * timeoutMs);
+    lease.dueMs = Math.min(closeDeadlineMs, this.#state.clock.monotonicMs + roundTripRatio * timeoutMs);
     this.#nextDueMs = Math.min(this.#nextDueMs, lease.dueMs);
   }
 }

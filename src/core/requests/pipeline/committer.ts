@@ -12,9 +12,9 @@ import type { SessionCloseLimiter } from "../limits/sessionCloseLimiter.ts";
 import { applySessionTxn } from "../sessions/sessionTracker.ts";
 import { applyTxn, writeChangedStat, writeCreatedStat } from "../writes/applyTxn.ts";
 import type { TxnOp } from "../writes/txnOp.ts";
-import type { SessionValidator } from "./connectHandler.ts";
 import type { Proposal } from "./proposal.ts";
 import type { ReadHandler } from "./readHandler.ts";
+import type { SessionValidator } from "./sessionValidation.ts";
 
 /**
  * Applies committed transactions to the tree and the sessions, and replies to the client
@@ -62,8 +62,7 @@ export class Committer {
     if (connection !== null) this.#completeRequest(proposal, connection);
     if (closedConnection !== null && closedConnection !== connection)
       this.#server.connections.close(closedConnection, "session closed");
-    if (op.type === OpCode.closeSession) this.#sessionValidator?.onSessionClosed(proposal.clientId);
-    this.#sessionValidator?.advance();
+    this.#sessionValidator?.onCommit(proposal);
     if (proposal.closeCost > 0) this.#closeLimiter.release(proposal.closeCost);
   }
 

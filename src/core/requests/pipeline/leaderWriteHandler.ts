@@ -14,12 +14,12 @@ import type { CoreContext } from "../coreContext.ts";
 import type { SessionCloseLimiter } from "../limits/sessionCloseLimiter.ts";
 import type { ExpiryListener, Session } from "../sessions/sessionTracker.ts";
 import { Submission } from "../writes/prepContext.ts";
-import type { SessionValidator } from "./connectHandler.ts";
 import { isGeneratedCxid } from "./learnerWriteHandler.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
 import type { Proposal } from "./proposal.ts";
 import type { ReadHandler } from "./readHandler.ts";
 import type { WriteHandler } from "./readOnlyWriteHandler.ts";
+import type { SessionValidator } from "./sessionValidation.ts";
 import type { WritePipeline } from "./writePipeline.ts";
 
 /**

@@ -170,11 +170,8 @@ export class LearnerSessionTracker<
   readonly #sessionById = new Map<bigint, Session<Connection>>();
   /** Sessions that were active since the last ping. */
   readonly #touchedSessions = new Set<Session<Connection>>();
-  /**
-   * Timeouts in ms, by session ID, of the sessions that were recently active on observers attached to this
-   * server.
-   */
-  readonly #observerTouches = new Map<bigint, number>();
+  /** Timeouts in ms, by session ID, of recently active sessions that have no connection to this server. */
+  readonly #touchesById = new Map<bigint, number>();
   readonly nextDueMs = Number.POSITIVE_INFINITY;
   readonly localCount = 0;
   readonly #getGlobalCount: () => number;
@@ -192,13 +189,13 @@ export class LearnerSessionTracker<
     return this.#getGlobalCount();
   }
 
-  create(id: bigint, timeoutMs: number): Session<Connection> {
+  create(id: bigint, timeoutMs: number, nowMs: number): Session<Connection> {
     let session = this.#sessionById.get(id);
     if (session === undefined) {
       session = new Session(id, timeoutMs, false);
       this.track(session);
     }
-    this.#touchedSessions.add(session);
+    this.touch(session, nowMs);
     return session;
   }
 
@@ -223,9 +220,9 @@ export class LearnerSessionTracker<
     return false;
   }
 
-  /** Records activity for a session on an observer attached to this server. */
-  touchFromObserver(sessionId: bigint, timeoutMs: number): void {
-    this.#observerTouches.set(sessionId, timeoutMs);
+  /** Records activity for a session that is being resumed, or is on an observer attached to this server. */
+  touchById(sessionId: bigint, timeoutMs: number): void {
+    this.#touchesById.set(sessionId, timeoutMs);
   }
 
   /**
@@ -236,9 +233,9 @@ export class LearnerSessionTracker<
     const touches: Touch[] = [];
     for (const { id, timeoutMs } of this.#touchedSessions)
       touches.push({ sessionId: id, timeout: timeoutMs });
-    for (const [sessionId, timeout] of this.#observerTouches) touches.push({ sessionId, timeout });
+    for (const [sessionId, timeout] of this.#touchesById) touches.push({ sessionId, timeout });
     this.#touchedSessions.clear();
-    this.#observerTouches.clear();
+    this.#touchesById.clear();
     return touches;
   }
 
@@ -397,14 +394,10 @@ export class Session<Connection extends object = object> implements Expirable {
   connection: Connection | null = null;
   /** The expiry time. Managed by the tracker's `ExpiryQueue`. */
   expiryMs: number = notQueued;
-  /**
-   * On a learner, the times of the last touch (`touchedMs`) and of the last touch that the leader confirmed
-   * (`confirmedMs`).
-   */
+  /** On a learner, the time of the last touch. */
   touchedMs = 0;
+  /** On a learner, the time from which the leader has confirmed that it counts the session's timeout. */
   confirmedMs = 0;
-  /** Whether the session owned ephemeral znodes when this server last sent output to its client. */
-  mayHoldLock = false;
 
   constructor(id: bigint, timeoutMs: number, local: boolean) {
     this.id = id;

@@ -291,6 +291,16 @@ export class FastLeaderElection {
     this.#drainSelfNotifications(nowMs);
   }
 
+  /**
+   * Tells `sid` which server this server has elected or proposes. A non-voter gets no proposal, because its
+   * reply would start an endless exchange.
+   */
+  sendVote(sid: bigint): void {
+    if (this.#state !== PeerState.LOOKING)
+      this.#send(sid, this.#currentVote, this.#currentVote.electionEpoch);
+    else if (this.#isVoter(sid)) this.#send(sid, this.#proposal, this.#logicalClock);
+  }
+
   /** Handles the timeout that fires if no notification arrives by `deadlineMs`. */
   tick(nowMs: number): void {
     if (nowMs < this.deadlineMs || !this.#isLooking()) return;

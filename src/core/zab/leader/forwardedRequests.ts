@@ -50,8 +50,8 @@ export class LearnerRequestHandler {
   /** Pending sync requests, ordered by zxid and ticket. */
   #pendingSyncs: PendingSync[] = [];
   /**
-   * Pending revalidations per learner. Responses must be sent in request order, because ZooKeeper observer
-   * masters rely on that order.
+   * Pending revalidations per learner. Unless the learner is known to run Zabra, responses are sent in request
+   * order, because ZooKeeper observer masters rely on that order.
    */
   readonly #revalidationsByLearner = new Map<LearnerHandler, Fifo<PendingRevalidation>>();
   readonly #reader = new JuteReader(new Uint8Array(0));
@@ -129,6 +129,10 @@ export class LearnerRequestHandler {
     server?.metrics.counters.revalidateCount.add(1);
     const queue = this.#revalidationsByLearner.get(learner) ?? new Fifo();
     this.#revalidationsByLearner.set(learner, queue);
+    if (learner.supportsLeases && queue.length === 0)
+      return validator.validate(sessionId, timeout, learner, (isValid) =>
+        this.#sendRevalidationResponse(learner, sessionId, isValid),
+      );
     const revalidation: PendingRevalidation = { sessionId, isValid: null };
     queue.push(revalidation);
     validator.validate(sessionId, timeout, learner, (isValid) => {
@@ -140,9 +144,12 @@ export class LearnerRequestHandler {
   #sendRevalidationResponses(learner: LearnerHandler, queue: Fifo<PendingRevalidation>): void {
     for (let next = queue.first(); next !== null && next.isValid !== null; next = queue.first()) {
       queue.shift();
-      const response = RevalidateResponse.encode({ sessionId: next.sessionId, valid: next.isValid });
-      this.#learners.send(learner, PacketType.REVALIDATE, -1n, response);
+      this.#sendRevalidationResponse(learner, next.sessionId, next.isValid);
     }
+  }
+
+  #sendRevalidationResponse(learner: LearnerHandler, sessionId: bigint, valid: boolean): void {
+    this.#learners.send(learner, PacketType.REVALIDATE, -1n, RevalidateResponse.encode({ sessionId, valid }));
   }
 
   #handleRequest(server: ZooKeeperServer, learner: LearnerHandler, { data, authinfo }: QuorumPacket): void {

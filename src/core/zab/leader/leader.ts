@@ -12,6 +12,7 @@ import type { LeaderGauges } from "../../metrics/serverView.ts";
 import type { BroadcastListener } from "../../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import { LeaseGranter } from "../leaseGrantAndRenewal.ts";
+import { encodePingData } from "../packetCodec.ts";
 import type { LeaderHistory, ProposedTxn, RoleListener } from "../roleInterfaces.ts";
 import { EpochAgreement, type EpochAgreementDeps } from "./epochAgreement.ts";
 import { LearnerRequestHandler } from "./forwardedRequests.ts";
@@ -44,6 +45,17 @@ export interface LeaderOptions extends LearnerMasterOptions {
   readonly minConnectWaitMs?: number;
   /** Minimum number of voters in a new configuration. */
   readonly minVoters: number;
+  /** See `PeerOptions.leaderTimeoutMs`. */
+  readonly leaderTimeoutMs: number;
+}
+
+const minPingsPerLeaderTimeout = 3;
+
+/** Returns half a tick, as in ZooKeeper, or an even fraction of it if the leader timeout requires that. */
+function getPingIntervalMs({ tickTimeMs, leaderTimeoutMs }: LeaderOptions): number {
+  const halfTickMs = tickTimeMs / 2;
+  if (leaderTimeoutMs === 0) return halfTickMs;
+  return halfTickMs / Math.ceil((halfTickMs * minPingsPerLeaderTimeout) / leaderTimeoutMs);
 }
 
 /** The quorum port listener and the learner connections. */
@@ -79,7 +91,8 @@ export class Leader {
   /** Grants session leases. Null until the quorum is established. */
   #leases: LeaseGranter | null = null;
   #nextPingMs: number;
-  #isFullTick = false;
+  /** The quorum is checked with every second round of PINGs. */
+  #shouldCheckQuorum = false;
   #establishedMs = 0;
   #isStopped = false;
   #isEpochExhausted = false;
@@ -96,13 +109,16 @@ export class Leader {
     this.#network = network;
     this.#listener = listener;
     this.#nowMs = nowMs;
-    this.#nextPingMs = nowMs() + options.tickTimeMs / 2;
+    this.#nextPingMs = nowMs() + getPingIntervalMs(options);
     const getServer = (): ZooKeeperServer | null => this.#server;
     this.learners = new LearnerConnections(options, network, listener, nowMs, {
       onPacket: (learner, packet) => this.#handlePacket(learner, packet),
       onDisconnect: (learner, phase) => this.#onLearnerDisconnect(learner, phase),
-      onServing: () => {
+      onServing: (learner) => {
         this.#quorumPings.advance();
+        // Announce the timeout at once, because the learner waits for syncLimit until it knows it.
+        if (options.leaderTimeoutMs > 0 && !learner.pingTracker.isAwaitingResponse)
+          this.#quorumPings.ping(learner);
         listener.onLearnerServing();
       },
     });
@@ -196,14 +212,14 @@ export class Leader {
     this.#epochAgreement.tick(nowMs);
     if (!this.#isStopped) this.#leases?.tick();
     if (nowMs < this.#nextPingMs || this.#isStopped) return;
-    this.#nextPingMs = nowMs + this.#options.tickTimeMs / 2;
+    this.#nextPingMs = nowMs + getPingIntervalMs(this.#options);
     this.learners.tick();
     if (this.#server === null) return this.#quorumPings.pingAll(false);
     if (this.#isEpochExhausted) return this.stepDown("the zxid counter for this epoch is exhausted");
     const liveSids = this.#getParticipantSids(({ deadlineMs }) => deadlineMs >= nowMs);
-    if (this.#isFullTick && !this.#reconfig.isQuorum(liveSids) && !this.#canLeadAlone())
+    if (this.#shouldCheckQuorum && !this.#reconfig.isQuorum(liveSids) && !this.#canLeadAlone())
       return this.stepDown("too few followers are reachable to form a quorum", true);
-    this.#isFullTick = !this.#isFullTick;
+    this.#shouldCheckQuorum = !this.#shouldCheckQuorum;
     // Retry committing, because the oracle may now authorize this server to commit pending proposals on its
     // own.
     if (this.#options.configs.oracle?.isNeeded === true) this.#server.writePath.tryCommit();
@@ -421,8 +437,14 @@ export class Leader {
   // ---- quorums ----------------------------------------------------------------------------------
 
   #createPingDeps(): QuorumPingDeps {
+    const { sid, leaderTimeoutMs } = this.#options;
+    const usualData = encodePingData({ leaderTimeoutMs, movedSessionIds: [] });
     return {
-      sid: this.#options.sid,
+      sid,
+      takePingData: (learner) => {
+        const movedSessionIds = this.#server?.sessionValidator?.takeMovedSessions(learner) ?? null;
+        return movedSessionIds === null ? usualData : encodePingData({ leaderTimeoutMs, movedSessionIds });
+      },
       getLastProposedZxid: () => this.#broadcast.lastProposedZxid,
       isQuorum: (sids) => this.#server?.isSuperseded === false && this.#reconfig.isQuorum(sids),
       onConfirmed: () => {

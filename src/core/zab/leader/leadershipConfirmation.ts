@@ -1,4 +1,4 @@
-import { leaseSupport, PacketType } from "../../../../protocol/records/quorum.ts";
+import { PacketType } from "../../../../protocol/records/quorum.ts";
 import { Fifo } from "../../../util/fifo.ts";
 import type { ReadBarrier } from "../../requests/serverRole.ts";
 import type { LearnerConnections } from "./learnerAdmissionAndTimeouts.ts";
@@ -9,6 +9,8 @@ export interface QuorumPingDeps {
   readonly sid: bigint;
   /** The zxid of the newest proposal. */
   getLastProposedZxid(): bigint;
+  /** Returns the encoded `PingData` for the next PING to this learner. */
+  takePingData(learner: LearnerHandler): Uint8Array;
   /** Returns whether these servers form a quorum under the current quorum rules. */
   isQuorum(sids: ReadonlySet<bigint>): boolean;
   /** Called when `QuorumPinger.completedTicket` advances. */
@@ -76,7 +78,7 @@ export class QuorumPinger implements ReadBarrier {
    */
   pingAll(isEstablished: boolean): void {
     for (const learner of this.#learners)
-      if (isEstablished ? learner.isForwarding : learner.phase === "synced") this.#ping(learner);
+      if (isEstablished ? learner.isForwarding : learner.phase === "synced") this.ping(learner);
     this.advance();
   }
 
@@ -117,7 +119,7 @@ export class QuorumPinger implements ReadBarrier {
         pingTracker.confirmedTicket === this.#lastIssuedTicket
       )
         continue;
-      this.#ping(follower);
+      this.ping(follower);
       pingTracker.awaitLastPing(this.#lastIssuedTicket);
     }
   }
@@ -144,9 +146,14 @@ export class QuorumPinger implements ReadBarrier {
     this.#leader.onConfirmed();
   }
 
-  #ping(learner: LearnerHandler): void {
+  ping(learner: LearnerHandler): void {
     // A learner ignores PINGs that arrive before UPTODATE and responds to all later ones in order.
     if (learner.phase === "serving") learner.pingTracker.recordSent();
-    this.#learners.send(learner, PacketType.PING, this.#leader.getLastProposedZxid(), leaseSupport);
+    this.#learners.send(
+      learner,
+      PacketType.PING,
+      this.#leader.getLastProposedZxid(),
+      this.#leader.takePingData(learner),
+    );
   }
 }

@@ -4,7 +4,6 @@ import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import {
   ActivateInfo,
   InformAndActivate,
-  leaseSupport,
   PacketType,
   packetTypeName,
   QuorumPacket,
@@ -23,7 +22,14 @@ import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import { isNextZxid } from "../../storage/logGapsAndDuplicates.ts";
 import { LeaseRenewer } from "../leaseGrantAndRenewal.ts";
 import type { ObserverMaster } from "../observerMaster.ts";
-import { readTxnConfig, readTxnTime, writePacket, writeRequest } from "../packetCodec.ts";
+import {
+  decodePingData,
+  readTxnConfig,
+  readTxnTime,
+  writePacket,
+  writeRequest,
+  type PingData,
+} from "../packetCodec.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { LearnerHistory, ProposedTxn, RoleListener } from "../roleInterfaces.ts";
 import { DigestChecker } from "./digestMismatch.ts";
@@ -48,7 +54,7 @@ export interface LearnerBroadcastDeps {
   /** Sends one ACK for a proposal that is on disk. */
   ack(zxid: bigint): void;
   /** Handles a PING, which the leader sends to check liveness and collect the learner's active sessions. */
-  onPing(zxid: bigint, supportsLease: boolean): void;
+  onPing(zxid: bigint, data: PingData | null): void;
   /** Handles the response to the oldest LEASE request. */
   onLeaseResponse(response: Uint8Array): void;
   onRevalidateResponse(sessionId: bigint, isValid: boolean): void;
@@ -129,7 +135,7 @@ export class LearnerBroadcast {
   #dispatch({ type, zxid, data }: QuorumPacket): void {
     switch (type) {
       case PacketType.PING:
-        return this.#deps.onPing(zxid, data?.[0] === leaseSupport[0]);
+        return this.#deps.onPing(zxid, decodePingData(data));
       case PacketType.LEASE:
         return this.#deps.onLeaseResponse(data ?? emptyBytes);
       case PacketType.PROPOSAL:
@@ -316,6 +322,8 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   observerMaster: ObserverMaster | null = null;
   /** Renews session leases. Null until this server starts serving clients. */
   leases: LeaseRenewer | null = null;
+  /** The timeout that the leader has announced, or 0 if it has announced none. */
+  leaderTimeoutMs = 0;
   readonly master: LearnerMaster;
   readonly #history: LearnerHistory;
   readonly #network: LearnerNetwork;
@@ -403,6 +411,11 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
   /** Time since data was last received from the leader, in ms. */
   get idleMs(): number {
     return Math.max(0, this.#nowMs() - this.#lastReceivedMs);
+  }
+
+  /** When data was last received from the leader, or Infinity while this server is not reading. */
+  get silentSinceMs(): number {
+    return this.#isReadPaused ? Infinity : this.#lastReceivedMs;
   }
 
   /** How long the oldest proposal has been waiting for its commit, in ms. See `LearnerConnectivity`. */
@@ -577,9 +590,14 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
     this.#write(PacketType.ACK, zxid);
   }
 
-  onPing(zxid: bigint, supportsLease: boolean): void {
+  onPing(zxid: bigint, data: PingData | null): void {
     this.#commitDelayTracker.sample(this.#broadcast?.oldestZxid ?? null, this.#nowMs());
-    this.leases?.onPing(zxid, supportsLease);
+    this.leases?.onPing(zxid, data !== null);
+    if (data === null) return;
+    this.leaderTimeoutMs = data.leaderTimeoutMs;
+    for (const sessionId of data.movedSessionIds)
+      this.#activeServer.connectHandler.disconnectSession(sessionId, "session moved");
+    if (data.movedSessionIds.length > 0) this.observerMaster?.pingObservers(data.movedSessionIds);
   }
 
   onLeaseResponse(response: Uint8Array): void {

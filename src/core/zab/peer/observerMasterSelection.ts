@@ -112,7 +112,7 @@ export class ObserverMasterRole {
         isGlobalSession: (sessionId) => server.timeouts.has(sessionId),
         onSessionMoved: (sessionId) =>
           server.connectHandler.disconnectSession(sessionId, "session has moved"),
-        touch: (sessionId, timeoutMs) => server.learnerSessions?.touchFromObserver(sessionId, timeoutMs),
+        touch: (sessionId, timeoutMs) => server.learnerSessions?.touchById(sessionId, timeoutMs),
       },
       () => this.#clock.monotonicMs,
     );

@@ -20,6 +20,8 @@ export interface PeerOptions {
   /** `initLimit` and `syncLimit` are in ticks. */
   readonly initLimit: number;
   readonly syncLimit: number;
+  /** The silence after which a quorum replaces its leader (zabra.leaderTimeoutMs), or 0 for syncLimit. */
+  readonly leaderTimeoutMs: number;
   /** Connection timeout and retry delay for connecting to the leader. See `LearnerTimeouts`. */
   readonly connectLimit: number;
   readonly connectDelayMs: number;

@@ -29,6 +29,7 @@ import type { PeerIo } from "./peerIo.ts";
 import { PeerHistory } from "./peerTxnHistory.ts";
 import { CommitTracker } from "./readOnlyMode.ts";
 import { RestoreTracker } from "./restoreTracker.ts";
+import { preVoteVersion, SilentLeaderDetector } from "./silentLeaderDetector.ts";
 
 /**
  * Tracks how long this peer has not been serving clients, and which servers have sent it votes during that
@@ -86,6 +87,7 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
   readonly #history: PeerHistory;
   #leader: Leader | null = null;
   readonly #learnerManager: LearnerManager;
+  readonly #silentLeaderDetector: SilentLeaderDetector;
   readonly #configActivator: ConfigActivator;
   readonly #outageTracker = new OutageTracker();
   readonly electionMetrics: ElectionMetrics;
@@ -142,6 +144,11 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
       this,
     );
     const { election } = this.#lookingState;
+    this.#silentLeaderDetector = new SilentLeaderDetector({
+      ...deps,
+      learnerManager: this.#learnerManager,
+      election,
+    });
     this.#configActivator = new ConfigActivator(
       this.#configStore,
       this.#history,
@@ -254,6 +261,7 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
     return Math.min(
       this.#lookingState.nextDueMs,
       this.#commitTracker.nextDueMs,
+      this.#silentLeaderDetector.nextDueMs,
       this.#leader?.nextDueMs ?? Number.POSITIVE_INFINITY,
       this.#learnerManager.learner?.nextDueMs ?? Number.POSITIVE_INFINITY,
       this.#learnerManager.observerMaster?.nextDueMs ?? Number.POSITIVE_INFINITY,
@@ -274,7 +282,8 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
   handleNotification(sid: bigint, notification: Notification): void {
     if (this.getAddresses(sid) !== null)
       this.#outageTracker.recordVote(sid, this.#clock.monotonicMs, notification.zxid !== -1n);
-    this.#lookingState.handleNotification(sid, notification);
+    if (notification.version !== preVoteVersion) this.#lookingState.handleNotification(sid, notification);
+    this.#silentLeaderDetector.handleNotification(sid, notification);
     this.#applyDecision();
   }
 
@@ -327,6 +336,7 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
       this.#leader.onSupportLost();
     this.#leader?.tick();
     this.#learnerManager.learner?.tick();
+    this.#silentLeaderDetector.tick();
     this.#learnerManager.observerMaster?.tick();
     this.#restoreTracker.checkCompletion(this.#leader);
     this.#applyDecision();
@@ -443,6 +453,7 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
     this.electionMetrics.onServing(mode === "leader");
     const server = this.#io.clientListener.startServing(role, mode);
     this.#commitTracker.onEstablished(server, this.#clock.monotonicMs);
+    if (mode === "leader") this.#silentLeaderDetector.extendSessions(server);
     if (mode === "follower") this.#learnerManager.onFollowing(server, epoch);
     return server;
   }

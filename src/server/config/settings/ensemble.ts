@@ -174,6 +174,17 @@ export const electionSettings = {
     default: 60_000,
     description: "Maximum interval for resending a vote.",
   },
+  "zabra.leaderTimeoutMs": {
+    kind: "prop",
+    type: "int",
+    unit: "ms",
+    default: 1800,
+    addedIn: "Zabra",
+    description:
+      "How long a Zabra leader may be [silent](../design/ensemble.md#silent-leaders) before a quorum of " +
+      "its followers replaces it. At least `100`, or `0` to wait for `syncLimit` as ZooKeeper does. Test " +
+      "servers default to `0`.",
+  },
   "leader.maxTimeToWaitForEpoch": {
     kind: "prop",
     type: "int",

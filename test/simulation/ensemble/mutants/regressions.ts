@@ -31,7 +31,7 @@ export const regressionMutants: Mutants = {
     patches: [
       clientXidAsCxidPatch,
       {
-        file: "requests/pipeline/connectHandler.ts",
+        file: "requests/pipeline/sessionValidation.ts",
         before: "this.#syncs.send(callback, sessionId);",
         after: "callback();",
       },
@@ -60,7 +60,7 @@ export const regressionMutants: Mutants = {
   "general: a leader reports a session expiry before it is committed": {
     patches: [
       {
-        file: "requests/pipeline/connectHandler.ts",
+        file: "requests/pipeline/sessionValidation.ts",
         before: "let zxid = 0n;",
         after: "if (!wasLive) return onResult(false);\nlet zxid = 0n;",
       },

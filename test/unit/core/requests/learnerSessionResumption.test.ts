@@ -106,6 +106,35 @@ describe("write forwarding on a learner", () => {
 });
 
 describe("session resumption on a learner", () => {
+  it("needs no sync under a leader that grants leases, even with a write in flight", () => {
+    const learner = new LearnerHarness();
+    learner.server.leases.canReportTouches = true;
+    const previousClient = learner.openSession();
+    sendCreate(previousClient, "/old");
+    const client = reconnect(learner, previousClient.sessionId);
+    expect(learner.takeForwarded()).to.deep.equal([OpCode.create, "revalidate"]);
+    learner.respondToRevalidate(previousClient.sessionId, true);
+    expect(client.getConnectResponse().sessionId).to.equal(previousClient.sessionId);
+  });
+
+  it("reports the session as active while it waits for a sync", () => {
+    const learner = createLearnerWithSession();
+    reconnect(learner);
+    expect(learner.server.learnerSessions?.drainTouches().map((touch) => touch.sessionId)).to.deep.equal([
+      sessionId,
+    ]);
+  });
+
+  it("keeps a local session alive while it waits for a sync", () => {
+    const learner = new LearnerHarness({ localSessionsEnabled: true });
+    const client = learner.openSession();
+    for (let i = 0; i < 4; i++) {
+      learner.advance(client.connection.sessionTimeoutMs / 2);
+      reconnect(learner, client.sessionId);
+    }
+    expect(learner.server.sessions.get(client.sessionId)?.closing).to.equal(false);
+  });
+
   it("waits for a sync with the leader after the REVALIDATE response", () => {
     const learner = createLearnerWithSession();
     const client = reconnect(learner);

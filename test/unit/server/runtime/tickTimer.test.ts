@@ -4,17 +4,16 @@ import type { ServerContext } from "../../../../src/server/runtime/context.ts";
 import { TickTimer } from "../../../../src/server/runtime/tickTimer.ts";
 
 const tickTimeMs = 500;
-const syncLimit = 4;
 
 describe("TickTimer after an event-loop stall", () => {
   let timer: TickTimer;
-  let calls: string[];
+  /** The time up to which the last tick could expire sessions. */
+  let expiredUntilMs: number;
   const clock = { monotonicMs: 0, update: () => undefined };
   const loopEvents = new EventEmitter();
 
   /** Advances the clock by `ms` and waits for the next tick. A jump of 100 ms or more counts as a stall. */
   async function advance(ms: number): Promise<void> {
-    calls = [];
     clock.monotonicMs += ms;
     // Keep the event loop alive, because TickTimer does not.
     const keepAliveTimer = setInterval(() => undefined, 1000);
@@ -25,19 +24,18 @@ describe("TickTimer after an event-loop stall", () => {
   /** Returns how long the timer defers session expiration, in simulated milliseconds. */
   async function measureExpirationDelayMs(): Promise<number> {
     const startMs = clock.monotonicMs;
-    while (!calls.includes("core")) await advance(50);
+    while (expiredUntilMs < startMs) await advance(50);
     return clock.monotonicMs - startMs;
   }
 
   beforeEach(() => {
     const core = {
-      nextDueMs: 0,
+      getNextDueMs: () => 0,
       connections: { size: 1 },
-      tick: () => calls.push("core"),
-      leases: { nextDueMs: Infinity, tick: () => calls.push("leases") },
+      tick: (limitMs = clock.monotonicMs) => (expiredUntilMs = limitMs),
     };
     timer = new TickTimer({
-      config: { sessions: { tickTimeMs }, ensemble: { syncLimit } },
+      config: { sessions: { tickTimeMs } },
       log: { debug: () => undefined },
       clock,
       lifecycle: { isServing: true, runGuarded: (callback: () => void) => callback() },
@@ -49,19 +47,22 @@ describe("TickTimer after an event-loop stall", () => {
 
   afterEach(() => timer.stop());
 
-  it("defers session expiration by the total duration of consecutive stalls", async () => {
+  it("defers session expiration until learners have recovered from the same stalls", async () => {
     await advance(451);
     await advance(451);
     expect(await measureExpirationDelayMs()).to.be.at.least(900);
   });
 
-  it("defers session expiration by at most syncLimit ticks", async () => {
+  it("defers session expiration by at most two seconds", async () => {
     await advance(60_000);
-    expect(await measureExpirationDelayMs()).to.equal(tickTimeMs * syncLimit);
+    expect(await measureExpirationDelayMs()).to.equal(2000);
   });
 
-  it("still enforces session leases while session expiration is deferred", async () => {
-    await advance(451);
-    expect(calls).to.deep.equal(["leases"]);
+  it("keeps expiring sessions under repeated stalls", async () => {
+    for (let i = 0; i < 20; i++) {
+      await advance(400);
+      await advance(50);
+      if (i > 5) expect(clock.monotonicMs - expiredUntilMs).to.be.below(2000);
+    }
   });
 });

@@ -158,10 +158,50 @@ describe("session lease handling on a learner", () => {
     expect(tryRead(client)).to.equal(false);
     harness.advance(100);
     renewer.tick();
-    expect(leaseRequests.at(-1)).to.deep.equal([{ sessionId: client.sessionId, timeout: timeoutMs - 100 }]);
+    expect(leaseRequests.at(-1)).to.deep.equal([
+      { sessionId: client.sessionId, timeout: 1.05 * timeoutMs - 100 },
+    ]);
     respondToRenewal();
     expect(client.takeReceived()).to.have.length(1);
   });
+
+  it("renews ahead of need, so that a request after a third of the timeout does not wait", () => {
+    const { harness, renewer, client, respond: respondToRenewal } = setUpLearner();
+    for (let elapsedMs = 0; elapsedMs < 3 * timeoutMs; elapsedMs += 200) {
+      if (elapsedMs % 3400 === 0) expect(tryRead(client)).to.equal(true);
+      renewer.tick();
+      harness.advance(200);
+      respondToRenewal();
+    }
+  });
+
+  it("stops renewing when its lock holders are idle", () => {
+    const { harness, renewer, client, respond: respondToRenewal } = setUpLearner();
+    tryRead(client);
+    harness.advance(1000);
+    renewer.tick();
+    respondToRenewal();
+    expect(renewer.nextDueMs).to.equal(Infinity);
+  });
+
+  for (const [title, heldMs, count] of [
+    ["reports a client that gives up while its reply is held", 3000, 1],
+    ["reports a connection that it closes only once", 7000, 1],
+    ["does not report a client that leaves during an ordinary renewal", 10, 0],
+  ] as const)
+    it(title, () => {
+      const { harness, client } = setUpLearner();
+      harness.advance(3400);
+      tryRead(client);
+      harness.advance(heldMs);
+      client.disconnect();
+      expect(harness.server.metrics.counters.leaseDisconnects.value).to.equal(count);
+      expect(
+        harness.effects.filter(
+          (entry) => entry.tag === "report" && entry.message.includes("a quorum did not confirm"),
+        ),
+      ).to.have.length(count);
+    });
 
   it("keeps holding replies if the renewal response arrives too late", () => {
     const { harness, renewer, client, respond: respondToRenewal } = setUpLearner();
@@ -227,7 +267,7 @@ describe("session lease handling on a learner", () => {
     tryRead(client);
     renewer.onPing(0n, false);
     respondToRenewal();
-    harness.advance(500);
+    harness.advance(1000);
     expect([client.closeReason, client.takeReceived()]).to.deep.equal([leaseNotRenewedReason, []]);
   });
 });
@@ -235,6 +275,7 @@ describe("session lease handling on a learner", () => {
 describe("session lease handling on a leader", () => {
   it("holds replies until a quorum confirms leadership", () => {
     const { harness, client, confirmQuorum } = setUpLeader();
+    harness.advance(3000);
     expect(tryRead(client)).to.equal(false);
     confirmQuorum();
     expect(client.takeReceived()).to.have.length(1);
@@ -308,6 +349,18 @@ describe("session lease handling on a standalone server", () => {
       leaseNotRenewedReason,
       false,
     ]);
+  });
+
+  it("enforces leases while session expiry is deferred", () => {
+    const { harness, client } = setUp();
+    tryRead(client, true);
+    harness.advance(8000);
+    harness.createSession().create("/watched");
+    const limitMs = harness.clock.monotonicMs;
+    harness.clock.monotonicMs += timeoutMs;
+    harness.server.tick(limitMs);
+    expect([client.connection.stale, client.connection.session?.closing]).to.deep.equal([true, false]);
+    expect(harness.server.getNextDueMs(limitMs)).to.be.above(harness.clock.monotonicMs);
   });
 
   it("disconnects an expired client before the closeSession commits", () => {

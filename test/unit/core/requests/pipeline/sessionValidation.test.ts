@@ -117,6 +117,15 @@ describe("session resumption on a leader", () => {
     expect(results).to.deep.equal([true]);
   });
 
+  it("does not make a session wait for the writes of another session", () => {
+    const leader = new LeaderHarness();
+    const [writer, reader] = [leader.createSession(), leader.createSession()];
+    writer.send(OpCode.create, createRequest("/old"));
+    const results = [writer, reader].map(({ sessionId }) => leader.revalidate(follower, sessionId));
+    leader.confirm();
+    expect(results).to.deep.equal([[], [true]]);
+  });
+
   it("discards the throttled writes of the previous connection", () => {
     const requestThrottle = { ...defaultRequestThrottleOptions, maxRequests: 1, dropStale: false };
     const leader = new LeaderHarness({ requestThrottle });

@@ -1,0 +1,93 @@
+import { expect } from "chai";
+import { OpCode } from "../../protocol/opcodes.ts";
+import { CreateSessionRequest } from "../../protocol/records/client.ts";
+import { defaultEnsembleConfig } from "../harness/defaultOptions.ts";
+import { IdleEnsemble } from "./ensemble/idleEnsemble.ts";
+
+const usualOptions = {
+  tickTimeMs: 2000,
+  syncLimit: 5,
+  leaderTimeoutMs: defaultEnsembleConfig.leaderTimeoutMs,
+};
+const syncLimitMs = 10_000;
+
+/** Starts three servers, and returns shortly after they have started serving. */
+async function setUp(options = {}) {
+  const ensemble = new IdleEnsemble(1, { ...usualOptions, ...options });
+  const processes = [...ensemble.processes.values()];
+  while (processes.some(({ core }) => core === null)) await ensemble.advance(10);
+  await ensemble.advance(50);
+  const leader = ensemble.leader ?? expect.fail("no leader");
+  const followers = processes.filter((process) => process !== leader);
+  const cores = processes.map(({ core }) => core);
+  return {
+    ensemble,
+    leader,
+    followers,
+    findSuccessor: () => followers.find(({ core }) => core?.role.kind === "leader")?.core ?? null,
+    haveKeptRoles: () => processes.every(({ core }, i) => core === cores[i]),
+  };
+}
+
+describe("silent leader detection", () => {
+  for (const uptimeMs of [0, 460, 3200])
+    it(`replaces a leader within 2.5 s if it falls silent after ${uptimeMs} ms`, async () => {
+      const { ensemble, leader, findSuccessor } = await setUp();
+      await ensemble.advance(uptimeMs);
+      ensemble.isolate(leader.sid);
+      await ensemble.advance(2500);
+      expect(findSuccessor()).to.not.equal(null);
+    });
+
+  it("waits for syncLimit if zabra.leaderTimeoutMs is 0", async () => {
+    const { ensemble, leader, findSuccessor, haveKeptRoles } = await setUp({ leaderTimeoutMs: 0 });
+    ensemble.isolate(leader.sid);
+    await ensemble.advance(syncLimitMs - 1000);
+    expect(haveKeptRoles()).to.equal(true);
+    await ensemble.advance(2000);
+    expect(findSuccessor()).to.not.equal(null);
+  });
+
+  it("keeps the leader and its followers if they have bad links one at a time", async () => {
+    const { ensemble, leader, followers, haveKeptRoles } = await setUp();
+    for (const { sid } of followers) {
+      ensemble.network.setDelay(leader.sid, sid, 6000);
+      await ensemble.advance(500);
+      ensemble.network.setDelay(leader.sid, sid, 0);
+      await ensemble.advance(6000);
+    }
+    expect(haveKeptRoles()).to.equal(true);
+  });
+
+  it("keeps the leader if all servers were paused together", async () => {
+    const { ensemble, leader, followers, haveKeptRoles } = await setUp();
+    for (const follower of followers) follower.pausedUntilMs = ensemble.time.nowMs + 5000;
+    leader.pausedUntilMs = ensemble.time.nowMs + 5500;
+    await ensemble.advance(8000);
+    expect(haveKeptRoles()).to.equal(true);
+  });
+
+  it("counts a voter that has long been looking for a leader", async () => {
+    const { ensemble, leader, followers, findSuccessor } = await setUp();
+    ensemble.network.partition(leader.sid, followers[0].sid);
+    ensemble.network.partition(followers[0].sid, leader.sid);
+    await ensemble.advance(60_000);
+    expect(findSuccessor()).to.equal(null);
+    ensemble.isolate(leader.sid);
+    await ensemble.advance(2500);
+    expect(findSuccessor()).to.not.equal(null);
+  });
+
+  it("starts session timeouts only when the replaced leader has stopped serving", async () => {
+    const { ensemble, leader, findSuccessor } = await setUp();
+    const [sessionId, timeoutMs] = [77n, 4000];
+    const body = CreateSessionRequest.encode({ timeOut: timeoutMs });
+    leader.core?.leaderWrites?.propose(OpCode.createSession, sessionId, body, null);
+    await ensemble.advance(1000);
+    ensemble.isolate(leader.sid);
+    await ensemble.advance(syncLimitMs + timeoutMs - 600);
+    expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(true);
+    await ensemble.advance(2000);
+    expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(false);
+  });
+});
