@@ -1,7 +1,15 @@
 // Compiles the sources into dist without checking their types, and builds dist/bin (the executable) and
 // dist/package (the code loaded by `import` and `require`).
 import { execFile } from "node:child_process";
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -15,8 +23,10 @@ import { buildSingleScript } from "./singleScript.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const distDir = join(root, "dist");
-const binDir = join(distDir, "bin");
-const packageDir = join(distDir, "package");
+// The output is moved into place when it is complete, so a failed build leaves the previous one intact.
+const stagingDir = join(distDir, "staging");
+const binDir = join(stagingDir, "bin");
+const packageDir = join(stagingDir, "package");
 const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 
 function runNode(args, options = {}) {
@@ -113,6 +123,15 @@ function copyPackageTypes() {
     copyTypes(entry, distDir, join(packageDir, "types"));
 }
 
+async function compile() {
+  try {
+    await runNode([join(root, "node_modules", "typescript", "bin", "tsc"), "-b", "--noCheck"]);
+  } catch ({ stdout, message }) {
+    process.stderr.write(stdout || message);
+    process.exit(2);
+  }
+}
+
 async function createCodeCache(script) {
   try {
     await runNode([join(root, "scripts", script)], { timeout: 60_000 });
@@ -124,7 +143,7 @@ async function createCodeCache(script) {
 }
 
 // The bundlers read the sources, so the compiler can run beside them.
-const compilation = runNode([join(root, "node_modules", "typescript", "bin", "tsc"), "-b", "--noCheck"]);
+const compilation = compile();
 for (const dir of [binDir, packageDir]) {
   rmSync(dir, { recursive: true, force: true });
   mkdirSync(dir, { recursive: true });
@@ -137,4 +156,8 @@ await compilation;
 copyPackageTypes();
 copyToLegacyPaths(root);
 linkLegacyChecks(root);
+// Move bin last, because buildIfNeeded.mjs takes it as the sign of a complete build.
+for (const name of ["bin", "package"]) rmSync(join(distDir, name), { recursive: true, force: true });
+for (const name of ["package", "bin"]) renameSync(join(stagingDir, name), join(distDir, name));
+rmSync(stagingDir, { recursive: true });
 await Promise.all(["codeCache.mjs", "toolCodeCache.mjs"].map(createCodeCache));
