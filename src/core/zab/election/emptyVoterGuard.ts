@@ -29,11 +29,6 @@ export class EmptyVoterGuard {
   #hasSeenPositiveEpoch = false;
   /** Whether any voter has reported transactions, including transactions written in standalone mode. */
   #hasSeenData = false;
-  /**
-   * Voters with db.autocreate=false and no database. They neither vote nor hold data, so this server does not
-   * wait for them.
-   */
-  readonly #sidsWithoutDatabase = new Set<bigint>();
   /** The round of each voter's first notification, or null if the voter was not LOOKING. */
   readonly #firstRoundBySid = new Map<bigint, bigint | null>();
 
@@ -45,10 +40,6 @@ export class EmptyVoterGuard {
     this.#hasSeenPriorLeader ||= indicatesPriorLeader(notification);
     this.#hasSeenPositiveEpoch ||= peerEpoch > 0n;
     this.#hasSeenData ||= zxid > 0n;
-    // A server with corrupt data also sends zxid -1, but with epoch 0. Keep waiting for that server, because
-    // an operator may still recover its data.
-    if (zxid === -1n && peerEpoch === -1n) this.#sidsWithoutDatabase.add(sid);
-    else this.#sidsWithoutDatabase.delete(sid);
   }
 
   /** Returns whether a vote in this round may be older than this process. */
@@ -86,9 +77,9 @@ export class EmptyVoterGuard {
     const absentSids: bigint[] = [];
     const unaccountedSids = new Set(getVoters(configs));
     for (const sid of getVoters(configs)) {
-      if (sid === electionState.sid || this.#sidsWithoutDatabase.has(sid)) continue;
+      if (sid === electionState.sid) continue;
       const vote = roundVotes.get(sid);
-      if (vote?.state !== PeerState.LOOKING || vote.peerEpoch === noVote) absentSids.push(sid);
+      if (vote?.state !== PeerState.LOOKING || isWithholdingData(vote)) absentSids.push(sid);
       else if (isFirstEpoch && vote.zxid > 0n) return [];
       else if (vote.electionEpoch === this.#firstRoundBySid.get(sid)) absentSids.push(sid);
       else if (vote.peerEpoch > 0n) unaccountedSids.delete(sid);
@@ -106,6 +97,14 @@ export class EmptyVoterGuard {
 /** Whether a vote shows that the ensemble has had a leader. A voter with a digest mismatch sends `noVote`. */
 function indicatesPriorLeader({ zxid, peerEpoch }: Candidate): boolean {
   return peerEpoch > 0n || peerEpoch === noVote || hasPositiveEpoch(zxid);
+}
+
+/**
+ * Whether the voter has data that its vote does not show, because of a digest mismatch or corrupt files. An
+ * operator may still recover that data. A voter without a database also sends zxid -1, but with epoch -1.
+ */
+function isWithholdingData({ zxid, peerEpoch }: Candidate): boolean {
+  return zxid < 0n && peerEpoch !== -1n;
 }
 
 function hasPositiveEpoch(zxid: bigint): boolean {

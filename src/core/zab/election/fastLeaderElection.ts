@@ -10,6 +10,7 @@ import {
   toCandidate,
 } from "./deferredCandidacy.ts";
 import { EmptyVoterGuard } from "./emptyVoterGuard.ts";
+import { MemberListGuard } from "./memberListGuard.ts";
 import {
   defaultElectionOptions,
   getVoters,
@@ -46,8 +47,8 @@ class EarlyVoteBuffer<Vote> {
 }
 
 /**
- * Maximum vote resend interval for a server without data, which can discover a new leader only by resending
- * its vote.
+ * Maximum vote resend interval for a server without data or with a different member list, which can discover
+ * a new leader only by resending its vote.
  */
 const maxLeaderPollIntervalMs = 2000;
 
@@ -55,7 +56,6 @@ const maxLeaderPollIntervalMs = 2000;
 class ResendBackoff {
   readonly #options: ElectionOptions;
   #intervalMs = 0;
-  #maxIntervalMs = 0;
   /** Time of the last broadcast to all voters. */
   #lastBroadcastMs = 0;
 
@@ -64,10 +64,8 @@ class ResendBackoff {
   }
 
   /** Resets the interval at the start of a round. */
-  reset(hasNoData: boolean): void {
-    const { minNotificationIntervalMs, maxNotificationIntervalMs } = this.#options;
-    this.#intervalMs = minNotificationIntervalMs;
-    this.#maxIntervalMs = Math.min(maxNotificationIntervalMs, hasNoData ? maxLeaderPollIntervalMs : Infinity);
+  reset(): void {
+    this.#intervalMs = this.#options.minNotificationIntervalMs;
   }
 
   /** Records the time of a broadcast to all voters. */
@@ -77,7 +75,7 @@ class ResendBackoff {
 
   /** Doubles the interval after a timeout. */
   increase(): void {
-    this.#intervalMs = Math.min(this.#intervalMs * 2, this.#maxIntervalMs);
+    this.#intervalMs = Math.min(this.#intervalMs * 2, this.#options.maxNotificationIntervalMs);
   }
 
   /**
@@ -86,7 +84,8 @@ class ResendBackoff {
    * maximum interval, the server with the faster clock keeps resetting the other server's timer, so a lost
    * vote is never resent.
    */
-  getNextResendMs(nowMs: number): number {
+  getNextResendMs(nowMs: number, isPolling: boolean): number {
+    if (isPolling) this.#intervalMs = Math.min(this.#intervalMs, maxLeaderPollIntervalMs);
     return Math.min(nowMs + this.#intervalMs, this.#lastBroadcastMs + 2 * this.#intervalMs);
   }
 }
@@ -125,6 +124,7 @@ export class FastLeaderElection {
    */
   #hasBeenCandidate = false;
   readonly #emptyVoterGuard = new EmptyVoterGuard();
+  readonly #memberListGuard = new MemberListGuard();
   #hasAbstained = false;
   /** Result of the last election. */
   #currentVote: Vote;
@@ -196,6 +196,13 @@ export class FastLeaderElection {
     return this.#emptyVoterGuard.getAwaitedVoters(this.#electionState, this.#configs, this.#roundVotes);
   }
 
+  /** The voters whose different member list keeps this server from electing a candidate that has a quorum. */
+  get conflictingVoters(): readonly bigint[] {
+    const supporterSids = this.#roundVotes.getSupporters(this.#toVote(this.#proposal));
+    const sids = this.#memberListGuard.findConflictingVoters(supporterSids);
+    return sids.length > 0 && isQuorum(supporterSids, this.#configs) ? sids : [];
+  }
+
   /**
    * True if this server has no data and did not vote for the elected leader. If so, this server must not
    * count toward the quorum that establishes the new epoch.
@@ -232,7 +239,7 @@ export class FastLeaderElection {
       ? new DeferredCandidacy(electionState, this.#hasBeenCandidate ? finalizeWaitMs : deferralTimeoutMs)
       : null;
     this.#proposal = this.#getInitialProposal();
-    this.#backoff.reset(electionState.lastLoggedZxid === -1n || electionState.currentEpoch === 0n);
+    this.#backoff.reset();
     this.#broadcast(nowMs);
     this.#resetTimeout(nowMs);
     this.#drainSelfNotifications(nowMs);
@@ -286,6 +293,9 @@ export class FastLeaderElection {
       return;
     }
     if (notification.state === PeerState.LOOKING) this.#deferredCandidacy?.onVoterLooking(sid, notification);
+    if (!this.#options.reconfigEnabled)
+      this.#memberListGuard.observe(sid, notification, this.#electionState, this.#configs.committed, nowMs);
+    if (this.conflictingVoters.length > 0) this.#isFinalizing = false;
     this.#countVote(sid, notification, nowMs);
     if (this.#isLooking() && this.#shouldAbstain()) this.#withdrawVote(nowMs);
     this.#drainSelfNotifications(nowMs);
@@ -314,6 +324,7 @@ export class FastLeaderElection {
       this.#decide(this.#toVote(this.#proposal));
       return;
     }
+    this.#memberListGuard.expireReports(nowMs);
     this.#requestFreshVotes();
     // Sending opens the connection if necessary, so no separate connect step is needed.
     this.#broadcast(nowMs);
@@ -479,7 +490,10 @@ export class FastLeaderElection {
   #countLookingVote(sid: bigint, notification: Notification, nowMs: number): void {
     const { leader, zxid, electionEpoch, peerEpoch } = notification;
     const initialProposal = this.#getInitialProposal();
-    if (initialProposal.zxid === -1n || zxid === -1n) return;
+    const isGuardActive = this.#emptyVoterGuard.isActive(this.#electionState, this.#configs);
+    // A server without usable data supports no candidate. It only joins each round, which shows an empty
+    // voter that its notification is not an old repeat.
+    if (zxid === -1n && !isGuardActive) return;
     if (electionEpoch < this.#logicalClock && !this.#shouldAdoptAnyRound()) return;
     const isNewRound = electionEpoch !== this.#logicalClock;
     if (isNewRound) {
@@ -490,6 +504,10 @@ export class FastLeaderElection {
       this.#logicalClock = electionEpoch;
       this.#roundVotes.clear();
       this.#proposal = initialProposal;
+    }
+    if (initialProposal.zxid === -1n) {
+      if (isNewRound) this.#broadcast(nowMs);
+      return;
     }
     this.#roundVotes.put(sid, {
       leader,
@@ -503,11 +521,11 @@ export class FastLeaderElection {
     const previousProposal = this.#proposal;
     const canVote = !this.#shouldAbstain();
     // A server that may have lost data also reconsiders the proposals that arrived while it abstained.
-    const isGuardActive = this.#emptyVoterGuard.isActive(this.#electionState, this.#configs);
     for (const candidate of isGuardActive ? this.#roundVotes.getProposals() : [notification])
       if (canVote && this.#isPreferred(candidate, this.#proposal)) this.#proposal = toCandidate(candidate);
     if (isNewRound || this.#proposal !== previousProposal) this.#broadcast(nowMs);
     if (!canVote || !this.#roundVotes.hasQuorumFor(this.#toVote(this.#proposal), this.#configs)) return;
+    if (this.conflictingVoters.length > 0) return;
     assert(
       !this.#isPreferred(initialProposal, this.#proposal),
       "a voter must not support a candidate whose log is behind its own",
@@ -544,7 +562,7 @@ export class FastLeaderElection {
     const vote: Vote = { leader, zxid, electionEpoch, peerEpoch, version, state };
     if (electionEpoch === this.#logicalClock) {
       this.#roundVotes.put(sid, { ...vote, version: 0 });
-      if (this.#canJoinLeader(this.#roundVotes, vote)) {
+      if (this.conflictingVoters.length === 0 && this.#canJoinLeader(this.#roundVotes, vote)) {
         this.#decide(vote);
         return;
       }
@@ -559,12 +577,21 @@ export class FastLeaderElection {
     const isEligible =
       this.#deferredCandidacy === null && !this.#emptyVoterGuard.isActive(this.#electionState, this.#configs);
     const isCurrentRound = isEligible && vote.electionEpoch === this.#logicalClock;
-    return canJoinLeader(votes, vote, this.#electionState, this.#configs, isCurrentRound);
+    const leaderConfig = this.#memberListGuard.getJoinableConfig(vote.leader, this.#electionState.sid);
+    return [this.#configs.committed, leaderConfig].some(
+      (committed) =>
+        committed !== null &&
+        canJoinLeader(votes, vote, this.#electionState, { ...this.#configs, committed }, isCurrentRound),
+    );
   }
 
   #resetTimeout(nowMs: number): void {
     this.#isFinalizing = false;
-    this.#deadlineMs = this.#backoff.getNextResendMs(nowMs);
+    const isPolling =
+      this.#electionState.currentEpoch <= 0n ||
+      this.#electionState.lastLoggedZxid === -1n ||
+      this.#memberListGuard.hasReports;
+    this.#deadlineMs = this.#backoff.getNextResendMs(nowMs, isPolling);
   }
 
   #decide(vote: Vote): void {
@@ -585,6 +612,7 @@ export class FastLeaderElection {
   /** Stops the election and cancels all timeouts until the next `startElection()`. */
   #stop(): void {
     this.#isRunning = false;
+    this.#memberListGuard.clear();
     this.#deferredCandidacy = null;
     this.#deadlineMs = Number.POSITIVE_INFINITY;
   }

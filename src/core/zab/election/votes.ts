@@ -65,9 +65,14 @@ export class VoteTracker {
 
   /** Returns true if a quorum has cast the same vote as `vote`. */
   hasQuorumFor(vote: Vote, configs: ElectionConfigs): boolean {
+    return isQuorum(this.getSupporters(vote), configs);
+  }
+
+  /** Returns the servers that have cast the same vote as `vote`. */
+  getSupporters(vote: Vote): ReadonlySet<bigint> {
     const sids = new Set<bigint>();
     for (const [sid, receivedVote] of this.#voteBySid) if (isSameVote(vote, receivedVote)) sids.add(sid);
-    return isQuorum(sids, configs);
+    return sids;
   }
 
   /**

@@ -150,12 +150,18 @@ export class LookingState {
    * normal election.
    */
   get waitReason(): string | null {
-    const { awaitedVoters, isCandidacyDeferred } = this.election;
+    const { awaitedVoters, conflictingVoters, isCandidacyDeferred } = this.election;
+    if (conflictingVoters.length > 0)
+      return (
+        `an election could produce a second leader, because server ${conflictingVoters.join(" and ")} ` +
+        "can form a separate quorum under a different member list. Give all servers the same server.N " +
+        "entries, and restart the servers whose entries changed, one at a time"
+      );
     if (awaitedVoters.includes(this.#deps.options.sid))
       return (
         "this server has lost its logs, so it does not vote: too few voters still have their data. " +
-        "Mount the dataLogDir volume and restart the server. To vote now and accept that writes may be " +
-        `lost, ${overrideHint}`
+        "If the logs still exist, mount the dataLogDir volume and restart the server. Otherwise, to vote " +
+        `now and accept that writes may be lost, ${overrideHint}`
       );
     if (awaitedVoters.length > 0)
       return (
@@ -178,10 +184,9 @@ export class LookingState {
 
   /** Handles a notification from `sid`. The caller must call `applyDecision` afterward. */
   handleNotification(sid: bigint, notification: Notification): void {
-    const { options, clock } = this.#deps;
+    const { clock } = this.#deps;
     this.voteSender.onNotificationReceived(clock.monotonicMs);
-    // Ignore the sender's configuration unless dynamic reconfiguration is enabled.
-    const senderConfig = options.reconfigEnabled ? this.#configCache.parse(notification.config) : null;
+    const senderConfig = this.#configCache.parse(notification.config);
     this.election.handleNotification(sid, { ...notification, senderConfig }, clock.monotonicMs);
   }
 

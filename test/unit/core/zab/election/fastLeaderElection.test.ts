@@ -597,6 +597,20 @@ describe("FastLeaderElection on a server with no data", () => {
     expect(waitForDecisions(peer)).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
   });
 
+  it("does not trust a repeated vote that reports no database", () => {
+    const peer = createEmptyPeer();
+    peer.receive(3n, { zxid: -1n, peerEpoch: -1n });
+    takePart(peer, 1n, {});
+    expect([waitForDecisions(peer), peer.election.awaitedVoters]).to.deep.equal([[], [3n]]);
+  });
+
+  it("joins a new round without supporting a candidate if it has no database", () => {
+    const peer = createEmptyPeer({ zxid: -1n, epoch: -1n });
+    peer.takeSent();
+    peer.receive(1n, { electionEpoch: 4n });
+    expect(peer.takeSent()).to.deep.equal(["1: 2 -1 4 -1", "3: 2 -1 4 -1"]);
+  });
+
   it("abstains if it has only a standalone snapshot and a peer has an epoch", () => {
     const peer = createEmptyPeer({ zxid: 9n });
     takePart(peer, 1n, { zxid: 0x1_0000_0005n });
@@ -678,6 +692,76 @@ describe("FastLeaderElection on a server with no data", () => {
     for (const sid of [1n, 3n]) peer.receive(sid, { leader: 2n, state: PeerState.FOLLOWING });
     expect(peer.decisions).to.deep.equal([]);
   });
+});
+
+describe("FastLeaderElection while the member lists differ", () => {
+  const config = createMajorityConfig([1n, 2n, 3n, 4n, 5n]);
+  const following = { state: PeerState.FOLLOWING, leader: 3n, peerEpoch: 2n };
+  const leading = { ...following, state: PeerState.LEADING };
+
+  /** Returns server 1 in the finalize wait, with the votes of the two new servers. */
+  function startWithNewQuorum(): TestPeer {
+    const peer = new TestPeer(1n, { config }).startElection();
+    for (const sid of [4n, 5n]) peer.receive(sid, { leader: 5n }, 0, config);
+    return peer;
+  }
+
+  function runUntil({ election }: TestPeer, endMs: number): void {
+    while (election.deadlineMs <= endMs) election.tick(election.deadlineMs);
+  }
+
+  it("waits for as long as a voter keeps reporting a leader with a disjoint quorum", () => {
+    const peer = startWithNewQuorum();
+    for (let nowMs = 0; nowMs < 60_000; nowMs += 2000) {
+      peer.receive(2n, following, nowMs, threeVoterConfig);
+      runUntil(peer, nowMs + 2000);
+    }
+    expect([peer.decisions, peer.election.conflictingVoters]).to.deep.equal([[], [2n]]);
+    runUntil(peer, 66_000);
+    expect(peer.decisions).to.deep.equal([[PeerState.FOLLOWING, 5n]]);
+  });
+
+  it("does not complete the quorum of a second leader", () => {
+    const peer = startWithNewQuorum();
+    peer.receive(2n, following, 0, threeVoterConfig);
+    peer.receive(5n, { state: PeerState.LEADING }, 0, config);
+    runUntil(peer, 1000);
+    expect(peer.decisions).to.deep.equal([]);
+  });
+
+  it("waits for LOOKING voters only if they form a quorum of their list", () => {
+    const decisionCounts = [[2n], [2n, 3n]].map((sids) => {
+      const peer = startWithNewQuorum();
+      for (const sid of sids) peer.receive(sid, {}, 0, threeVoterConfig);
+      runUntil(peer, 1000);
+      return peer.decisions.length;
+    });
+    expect(decisionCounts).to.deep.equal([1, 0]);
+  });
+
+  it("joins a leader whose list includes this server", () => {
+    const peer = startWithNewQuorum();
+    peer.receive(2n, following, 0, threeVoterConfig);
+    peer.receive(3n, leading, 0, threeVoterConfig);
+    expect(peer.decisions).to.deep.equal([[PeerState.FOLLOWING, 3n]]);
+  });
+
+  it("does not join the leader of a one-voter list", () => {
+    const peer = new TestPeer().startElection();
+    peer.receive(3n, leading, 0, createMajorityConfig([3n]));
+    expect(peer.decisions).to.deep.equal([]);
+  });
+
+  for (const [title, sids, peerEpoch] of [
+    ["is in an older epoch", [3n], 0n],
+    ["needs one of the same voters", [1n, 2n, 3n, 4n], 2n],
+  ] as const)
+    it(`does not wait for a leader that ${title}`, () => {
+      const peer = startWithNewQuorum();
+      peer.receive(3n, { ...leading, peerEpoch }, 0, createMajorityConfig(sids));
+      runUntil(peer, 1000);
+      expect(peer.decisions).to.deep.equal([[PeerState.FOLLOWING, 5n]]);
+    });
 });
 
 describe("FastLeaderElection on a server with a digest mismatch", () => {

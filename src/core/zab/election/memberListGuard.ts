@@ -1,0 +1,70 @@
+import { PeerState } from "../../../../protocol/records/election.ts";
+import type { ElectionConfig, ElectionState, ReceivedNotification } from "./types.ts";
+
+/**
+ * How long a report counts unless the voter repeats it. A running voter responds to each resent vote, so only
+ * the reports of unreachable voters expire.
+ */
+const reportLifetimeMs = 5000;
+
+/** A voter's latest notification under a different member list. */
+interface Report {
+  readonly config: ElectionConfig;
+  readonly hasLeader: boolean;
+  readonly receivedMs: number;
+}
+
+/**
+ * Prevents a second leader while a rolling restart changes the server.N lists. If two lists differ by more
+ * than one voter, their quorums may be disjoint. A report can only delay an election, so an old repeat does
+ * no harm.
+ *
+ * DIFFERS: without dynamic reconfiguration, ZooKeeper ignores the member list in a vote.
+ */
+export class MemberListGuard {
+  readonly #reportBySid = new Map<bigint, Report>();
+
+  get hasReports(): boolean {
+    return this.#reportBySid.size > 0;
+  }
+
+  observe(
+    sid: bigint,
+    { senderConfig: config, state, peerEpoch }: ReceivedNotification,
+    { currentEpoch }: ElectionState,
+    localConfig: ElectionConfig,
+    nowMs: number,
+  ): void {
+    // A voter in an older epoch has been superseded, and must not hold up the ensemble with an outdated list.
+    if (config === null || config.text === localConfig.text || peerEpoch < currentEpoch)
+      this.#reportBySid.delete(sid);
+    else this.#reportBySid.set(sid, { config, hasLeader: state !== PeerState.LOOKING, receivedMs: nowMs });
+  }
+
+  expireReports(nowMs: number): void {
+    for (const [sid, { receivedMs }] of this.#reportBySid)
+      if (nowMs - receivedMs >= reportLifetimeMs) this.#reportBySid.delete(sid);
+  }
+
+  clear(): void {
+    this.#reportBySid.clear();
+  }
+
+  /** Returns the voters that have a leader, or are about to elect one, without any of `supporterSids`. */
+  findConflictingVoters(supporterSids: ReadonlySet<bigint>): bigint[] {
+    return Array.from(this.#reportBySid).flatMap(([sid, { config, hasLeader }]) => {
+      // A leader may have followers that this server cannot reach, or does not even list.
+      const sids = Array.from(hasLeader ? config.votingMembers : this.#reportBySid.keys());
+      return config.containsQuorum(new Set(sids.filter((voter) => !supporterSids.has(voter)))) ? [sid] : [];
+    });
+  }
+
+  /**
+   * Returns the leader's list if this server may join the leader under that list. The list must include this
+   * server as a voter. Otherwise, a server with an outdated one-voter list could take over the ensemble.
+   */
+  getJoinableConfig(leader: bigint, localSid: bigint): ElectionConfig | null {
+    const config = this.#reportBySid.get(leader)?.config;
+    return config?.votingMembers.has(localSid) === true ? config : null;
+  }
+}
