@@ -1,4 +1,5 @@
 import { adler32 } from "../../../protocol/checksums.ts";
+import { OpCode } from "../../../protocol/opcodes.ts";
 import { getCounter, getEpoch } from "../../../protocol/zxidAndHex.ts";
 import type { FileSystem, ReadableFile } from "./fileSystem.ts";
 import {
@@ -51,6 +52,34 @@ const emptyTail: TailAnalysis = {
   hasWrongLength: false,
 };
 
+/** The transaction types whose record starts with a path and the znode's data. */
+const typesWithData: ReadonlySet<number> = new Set([
+  OpCode.create,
+  OpCode.create2,
+  OpCode.createContainer,
+  OpCode.createTTL,
+  OpCode.setData,
+]);
+
+/**
+ * Returns the offset at which the znode data in an invalid record ends, or 0 if that is unknown. The lengths
+ * inside the transaction must agree with `recordEnd`, so that one corrupt length cannot hide later records.
+ */
+function findZnodeDataEnd(record: DataView, recordEnd: number): number {
+  const readLength = (offset: number): number =>
+    offset + 4 <= record.byteLength ? Math.max(0, record.getInt32(offset)) : 0;
+  const skipBuffer = (offset: number): number => offset + 4 + readLength(offset);
+  const start = recordHeaderBytes + minBodyBytes;
+  const type = readLength(start - 4);
+  let end = typesWithData.has(type) ? skipBuffer(skipBuffer(start)) : 0;
+  if (type === OpCode.multi) {
+    // A multi has a count, then a type and a buffer for each operation.
+    end = start + 4;
+    for (let count = readLength(start); count > 0 && end < recordEnd; count--) end = skipBuffer(end + 4);
+  }
+  return end < recordEnd ? end : 0;
+}
+
 /** Searches for valid records in the tail of a log. Offsets are relative to the start of the tail. */
 class TrailingRecordSearch {
   count = 0;
@@ -65,6 +94,8 @@ class TrailingRecordSearch {
   readonly #maxBodyBytes: number;
   /** Offset at which the first invalid record ends according to its header, or 0 if the header is lost. */
   readonly #invalidRecordEnd: number;
+  /** Offset at which the search starts. Anything that looks like a record before it is znode data. */
+  readonly #startOffset: number;
 
   /**
    * @param firstBytes The start of the tail.
@@ -74,6 +105,7 @@ class TrailingRecordSearch {
     const view = new DataView(firstBytes.buffer, firstBytes.byteOffset, firstBytes.byteLength);
     const length = firstBytes.length < recordHeaderBytes ? 0 : view.getInt32(lengthOffset);
     this.#invalidRecordEnd = length > 0 && length <= maxBodyBytes ? recordHeaderBytes + length + 1 : 0;
+    this.#startOffset = findZnodeDataEnd(view, this.#invalidRecordEnd);
     this.#maxBodyBytes = maxBodyBytes;
     this.#nextZxid = nextZxid;
   }
@@ -84,7 +116,7 @@ class TrailingRecordSearch {
    */
   scan({ bytes, offset, end }: TailWindow, limit: number): number {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    let pos = 0;
+    let pos = Math.max(0, this.#startOffset - offset);
     while (pos < limit && pos + recordHeaderBytes + minBodyBytes < end) {
       const next = findRecordEnd(bytes, view, pos, end, this.#maxBodyBytes);
       if (next < 0) {

@@ -1,4 +1,6 @@
 import { expect } from "chai";
+import { adler32 } from "../../../../protocol/checksums.ts";
+import { OpCode } from "../../../../protocol/opcodes.ts";
 import { makeZxid } from "../../../../protocol/zxidAndHex.ts";
 import type { ReadableFile } from "../../../../src/core/storage/fileSystem.ts";
 import { classifyTail, readLog } from "../../../../src/core/storage/logReader.ts";
@@ -327,4 +329,43 @@ describe("log tail classification", () => {
       expect(await scanCorruptLog(recordCount, corrupt)).to.equal(expected);
     });
   }
+});
+
+describe("a record whose znode data contains log records", () => {
+  const encodeInts = (...values: number[]): Buffer => Buffer.from(Int32Array.from(values).buffer).swap32();
+  const classify = async (...parts: Uint8Array[]): Promise<string> => {
+    const scan = await readLog(
+      toReadableFile(Buffer.concat([...parts, Buffer.alloc(1 << 17)])),
+      1 << 20,
+      () => undefined,
+    );
+    return classifyTail(scan.end, scan.tail);
+  };
+
+  for (const type of ["setData", "multi"] as const)
+    it(`is torn only if a ${type} was interrupted, and not if it is corrupt`, async () => {
+      const data = await createLog(100);
+      const setData = Buffer.concat([
+        encodeInts(1),
+        Buffer.from("/"),
+        encodeInts(data.length),
+        data,
+        encodeInts(1),
+      ]);
+      const prefix = type === "multi" ? [1, OpCode.setData, setData.length] : [];
+      const body = Buffer.concat([encodeInts(0, 1, 1, 0, 2, 0, 0, OpCode[type], ...prefix), setData]);
+      const record = Buffer.concat([
+        encodeInts(0, adler32(body, 0, body.length), body.length),
+        body,
+        Buffer.from("B"),
+      ]);
+      const log = Buffer.concat([await createLog(1), record]);
+      expect(await classify(log)).to.equal("clean");
+      expect(await classify(log.subarray(0, 8192))).to.equal("torn");
+      expect(await classify(Buffer.from(log).fill(0, 4096, 8192))).to.equal("torn");
+      log[5000] ^= 1;
+      expect(await classify(log)).to.equal("damaged");
+      log.writeInt32BE(100_000, getRecordOffset(1) + 8);
+      expect(await classify(log, data.subarray(getRecordOffset(2)))).to.equal("damaged");
+    });
 });
