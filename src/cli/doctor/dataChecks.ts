@@ -327,6 +327,12 @@ const warningTemplates: Readonly<Record<StartupWarning["code"], FindingTemplate>
     loss: "none, because an older snapshot and the transaction logs contain all the data",
     next: { type: "rewriteSnapshot" },
   },
+  RESTORED_LOGS: {
+    kind: "folder",
+    weight: "todo",
+    loss: "none, because the copies contain every write that this member has acknowledged",
+    next: "put dataLogDir on a persistent volume, and start the server",
+  },
   MISSING_DATA: {
     kind: "folder",
     weight: "todo",
@@ -356,17 +362,20 @@ const possibleGapLossMessage =
  */
 export function warningsToFindings(dryRun: DryRunResult, isRunning: boolean): Finding[] {
   const { warnings, error: startupError, hasPossibleGap } = dryRun;
-  return warnings.flatMap(({ message, reason = message, dryRunReason: cause = reason, code, file }) => {
-    let template = code && warningTemplates[code];
-    if (isRunning && code === "TORN_LOG") return [];
-    if (hasPossibleGap && code === "TORN_LOG")
-      template = { ...warningTemplates.TORN_LOG, loss: possibleGapLossMessage };
-    if (startupError !== null && code === "DAMAGED_SNAPSHOT") {
-      if (startupError instanceof ZabraError && startupError.file === file) return [];
-      template = requiredSnapshotTemplate;
-    }
-    return [{ kind: "disk", weight: "note", loss: "none detected", next: null, ...template, cause }];
-  });
+  return warnings.flatMap(
+    ({ message, reason = message, dryRunReason: cause = reason, code, file, advice }) => {
+      let template = code && warningTemplates[code];
+      if (template && advice !== undefined) template = { ...template, next: advice };
+      if (isRunning && code === "TORN_LOG") return [];
+      if (hasPossibleGap && code === "TORN_LOG")
+        template = { ...warningTemplates.TORN_LOG, loss: possibleGapLossMessage };
+      if (startupError !== null && code === "DAMAGED_SNAPSHOT") {
+        if (startupError instanceof ZabraError && startupError.file === file) return [];
+        template = requiredSnapshotTemplate;
+      }
+      return [{ kind: "disk", weight: "note", loss: "none detected", next: null, ...template, cause }];
+    },
+  );
 }
 
 /** Reports corruption in logs that are not needed at startup because a newer snapshot covers them. */

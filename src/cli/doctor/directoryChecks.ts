@@ -1,7 +1,12 @@
 import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from "node:fs";
 import { access, constants, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { isDataFile, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import {
+  isDataFile,
+  parseLogName,
+  parseSnapshotName,
+  expectedDirectoryIdFileName,
+} from "../../core/storage/fileNames.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { createFileError } from "../../node/textFile.ts";
 import { getErrorCode } from "../../util/errorInspection.ts";
@@ -156,6 +161,9 @@ export function checkLayout({ dataDir, dataLogDir, dirs }: DataLocation): {
   if (logs.some((name) => parseLogName(name) !== null) || latestSnapshotZxid === 0n)
     return { isEmpty: false, findings: [] };
   const hasSeparateLogDir = dataDir !== dataLogDir;
+  // The dry run explains a member's replaced log directory, and knows whether the logs can be restored.
+  if (hasSeparateLogDir && snapshots.includes(expectedDirectoryIdFileName) && logs.length === 0)
+    return { isEmpty: false, findings: [] };
   return {
     isEmpty: false,
     findings: [

@@ -167,7 +167,20 @@ async function loadUpToZxid(
   try {
     await recover(fileSystem, dirs, options, loader, loader, recoveryListener, createGzipInflater);
   } catch (error) {
-    if (!(error instanceof TargetReachedError)) throw error;
+    // A gap after the target does not affect the state at the target.
+    const isLaterGap =
+      error instanceof ZabraError &&
+      error.code === "GAP" &&
+      targetZxid !== null &&
+      (error.zxid ?? 0n) > targetZxid;
+    if (!isLaterGap && !(error instanceof TargetReachedError)) throw error;
+    if (isLaterGap && loader.lastZxid < targetZxid)
+      throw new ZabraError(
+        `cannot load the state at ${formatHex(targetZxid)}: ${error.reason}`,
+        "a member has such a gap after it has received a snapshot. Choose a zxid outside the gap, or use " +
+          "the data or a backup of another member",
+        { code: "FAILED", cause: error },
+      );
   }
   return loader.finish();
 }

@@ -50,20 +50,26 @@ export async function readPreviousZxid(file: ReadableFile, log: LogFile): Promis
 }
 
 /**
- * Creates the error for a gap between logs: `log` continues from `previousZxid`, but the older files end at
- * `lastZxid`.
+ * Throws ZabraError GAP if `log` continues from `previousZxid`, but the older files end before it.
+ *
+ * The start of an epoch is not a transaction. If nothing precedes the log, the snapshot with that zxid may
+ * have held an empty tree. The error is then returned instead, and applies unless the digest of the log's
+ * first transaction matches.
  */
-export function createLogGapError(
+export function checkPreviousZxid(
   path: string,
   log: LogFile,
-  previousZxid: bigint,
+  previousZxid: bigint | null,
   lastZxid: bigint,
-): ZabraError {
-  return new ZabraError(
+): ZabraError | null {
+  if (previousZxid === null || previousZxid <= lastZxid) return null;
+  const error = new ZabraError(
     `log ${path} continues after transaction ${formatHex(previousZxid)}, but the older files end at ${formatHex(lastZxid)}`,
     "the transactions in between are missing. Restore the previous log, or start from a backup or another server's data directory",
     { code: "GAP", file: path, offset: logHeaderBytes, zxid: log.zxid },
   );
+  if (lastZxid === 0n && getCounter(previousZxid) === 0) return error;
+  throw error;
 }
 
 /** Field offsets in a TxnHeader. */

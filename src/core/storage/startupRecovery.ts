@@ -15,7 +15,7 @@ import {
 import { LogDirectory } from "./logDirectoryId.ts";
 import { describeLogEnd } from "./logFormat.ts";
 import {
-  createLogGapError,
+  checkPreviousZxid,
   readPreviousZxid,
   readRecordZxid,
   ZxidOrderChecker,
@@ -69,17 +69,19 @@ async function replayLogs(
     let scan: LogScan;
     try {
       const previousZxid = await readPreviousZxid(file, log);
-      if (previousZxid !== null && previousZxid > orderChecker.lastZxid)
-        throw createLogGapError(path, log, previousZxid, orderChecker.lastZxid);
+      const gapError = checkPreviousZxid(path, log, previousZxid, orderChecker.lastZxid);
       if (isAfterTornLog && previousZxid === null && log.zxid > orderChecker.lastZxid + 1n)
         sink.onPossibleGap?.();
+      if (gapError !== null) sink.onPossibleGap?.();
       const onRecord = (bytes: Uint8Array, start: number, end: number, offset: number): void => {
         if (orderChecker.accept(bytes, start, end, path, offset)) sink.applyTxn(bytes, start, end);
+        if (gapError !== null && sink.hasPossibleGap !== false) throw gapError;
       };
       scan = await readLog(file, maxJuteLength, onRecord, {
         isNewestLog: i >= lastWrittenIndex,
         firstZxid: log.zxid,
       });
+      if (gapError !== null && scan.recordCount === 0) throw gapError;
       if (scan.tail.hasWrongLength && (canSyncFromLeader || !isNewestLog))
         throw createCorruptLogError(path, scan, orderChecker.lastZxid);
       checkLogTail(scan, path, isNewestLog, orderChecker.lastZxid, listener);
@@ -211,7 +213,9 @@ export async function recover(
   const { hasLostLogs = false } = files;
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
-  const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
+  // Replay the saved copies, because a dry run cannot put them in the log directory.
+  const replayDirs = files.hasSavedLogs === true ? { ...dirs, logs: dirs.snapshots } : dirs;
+  const logs = await removeEmptyNewestLog(fileSystem, replayDirs, files.logs, listener);
   const { file, failedSnapshots, truncatedCount } = await loadNewestSnapshot(
     fileSystem,
     dirs,
@@ -245,7 +249,7 @@ export async function recover(
   const fallbackSink = new SnapshotFallbackSink(newerSnapshots, txnSink);
   const replayResult = await replayLogs(
     fileSystem,
-    dirs,
+    replayDirs,
     options,
     logs,
     loadedZxid ?? 0n,
@@ -283,6 +287,10 @@ class SnapshotFallbackSink implements TxnSink {
   applyTxn(bytes: Uint8Array, start: number, end: number): void {
     this.#missingZxids.delete(readRecordZxid(bytes, start, end));
     this.#sink.applyTxn(bytes, start, end);
+  }
+
+  get hasPossibleGap(): boolean {
+    return this.#sink.hasPossibleGap ?? true;
   }
 
   onPossibleGap(): void {
@@ -363,10 +371,16 @@ function isInterruptedFirstStart(
  */
 function warnIfLogsLost(
   dirs: StorageDirs,
-  { hasNewLogDir, hasLostLogs = false }: StorageFiles,
+  { hasNewLogDir, hasLostLogs = false, hasSavedLogs = false }: StorageFiles,
   loadedZxid: bigint,
   listener: RecoveryListener,
 ): void {
+  if (hasSavedLogs)
+    listener.warn(
+      `${dirs.logs} does not have this member's logs, so startup restores them from the copies that the ` +
+        "last shutdown saved. A crash saves no copies, so keep dataLogDir on a persistent volume",
+      { code: "RESTORED_LOGS" },
+    );
   if (!hasNewLogDir && !hasLostLogs) return;
   const describeMissingDir = (state: string): string =>
     `the log directory ${dirs.logs} ${state}, although a snapshot exists at ${formatHex(loadedZxid)}`;
@@ -377,16 +391,18 @@ function warnIfLogsLost(
   const dryRunReason = hasNewLogDir
     ? describeMissingDir("is missing and would be created at startup")
     : reason;
-  const consequence = hasLostLogs
-    ? ". Until it has synced with a leader, this member votes as if it had no data. If you moved all of " +
-      "its logs to that directory, stop the server and delete " +
-      `${dirs.snapshots}/${expectedDirectoryIdFileName}`
-    : "";
-  listener.warn(
-    `${reason}. The transactions logged after that snapshot are missing. If the log volume is not ` +
-      `mounted, stop this server and mount it${consequence}`,
-    { code: "MISSING_DATA", reason, dryRunReason },
-  );
+  const memberAdvice =
+    ". If you moved all of the logs to that directory, stop the server and delete " +
+    `${dirs.snapshots}/${expectedDirectoryIdFileName}. If the logs are gone, start all members: this member ` +
+    "votes as if it had no data until it has synced with a leader. If a majority has lost its logs, accept " +
+    "the loss by creating a file named initialize in the dataDir of each such member and restarting it";
+  const advice = `stop the server and mount the log volume if it is not mounted${hasLostLogs ? memberAdvice : ""}`;
+  listener.warn(`${reason}. The transactions logged after that snapshot are missing; ${advice}`, {
+    code: "MISSING_DATA",
+    reason,
+    dryRunReason,
+    advice,
+  });
 }
 
 /** An unusable snapshot and the reason it failed to load. */

@@ -83,6 +83,8 @@ export interface TxnSink {
    * gap.
    */
   onPossibleGap?(): void;
+  /** True from `onPossibleGap` until a digest matches. */
+  readonly hasPossibleGap?: boolean;
   /** Verifies all deferred digests immediately. Called when recovery has fallen back to an older snapshot. */
   verifyDeferredDigests?(): void;
   /** Called after the last transaction. */
@@ -95,12 +97,15 @@ export interface StartupWarning {
    * MISSING_DATA means that the server is starting without data that the operator may expect it to have.
    * UNUSED_LOG means that the name of a log without transactions does not follow the last transaction.
    */
-  readonly code: "TORN_LOG" | "UNUSED_LOG" | "LATE_TRANSACTION" | "DAMAGED_SNAPSHOT" | "MISSING_DATA";
+  readonly code:
+    "TORN_LOG" | "UNUSED_LOG" | "LATE_TRANSACTION" | "DAMAGED_SNAPSHOT" | "MISSING_DATA" | "RESTORED_LOGS";
   readonly file?: string;
   /** The message without its trailing hint. Omitted if the message contains no hint. */
   readonly reason?: string;
   /** Replaces `reason` in a dry run, which changes nothing on disk. */
   readonly dryRunReason?: string;
+  /** What the operator can do, if that does not follow from `code`. */
+  readonly advice?: string;
 }
 
 /** Receives startup messages for the operator. */
