@@ -161,10 +161,9 @@ export async function checkQuorum(config: ServerConfig, isRunning: boolean): Pro
   return leaderless === undefined ? findings : [...findings, createNoLeaderFinding(leaderless, results)];
 }
 
-function createNoLeaderFinding(
-  { detail, possibleDataLoss, isCorrupt }: LeaderlessState,
-  results: readonly PeerProbeResult[],
-): Finding {
+/** Explains why a running server has no leader. */
+export function createNoLeaderFinding(state: LeaderlessState, results: readonly PeerProbeResult[]): Finding {
+  const { detail, possibleDataLoss } = state;
   const unreachablePeers = results.filter(({ error }) => error !== null);
   const descriptions = unreachablePeers.map(
     ({ sid, address, error }) => `server ${sid} at ${address} (${error})`,
@@ -175,18 +174,34 @@ function createNoLeaderFinding(
     cause: `the server is running without a leader: ${detail}`,
     loss: possibleDataLoss
       ? "unknown, because acknowledged writes may exist only in the missing or corrupt data"
-      : "none, but clients cannot write until a leader is elected",
+      : "none detected, but clients cannot write until a leader is elected",
     next:
       unreachablePeers.length > 0
         ? { type: "startPeers", firstSid: unreachablePeers[0].sid, peerList: descriptions.join(", ") }
-        : isCorrupt
-          ? "members with corrupt data wait for the other members to elect a leader. If the intact " +
-            "members cannot form a quorum, run zabra doctor on each corrupt member, and start by " +
-            "repairing the member that would lose the least data"
-          : "the other members are reachable, which indicates a configuration mismatch. Check that all " +
-            "members have the same server.N lines and quorum.auth.* settings and a unique myid, and " +
-            "check their logs for recent warnings",
+        : getNoLeaderHint(state),
   };
+}
+
+/** Returns the next step for a server that has no leader although all members are reachable. */
+function getNoLeaderHint({ possibleDataLoss, isCorrupt }: LeaderlessState): string {
+  if (isCorrupt)
+    return (
+      "members with corrupt data wait for the other members to elect a leader. If the intact " +
+      "members cannot form a quorum, run zabra doctor on each corrupt member, and start by " +
+      "repairing the member that would lose the least data"
+    );
+  if (possibleDataLoss)
+    return (
+      "too few members have their data. Run zabra doctor on each member, and mount any missing volume. " +
+      "If the data is gone, accept the loss: create a file named initialize in the dataDir of each member " +
+      "that has lost data, and restart that member"
+    );
+  // Without the AdminServer, or on a member that is not itself waiting, the reason is unknown.
+  return (
+    "run zabra doctor on each member and check its log, because a member that withholds its vote logs " +
+    "the reason and the fix. Otherwise, check that all members have the same server.N lines and " +
+    "quorum.auth.* settings and a unique myid"
+  );
 }
 
 /** Connects to each peer's election port as a server would, but sends no messages. */
