@@ -23,4 +23,11 @@ export class SeededRandom {
   chance(probability: number): boolean {
     return this.next() < probability;
   }
+
+  /** Returns the items in random order. */
+  shuffle<T>(items: readonly T[]): T[] {
+    const shuffled: T[] = [];
+    for (const item of items) shuffled.splice(this.nextInt(shuffled.length + 1), 0, item);
+    return shuffled;
+  }
 }

@@ -236,6 +236,11 @@ export class SimulatedDisk implements FileSystem {
     return new Map(Array.from(entries, ([name, { content }]) => [name, content]));
   }
 
+  /** Like `getFiles`, but for one file. */
+  getFile(directory: string, name: string): Uint8Array | undefined {
+    return this.#directories.get(directory)?.entries.get(name)?.content;
+  }
+
   /** Flips the given bits of one byte in a file, and syncs the file. */
   flipBits(path: string, position: number, mask: number): void {
     const [dir, name] = this.#resolvePath(path);

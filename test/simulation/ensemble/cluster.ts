@@ -51,6 +51,7 @@ export class Cluster {
    * the split-brain check ignores it until it stores a committed configuration.
    */
   readonly #replacedSids = new Set<bigint>();
+  readonly #sidsKeptDown = new Set<bigint>();
   readonly #clockRates = new Map<bigint, number>();
 
   constructor(options: ClusterOptions, deps: ProcessDeps & ViolationReporter, random: SeededRandom) {
@@ -90,6 +91,11 @@ export class Cluster {
       .filter((config) => config.version >= version);
   }
 
+  /** Returns whether these servers form a quorum in every configuration that may be active. */
+  isQuorum(sids: ReadonlySet<bigint>): boolean {
+    return this.getLiveConfigs().every((config) => config.containsQuorum(sids));
+  }
+
   pickRandomSid(): bigint {
     return this.sids[this.random.nextInt(this.sids.length)];
   }
@@ -123,7 +129,7 @@ export class Cluster {
   /** Starts the server if it is not already running. */
   restart(sid: bigint): void {
     const configs = this.storedConfigs.get(sid);
-    if (this.#processes.has(sid) || configs === undefined) return;
+    if (this.#processes.has(sid) || this.#sidsKeptDown.has(sid) || configs === undefined) return;
     const { settings, mutant, hasLyingDisks, hasSlowDisks } = this.#options;
     const disk = this.getDisk(sid);
     const random = new SeededRandom(this.random.nextInt(2 ** 32));
@@ -158,6 +164,19 @@ export class Cluster {
     // With forceSync=no, writes survive a process crash but not a power loss, so simulate only a process
     // crash.
     this.#disks.set(sid, process.disk.crash(this.random, !this.settings.storage.forceSync));
+  }
+
+  /** Kills the server, and ignores restarts until `healAll()` is called. */
+  keepDown(sid: bigint): void {
+    this.kill(sid);
+    this.#sidsKeptDown.add(sid);
+  }
+
+  /** Ends all network faults and starts every server that is down. */
+  healAll(): void {
+    this.network.healAll();
+    this.#sidsKeptDown.clear();
+    for (const sid of this.sids) this.restart(sid);
   }
 
   /** Kills the server, and restarts it within `maxDelayMs`. */

@@ -1,5 +1,6 @@
 import type { ClientConnection } from "../../../src/core/requests/clients/clientConnection.ts";
 import type { CommittedProposal } from "../../../src/core/storage/committedLog.ts";
+import type { DiskStorage } from "../../../src/core/storage/diskStorage.ts";
 import type { LearnerPort } from "../../../src/core/zab/learner/learner.ts";
 import type { SimulatedConfigFiles } from "./configFiles.ts";
 import type { Mutant } from "./mutants/mutant.ts";
@@ -29,6 +30,8 @@ export type TransientState =
 
 /** Events that a process reports to the run's oracles and fault injectors. */
 export interface ProcessListener {
+  /** Called before the server reads its data. */
+  onStorageCreated(sid: bigint, storage: DiskStorage): void;
   /**
    * Called when the server starts serving as leader, follower or observer. `epoch` is set only for the
    * leader.
@@ -56,6 +59,7 @@ export interface ProcessListener {
 
 /** A no-op listener for tests that do their own checks. */
 export const noopProcessListener: ProcessListener = {
+  onStorageCreated: () => undefined,
   onServing: () => undefined,
   onReadOnly: () => undefined,
   onProposed: () => undefined,

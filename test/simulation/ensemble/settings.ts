@@ -51,6 +51,10 @@ export interface Settings {
   readonly snapshotSizeFactor: number;
   /** Number of znodes that a snapshot writes before yielding to other work. */
   readonly snapshotSliceNodes: number;
+  /** Pause between the slices of a background snapshot. */
+  readonly snapshotPauseMs: number;
+  /** Whether faults may destroy the data of so many servers that no intact quorum remains. */
+  readonly canExceedFaultModel: boolean;
   /** autopurge.snapRetainCount; 0 turns purging off. */
   readonly snapRetainCount: number;
   /**
@@ -74,6 +78,8 @@ export function sampleSettings(sampler: SettingSampler, serverCount: number): Se
     storage: sampleStorageOptions(sampler, prep.digestEnabled),
     snapshotSizeFactor: sampler.pick("snapshotSizeFactor", 0.33, -1, 100),
     snapshotSliceNodes: sampler.pick("snapshotSliceNodes", 400, 2, 10),
+    snapshotPauseMs: sampler.pickMode("throttledSnapshots") ? 50 : 1,
+    canExceedFaultModel: sampler.pick("canExceedFaultModel", false, false, true),
     snapRetainCount: sampler.pick("autopurge.snapRetainCount", 0, 3),
     oracleSid,
     bounds,

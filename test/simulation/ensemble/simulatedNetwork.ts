@@ -29,6 +29,7 @@ export class SimulatedNetwork {
   readonly time: VirtualTime;
   readonly #random: SeededRandom;
   readonly #partitionedLinks = new Set<string>();
+  readonly #persistentPartitions = new Set<string>();
   readonly #extraDelayMsByLink = new Map<string, number>();
   /** Sequence number of the last message on each link. */
   readonly #lastSequenceByLink = new Map<string, number>();
@@ -60,8 +61,14 @@ export class SimulatedNetwork {
     this.#partitionedLinks.add(`${from}>${to}`);
   }
 
+  /** Partitions a link until `healAll()` is called. */
+  partitionPersistently(from: bigint, to: bigint): void {
+    this.partition(from, to);
+    this.#persistentPartitions.add(`${from}>${to}`);
+  }
+
   heal(from: bigint, to: bigint): void {
-    this.#partitionedLinks.delete(`${from}>${to}`);
+    if (!this.#persistentPartitions.has(`${from}>${to}`)) this.#partitionedLinks.delete(`${from}>${to}`);
   }
 
   /** Sets the extra latency of this link. Pass 0 to remove the extra latency. */
@@ -80,6 +87,7 @@ export class SimulatedNetwork {
   healAll(): void {
     this.#extraDelayMsByLink.clear();
     this.#partitionedLinks.clear();
+    this.#persistentPartitions.clear();
     this.maxExtraDelayMs = 0;
     this.lossRate = 0;
     this.shouldBreakSnapshots = false;

@@ -147,7 +147,8 @@ export class SimulatedProcess
       {
         fileSystem,
         random: () => this.#random.next(),
-        waitForNextSlice: () => this.#time.sleep(1).then(() => settings.snapshotSliceNodes),
+        waitForNextSlice: (isAwaited) =>
+          this.#time.sleep(isAwaited ? 1 : settings.snapshotPauseMs).then(() => settings.snapshotSliceNodes),
         createDeflater,
         createInflater,
       },
@@ -160,6 +161,7 @@ export class SimulatedProcess
       },
     );
     this.#storage = storage;
+    if (this.isAlive) this.#deps.processListener.onStorageCreated(sid, storage);
     const startupData = await this.#loadData(storage);
     await this.#purge();
     const initialSnapshot = createInitialSnapshot(startupData);
@@ -339,7 +341,7 @@ export class SimulatedProcess
     if (source === undefined) return;
     this.#reportTransientState("snapshotting");
     try {
-      await this.#storage?.takeSnapshot(source);
+      await this.#storage?.takeSnapshot(source, false);
     } catch (error) {
       if (!(error instanceof Error && error.cause instanceof SnapshotAbortedError))
         return this.#onFatalError(error);

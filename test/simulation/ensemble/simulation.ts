@@ -14,9 +14,11 @@ import type { Mutant } from "./mutants/mutant.ts";
 import { BoundsChecker } from "./oracles/bounds.ts";
 import { FaultModel } from "./oracles/faultModel.ts";
 import { History, type Proposal } from "./oracles/history.ts";
+import { LivenessCheck } from "./oracles/liveness.ts";
 import { ReplyOracle } from "./oracles/replyOracle.ts";
 import { toHex } from "./oracles/reporter.ts";
 import { checkAgreement, checkNoLeaks, checkStatus } from "./oracles/serverChecks.ts";
+import { StorageOracle } from "./oracles/storageOracle.ts";
 import type { ProcessDeps, ProcessListener } from "./processInterfaces.ts";
 import type { Release } from "./release.ts";
 import { SettingSampler, type SettingOverrides } from "./settingSampler.ts";
@@ -111,6 +113,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   readonly #random: SeededRandom;
   readonly #cluster: Cluster;
   readonly #faultModel: FaultModel;
+  readonly #storageOracle: StorageOracle;
   readonly #dataFaults: DataFaultInjector;
   readonly #faultInjector: FaultInjector;
   readonly #workloads: readonly Workload[];
@@ -164,6 +167,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     };
     const cluster = (this.#cluster = new Cluster(clusterOptions, this, this.#forkRandom()));
     this.#faultModel = new FaultModel(cluster);
+    this.#storageOracle = new StorageOracle(cluster, this.history, this.#faultModel);
     this.#dataFaults = new DataFaultInjector(cluster, this.#faultModel);
 
     this.#workloads = (options.workloads ?? mutant?.workloads ?? swarm.workloads)
@@ -212,6 +216,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
       this.#cluster.schedule(this.#random.nextInt(300), () => this.#cluster.restart(sid));
     for (const session of this.#sessions) session.connect(this.#random.nextInt(100));
     await this.#injectFaults();
+    await this.#checkLiveness();
     await this.#recover();
     await this.#runFinalPhase();
     applyConstants(new Map());
@@ -267,22 +272,49 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
         random.chance(0.15) ? random.nextInt(50) : 300 + random.nextInt(3700),
       );
     }
-  }
-
-  /**
-   * Stops injecting faults and checks that all servers resume serving within a deadline based on initLimit
-   * and syncLimit.
-   */
-  async #recover(): Promise<void> {
-    const cluster = this.#cluster;
-    const { initLimit, syncLimit, tickTimeMs } = this.settings.peer;
     this.trace(0n, "fault injection stopped");
     this.#faultInjector.targeted.disarm();
     applyConstants(new Map([...this.settings.constants].filter(([key]) => key !== maxZxidCounterKey)));
+  }
+
+  /** Time that a healthy quorum gets to resume serving. It allows for several failed elections. */
+  get #recoveryTimeoutMs(): number {
+    const { initLimit, tickTimeMs } = this.settings.peer;
+    return 10_000 + 4 * initLimit * tickTimeMs;
+  }
+
+  async #waitForTransientFaults(): Promise<void> {
     const isPaused = (sid: bigint): boolean => (this.getProcess(sid)?.pausedUntilMs ?? 0) > this.time.nowMs;
-    await this.#runUntil(() => cluster.pendingActionCount === 0 && !this.sids.some(isPaused), 120_000);
-    this.network.healAll();
-    for (const sid of this.sids) cluster.restart(sid);
+    await this.#runUntil(() => this.#cluster.pendingActionCount === 0 && !this.sids.some(isPaused), 120_000);
+  }
+
+  /** Lets only a quorum recover from the faults, and checks that it commits a write. */
+  async #checkLiveness(): Promise<void> {
+    const check = new LivenessCheck(this.#cluster, this.#faultModel, this.history);
+    if (this.#isFinished || !check.isProgressRequired || check.quorumSids.size === this.sids.length) return;
+    check.injectFaults();
+    await this.#waitForTransientFaults();
+    for (const sid of check.quorumSids) this.#cluster.restart(sid);
+    for (const client of this.#clients) client.idle(0);
+    const { syncLimit, tickTimeMs } = this.settings.peer;
+    const startMs = this.time.nowMs;
+    await this.#runUntil(
+      () => check.hasProgressed(startMs) || !check.isProgressRequired,
+      syncLimit * tickTimeMs + this.#recoveryTimeoutMs,
+    );
+    if (check.hasProgressed(startMs)) this.recordCase("progress despite persistent faults");
+    else if (check.isProgressRequired)
+      this.reportDataLoss(
+        `the healthy quorum of servers ${[...check.quorumSids].join(", ")} made no progress`,
+      );
+  }
+
+  /** Ends all faults and checks that all servers resume serving. */
+  async #recover(): Promise<void> {
+    const { syncLimit, tickTimeMs } = this.settings.peer;
+    await this.#waitForTransientFaults();
+    this.trace(0n, "all faults ended");
+    this.#cluster.healAll();
     // Require the ensemble to stay converged for a while, because a member may still detect that its tree has
     // diverged or that a reconfiguration has changed its role.
     const stabilityWindowMs = 1500 + syncLimit * tickTimeMs;
@@ -291,7 +323,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
       convergedSinceMs = this.#hasConverged() ? Math.min(convergedSinceMs, this.time.nowMs) : Infinity;
       return this.time.nowMs >= convergedSinceMs + stabilityWindowMs;
     };
-    const timeoutMs = 10_000 + 4 * initLimit * tickTimeMs + stabilityWindowMs;
+    const timeoutMs = this.#recoveryTimeoutMs + stabilityWindowMs;
     await this.#runUntil(isStable, timeoutMs);
     // With a small learner queue, concurrent writes can overflow the queue during every snapshot transfer.
     // Idle the clients and wait again.
@@ -342,13 +374,19 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
 
   async #runUntil(isDone: () => boolean, timeoutMs: number): Promise<void> {
     const deadlineMs = this.time.nowMs + timeoutMs;
-    while (this.time.nowMs < deadlineMs && !this.#isFinished && !isDone())
+    while (this.time.nowMs < deadlineMs && !this.#isFinished && !isDone()) {
       await this.time.runUntil(Math.min(deadlineMs, this.time.nowMs + 100));
+      await this.#storageOracle.checkSnapshots();
+    }
   }
 
   // ---- server callbacks ----
 
   readonly processListener: ProcessListener = {
+    onStorageCreated: (sid, storage) => {
+      const process = this.getProcess(sid);
+      if (process !== null) this.#storageOracle.instrument(process, storage);
+    },
     onServing: (sid, epoch, lastZxid) => {
       if (epoch === null) this.history.commit(sid, lastZxid);
       else {

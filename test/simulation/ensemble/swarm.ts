@@ -9,6 +9,7 @@ const operationWeights = {
   multi: 1,
   set: 3,
   setShared: 2,
+  setAcl: 1,
   watch: 2,
   get: 1,
   sync: 2,

@@ -1,5 +1,5 @@
 import { ErrorCode } from "../../../../protocol/errorCodes.ts";
-import { CreateMode } from "../../../../protocol/flags.ts";
+import { CreateMode, Perms } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { encodeUtf8 } from "../../../../src/core/auth/utf8AndLatin1.ts";
 import { getLimitsPath, getStatsPath, quotaRoot } from "../../../../src/core/tree/quota/statsTrack.ts";
@@ -105,6 +105,13 @@ export class SimulatedClient implements RequestSender, SessionListener {
     this.#remainingFlaps = count;
     const isActive = this.session.state === "connected" && !this.session.isPaused;
     if (isActive && this.random.chance(0.4)) this.#closeSession();
+  }
+
+  /** Pipelines an operation `count` times, unless the client cannot write now. */
+  repeat(operation: Operation, count: number): void {
+    const { session } = this;
+    if (session.isPaused || session.isClosing || session.isReadOnly) return;
+    for (let i = 0; i < count && session.state === "connected"; i++) this.#operations[operation]();
   }
 
   /**
@@ -224,6 +231,7 @@ export class SimulatedClient implements RequestSender, SessionListener {
     multi: () => this.#sendMulti(),
     set: () => this.#setData(this.#registerPath),
     setShared: () => this.#setData(sharedPath),
+    setAcl: () => this.#setAcl(),
     watch: () => this.#watchRandomZnode(),
     get: () =>
       this.#sendAndCheck(OpCode.getData, { path: this.#registerPath, watch: this.random.chance(0.1) }),
@@ -259,6 +267,14 @@ export class SimulatedClient implements RequestSender, SessionListener {
       this.random.nextInt(this.#deps.settings.bounds.dataBytesMax),
     );
     this.#sendAndCheck(OpCode.setData, { path, data, version: -1 });
+  }
+
+  /** Gives one of this client's znodes an ACL that is probably new to the server, but restricts nothing. */
+  #setAcl(): void {
+    const { random } = this;
+    const path = this.#createdPaths.at(random.nextInt(this.#createdPaths.length * 2)) ?? this.#registerPath;
+    const acl = [...openAcl, { perms: Perms.READ, id: { scheme: "ip", id: `10.2.0.${random.nextInt(50)}` } }];
+    this.#sendAndCheck(OpCode.setACL, { path, acl, version: -1 });
   }
 
   #sendMulti(): void {

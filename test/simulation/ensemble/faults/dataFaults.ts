@@ -41,10 +41,20 @@ export class DataFaultInjector {
     this.#faultModel = faultModel;
   }
 
+  /**
+   * Returns whether these servers may lose their data now. Few seeds may exceed the fault model, because such
+   * a run often ends before its final checks.
+   */
+  #canLoseData(sids: readonly bigint[]): boolean {
+    return this.#cluster.settings.canExceedFaultModel || this.#faultModel.canTolerateLoss(sids);
+  }
+
   /** Corrupts the disks of these servers. Half of the time, all other servers are killed as well. */
   corrupt(targetSids: readonly bigint[]): void {
     const cluster = this.#cluster;
     const { sids, random } = cluster;
+    // The operator can undo corruption, so it may affect a quorum unless other data is already lost.
+    if (this.#faultModel.getIntactSids().size < sids.length && !this.#canLoseData(targetSids)) return;
     const stoppedSids = random.chance(0.5) ? sids : targetSids;
     for (const sid of stoppedSids) cluster.kill(sid);
     for (const sid of targetSids) this.#corruptDisk(sid, stoppedSids.length === sids.length);
@@ -57,7 +67,7 @@ export class DataFaultInjector {
     const disk = this.#cluster.getDisk(sid);
     const corruptor = this.#getCorruptor(sid);
     this.hasInjectedCorruption = true;
-    this.#faultModel.onDataLost(sid);
+    this.#faultModel.onFilesAltered(sid);
     if (random.chance(0.7)) this.#clearRepairHistory(sid);
     const roll = random.next();
     this.#cluster.trace(sid, `corrupted ${roll < 0.6 ? "log" : roll < 0.65 ? "epoch file" : "snapshot"}`);
@@ -69,8 +79,13 @@ export class DataFaultInjector {
     else if (corruptor.corruptAllSnapshots(disk) && isEnsembleDown) this.#ineligibleVoters.add(sid);
   }
 
-  /** Restarts the server with an empty disk. */
+  /** Replaces the server's disk if the server may lose its data. */
   wipe(sid: bigint): void {
+    if (this.#canLoseData([sid])) this.replaceDisk(sid);
+  }
+
+  /** Restarts the server with an empty disk. */
+  replaceDisk(sid: bigint): void {
     const cluster = this.#cluster;
     cluster.kill(sid);
     cluster.replaceDisk(sid);
@@ -78,7 +93,7 @@ export class DataFaultInjector {
     this.#corruptors.delete(sid);
     this.#unmountedSids.delete(sid);
     this.#ineligibleVoters.delete(sid);
-    this.#faultModel.onDataLost(sid);
+    this.#faultModel.onDiskReplaced(sid);
     cluster.schedule(cluster.random.nextInt(600), () => cluster.restart(sid));
   }
 
@@ -91,11 +106,12 @@ export class DataFaultInjector {
     const { random } = cluster;
     const { logs: logDir, snapshots: snapshotDir } = cluster.settings.storage.dirs;
     if (logDir === snapshotDir) return this.wipe(sid);
+    if (!this.#canLoseData([sid])) return;
     cluster.kill(sid);
     const remount = cluster.getDisk(sid).unmount(logDir);
     if (random.chance(0.75)) void cluster.getDisk(sid).makeDirectory(logDir);
     cluster.trace(sid, "log volume unmounted");
-    this.#faultModel.onDataLost(sid);
+    this.#faultModel.onFilesAltered(sid);
     cluster.schedule(random.nextInt(600), () => cluster.restart(sid));
     if (random.chance(0.5)) return;
     this.#unmountedSids.add(sid);
@@ -116,6 +132,7 @@ export class DataFaultInjector {
     const process = cluster.getProcess(sid);
     const core = process?.core;
     if (core?.role.kind !== "learner" || !cluster.settings.server.prep.digestEnabled) return;
+    if (!this.#canLoseData([sid])) return;
     this.hasInjectedCorruption = true;
     this.#faultModel.onDataLost(sid);
     cluster.trace(sid, "stray znode injected");

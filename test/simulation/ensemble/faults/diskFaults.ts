@@ -1,17 +1,11 @@
-import { adler32 } from "../../../../protocol/checksums.ts";
 import type { StorageOptions } from "../../../../src/core/storage/diskStorage.ts";
-import { parseLogName, parseSnapshotName } from "../../../../src/core/storage/fileNames.ts";
+import { parseSnapshotName } from "../../../../src/core/storage/fileNames.ts";
 import { logHeaderBytes, recordHeaderBytes } from "../../../../src/core/storage/logFormat.ts";
 import type { SeededRandom } from "../../random.ts";
 import { createDiskError, type DiskOperation, type SimulatedDisk } from "../../simulatedDisk.ts";
+import { findRecordOffsets, listDataFiles, listLogs, listSnapshots, type DataFile } from "../dataFiles.ts";
 
 const sectorBytes = 512;
-
-interface DataFile {
-  readonly directory: string;
-  readonly name: string;
-  readonly bytes: Uint8Array;
-}
 
 interface Corruption extends DataFile {
   /** The contents that replaced `bytes`, or null if the file was deleted. */
@@ -37,7 +31,7 @@ export class DiskCorruptor {
    * Flips one bit in every snapshot. Returns true if the next startup is guaranteed to detect the corruption.
    */
   corruptAllSnapshots(disk: SimulatedDisk): boolean {
-    const snapshots = this.#listSnapshots(disk);
+    const snapshots = listSnapshots(disk, this.#dirs);
     for (const file of snapshots) {
       const { length } = file.bytes;
       this.#flipBit(disk, file, (length >> 2) + this.#random.nextInt(length >> 1));
@@ -46,13 +40,15 @@ export class DiskCorruptor {
     // snapshots.
     const isUncompressed =
       snapshots.length > 0 && snapshots.every(({ name }) => parseSnapshotName(name)?.compression === "none");
-    return isUncompressed && this.#listLogs(disk).some(({ bytes }) => findRecordOffsets(bytes).length > 1);
+    return (
+      isUncompressed && listLogs(disk, this.#dirs).some(({ bytes }) => findRecordOffsets(bytes).length > 1)
+    );
   }
 
   /** Corrupts the newest snapshot in one of several ways that mimic disk failures and operator errors. */
   corruptNewestSnapshot(disk: SimulatedDisk): void {
     const random = this.#random;
-    const file = this.#listSnapshots(disk).at(-1);
+    const file = listSnapshots(disk, this.#dirs).at(-1);
     if (file === undefined) return;
     const { bytes } = file;
     const randomOffset = random.nextInt(bytes.length);
@@ -72,7 +68,9 @@ export class DiskCorruptor {
         this.#replaceFile(
           disk,
           file,
-          random.chance(0.5) ? Buffer.from("<html>Not Found é") : (this.#listLogs(disk).at(0)?.bytes ?? null),
+          random.chance(0.5)
+            ? Buffer.from("<html>Not Found é")
+            : (listLogs(disk, this.#dirs).at(0)?.bytes ?? null),
         ),
     ];
     strategies[random.nextInt(strategies.length)]();
@@ -90,7 +88,7 @@ export class DiskCorruptor {
 
   /** Deletes or truncates a log file other than the newest. */
   loseOlderLog(disk: SimulatedDisk): void {
-    const logs = this.#listLogs(disk).filter(({ bytes }) => findRecordOffsets(bytes).length > 1);
+    const logs = listLogs(disk, this.#dirs).filter(({ bytes }) => findRecordOffsets(bytes).length > 1);
     const file = logs.at(-2 - this.#random.nextInt(2));
     if (file === undefined) return;
     const offsets = findRecordOffsets(file.bytes);
@@ -110,7 +108,7 @@ export class DiskCorruptor {
    */
   corruptLog(disk: SimulatedDisk): boolean {
     const random = this.#random;
-    const logs = this.#listLogs(disk).filter(({ bytes }) => findRecordOffsets(bytes).length > 1);
+    const logs = listLogs(disk, this.#dirs).filter(({ bytes }) => findRecordOffsets(bytes).length > 1);
     const file = logs.at(
       random.chance(0.8) ? -1 - random.nextInt(Math.min(3, logs.length)) : random.nextInt(logs.length),
     );
@@ -152,14 +150,6 @@ export class DiskCorruptor {
     this.#corruptions.length = 0;
   }
 
-  #listLogs(disk: SimulatedDisk): DataFile[] {
-    return listDataFiles(disk, this.#dirs.logs, parseLogName);
-  }
-
-  #listSnapshots(disk: SimulatedDisk): DataFile[] {
-    return listDataFiles(disk, this.#dirs.snapshots, (name) => parseSnapshotName(name)?.zxid ?? null);
-  }
-
   #flipBit(disk: SimulatedDisk, file: DataFile, position: number): void {
     const corruptBytes = file.bytes.slice();
     corruptBytes[position] ^= 1 << this.#random.nextInt(8);
@@ -176,32 +166,6 @@ export class DiskCorruptor {
     else disk.putFile(path, corruptBytes);
     this.#corruptions.push({ ...file, corruptBytes });
   }
-}
-
-/** Returns the non-empty files for which `parseZxid` returns a zxid, oldest first. */
-function listDataFiles(
-  disk: SimulatedDisk,
-  directory: string,
-  parseZxid: (name: string) => bigint | null,
-): DataFile[] {
-  return [...disk.getFiles(directory)]
-    .filter(([name, { length }]) => parseZxid(name) !== null && length > 0)
-    .sort(([a], [b]) => Number((parseZxid(a) ?? 0n) - (parseZxid(b) ?? 0n)))
-    .map(([name, bytes]) => ({ directory, name, bytes: new Uint8Array(bytes) }));
-}
-
-/** Returns the offset of each valid record in a log, followed by the end offset of the last one. */
-function findRecordOffsets(log: Uint8Array): number[] {
-  const view = new DataView(log.buffer, log.byteOffset, log.length);
-  const offsets = [logHeaderBytes];
-  for (let offset = logHeaderBytes; offset + recordHeaderBytes <= log.length; offsets.push(offset)) {
-    const bodyStart = offset + recordHeaderBytes;
-    const bodyEnd = bodyStart + view.getUint32(offset + 8);
-    const isComplete = bodyEnd > bodyStart && bodyEnd < log.length && log[bodyEnd] !== 0;
-    if (!isComplete || adler32(log, bodyStart, bodyEnd) !== view.getUint32(offset + 4)) break;
-    offset = bodyEnd + 1;
-  }
-  return offsets;
 }
 
 /** Errors that a network file system or a not-yet-mounted volume can return for an existing file. */

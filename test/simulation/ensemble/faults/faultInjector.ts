@@ -14,7 +14,10 @@ import {
   crashDuringCatchUp,
   crashLeaderBeforeSync,
   deposeLeader,
+  floodIsolatedLeader,
   injectFaultIntoBareMajority,
+  restartUnnoticed,
+  strandClients,
 } from "./scenarios.ts";
 
 /** How long an armed trigger waits for a server to enter the target state. */
@@ -82,8 +85,7 @@ class TargetedFaultInjector {
 type FaultGroup = Readonly<Record<string, () => void>>;
 
 /**
- * Defines and injects all fault types, organized by group and name. Faults are injected regardless of whether
- * the ensemble can survive them.
+ * Defines and injects all fault types, organized by group and name.
  */
 export class FaultInjector {
   readonly groups: Readonly<Record<string, FaultGroup>>;
@@ -119,6 +121,11 @@ export class FaultInjector {
       clients: this.#createClientFaults(),
       membership: this.#createMembershipFaults(),
       aimed: this.#createTargetedFaults(),
+      staleLeader: {
+        floodIsolatedLeader: () => floodIsolatedLeader(cluster, clients),
+        strandClients: () => strandClients(cluster, clients),
+        wipeUnnoticed: () => restartUnnoticed(cluster, (sid) => dataFaults.wipe(sid)),
+      },
       releases: {
         changeRelease: () => cluster.releases.switchOne(),
         changeAllReleases: () => cluster.releases.switchAll(),
@@ -436,7 +443,7 @@ export class FaultInjector {
     for (const sid of this.#membershipChanges.findNonMembers()) {
       const config = this.#membershipChanges.createJoinerConfig(sid);
       if (config === null || random.chance(0.5)) continue;
-      this.#dataFaults.wipe(sid);
+      this.#dataFaults.replaceDisk(sid);
       cluster.replaceServer(sid, config);
       cluster.trace(sid, "replaced by a new server");
     }

@@ -18,8 +18,7 @@ export function deposeLeader(cluster: Cluster, clients: readonly SimulatedClient
   for (const client of clients) if (minoritySids.includes(client.session.sid ?? 0n)) client.idle(idleMs);
   // Let the in-flight writes complete first.
   cluster.schedule(50, () => {
-    cluster.isolate(minoritySids, idleMs + random.nextInt(4000));
-    for (const sid of cluster.getSidsExcept(...minoritySids)) cluster.getProcess(sid)?.dropConnections();
+    separateFromMajority(cluster, minoritySids, idleMs + random.nextInt(4000));
     if (random.chance(0.5)) cluster.pause(leaderSid, idleMs + random.nextInt(600));
   });
 }
@@ -100,4 +99,73 @@ export function injectFaultIntoBareMajority(cluster: Cluster, injectFault: (sid:
     );
     injectFault(targetSid);
   });
+}
+
+/**
+ * Like `injectFaultIntoBareMajority`, but the lagging minority is down, and restarts together with the faulty
+ * follower. Traffic to the remaining servers is delayed, so they keep their roles, and the restarted servers
+ * receive only the old votes that a new election connection repeats.
+ */
+export function restartUnnoticed(cluster: Cluster, injectFault: (sid: bigint) => void): void {
+  const { random, sids } = cluster;
+  const [targetSid, ...otherSids] = random.shuffle(cluster.getSidsExcept(cluster.getLeaderSid()));
+  if (otherSids.length === 0) return;
+  const laggingSids = otherSids.slice(0, (sids.length - 1) >> 1);
+  for (const sid of laggingSids) cluster.kill(sid);
+  cluster.schedule(100 + random.nextInt(500), () => {
+    const restartedSids = [targetSid, ...laggingSids];
+    cluster.partition(restartedSids, cluster.getSidsExcept(...restartedSids), 1000 + random.nextInt(3000));
+    injectFault(targetSid);
+    for (const sid of laggingSids) cluster.schedule(random.nextInt(600), () => cluster.restart(sid));
+  });
+}
+
+/** Time that a client gets to reconnect, or to complete a request, before the next step of a scenario. */
+const clientStepMs = 40;
+
+/**
+ * Makes a partitioned leader log so many uncommitted transactions that it is likely to start new logs. It
+ * must delete those logs when it rejoins.
+ */
+export function floodIsolatedLeader(cluster: Cluster, clients: readonly SimulatedClient[]): void {
+  const { random } = cluster;
+  const leaderSid = cluster.getLeaderSid();
+  const floodMs = 150;
+  for (const { session } of clients) session.reconnect(0, leaderSid);
+  cluster.schedule(clientStepMs, () => {
+    cluster.isolate([leaderSid], floodMs);
+    for (const client of clients) cluster.schedule(random.nextInt(floodMs), () => client.repeat("set", 35));
+  });
+  cluster.schedule(clientStepMs + floodMs - 1, () => {
+    const downtimeMs = cluster.settings.peer.election.finalizeWaitMs + 50 + random.nextInt(100);
+    for (const sid of cluster.getSidsExcept(leaderSid)) cluster.getProcess(sid)?.dropConnections();
+    cluster.kill(leaderSid);
+    cluster.schedule(downtimeMs, () => cluster.restart(leaderSid));
+    // After its first commit, the new leader would send a snapshot instead of TRUNC.
+    for (const { session } of clients) session.pause(downtimeMs + clientStepMs);
+  });
+}
+
+/**
+ * Moves the clients to the leader and a minority of its learners, where they create ephemeral znodes and then
+ * send only pings. The majority elects a new leader, which expires their sessions.
+ */
+export function strandClients(cluster: Cluster, clients: readonly SimulatedClient[]): void {
+  const { random, settings } = cluster;
+  const minoritySids = [cluster.getLeaderSid()];
+  for (const sid of random.shuffle(cluster.getSidsExcept(...minoritySids)))
+    if (cluster.isQuorum(new Set(cluster.getSidsExcept(sid, ...minoritySids)))) minoritySids.push(sid);
+  const durationMs = settings.peer.syncLimit * settings.peer.tickTimeMs * (1 + random.next());
+  for (const client of clients) {
+    client.session.reconnect(0, minoritySids[random.nextInt(minoritySids.length)]);
+    client.idle(durationMs);
+    cluster.schedule(clientStepMs, () => client.repeat("ephemeral", 1));
+  }
+  cluster.schedule(2 * clientStepMs, () => separateFromMajority(cluster, minoritySids, durationMs));
+}
+
+/** Partitions a minority from the majority. Only the majority notices immediately. */
+function separateFromMajority(cluster: Cluster, minoritySids: readonly bigint[], durationMs: number): void {
+  cluster.isolate(minoritySids, durationMs);
+  for (const sid of cluster.getSidsExcept(...minoritySids)) cluster.getProcess(sid)?.dropConnections();
 }

@@ -9,7 +9,7 @@ const clientXidAsCxidPatch: Patch = {
 };
 
 /**
- * Mutants that reintroduce bugs from earlier releases, all in rarely used code paths. They specify no faults,
+ * Mutants with bugs in rarely used code paths, most of them from earlier releases. They specify no faults,
  * workloads or settings, so the simulator must catch them with its default random choices.
  */
 export const regressionMutants: Mutants = {
@@ -104,6 +104,45 @@ export const regressionMutants: Mutants = {
         file: "storage/logDirectoryId.ts",
         before: "hasLostLogs: true",
         after: "hasLostLogs: files.hasNewLogDir",
+      },
+    ],
+  },
+  "general: a member with a replaced disk counts a repeated old vote": {
+    patches: [
+      {
+        file: "zab/election/emptyVoterGuard.ts",
+        before: "vote.electionEpoch === this.#firstRoundBySid.get(sid)",
+        after: "false",
+      },
+    ],
+  },
+  "general: a truncation keeps the later logs": {
+    patches: [{ file: "storage/truncation.ts", before: "if (firstZxid > zxid)", after: "if (false)" }],
+  },
+  "general: a setACL leaks into a snapshot in progress": {
+    patches: [
+      {
+        file: "tree/dataTree.ts",
+        before: "this.#beforeChange(slot);\n    const oldAclId",
+        after: "this.digests.ensureComputed(slot);\n    const oldAclId",
+      },
+    ],
+  },
+  "general: a purge deletes a log that the oldest retained snapshot needs": {
+    patches: [
+      {
+        file: "storage/purge.ts",
+        before: "firstRetainedLogZxid ?? oldestSnapshot.zxid",
+        after: "oldestSnapshot.zxid",
+      },
+    ],
+  },
+  "general: a leader grants a lease without a quorum confirmation": {
+    patches: [
+      {
+        file: "zab/leaseGrantAndRenewal.ts",
+        before: "this.#grantWhenConfirmed(() =>\n",
+        after: "((grant) => grant())(() =>\n",
       },
     ],
   },

@@ -47,6 +47,8 @@ export class History {
    * added when its first ephemeral znodes are deleted.
    */
   readonly closedSessions = new Set<bigint>();
+  /** The committed createSession and closeSession transactions, oldest first. */
+  readonly #sessionTxns: { readonly zxid: bigint; readonly id: bigint; readonly isCreate: boolean }[] = [];
   readonly #proposals = new Map<bigint, Proposal>();
   /** The leader of each epoch and the last transaction before that epoch. */
   readonly #epochs = new Map<number, { readonly sid: bigint; readonly previousZxid: bigint }>();
@@ -62,6 +64,17 @@ export class History {
 
   get epochCount(): number {
     return this.#epochs.size;
+  }
+
+  /** Returns the global sessions that exist as of transaction `zxid`. */
+  getSessions(zxid: bigint): Set<bigint> {
+    const ids = new Set<bigint>();
+    for (const txn of this.#sessionTxns) {
+      if (txn.zxid > zxid) break;
+      if (txn.isCreate) ids.add(txn.id);
+      else ids.delete(txn.id);
+    }
+    return ids;
   }
 
   getProposal(zxid: bigint): Proposal | null {
@@ -88,7 +101,7 @@ export class History {
         `servers ${existingEpoch.sid} and ${sid} both became leader of epoch ${epoch}`,
       );
     this.commit(sid, lastZxid);
-    const previousZxid = this.#getLastTxnZxid(lastZxid);
+    const previousZxid = this.getLastTxnZxid(lastZxid);
     // Check only the leader of the newest epoch. Late ACKs can establish the leader of an older epoch, but
     // that leader cannot commit anything.
     if (epoch > this.newestEpoch && previousZxid !== this.lastZxid)
@@ -116,7 +129,7 @@ export class History {
 
   /** Checks that a server applies transactions in the order in which they were proposed, without gaps. */
   checkNoGap(sid: bigint, previousZxid: bigint, zxid: bigint): void {
-    if (zxid > previousZxid && this.#getLastTxnZxid(zxid - 1n) !== previousZxid)
+    if (zxid > previousZxid && this.getLastTxnZxid(zxid - 1n) !== previousZxid)
       this.#reporter.reportDataLoss(
         `server ${sid} skipped transactions between ${toHex(previousZxid)} and ${toHex(zxid)}`,
       );
@@ -125,8 +138,8 @@ export class History {
   /** Records that server `sid` treats `zxid` and all earlier transactions as committed. */
   commit(sid: bigint, zxid: bigint): void {
     const uncommittedProposals: Proposal[] = [];
-    let currentZxid = this.#getLastTxnZxid(zxid);
-    for (; !this.isCommitted(currentZxid); currentZxid = this.#getLastTxnZxid(currentZxid - 1n)) {
+    let currentZxid = this.getLastTxnZxid(zxid);
+    for (; !this.isCommitted(currentZxid); currentZxid = this.getLastTxnZxid(currentZxid - 1n)) {
       const proposal = this.getProposal(currentZxid);
       if (proposal === null)
         return this.#reporter.reportDataLoss(
@@ -148,7 +161,7 @@ export class History {
    * If `zxid` marks the start of an epoch, returns the zxid of the last transaction before that epoch.
    * Otherwise returns `zxid`.
    */
-  #getLastTxnZxid(zxid: bigint): bigint {
+  getLastTxnZxid(zxid: bigint): bigint {
     if (zxid <= 0n) return 0n;
     return getCounter(zxid) === 0 ? (this.#epochs.get(getEpoch(zxid))?.previousZxid ?? zxid) : zxid;
   }
@@ -180,6 +193,8 @@ export class History {
   #applyServerTxn(proposal: Proposal, sessionId: bigint, op: TxnOp): void {
     const { tree } = this;
     const { zxid } = proposal;
+    if (op.type === OpCode.createSession || op.type === OpCode.closeSession)
+      this.#sessionTxns.push({ zxid, id: sessionId, isCreate: op.type === OpCode.createSession });
     if (op.type === OpCode.createSession) {
       this.liveSessions.add(sessionId);
       this.closedSessions.delete(sessionId);
