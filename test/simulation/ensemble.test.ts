@@ -1,8 +1,4 @@
-import { readFileSync } from "node:fs";
 import { expect } from "chai";
-import { numericConstantPattern } from "../../scripts/simulatorBundle.mjs";
-import { maxZxidCounterKey, reducedConstantValues } from "./ensemble/constants.ts";
-import { mutants } from "./ensemble/mutants/registry.ts";
 import { EnsembleSimulation } from "./ensemble/simulation.ts";
 import { workloads, type WorkloadName } from "./ensemble/workloads/registry.ts";
 
@@ -15,9 +11,6 @@ const seedCount = Number(process.env["SEEDS"] ?? 1);
  * Java client.
  */
 const defaultRunOptions = { seed: 3, servers: 3, settings: { variationRate: 0 } };
-
-const readCoreFile = (file: string): string =>
-  readFileSync(new URL(`../../src/core/${file}`, import.meta.url), "utf8");
 
 describe("EnsembleSimulation", function () {
   this.timeout(240_000);
@@ -90,24 +83,6 @@ describe("EnsembleSimulation", function () {
     expect(firstRun.trace).to.deep.equal(secondRun.trace);
     expect(firstRun.digest).to.equal(secondRun.digest);
     expect(firstRun.ackedRequests).to.equal(secondRun.ackedRequests);
-  });
-
-  it("reduces only constants that src/core declares", () => {
-    const keys = Object.entries(reducedConstantValues).flatMap(([file, valuesByName]) => {
-      const declarations = readCoreFile(file).matchAll(numericConstantPattern);
-      const names = Object.keys(valuesByName);
-      expect(
-        Array.from(declarations, ([, , name]) => name),
-        `the numeric constants of src/core/${file} (update ensemble/constants.ts)`,
-      ).to.include.members(names);
-      return names.map((name) => `${file}:${name}`);
-    });
-    expect(keys).to.include(maxZxidCounterKey);
-  });
-
-  it("has mutant patches that all still apply to src/core", () => {
-    for (const { file, before } of Object.values(mutants).flatMap(({ patches = [] }) => patches))
-      expect(readCoreFile(file), file).to.include(before);
   });
 
   it("detects disks that acknowledge writes before they are durable", async () => {

@@ -6,6 +6,7 @@
 //   --count N, --minutes M: run consecutive seeds, limited by count or by time
 //   --lying-disks: use disks that acknowledge data before it is durable; the run must fail
 //   --keep-going: list every failing seed without shrinking it
+//   --require-cases: fail if too few seeds reach a rare case; meant for at least 100 fixed seeds
 //   --trace: print the trace of each run
 // A failing run is minimized and its trace is printed. As a self-test, every invocation also checks that the
 // simulator detects one injected bug (a mutant). The last line of output is "N passed, N failed".
@@ -29,6 +30,7 @@ const { values } = parseArgs({
     "lying-disks": { type: "boolean", default: false },
     mixed: { type: "boolean", default: false },
     "keep-going": { type: "boolean", default: false },
+    "require-cases": { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
   },
 });
@@ -61,14 +63,23 @@ for (
   const result = await new EnsembleSimulation(options).run();
   resetMemoryPool();
   totals.add(result);
-  if (result.violations.length === 0) passedCount++;
-  else failedCount++;
+  if (result.violations.length > 0) failedCount++;
+  else if (result.exemption === null) passedCount++;
+  else
+    process.stdout.write(
+      `seed ${seed} is inconclusive, because it left the fault model: ${result.exemption}\n`,
+    );
   if (values.trace) process.stdout.write(`${describeSettings(result)}\n${result.trace.join("\n")}\n`);
   if (result.violations.length === 0) continue;
   if (!values["keep-going"]) process.stdout.write(`${formatFailureReport(await shrink(options, result))}\n`);
   process.stdout.write(`seed ${seed} failed: ${result.violations[0]}\n`);
 }
 const summary = totals.format(firstSeed);
+if (values["require-cases"] && failedCount === 0)
+  for (const message of totals.findMissedCases()) {
+    failedCount++;
+    process.stdout.write(`FAIL: ${message}\n`);
+  }
 if (await isCanaryDetected()) passedCount++;
 else {
   failedCount++;

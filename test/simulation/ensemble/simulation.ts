@@ -370,6 +370,7 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     );
     if (!this.#isFinished) checkNoLeaks(this.#cluster, this.#workloads);
     if (!this.#isFinished) checkAgreement(this.#cluster, this.history.tree);
+    if (!this.#isFinished) this.recordCase("final comparisons");
   }
 
   async #runUntil(isDone: () => boolean, timeoutMs: number): Promise<void> {

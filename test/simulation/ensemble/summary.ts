@@ -1,10 +1,29 @@
 import type { SimulationResult } from "./simulation.ts";
 
+/**
+ * The minimum fraction of seeds that must reach each rare case. Line coverage cannot show that a check has
+ * stopped seeing the state that it was written for. Each minimum is far below the usual rate, because any
+ * change to the server's timing changes what a seed does.
+ */
+const minCaseRates: Readonly<Record<string, number>> = {
+  "final comparisons": 0.88,
+  "progress despite persistent faults": 0.6,
+  "snapshots checked": 0.9,
+  "snapshots with concurrent writes": 0.5,
+  "logs purged": 0.08,
+  "truncations with a later log": 0.02,
+  "sessions closed with ephemeral znodes": 0.5,
+  "requests to a deposed leader": 0.02,
+  "reconfigurations acknowledged": 0.04,
+  repairs: 0.06,
+};
+
 /** Aggregates the results of several runs and measures their total CPU time. */
 export class SimulationSummary {
   readonly #initialCpuUsage = process.cpuUsage();
   readonly #faultCounts = new Map<string, number>();
   readonly #caseCounts = new Map<string, number>();
+  readonly #seedCountByCase = new Map<string, number>();
   /** Peak size of each queue, as a fraction of its limit. */
   readonly #peakUtilization = new Map<string, number>();
   #runCount = 0;
@@ -21,8 +40,20 @@ export class SimulationSummary {
     this.#simulatedMs += result.simulatedMs;
     addCounts(this.#faultCounts, result.faults);
     addCounts(this.#caseCounts, result.caseCounts);
+    addCounts(this.#seedCountByCase, new Map(Array.from(result.caseCounts.keys(), (name) => [name, 1])));
     for (const [name, utilization] of result.peakUtilization)
       this.#peakUtilization.set(name, Math.max(utilization, this.#peakUtilization.get(name) ?? 0));
+  }
+
+  /** Returns a message for each case that fewer seeds reached than `minCaseRates` requires. */
+  findMissedCases(): string[] {
+    return Object.entries(minCaseRates).flatMap(([name, minRate]) => {
+      const count = this.#seedCountByCase.get(name) ?? 0;
+      const minCount = Math.ceil(minRate * this.#runCount);
+      return count >= minCount
+        ? []
+        : [`${count} seeds reached the case "${name}", but at least ${minCount} must`];
+    });
   }
 
   format(firstSeed: number): string {
@@ -36,6 +67,7 @@ export class SimulationSummary {
     return [
       `faults: ${formatCounts(this.#faultCounts)}`,
       `cases exercised: ${formatCounts(this.#caseCounts)}`,
+      `seeds per required case: ${formatCounts(new Map([...this.#seedCountByCase].filter(([name]) => name in minCaseRates)))}`,
       `peak utilization: ${utilizations.join(", ")}`,
       `${this.#runCount} seeds starting at ${firstSeed}: ${this.#ackedRequestCount} requests acknowledged, ` +
         `${this.#epochCount} epochs`,
