@@ -12,6 +12,17 @@ const seedCount = Number(process.env["SEEDS"] ?? 1);
  */
 const defaultRunOptions = { seed: 3, servers: 3, settings: { variationRate: 0 } };
 
+/** Injects one kind of fault with consecutive seeds until a run reaches the case. No run may fail. */
+async function runUntilCase(faultKind: string, seconds: number, caseName: string): Promise<void> {
+  for (let seed = defaultRunOptions.seed; seed <= 15; seed++) {
+    const options = { ...defaultRunOptions, seed, seconds, faultKinds: [faultKind] };
+    const { violations, caseCounts } = await new EnsembleSimulation(options).run();
+    expect(violations, `seed ${seed}`).to.deep.equal([]);
+    if (caseCounts.has(caseName)) return;
+  }
+  expect.fail(`no seed reached the case "${caseName}"`);
+}
+
 describe("EnsembleSimulation", function () {
   this.timeout(240_000);
 
@@ -53,26 +64,12 @@ describe("EnsembleSimulation", function () {
   });
 
   it("finds no stale replies from a deposed leader", async () => {
-    const { violations, caseCounts } = await new EnsembleSimulation({
-      ...defaultRunOptions,
-      seconds: 40,
-      faultKinds: ["deposeLeader"],
-    }).run();
-    expect(violations).to.deep.equal([]);
-    expect([...caseCounts.keys()]).to.include("requests to a deposed leader");
+    await runUntilCase("deposeLeader", 40, "requests to a deposed leader");
   });
 
   it("finds no violations when one or several servers have corrupt data", async () => {
-    const cases = { corruptOne: "repairs", corruptSeveral: "corrupt servers waiting for a quorum" };
-    for (const [kind, expected] of Object.entries(cases)) {
-      const { violations, caseCounts } = await new EnsembleSimulation({
-        ...defaultRunOptions,
-        seconds: 12,
-        faultKinds: [kind],
-      }).run();
-      expect(violations).to.deep.equal([]);
-      expect([...caseCounts.keys()]).to.include(expected);
-    }
+    await runUntilCase("corruptOne", 12, "repairs");
+    await runUntilCase("corruptSeveral", 12, "corrupt servers waiting for a quorum");
   });
 
   it("is deterministic for a given seed", async () => {

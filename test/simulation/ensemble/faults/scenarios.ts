@@ -137,7 +137,8 @@ export function floodIsolatedLeader(cluster: Cluster, clients: readonly Simulate
     for (const client of clients) cluster.schedule(random.nextInt(floodMs), () => client.repeat("set", 35));
   });
   cluster.schedule(clientStepMs + floodMs - 1, () => {
-    const downtimeMs = cluster.settings.peer.election.finalizeWaitMs + 50 + random.nextInt(100);
+    const { finalizeWaitMs = 200 } = cluster.settings.peer.election;
+    const downtimeMs = finalizeWaitMs + 50 + random.nextInt(100);
     for (const sid of cluster.getSidsExcept(leaderSid)) cluster.getProcess(sid)?.dropConnections();
     cluster.kill(leaderSid);
     cluster.schedule(downtimeMs, () => cluster.restart(leaderSid));
