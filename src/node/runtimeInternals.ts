@@ -43,6 +43,15 @@ export function getFileDescriptor(socket: object): number | null {
   return typeof fd === "number" && fd >= 0 ? fd : null;
 }
 
+/**
+ * Returns how many bytes of a TCP or TLS socket's current write the kernel has not accepted yet, or 0 if that
+ * is unknown. Unlike `writableLength`, the number decreases during the write.
+ */
+export function getWriteQueueBytes(socket: object): number {
+  const size = readField(readField(getWrappedSocket(socket) ?? socket, "_handle"), "writeQueueSize");
+  return typeof size === "number" ? size : 0;
+}
+
 let readBufferSymbols: readonly (symbol | undefined)[] | undefined;
 
 /**

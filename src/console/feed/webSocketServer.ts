@@ -24,7 +24,7 @@ const unsupportedDataCode = 1003;
  */
 class WebSocketStream extends Duplex implements ClientStream {
   readonly #webSocket: WebSocket;
-  readonly #socket: Socket;
+  readonly rawSocket: Socket;
   readonly #maxFrameBytes: number;
   readonly #readOnlyFilter: ReadOnlyFilter | null;
   #flushedBytes = 0;
@@ -42,12 +42,14 @@ class WebSocketStream extends Duplex implements ClientStream {
   ) {
     super({ highWaterMark: 64 * 1024 });
     this.#webSocket = webSocket;
-    this.#socket = socket;
+    this.rawSocket = socket;
     this.#maxFrameBytes = maxFrameBytes;
     this.#readOnlyFilter = readOnlyFilter;
     webSocket.on("message", (data, isBinary) => this.#onMessage(data, isBinary));
     webSocket.on("error", (error) => this.#onError(error));
     webSocket.on("close", () => this.push(null));
+    // The WebSocket does not close while a client that has half-closed the connection leaves replies unread.
+    socket.on("end", () => this.push(null));
     socket.on("timeout", () => this.emit("timeout"));
   }
 
@@ -57,7 +59,7 @@ class WebSocketStream extends Duplex implements ClientStream {
 
   setTimeout(timeoutMs: number, callback?: () => void): this {
     if (callback !== undefined) this.once("timeout", callback);
-    this.#socket.setTimeout(timeoutMs);
+    this.rawSocket.setTimeout(timeoutMs);
     return this;
   }
 
@@ -98,7 +100,7 @@ class WebSocketStream extends Duplex implements ClientStream {
 
   /** @param chunk Complete frames, each with its length prefix. */
   override _write(chunk: Buffer, _encoding: string, callback: (error?: Error | null) => void): void {
-    const socket = this.#socket;
+    const socket = this.rawSocket;
     let isFinished = false;
     const finish = (error?: Error | null): void => {
       if (isFinished) return;

@@ -91,6 +91,14 @@ class ClientService implements ClientSocketDeps {
     this.core.metrics.summaries.nettyQueuedBufferCapacity.add(sizeBytes);
   }
 
+  touch(connection: ClientConnection): void {
+    if (connection.phase !== "open" || connection.session === null) return;
+    const { connections, sessions, clock } = this.core;
+    this.clock.update();
+    connections.touch(connection);
+    sessions.touch(connection.session, clock.monotonicMs);
+  }
+
   onDisconnect(connection: ClientConnection): void {
     this.#lifecycle.runGuarded(() => this.core.onDisconnect(connection), undefined);
   }

@@ -3,8 +3,8 @@ import { FrameSplitter, type FrameListener } from "../../../protocol/frameSplitt
 import type { ClientConnection, ConnectionOrigin } from "../../core/requests/clients/clientConnection.ts";
 import type { ZooKeeperServer } from "../../core/requests/zooKeeperServer.ts";
 import { enableDirectIo, writeDirectly } from "../../node/directSocketIo.ts";
-import { monotonicMs } from "../../node/realTime.ts";
-import { disableWritev } from "../../node/runtimeInternals.ts";
+import { clearInterval, monotonicMs, setInterval } from "../../node/realTime.ts";
+import { disableWritev, getWriteQueueBytes } from "../../node/runtimeInternals.ts";
 import { Slab } from "../../util/slabAllocator.ts";
 import { findCommand, type ClientCommand } from "../admin/fourLetter/namesAndWhitelist.ts";
 import type { FlushScheduler } from "../runtime/flushScheduler.ts";
@@ -16,6 +16,8 @@ import type { ClientScheduler, OutputKind } from "./clientScheduler.ts";
  */
 export interface ClientStream extends Duplex {
   readonly bytesWritten: number;
+  /** The TCP or TLS socket that carries this stream, if the stream is not a socket itself. */
+  readonly rawSocket?: object;
   setTimeout(timeoutMs: number, callback?: () => void): unknown;
   destroySoon(): void;
 }
@@ -67,6 +69,8 @@ export interface ClientSocketDeps {
   onCrash(error: unknown): void;
   /** Called when only the first `sizeBytes` bytes of a request have arrived. */
   onPartialFrame(sizeBytes: number): void;
+  /** Restarts the timeouts of a live client whose requests, including its pings, have to wait. */
+  touch(connection: ClientConnection): void;
   onDisconnect(connection: ClientConnection): void;
   /**
    * Returns whether the session's lease still allows sending output. If not, `ZooKeeperServer` holds the
@@ -92,7 +96,7 @@ export interface ClientSocketDeps {
   onClose(socket: ClientSocket): void;
 }
 
-/** The server stops reading from a client while its unsent output exceeds this size. */
+/** The server stops processing a client's requests while its unsent output exceeds this size. */
 const outputHighWaterMarkBytes = 1024 * 1024;
 /**
  * Maximum number of write requests handled per client per event-loop iteration, a few milliseconds of work.
@@ -103,6 +107,8 @@ const maxWritesPerIteration = 64;
 const maxRetainedBufferBytes = 256 * 1024;
 /** How long a closed connection may take to send its last bytes. */
 const lingerMs = 5000;
+/** How often per session timeout the server checks whether a client is reading its backlog. */
+const progressChecksPerTimeout = 10;
 const emptyBuffer = new Uint8Array(0);
 
 /**
@@ -139,6 +145,7 @@ export class ClientSocket implements FrameListener {
   #isPausedByOutput = false;
   /** When the unsent output first exceeded `outputHighWaterMarkBytes`, or 0 if there is no backlog. */
   #backloggedSinceMs = 0;
+  #progressTimer: NodeJS.Timeout | null = null;
   #isYielding = false;
   /** The number of outstanding requests at which this client yields to other clients. */
   #yieldThreshold = 0;
@@ -204,7 +211,8 @@ export class ClientSocket implements FrameListener {
     if (this.connection.flushing && !this.#isAwaitingReply) this.flushQueuedOutput(true);
     this.#deps.clock.update();
     if (this.#command !== null) return this.#onCommandData(bytes.subarray(start, end));
-    if (!this.#splitter.isStopped && !this.#deps.scheduler.tryAdmit(this)) {
+    if (this.#splitter.isStopped) this.#deps.touch(this.connection);
+    else if (!this.#deps.scheduler.tryAdmit(this)) {
       this.#splitter.stop();
       this.#yieldToOthers();
     }
@@ -212,7 +220,27 @@ export class ClientSocket implements FrameListener {
     if (this.#command !== null) return this.#onCommandData(this.#splitter.takeHeld());
     const bufferedBytes = this.#splitter.heldBytes;
     if (bufferedBytes > 0 && !this.#splitter.isStopped) this.#deps.onPartialFrame(bufferedBytes);
-    if (this.#isInputBufferFull()) this.#socket.pause();
+    if (this.#isInputBufferFull()) this.#pauseSocket();
+  }
+
+  /**
+   * Stops reading from the socket. The client's pings cannot arrive then, so its progress in reading a
+   * backlog keeps its session alive instead. Progress is polled, because one write can outlast the timeout.
+   */
+  #pauseSocket(): void {
+    this.#socket.pause();
+    if (this.#progressTimer !== null || this.connection.phase !== "open") return;
+    const rawSocket = this.#socket.rawSocket ?? this.#socket;
+    let queuedBytes = getWriteQueueBytes(rawSocket);
+    const timer = setInterval(() => {
+      const previousBytes = queuedBytes;
+      queuedBytes = getWriteQueueBytes(rawSocket);
+      if (this.#socket.destroyed || !this.#socket.isPaused()) {
+        clearInterval(timer);
+        this.#progressTimer = null;
+      } else if (previousBytes > 0 && queuedBytes !== previousBytes) this.#deps.touch(this.connection);
+    }, this.connection.sessionTimeoutMs / progressChecksPerTimeout);
+    this.#progressTimer = timer.unref();
   }
 
   /**
@@ -412,6 +440,8 @@ export class ClientSocket implements FrameListener {
   #onDisconnect(): void {
     if (this.connection.hasDisconnected) return;
     this.connection.hasDisconnected = true;
+    // The client will never read its backlog, so its remaining requests must not wait for that.
+    this.#isPausedByOutput = false;
     const isBusy = this.#splitter.isStopped || !this.#deps.scheduler.tryAdmit(this);
     if (isBusy && !this.#isClosing) this.#scheduleProcessing();
     else this.#finishDisconnect();

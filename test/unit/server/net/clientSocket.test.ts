@@ -79,6 +79,7 @@ class SocketFixture implements ClientSocketDeps {
   onDisconnect(): void {
     this.#resolveDisconnect();
   }
+  touch(): void {}
   close(): void {}
   onBadLength(): void {}
   onOutputDrained(): void {}
