@@ -1,6 +1,9 @@
 import dns from "node:dns";
+import { writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { expect } from "chai";
 import { connectClient } from "../client/nodeClient.ts";
+import { createCertificate } from "../harness/certificates.ts";
 import { skipUnless } from "../harness/platform.ts";
 import { TestEnsemble, waitForServing, waitForSync, type TestMember } from "./testEnsemble.ts";
 
@@ -13,11 +16,21 @@ describe("an ensemble addressed by host name", function () {
   /** The address that each host name currently resolves to. */
   const addressByHost = new Map<string, string>();
   let ensemble: TestEnsemble;
+  /** The error code of each host name whose lookups fail, or "no response". */
+  const failureByHost = new Map<string, string>();
+  /** The names of the hanging lookups. As in libuv, two such lookups hold up all further lookups. */
+  let hangingHosts: string[];
 
   beforeEach(() => {
+    hangingHosts = [];
     const mockLookup = new Proxy(lookup, {
-      apply: (target, thisArg, [name, ...rest]: [string, ...unknown[]]): unknown =>
-        Reflect.apply(target, thisArg, [addressByHost.get(name) ?? name, ...rest]),
+      apply: (target, thisArg, [name, ...rest]: [string, unknown, (error: Error) => void]): unknown => {
+        const code = failureByHost.get(name);
+        if (code === "no response" || (hangingHosts.length >= 2 && addressByHost.has(name)))
+          return hangingHosts.push(name);
+        if (code !== undefined) return setImmediate(rest[1], Object.assign(new Error(code), { code }));
+        return Reflect.apply(target, thisArg, [addressByHost.get(name) ?? name, ...rest]);
+      },
     });
     Reflect.set(dns, "lookup", mockLookup);
   });
@@ -40,6 +53,50 @@ describe("an ensemble addressed by host name", function () {
     expect(await reader.exists(path)).to.not.equal(null);
     await reader.close();
   }
+
+  let domainCount = 0;
+
+  /** Creates three members with quorum TLS, under names that this process has never resolved. */
+  async function createTlsEnsemble(): Promise<{
+    hosts: string[];
+    start: (members: readonly TestMember[]) => Promise<unknown>;
+  }> {
+    const domain = `ensemble${++domainCount}.test`;
+    const hosts = [1, 2, 3].map((sid) => `zk${sid}.${domain}`);
+    for (const host of hosts) addressByHost.set(host, "127.0.0.1");
+    ensemble = await TestEnsemble.create(3, [], {}, (sid) => hosts[sid - 1]);
+    const issuer = createCertificate({ name: "ca", isCa: true });
+    const [keys, ca] = ["keys.pem", "ca.pem"].map((name) => join(dirname(ensemble.member(1).dir), name));
+    await writeFile(keys, createCertificate({ issuer, hosts: [`*.${domain}`] }).pem);
+    await writeFile(ca, issuer.certPem);
+    const settings = {
+      sslQuorum: true,
+      "ssl.quorum.keyStore.location": keys,
+      "ssl.quorum.trustStore.location": ca,
+    };
+    return {
+      hosts,
+      start: (members) =>
+        Promise.all(members.flatMap((member) => [waitForServing(member), member.start(settings)])),
+    };
+  }
+
+  for (const failure of ["EAI_AGAIN", "ENOTFOUND", "no response"])
+    it(`replaces its leader while all lookups get ${failure}`, async () => {
+      const { hosts, start } = await createTlsEnsemble();
+      await start(ensemble.members);
+      const [leader, followers] = [await ensemble.getLeader(), await ensemble.getFollowers()];
+      for (const host of hosts) failureByHost.set(host, failure);
+      await Promise.all([...followers.map(waitForServing), leader.stop()]);
+      await expectReplication(followers[0], followers[1], "/afterFailover");
+    });
+
+  it("elects a leader while the first lookup of a missing member's name hangs", async () => {
+    const { hosts, start } = await createTlsEnsemble();
+    failureByHost.set(hosts[2], "no response");
+    await start(ensemble.members.slice(0, 2));
+    expect(hangingHosts).to.deep.equal([hosts[2]]);
+  });
 
   it("re-resolves a peer that restarts with a new IP address", async () => {
     for (const sid of [1, 2]) addressByHost.set(`zabra-${sid}.test`, `127.0.0.${sid}`);

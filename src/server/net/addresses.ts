@@ -1,15 +1,22 @@
 import dns from "node:dns";
-import { isIP, isIPv6, type LookupFunction } from "node:net";
+import { isIP, isIPv6 } from "node:net";
 import { getAggregatedErrors, getErrorMessage } from "../../util/errorInspection.ts";
 import { toListenHost } from "../config/hostNames.ts";
+import { LookupCache } from "./lookupCache.ts";
 
 /**
- * Resolves a host name for `net.connect`, with IPv4 addresses first, as in the JVM. By default, Node uses the
- * system's order, which puts IPv6 first.
+ * Resolves host names, with IPv4 addresses first, as in the JVM. By default, Node uses the system's order,
+ * which puts IPv6 first.
  */
-export const lookupIpv4First: LookupFunction = (name, options, callback) => {
-  dns.lookup(name, { ...options, verbatim: false }, callback);
-};
+export const addressCache = new LookupCache<readonly string[]>(
+  (host) =>
+    new Promise((resolve, reject) => {
+      dns.lookup(host, { all: true, verbatim: false }, (error, addresses) => {
+        if (error === null) resolve(addresses.map(({ address }) => address));
+        else reject(error);
+      });
+    }),
+);
 
 /**
  * The addresses of localhost (RFC 6761, section 6.3). Hardcoded because the hosts file may lack one or both.
@@ -18,20 +25,15 @@ const loopbackAddresses: readonly string[] = ["127.0.0.1", "::1"];
 
 /**
  * Returns the addresses to listen on for a host, IPv4 first. Null means all interfaces. A host name resolves
- * to all of its addresses, so that clients can connect over both IPv4 and IPv6. Rejects if the name cannot be
- * resolved.
+ * to all of its addresses, so that clients can connect over both IPv4 and IPv6. Rejects if the name has never
+ * been resolved.
  */
 export async function resolveListenAddresses(host: string | null): Promise<readonly (string | null)[]> {
   const normalizedHost = host === null ? null : toListenHost(host);
   // Handle localhost before calling `isIP`, whose first call takes several milliseconds.
   if (normalizedHost?.toLowerCase() === "localhost") return loopbackAddresses;
   if (normalizedHost === null || isIP(normalizedHost) !== 0) return [normalizedHost];
-  const resolvedAddresses = await new Promise<string[]>((resolve, reject) => {
-    dns.lookup(normalizedHost, { all: true, verbatim: false }, (error, addresses) => {
-      if (error === null) resolve(addresses.map(({ address }) => address));
-      else reject(error);
-    });
-  });
+  const { value: resolvedAddresses } = await addressCache.resolve(normalizedHost);
   const addresses = new Set(resolvedAddresses.map(toListenHost));
   return addresses.has(null) ? [null] : [...addresses];
 }

@@ -1,6 +1,8 @@
 import { isIP, type LookupFunction } from "node:net";
 import { clearInterval, delay, setInterval } from "../../node/realTime.ts";
-import { lookupIpv4First } from "../net/addresses.ts";
+import { getErrorCode, toError } from "../../util/errorInspection.ts";
+import { addressCache } from "../net/addresses.ts";
+import { lookupGraceMs, type LookupResult } from "../net/lookupCache.ts";
 
 /** A source of member addresses that is more up to date than DNS. Its methods never reject. */
 export interface MemberRegistry {
@@ -23,44 +25,59 @@ export function setMemberRegistry(newRegistry: MemberRegistry | null): void {
   registry = newRegistry;
 }
 
-/** Resolves a member's host name for `net.connect`: with the registry if possible, otherwise with DNS. */
-const lookupMember: LookupFunction = (host, options, callback) => {
-  if (registry === null) return lookupIpv4First(host, options, callback);
-  void registry.resolve(host).then((addresses) => {
-    const results = addresses.map((address) => ({ address, family: isIP(address) }));
-    results.sort((a, b) => a.family - b.family);
-    if (results.length === 0) lookupIpv4First(host, options, callback);
-    else if (options.all === true) callback(null, results);
-    else callback(null, results[0].address, results[0].family);
-  });
-};
+/** Resolves a member's host name: with the registry if possible, otherwise with DNS. */
+async function resolveMember(host: string): Promise<LookupResult<readonly string[]>> {
+  const addresses = (await registry?.resolve(host)) ?? [];
+  if (addresses.length === 0) return addressCache.resolve(host);
+  const value = addresses.toSorted((a, b) => isIP(a) - isIP(b));
+  addressCache.set(host, value);
+  return { value, error: null };
+}
+
+/** Resolves host names in the background, so that their addresses are known if DNS fails later. */
+export function prefetchAddresses(hosts: Iterable<string>): void {
+  for (const host of hosts) if (isIP(host) === 0) resolveMember(host).catch(() => undefined);
+}
 
 /**
  * Returns the configured and registered host names that resolve to `address`. Uses forward lookups only, so
  * reverse DNS is not required.
+ *
+ * @param isWanted Selects the names that are worth waiting for. The first such name that matches is returned
+ * alone, because the lookup of a failed member's name may hang.
  */
 export async function findHostsByAddress(
   address: string,
   configuredHosts: Iterable<string>,
+  isWanted: (host: string) => boolean,
 ): Promise<string[]> {
   const configuredNames = [...configuredHosts].filter((host) => isIP(host) === 0);
   for (let retryCount = 0; ; retryCount++) {
     const registeredHosts = (await registry?.listHosts()) ?? [];
     const hosts = [...new Set([...configuredNames, ...registeredHosts])];
-    const matches = await Promise.all(hosts.map((host) => resolvesTo(host, address)));
-    if (matches.includes(true) || registeredHosts.length === 0 || retryCount === maxRegistryRetries)
-      return hosts.filter((_, i) => matches[i]);
+    const matches = await matchHosts(hosts, address, isWanted);
+    if (matches.length > 0 || registeredHosts.length === 0 || retryCount === maxRegistryRetries)
+      return matches;
     await delay(registryRetryDelayMs, undefined, { ref: false });
   }
 }
 
-function resolvesTo(host: string, address: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    lookupMember(host, { all: true }, (error, results) =>
-      resolve(
-        error === null && typeof results !== "string" && results.some((result) => result.address === address),
-      ),
-    );
+function matchHosts(
+  hosts: readonly string[],
+  address: string,
+  isWanted: (host: string) => boolean,
+): Promise<string[]> {
+  return new Promise((resolve, reject) => {
+    const checks = hosts.map(async (host) => {
+      const isMatch = resolveMember(host).then(
+        ({ value }) => value.includes(address),
+        () => false,
+      );
+      if (!isWanted(host)) return Promise.race([isMatch, delay(lookupGraceMs, false, { ref: false })]);
+      if (await isMatch) resolve([host]);
+      return isMatch;
+    });
+    Promise.all(checks).then((matches) => resolve(hosts.filter((_, i) => matches[i])), reject);
   });
 }
 
@@ -74,43 +91,59 @@ const lookupIntervalMs = 500;
 export class AddressWatcher {
   readonly #hostname: string;
   readonly #onChange: () => void;
+  readonly #isConnected: (address: string) => boolean;
   #timer: NodeJS.Timeout | null = null;
-  #isLookingUp = false;
   /** The addresses that the current attempt is using. */
   #addresses: readonly string[] = [];
 
   /**
    * @param onChange Called when the name no longer resolves to any of the original addresses. The caller
    * should then restart the connection attempt.
+   * @param isConnected Returns whether this server has an open connection to a member at an address.
    */
-  constructor(hostname: string, onChange: () => void) {
+  constructor(hostname: string, onChange: () => void, isConnected: (address: string) => boolean) {
+    this.#isConnected = isConnected;
     this.#hostname = hostname;
     this.#onChange = onChange;
-    if (isIP(hostname) === 0) this.#timer = setInterval(() => this.#refresh(), lookupIntervalMs);
+    if (isIP(hostname) === 0) this.#timer = setInterval(() => void this.#refresh(), lookupIntervalMs);
   }
 
   /** The `lookup` option for `connect`. */
-  readonly lookup: LookupFunction = (hostname, options, callback) => {
-    lookupMember(hostname, options, (error, results, family) => {
-      this.#addresses =
-        typeof results === "string" ? [results] : (results ?? []).map(({ address }) => address);
-      callback(error, results, family);
-    });
+  readonly lookup: LookupFunction = (_hostname, options, callback) => {
+    this.#resolve().then(
+      (addresses) => {
+        this.#addresses = addresses;
+        const results = addresses.map((address) => ({ address, family: isIP(address) }));
+        if (options.all === true) callback(null, results);
+        else callback(null, results[0].address, results[0].family);
+      },
+      (error: unknown) => callback(toError(error), []),
+    );
   };
+
+  /**
+   * Returns the current addresses, or the last known addresses while DNS is down.
+   *
+   * DIFFERS: ZooKeeper also dials the last address of a name that no longer exists. Kubernetes removes a
+   * pod's name and reuses its address, possibly in another ensemble. Zabra dials such an address only while
+   * an open connection shows that the member is still there.
+   */
+  async #resolve(): Promise<readonly string[]> {
+    const { value: addresses, error } = await resolveMember(this.#hostname);
+    if (error !== null && getErrorCode(error) === "ENOTFOUND" && !addresses.some(this.#isConnected))
+      throw error;
+    return addresses;
+  }
 
   stop(): void {
     clearInterval(this.#timer ?? undefined);
     this.#timer = null;
   }
 
-  #refresh(): void {
-    // Allow only one lookup at a time, in case the DNS server is unresponsive.
-    if (this.#isLookingUp || this.#addresses.length === 0) return;
-    this.#isLookingUp = true;
-    lookupMember(this.#hostname, { all: true }, (error, results) => {
-      this.#isLookingUp = false;
-      if (error !== null || this.#timer === null || typeof results === "string") return;
-      if (!results.some(({ address }) => this.#addresses.includes(address))) this.#onChange();
-    });
+  async #refresh(): Promise<void> {
+    if (this.#addresses.length === 0) return;
+    const addresses = await this.#resolve().catch(() => null);
+    if (addresses === null || this.#timer === null) return;
+    if (!addresses.some((address) => this.#addresses.includes(address))) this.#onChange();
   }
 }

@@ -7,6 +7,7 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { QuorumTlsConfig } from "../config/serverConfig.ts";
 import { readStoreFile } from "../net/clientTlsStores.ts";
+import { LookupCache } from "../net/lookupCache.ts";
 import { TlsAcceptor } from "../tls/acceptor.ts";
 import { StoreMonitor } from "../tls/certificateReload.ts";
 import { CertificateVerifier } from "../tls/certificateVerifier.ts";
@@ -23,6 +24,8 @@ import {
   isValidForHost,
   reverseDnsLookup,
   verifyPeerHostName,
+  type HostNamesLookup,
+  type ReverseLookup,
 } from "../tls/peerVerification.ts";
 import { buildSecureContextOptions, SecureContextCache } from "../tls/secureContext.ts";
 import type { TlsLog, TlsServerOptions } from "../tls/types.ts";
@@ -37,6 +40,16 @@ const maxPendingHandshakes = 1000;
  * after a few seconds.
  */
 const revocationOptions = { hedgeDelayMs: 1000 };
+
+const reverseNameCache = new LookupCache(async (address) => {
+  const name = await reverseDnsLookup(address);
+  if (name === undefined) throw new Error(`no reverse DNS name for ${address}`);
+  return name;
+});
+
+/** Like `reverseDnsLookup`, but falls back to the last known name. */
+const reverseLookup: ReverseLookup = async (address) =>
+  (await reverseNameCache.resolve(address).catch(() => null))?.value;
 
 /** Returns the host names of all servers in the current configuration. */
 export type KnownHostsProvider = () => Iterable<string>;
@@ -63,13 +76,13 @@ export class QuorumTls {
   /** Contexts for connections that this server opens. */
   readonly #secureContextCache: SecureContextCache<SecureContext>;
   readonly #outboundVerifier: CertificateVerifier;
-  readonly #getKnownHosts: KnownHostsProvider;
+  readonly #lookupNames: HostNamesLookup;
 
   /** Throws ZabraError if a key or trust store is unusable. */
   constructor(config: QuorumTlsConfig, log: TlsLog, getKnownHosts: KnownHostsProvider) {
     this.isOutboundEnabled = config.isOutboundTls;
     this.#config = config;
-    this.#getKnownHosts = getKnownHosts;
+    this.#lookupNames = (address, isWanted) => findHostsByAddress(address, getKnownHosts(), isWanted);
     const { settings } = config;
     const { keyStoreName } = selectStores(settings, "client");
     this.#connectionInfo = { peer: "other server", prefix: "ssl.quorum.", isOutbound: true, keyStoreName };
@@ -97,7 +110,8 @@ export class QuorumTls {
       outstandingHandshakeLimit: maxPendingHandshakes,
       // The election and quorum listeners log their own connection errors.
       log: { warn: () => undefined },
-      lookupNames: (address) => findHostsByAddress(address, getKnownHosts()),
+      lookupNames: this.#lookupNames,
+      reverseLookup,
       expectedHosts: getKnownHosts,
       revocation: revocationOptions,
     });
@@ -186,15 +200,12 @@ export class QuorumTls {
     if (!hostnameVerification) return;
     if (isValidForHost(certificate, host)) return;
     // A joining server is dialed back by IP address, not by name.
-    const getHostNames =
-      isIP(host) === 0
-        ? undefined
-        : (ip: string): Promise<string[]> => findHostsByAddress(ip, this.#getKnownHosts());
+    const getHostNames = isIP(host) === 0 ? undefined : this.#lookupNames;
     try {
       await verifyPeerHostName(
         certificate,
         address,
-        allowReverseDnsLookup ? reverseDnsLookup : undefined,
+        allowReverseDnsLookup ? reverseLookup : undefined,
         getHostNames,
       );
     } catch (error) {

@@ -1,17 +1,20 @@
 import { connect, createServer, type LookupFunction, type Socket } from "node:net";
-import { clearTimeout, setTimeout } from "../../node/realTime.ts";
+import { clearInterval, clearTimeout, setInterval, setTimeout } from "../../node/realTime.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { QuorumSaslConfig } from "../config/quorumSecurityConfig.ts";
 import type { EnsembleConfig } from "../config/serverConfig.ts";
 import type { DataDirConfig } from "../kerberos/krb5ConfAndReplayCache.ts";
-import { describeConnectError } from "../net/addresses.ts";
+import { describeConnectError, formatJavaAddress } from "../net/addresses.ts";
 import type { PortServer } from "../net/portListener.ts";
 import type { TlsLog } from "../tls/types.ts";
-import { AddressWatcher } from "./hostResolver.ts";
+import { AddressWatcher, prefetchAddresses } from "./hostResolver.ts";
 import type { PeerAuthenticator } from "./quorumDigestMd5.ts";
 import type { KnownHostsProvider, QuorumTls } from "./quorumTls.ts";
 import { destroySocket, type HandshakeListener } from "./unidentifiedConnections.ts";
+
+/** How often the members' names are resolved. DNS may learn a new address after the member has connected. */
+const prefetchIntervalMs = 30_000;
 
 export interface DialTarget {
   readonly host: string;
@@ -28,9 +31,20 @@ export class PeerTransport {
   readonly #keepAlive: boolean;
   /** The host name that each socket was dialed with. */
   readonly #dialedHosts = new WeakMap<Socket, string>();
+  /** The remote address of each open connection that has passed authentication. */
+  readonly #addressBySocket = new Map<Socket, string | null>();
+  readonly #getKnownHosts: KnownHostsProvider;
+  readonly #prefetchTimer: NodeJS.Timeout;
 
   /** @param keepAlive Whether to enable TCP keepalive (tcpKeepAlive). */
-  constructor(tls: QuorumTls | null, authenticator: PeerAuthenticator | null, keepAlive = false) {
+  constructor(
+    tls: QuorumTls | null,
+    authenticator: PeerAuthenticator | null,
+    keepAlive = false,
+    getKnownHosts: KnownHostsProvider = () => [],
+  ) {
+    this.#getKnownHosts = getKnownHosts;
+    this.#prefetchTimer = setInterval(() => prefetchAddresses(getKnownHosts()), prefetchIntervalMs).unref();
     this.#tls = tls;
     this.#authenticator = authenticator;
     this.#keepAlive = keepAlive;
@@ -88,10 +102,13 @@ export class PeerTransport {
       cancel = this.#tls.connect(socket, target.host, timeoutMs, listener);
     };
     const timer = setTimeout(() => fail("timeout"), timeoutMs);
-    const addressWatcher = new AddressWatcher(target.host, () => {
+    const restartAttempt = (): void => {
       destroySocket(socket.off("error", onError).off("connect", onConnect));
       startAttempt();
-    });
+    };
+    const addressWatcher = new AddressWatcher(target.host, restartAttempt, (address) =>
+      [...this.#addressBySocket.values()].includes(formatJavaAddress(address)),
+    );
     startAttempt();
     return () => cancel();
   }
@@ -128,32 +145,39 @@ export class PeerTransport {
    * Authenticates to the other server, if configured. Bytes received after authentication stay on the socket.
    */
   authenticate(socket: Socket, listener: HandshakeListener): void {
-    if (this.#authenticator === null) handOffSocket(socket, listener);
+    if (this.#authenticator === null) this.#handOff(socket, listener);
     else
       this.#authenticator.authenticate(
         socket,
-        { ...listener, onReady: () => handOffSocket(socket, listener) },
+        { ...listener, onReady: () => this.#handOff(socket, listener) },
         this.#dialedHosts.get(socket) ?? "localhost",
       );
   }
 
   /** Authenticates a server that has connected, if required. */
   verifyPeer(socket: Socket, listener: HandshakeListener): void {
-    if (this.#authenticator === null) handOffSocket(socket, listener);
+    if (this.#authenticator === null) this.#handOff(socket, listener);
     else
-      this.#authenticator.verifyPeer(socket, { ...listener, onReady: () => handOffSocket(socket, listener) });
+      this.#authenticator.verifyPeer(socket, { ...listener, onReady: () => this.#handOff(socket, listener) });
+  }
+
+  /** Passes the socket to the listener and resumes it. Read-ahead bytes have already been unshifted. */
+  #handOff(socket: Socket, listener: HandshakeListener): void {
+    if (!socket.destroyed) {
+      this.#addressBySocket.set(socket, formatJavaAddress(socket.remoteAddress));
+      socket.once("close", () => this.#addressBySocket.delete(socket));
+    }
+    // The member may be new or have a new address, and this server may not dial it until the leader fails.
+    prefetchAddresses(this.#getKnownHosts());
+    listener.onReady(socket);
+    socket.resume();
   }
 
   close(): void {
+    clearInterval(this.#prefetchTimer);
     this.#tls?.close();
     this.#authenticator?.close?.();
   }
-}
-
-/** Passes the socket to the listener and resumes it. Read-ahead bytes have already been unshifted. */
-function handOffSocket(socket: Socket, listener: HandshakeListener): void {
-  listener.onReady(socket);
-  socket.resume();
 }
 
 /**
@@ -168,10 +192,10 @@ export async function createTransport(
 ): Promise<PeerTransport> {
   const authenticator =
     sasl === null ? null : await createAuthenticator(sasl, dataDirs, handshakeTimeoutMs, log, knownHosts);
-  if (tls === null) return new PeerTransport(null, authenticator, tcpKeepAlive);
+  if (tls === null) return new PeerTransport(null, authenticator, tcpKeepAlive, knownHosts);
   const { QuorumTls } = await import("./quorumTls.ts");
   try {
-    return new PeerTransport(new QuorumTls(tls, log, knownHosts), authenticator, tcpKeepAlive);
+    return new PeerTransport(new QuorumTls(tls, log, knownHosts), authenticator, tcpKeepAlive, knownHosts);
   } catch (error) {
     authenticator?.close?.();
     throw error instanceof ZabraError ? error : new ZabraError(getErrorMessage(error), "", { cause: error });

@@ -44,8 +44,14 @@ export function createHandshakeError(
 /** Returns the forward-confirmed reverse DNS name of an address, or undefined if there is none. */
 export type ReverseLookup = (address: string) => Promise<string | undefined>;
 
-/** Returns host names known to resolve to an address, such as the names in server.N lines. */
-export type HostNamesLookup = (address: string) => Promise<readonly string[]>;
+/**
+ * Returns host names known to resolve to an address, such as the names in server.N lines. May stop at the
+ * first name that `isWanted` accepts.
+ */
+export type HostNamesLookup = (
+  address: string,
+  isWanted: (name: string) => boolean,
+) => Promise<readonly string[]>;
 
 /**
  * Whether a certificate is valid for an address or host name, following the rules of ZooKeeper's
@@ -80,7 +86,7 @@ export async function verifyPeerHostName(
 ): Promise<void> {
   const address = remoteAddress.replace(/^::ffff:(?=\d+\.)/, "");
   if (isValidForHost(certificate, address)) return;
-  const names = [...((await lookupNames?.(address)) ?? [])];
+  const names = [...((await lookupNames?.(address, (name) => isValidForHost(certificate, name))) ?? [])];
   if (names.some((name) => isValidForHost(certificate, name))) return;
   const host = await reverseLookup?.(address);
   if (host !== undefined && isValidForHost(certificate, host)) return;

@@ -13,7 +13,11 @@ describe("AddressWatcher", () => {
     };
     const dnsStub = stubDnsLookup(addresses);
     const events = new EventTarget();
-    const watcher = new AddressWatcher("moved.test", () => events.dispatchEvent(new Event("moved")));
+    const watcher = new AddressWatcher(
+      "moved.test",
+      () => events.dispatchEvent(new Event("moved")),
+      () => false,
+    );
     try {
       const movedPromise = once(events, "moved");
       watcher.lookup("moved.test", { all: true }, (_, resolvedAddresses) =>
