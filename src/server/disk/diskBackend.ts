@@ -5,7 +5,7 @@ import { buildStorageOptions } from "../config/storageConfig.ts";
 import { DirectoryLock } from "./directoryLock.ts";
 import { createTimedFileSystem, type OpenLogs } from "./fsyncTiming.ts";
 import { createGzipDeflater, createGzipInflater } from "./gzip.ts";
-import { createBlockingFileSystem, nodeFileSystem } from "./nodeFileSystem.ts";
+import { createFileSystem, nodeFileSystem } from "./nodeFileSystem.ts";
 import { createSlicePacer } from "./snapshotPacing.ts";
 
 /* Modules needed only by a server with data directories. `runServer` loads them on demand. */
@@ -34,7 +34,8 @@ export async function lockDataDirs(
  * Creates the storage for `dataDir` and `dataLogDir`, with the same layout as ZooKeeper. Does not read or
  * create any files yet.
  * @param onSync Called with the duration of each log sync.
- * @param canBlock Returns whether the main thread may block on a sync.
+ * @param canBlock Returns whether the main thread may block on a sync. An ensemble member never blocks,
+ * even on a write, because the other members would take it for unresponsive.
  * @param openLogs Tracks the open log files.
  * @param fileSystem The file system that contains the directories. Defaults to the real one.
  */
@@ -44,7 +45,9 @@ export function createStorage(
   onSync: (elapsedMs: number) => void,
   canBlock: () => boolean,
   openLogs?: OpenLogs,
-  fileSystem: FileSystem = createBlockingFileSystem(canBlock, (message) => listener.warn(message)),
+  fileSystem: FileSystem = createFileSystem(config.ensemble === null ? canBlock : null, (message) =>
+    listener.warn(message),
+  ),
 ): DiskStorage {
   return new DiskStorage(
     buildStorageOptions(config),

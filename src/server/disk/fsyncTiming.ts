@@ -61,6 +61,7 @@ class TimedLogFile implements FileHandle, OpenLog {
   readonly #openLogs: OpenLogs;
   readonly #delayEstimator: SchedulingDelayEstimator;
   #isClosed = false;
+  #writeCallback: (error: Error | null) => void = () => undefined;
   #syncCallback: (error: Error | null) => void = () => undefined;
 
   constructor(
@@ -91,8 +92,17 @@ class TimedLogFile implements FileHandle, OpenLog {
   }
 
   write(bytes: Uint8Array, position: number, callback: (error: Error | null) => void): void {
-    this.#file.write(bytes, position, callback);
+    // A stalled disk can hang the write that precedes the sync, which must count as a hung sync too.
+    this.syncStartedMs = monotonicMs();
+    this.isSyncing = true;
+    this.#writeCallback = callback;
+    this.#file.write(bytes, position, this.#onWritten);
   }
+
+  readonly #onWritten = (error: Error | null): void => {
+    this.isSyncing = false;
+    this.#writeCallback(error);
+  };
 
   datasync(callback: (error: Error | null) => void): void {
     this.syncStartedMs = monotonicMs();

@@ -100,17 +100,15 @@ const readFd = promisify(read);
 const { open, rename, unlink } = createFileOps();
 
 /** The `FileSystem` implementation backed by `node:fs`. */
-export const nodeFileSystem: FileSystem = createFileSystem(() => false);
+export const nodeFileSystem: FileSystem = createFileSystem(null);
 
 /**
- * Returns the real file system, configured to perform fast log syncs on the main thread whenever `canBlock`
- * returns true. Calls `warn` if a directory cannot be synced or an open has to be retried.
+ * Returns the real file system. Calls `warn` if a directory cannot be synced or an open has to be retried.
+ *
+ * @param canBlock Returns whether a fast log sync may run on the main thread. If null, writes do not run
+ * there either, so a stalled disk never blocks the event loop.
  */
-export function createBlockingFileSystem(canBlock: () => boolean, warn: WarningHandler): FileSystem {
-  return createFileSystem(canBlock, warn);
-}
-
-function createFileSystem(canBlock: () => boolean, warn?: WarningHandler): FileSystem {
+export function createFileSystem(canBlock: (() => boolean) | null, warn?: WarningHandler): FileSystem {
   return {
     open: async (path, mode) => {
       const isLog = parseLogName(basename(path)) !== null;
@@ -119,7 +117,7 @@ function createFileSystem(canBlock: () => boolean, warn?: WarningHandler): FileS
           `${getErrorMessage(error)}; retrying the disk operation for up to one minute. Raise the open ` +
             "file limit (ulimit -n)",
         );
-      return new NodeFileHandle(await open(path, mode, onRetry), isLog ? canBlock : neverBlock);
+      return new NodeFileHandle(await open(path, mode, onRetry), isLog ? canBlock : null);
     },
     list: (directory) => listDirectory(directory),
     makeDirectory: (directory) => ensureDirectory(resolve(directory), warn),
@@ -127,10 +125,6 @@ function createFileSystem(canBlock: () => boolean, warn?: WarningHandler): FileS
     remove: removeFile,
     syncDirectory: (directory) => fsyncDirectory(directory, warn),
   };
-}
-
-function neverBlock(): boolean {
-  return false;
 }
 
 /** Deletes a file. A missing file is not an error, because another process may have purged it. */
@@ -198,7 +192,7 @@ const maxBlockingSyncMs = 1;
 
 class NodeFileHandle implements FileHandle {
   #fd: number;
-  readonly #canBlock: () => boolean;
+  readonly #canBlock: (() => boolean) | null;
   #syncStartedMs = 0;
   /** Duration of the last sync. */
   #lastSyncMs = Infinity;
@@ -209,7 +203,7 @@ class NodeFileHandle implements FileHandle {
   #writePosition = 0;
   #writeCallback: (error: Error | null) => void = () => undefined;
 
-  constructor(fd: number, canBlock: () => boolean) {
+  constructor(fd: number, canBlock: (() => boolean) | null) {
     this.#fd = fd;
     this.#canBlock = canBlock;
   }
@@ -232,7 +226,11 @@ class NodeFileHandle implements FileHandle {
 
   /** Writes bytes; the previous write must be complete. `callback` may be called before this returns. */
   write(bytes: Uint8Array, position: number, callback: (error: Error | null) => void): void {
-    if (bytes.length <= maxBlockingWriteBytes && this.#lastSyncMs <= maxFastSyncMs) {
+    if (
+      this.#canBlock !== null &&
+      bytes.length <= maxBlockingWriteBytes &&
+      this.#lastSyncMs <= maxFastSyncMs
+    ) {
       return this.#writeBlocking(bytes, position, callback);
     }
     this.#writeBuffer = bytes;
@@ -274,7 +272,8 @@ class NodeFileHandle implements FileHandle {
   datasync(callback: (error: Error | null) => void): void {
     this.#syncCallback = callback;
     this.#syncStartedMs = monotonicMs();
-    const shouldBlock = this.#canBlock() && !this.#isInSyncCallback && this.#lastSyncMs <= maxBlockingSyncMs;
+    const shouldBlock =
+      this.#canBlock?.() === true && !this.#isInSyncCallback && this.#lastSyncMs <= maxBlockingSyncMs;
     if (shouldBlock) this.#onSynced(this.#syncBlocking());
     else fdatasync(this.#fd, this.#onSynced);
   }

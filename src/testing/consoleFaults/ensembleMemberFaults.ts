@@ -7,7 +7,7 @@ import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import { setTimeout } from "../../node/realTime.ts";
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import * as durable from "../../server/disk/diskBackend.ts";
-import { createBlockingFileSystem } from "../../server/disk/nodeFileSystem.ts";
+import { createFileSystem } from "../../server/disk/nodeFileSystem.ts";
 import { createTransport, type PeerTransport } from "../../server/peers/transport.ts";
 import { ServerClock } from "../../server/runtime/time/clock.ts";
 import { Server, type ServerDeps } from "../../server/server.ts";
@@ -47,7 +47,7 @@ export async function runServer(config: ServerConfig, deps: ServerDeps): Promise
   const disk: typeof durable = {
     ...durable,
     createStorage(diskConfig, events, onSync, canBlock, logs) {
-      const fileSystem = createBlockingFileSystem(canBlock, (message) => events.warn(message));
+      const fileSystem = createFileSystem(null, (message) => events.warn(message));
       return durable.createStorage(
         diskConfig,
         events,

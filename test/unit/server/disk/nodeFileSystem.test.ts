@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { datasync, type FileHandle } from "../../../../src/core/storage/fileSystem.ts";
-import { createBlockingFileSystem, nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
+import { createFileSystem, nodeFileSystem } from "../../../../src/server/disk/nodeFileSystem.ts";
 import { skipUnless } from "../../../harness/platform.ts";
 
 function write(file: FileHandle, text: string, position: number): Promise<void> {
@@ -47,8 +47,8 @@ describe("nodeFileSystem", () => {
   });
 
   it("writes small buffers synchronously after a fast fsync", async () => {
-    const path = join(dir, "a");
-    const file = await nodeFileSystem.open(path, "w");
+    const path = join(dir, "log.1");
+    const file = await createFileSystem(() => false).open(path, "w");
     const text = "x".repeat(100);
     await write(file, text, 0);
     let wasSynchronous = false;
@@ -87,7 +87,7 @@ describe("nodeFileSystem", () => {
 
   it("fsyncs a transaction log synchronously if blocking is allowed and the disk is fast", async () => {
     let canBlock = true;
-    const fileSystem = createBlockingFileSystem(
+    const fileSystem = createFileSystem(
       () => canBlock,
       () => undefined,
     );
