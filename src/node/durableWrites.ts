@@ -4,8 +4,6 @@ import { getErrorCode } from "../util/errorInspection.ts";
 
 const openFd = promisify(open);
 const closeFd = promisify(close);
-// Use the callback API, because a patched `fs` module, such as Yarn's, may not implement `FileHandle.sync()`.
-const syncFd = promisify(fsync);
 
 /**
  * Error codes that fsync returns on file systems that cannot sync directories. fsync(2) documents EINVAL;
@@ -35,7 +33,8 @@ export type WarningHandler = (message: string) => void;
 export async function fsyncDirectory(directory: string, warn?: WarningHandler): Promise<void> {
   const fd = await openFd(directory, "r");
   try {
-    await syncFd(fd).catch((error: unknown) => handleDirectorySyncError(directory, error, warn));
+    // Use the callback API, because a patched `fs` module, such as Yarn's, may lack `FileHandle.sync()`.
+    await promisify(fsync)(fd).catch((error: unknown) => handleDirectorySyncError(directory, error, warn));
   } finally {
     await closeFd(fd);
   }

@@ -1,7 +1,7 @@
 import { closeSync, constants, createReadStream, createWriteStream, existsSync, openSync } from "node:fs";
 import { chmod, copyFile, mkdir, mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
@@ -158,7 +158,10 @@ async function writeBackup(
  * when the parent directory is world-accessible (such as mode 755).
  */
 async function prepareBackupsDir(backupsDir: string, isPrivate: boolean): Promise<void> {
+  const newDirs: string[] = [];
+  for (let dir = backupsDir; !existsSync(dir) && dirname(dir) !== dir; dir = dirname(dir)) newDirs.push(dir);
   await mkdir(backupsDir, { recursive: true, mode: 0o700 });
+  for (const dir of newDirs) await fsyncDirectory(dirname(dir));
   const { mode } = await stat(backupsDir);
   const groupMask = isPrivate && (mode & 0o007) !== 0 ? 0o070 : ~mode & 0o070;
   process.umask(process.umask() | groupMask | 0o007);

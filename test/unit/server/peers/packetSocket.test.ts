@@ -1,10 +1,14 @@
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { buffer } from "node:stream/consumers";
+import { setImmediate as nextIteration } from "node:timers/promises";
+import { connect as connectTls, TLSSocket } from "node:tls";
 import { expect } from "chai";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { PacketType, QuorumPacket } from "../../../../protocol/records/quorum.ts";
 import { writePacket } from "../../../../src/core/zab/packetCodec.ts";
 import { PacketSocket } from "../../../../src/server/peers/packetSocket.ts";
+import { createCertificate } from "../../../harness/certificates.ts";
 
 describe("PacketSocket", () => {
   let server: Server;
@@ -27,6 +31,37 @@ describe("PacketSocket", () => {
     localSocket.destroy();
     server.close();
   });
+
+  for (const transport of ["TCP", "TLS"])
+    it(`does not overwrite output that a ${transport} socket has not sent yet`, async () => {
+      if (transport === "TLS") {
+        const { pem } = createCertificate({ name: "server" });
+        localSocket = new TLSSocket(localSocket, { isServer: true, key: pem, cert: pem });
+        remoteSocket = connectTls({ socket: remoteSocket, rejectUnauthorized: false });
+        await once(remoteSocket, "secureConnect");
+      }
+      const socket = new PacketSocket(localSocket, 1000, {
+        updateClock: () => undefined,
+        dispatch: (callback) => callback(),
+        onData: () => undefined,
+        isFull: () => false,
+        onPauseChange: () => undefined,
+        onPacket: () => undefined,
+        onDrain: () => undefined,
+        onConnectionLost: () => undefined,
+      });
+      const out = new JuteWriter();
+      const chunks: Buffer[] = [];
+      while (!socket.isBackedUp) {
+        const chunk = Buffer.alloc(3000, chunks.length);
+        chunks.push(chunk);
+        out.writeBytes(chunk);
+        socket.flush(out);
+        if (chunks.length % 3 === 0) await nextIteration();
+      }
+      localSocket.end();
+      expect((await buffer(remoteSocket)).equals(Buffer.concat(chunks))).to.equal(true);
+    });
 
   it("pauses reading while isFull() returns true", async () => {
     const events: string[] = [];
