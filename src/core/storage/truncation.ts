@@ -25,12 +25,12 @@ export async function truncateAfter(
   const snapshots: DataFileEntry[] = [];
   for (const { name } of await listExistingDir(fileSystem, dirs.snapshots)) {
     const parsedName = parseSnapshotName(name);
-    if (parsedName !== null) snapshots.push({ name, zxid: parsedName.zxid });
+    if (parsedName !== null) snapshots.push({ dir: dirs.snapshots, name, zxid: parsedName.zxid });
   }
   const logs: DataFileEntry[] = [];
   for (const { name } of await listExistingDir(fileSystem, dirs.logs)) {
     const firstZxid = parseLogName(name);
-    if (firstZxid !== null) logs.push({ name, zxid: firstZxid });
+    if (firstZxid !== null) logs.push({ dir: dirs.logs, name, zxid: firstZxid });
   }
   logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1));
   const retainedPaths = logs.filter((log) => log.zxid <= zxid).map(({ name }) => `${dirs.logs}/${name}`);
@@ -41,10 +41,12 @@ export async function truncateAfter(
       : await locateTxn(fileSystem, boundaryPath, maxJuteLength, zxid);
   const isRecoverable = location.isFound && snapshots.some((snapshot) => snapshot.zxid < zxid);
   if (!isRecoverable && !snapshots.some((snapshot) => snapshot.zxid === zxid)) return false;
-  for (const { name, zxid: fileZxid } of snapshots)
-    if (fileZxid > zxid) await fileSystem.remove(`${dirs.snapshots}/${name}`);
-  for (const { name, zxid: firstZxid } of logs.toReversed())
-    if (firstZxid > zxid) await fileSystem.remove(`${dirs.logs}/${name}`);
+  // Delete the newest file first and sync each deletion, so that a power failure leaves no gap in the logs.
+  const laterFiles = [...snapshots, ...logs].filter((file) => file.zxid > zxid);
+  for (const { dir, name } of laterFiles.sort((a, b) => Number(b.zxid - a.zxid))) {
+    await fileSystem.remove(`${dir}/${name}`);
+    await fileSystem.syncDirectory(dir);
+  }
   if (location.truncateOffset !== null)
     await truncateLogFile(fileSystem, boundaryPath, location.truncateOffset);
   await fileSystem.syncDirectory(dirs.snapshots);
@@ -53,6 +55,7 @@ export async function truncateAfter(
 }
 
 interface DataFileEntry {
+  readonly dir: string;
   readonly name: string;
   readonly zxid: bigint;
 }

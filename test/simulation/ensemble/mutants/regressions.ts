@@ -116,8 +116,13 @@ export const regressionMutants: Mutants = {
       },
     ],
   },
+  "general: an election ignores the member lists of the other voters": {
+    patches: [
+      { file: "zab/election/memberListGuard.ts", before: "if (config === null ||", after: "if (true ||" },
+    ],
+  },
   "general: a truncation keeps the later logs": {
-    patches: [{ file: "storage/truncation.ts", before: "if (firstZxid > zxid)", after: "if (false)" }],
+    patches: [{ file: "storage/truncation.ts", before: "[...snapshots, ...logs]", after: "snapshots" }],
   },
   "general: a setACL leaks into a snapshot in progress": {
     patches: [

@@ -83,6 +83,25 @@ const listFileNames = async (disk: SimulatedDisk): Promise<string[]> =>
   ((await disk.list(dataDir)) ?? []).map(({ name }) => name).sort();
 
 describe("DiskStorage", () => {
+  it("recovers after a power failure at any point of a truncation", async () => {
+    const { storage, append, model, disk } = await createFixture();
+    await storage.takeSnapshot(new ModelSnapshotSource(model));
+    for (let zxid = 1n; zxid <= 9n; zxid++) {
+      append(zxid);
+      if (zxid % 3n === 0n) await storage.drain();
+      if (zxid === 5n) await storage.takeSnapshot(new ModelSnapshotSource(model));
+    }
+    const random = new SeededRandom(1);
+    const images: SimulatedDisk[] = [];
+    disk.onOperation = ({ name }) => {
+      if (name !== "read") for (let i = 0; i < 8; i++) images.push(disk.crash(random));
+    };
+    expect(await storage.truncateAfter(2n)).to.equal(true);
+    expect(images).to.have.length.above(0);
+    for (const image of images)
+      expect(Number((await createFixture(image)).model.lastZxid)).to.be.within(2, 9);
+  });
+
   it("durably truncates transactions after a zxid, even if a snapshot contains them", async () => {
     for (let seed = 1; seed <= 30; seed++) {
       const { storage, append, model, disk } = await createFixture();
