@@ -55,6 +55,8 @@ export interface Settings {
   readonly snapshotPauseMs: number;
   /** Whether faults may destroy the data of so many servers that no intact quorum remains. */
   readonly canExceedFaultModel: boolean;
+  /** Whether the ensemble starts with three of its five servers, and grows by a rolling restart. */
+  readonly hasStaticGrowth: boolean;
   /** autopurge.snapRetainCount; 0 turns purging off. */
   readonly snapRetainCount: number;
   /**
@@ -70,7 +72,8 @@ export function sampleSettings(sampler: SettingSampler, serverCount: number): Se
   const bounds = sampleBounds(sampler, serverCount);
   const tickTimeMs = sampler.pick("tickTime", 500, 200, 1000);
   const oracleSid = serverCount === 2 ? sampler.pick<bigint | null>("oracle", 1n, 2n, null) : null;
-  const reconfigEnabled = sampler.pickFlag("reconfigEnabled", true) && oracleSid === null;
+  const hasStaticGrowth = serverCount === 5 && sampler.pickFlag("staticGrowth", false);
+  const reconfigEnabled = sampler.pickFlag("reconfigEnabled", true) && oracleSid === null && !hasStaticGrowth;
   const prep = samplePrepOptions(sampler, reconfigEnabled);
   return {
     server: { ...sampleServerOptions(sampler, tickTimeMs, bounds, prep.skipAcl), prep },
@@ -81,6 +84,7 @@ export function sampleSettings(sampler: SettingSampler, serverCount: number): Se
     snapshotPauseMs: sampler.pickMode("throttledSnapshots") ? 50 : 1,
     canExceedFaultModel: sampler.pick("canExceedFaultModel", false, false, true),
     snapRetainCount: sampler.pick("autopurge.snapRetainCount", 0, 3),
+    hasStaticGrowth,
     oracleSid,
     bounds,
     constants: sampleConstants(sampler),

@@ -296,8 +296,9 @@ export class SimulatedProcess
     this.handleInput(() => this.core?.stop());
     await this.#time.sleep(20);
     this.handleInput(() => this.peer?.stop());
-    if (this.isAlive && this.peer !== null)
-      await this.#storage?.close().catch((error: unknown) => this.#onFatalError(error));
+    if (!this.isAlive || this.peer === null) return;
+    await this.#storage?.close().catch((error: unknown) => this.#onFatalError(error));
+    await this.#storage?.saveLogs();
   }
 
   /** Sets the server's memory pressure state, which persists across role changes. */

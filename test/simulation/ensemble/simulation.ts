@@ -10,6 +10,7 @@ import { applyConstants, maxZxidCounterKey } from "./constants.ts";
 import { DataFaultInjector } from "./faults/dataFaults.ts";
 import { FaultInjector } from "./faults/faultInjector.ts";
 import { ReconfigInjector } from "./faults/membershipChanges.ts";
+import { growByRollingRestart } from "./faults/staticGrowth.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import { BoundsChecker } from "./oracles/bounds.ts";
 import { FaultModel } from "./oracles/faultModel.ts";
@@ -131,7 +132,10 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   constructor(options: SimulationOptions) {
     const { seed, mutant = null, lastRelease = null, hasLyingDisks = false } = options;
     const swarm = (this.#swarm = new Swarm(seed));
-    const sampler = (this.#sampler = new SettingSampler(seed, { ...mutant?.settings, ...options.settings }));
+    // The previous release can elect two leaders while its member lists differ.
+    const releaseSettings = lastRelease === null ? {} : { staticGrowth: false };
+    const overrides = { ...releaseSettings, ...mutant?.settings, ...options.settings };
+    const sampler = (this.#sampler = new SettingSampler(seed, overrides));
     const serverCount = options.servers ?? swarm.serverCount;
     const settings = (this.settings = sampleSettings(sampler, serverCount));
     this.#options = options;
@@ -149,9 +153,11 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     this.replyOracle = new ReplyOracle(this.history);
 
     const { sids } = this;
-    const hasGroups = serverCount === 5 && sampler.pickFlag("groups", false);
+    const hasGroups = serverCount === 5 && !settings.hasStaticGrowth && sampler.pickFlag("groups", false);
     const observerCount =
-      serverCount < 3 || hasGroups ? 0 : sampler.pick("observers", 0, 1, (serverCount - 1) >> 1);
+      serverCount < 3 || hasGroups || settings.hasStaticGrowth
+        ? 0
+        : sampler.pick("observers", 0, 1, (serverCount - 1) >> 1);
     const config = createInitialConfig(sids, observerCount, hasGroups);
     const hasSlowDisks = sampler.pickFlag("slowDisks", false);
     const hasSeparateVolumes = sampler.pickFlag("ownVolumes", false);
@@ -212,9 +218,12 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
   async run(): Promise<SimulationResult> {
     const startMs = this.time.nowMs;
     applyConstants(this.settings.constants);
-    for (const sid of this.sids)
-      this.#cluster.schedule(this.#random.nextInt(300), () => this.#cluster.restart(sid));
+    if (!this.settings.hasStaticGrowth)
+      for (const sid of this.sids)
+        this.#cluster.schedule(this.#random.nextInt(300), () => this.#cluster.restart(sid));
     for (const session of this.#sessions) session.connect(this.#random.nextInt(100));
+    if (this.settings.hasStaticGrowth)
+      await growByRollingRestart(this.#cluster, (...args) => this.#runUntil(...args));
     await this.#injectFaults();
     await this.#checkLiveness();
     await this.#recover();

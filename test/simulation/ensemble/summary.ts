@@ -15,6 +15,7 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "sessions closed with ephemeral znodes": 0.5,
   "requests to a deposed leader": 0.02,
   "reconfigurations acknowledged": 0.04,
+  "ensembles grown by a rolling restart": 0.03,
   repairs: 0.06,
 };
 

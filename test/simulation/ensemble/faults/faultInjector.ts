@@ -199,12 +199,16 @@ export class FaultInjector {
     };
   }
 
-  #stopGracefully(sid: bigint): void {
+  #stopGracefully(sid: bigint, onStopped?: () => void): void {
     const cluster = this.#cluster;
     const process = cluster.getProcess(sid);
     if (process === null) return;
     void process.stop();
-    cluster.schedule(100, () => cluster.getProcess(sid) === process && cluster.killAndRestart(sid, 300));
+    cluster.schedule(100, () => {
+      if (cluster.getProcess(sid) !== process) return;
+      cluster.killAndRestart(sid, 300);
+      onStopped?.();
+    });
   }
 
   #injectMemoryPressure(sid: bigint): void {
@@ -340,6 +344,10 @@ export class FaultInjector {
     return {
       wipe: () => dataFaults.wipe(cluster.pickRandomSid()),
       loseLogVolume: () => dataFaults.loseLogVolume(cluster.pickRandomSid()),
+      loseLogsAfterStop: () => {
+        const sid = cluster.pickRandomSid();
+        this.#stopGracefully(sid, () => dataFaults.loseLogVolume(sid));
+      },
       corruptOne: () => dataFaults.corrupt([cluster.pickRandomSid()]),
       corruptSeveral: () => dataFaults.corrupt(cluster.sids.filter(() => cluster.random.chance(0.7))),
       diverge: () => dataFaults.injectDivergence(cluster.pickRandomSid()),
