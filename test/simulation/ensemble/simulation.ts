@@ -330,7 +330,11 @@ export class EnsembleSimulation implements ProcessDeps, ClientDeps, WorkloadDeps
     let convergedSinceMs = Infinity;
     const isStable = (): boolean => {
       convergedSinceMs = this.#hasConverged() ? Math.min(convergedSinceMs, this.time.nowMs) : Infinity;
-      return this.time.nowMs >= convergedSinceMs + stabilityWindowMs;
+      const hasWindowEnded = this.time.nowMs >= convergedSinceMs + stabilityWindowMs;
+      // A light load is enough during the window, and saves CPU time.
+      for (const client of this.#clients)
+        client.isThrottled = convergedSinceMs !== Infinity && !hasWindowEnded;
+      return hasWindowEnded;
     };
     const timeoutMs = this.#recoveryTimeoutMs + stabilityWindowMs;
     await this.#runUntil(isStable, timeoutMs);

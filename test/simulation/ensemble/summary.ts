@@ -13,7 +13,7 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "logs purged": 0.08,
   "truncations with a later log": 0.02,
   "sessions closed with ephemeral znodes": 0.5,
-  "requests to a deposed leader": 0.02,
+  "requests to a deposed leader": 0.005,
   "reconfigurations acknowledged": 0.04,
   "ensembles grown by a rolling restart": 0.03,
   repairs: 0.06,

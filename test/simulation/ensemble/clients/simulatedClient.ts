@@ -19,6 +19,7 @@ import { libraryProfiles } from "./libraries.ts";
 const sharedPath = "/shared";
 /** Maximum number of requests that a client pipelines outside of a burst. */
 const maxPipelinedRequests = 4;
+const throttledThinkMs = 250;
 /** Fraction of requests that come from workloads. */
 const workloadFraction = 0.5;
 /**
@@ -49,6 +50,8 @@ export class SimulatedClient implements RequestSender, SessionListener {
   readonly name: string;
   readonly random: SeededRandom;
   readonly session: ClientSession;
+  /** Whether the client sends only a few requests per second. */
+  isThrottled = false;
   readonly #deps: ClientDeps;
   readonly #options: SimulatedClientOptions;
   readonly #workloadRunner: WorkloadRunner;
@@ -141,7 +144,8 @@ export class SimulatedClient implements RequestSender, SessionListener {
     if (this.#isActionScheduled || this.#phase === "finished") return;
     const generation = this.#generation;
     this.#isActionScheduled = true;
-    this.#deps.time.scheduleSync(delayMs ?? this.random.nextInt(this.#options.maxThinkMs), () => {
+    const maxThinkMs = Math.max(this.#options.maxThinkMs, this.isThrottled ? throttledThinkMs : 0);
+    this.#deps.time.scheduleSync(delayMs ?? this.random.nextInt(maxThinkMs), () => {
       if (generation !== this.#generation || this.session.state !== "connected") return;
       this.#isActionScheduled = false;
       this.#runNextAction();

@@ -5,15 +5,12 @@ import type { Cluster } from "../cluster.ts";
  * server bug or the result of more faults than the ensemble can tolerate.
  */
 export class FaultModel {
-  /**
-   * Servers with detectable data loss: their disk is empty or corrupt, or their tree has a digest mismatch.
-   */
-  readonly #sidsWithoutData = new Set<bigint>();
+  /** Servers that have synchronized with a leader, and have not lost data to a fault since. */
+  readonly #sidsWithData = new Set<bigint>();
   /** Servers whose newest log has corruption that is indistinguishable from a torn write. */
   readonly #silentlyTruncatedSids = new Set<bigint>();
   /** Servers whose current disk has had files corrupted or removed. The damage can outlast a synchronization. */
   readonly #sidsWithAlteredFiles = new Set<bigint>();
-  readonly #synchronizedSids = new Set<bigint>();
   readonly #cluster: Cluster;
   #hasLostData = false;
 
@@ -23,7 +20,7 @@ export class FaultModel {
 
   onDataLost(sid: bigint): void {
     this.#hasLostData = true;
-    this.#sidsWithoutData.add(sid);
+    this.#sidsWithData.delete(sid);
   }
 
   onFilesAltered(sid: bigint): void {
@@ -40,18 +37,13 @@ export class FaultModel {
     return this.#sidsWithAlteredFiles.has(sid);
   }
 
-  hasSynchronized(sid: bigint): boolean {
-    return this.#synchronizedSids.has(sid);
-  }
-
   onSilentTruncation(sid: bigint): void {
     this.#silentlyTruncatedSids.add(sid);
   }
 
   /** Called when the server has synchronized with an established leader. */
   onSynchronized(sid: bigint): void {
-    this.#synchronizedSids.add(sid);
-    this.#sidsWithoutData.delete(sid);
+    this.#sidsWithData.add(sid);
     this.#silentlyTruncatedSids.delete(sid);
   }
 
@@ -61,7 +53,7 @@ export class FaultModel {
    */
   getExemption(): string | null {
     if (this.#silentlyTruncatedSids.size > 0) return "corruption indistinguishable from a torn write";
-    return this.canTolerateLoss([]) ? null : "no quorum has intact data";
+    return !this.#hasLostData || this.canTolerateLoss([]) ? null : "no quorum has intact data";
   }
 
   /** Returns whether a quorum would still have intact data if these servers lost theirs. */
@@ -71,12 +63,13 @@ export class FaultModel {
     return this.#cluster.isQuorum(intactSids);
   }
 
+  /** Returns the servers with intact data. A server that has never synchronized has no data. */
   getIntactSids(): Set<bigint> {
     const cluster = this.#cluster;
     // Do not count a server with a digest mismatch as intact. Before detecting the mismatch, it may have
     // become leader and replicated its diverged tree.
     const isSuspect = (sid: bigint): boolean =>
       this.#hasLostData && cluster.getProcess(sid)?.data?.isSuspect === true;
-    return new Set(cluster.getSidsExcept(...this.#sidsWithoutData).filter((sid) => !isSuspect(sid)));
+    return new Set([...this.#sidsWithData].filter((sid) => !isSuspect(sid)));
   }
 }

@@ -34,7 +34,6 @@ export class LivenessCheck {
     const intactSids = this.#faultModel.getIntactSids();
     const isHealthy = (sid: bigint): boolean =>
       intactSids.has(sid) &&
-      this.#faultModel.hasSynchronized(sid) &&
       cluster
         .getLiveConfigs()
         .every(({ version }) => version === cluster.storedConfigs.get(sid)?.committed.version);
