@@ -20,6 +20,8 @@ export class LeaseGranter {
   readonly #learners: LearnerConnections;
   readonly #readBarrier: ReadBarrier;
   readonly #tickTimeMs: number;
+  /** Returns whether the learner and this server are a quorum. */
+  readonly #formsQuorum: (learner: LearnerHandler) => boolean;
   /** Renewals waiting for leadership confirmation, oldest first. */
   readonly #pendingGrants = new Fifo<{ readonly ticket: number; readonly grant: () => void }>();
   /** When the round of PINGs was sent that learners must answer within half a tick. */
@@ -30,7 +32,9 @@ export class LeaseGranter {
     learners: LearnerConnections,
     readBarrier: ReadBarrier,
     tickTimeMs: number,
+    formsQuorum: (learner: LearnerHandler) => boolean,
   ) {
+    this.#formsQuorum = formsQuorum;
     this.#server = server;
     this.#learners = learners;
     this.#readBarrier = readBarrier;
@@ -59,9 +63,14 @@ export class LeaseGranter {
       const session = sessions.get(sessionId);
       return session === undefined || !sessions.extend(session, timeout, clock.monotonicMs);
     });
-    this.#grantWhenConfirmed(() =>
-      this.#learners.send(learner, PacketType.LEASE, -1n, TouchTable.encode(rejectedSessions)),
-    );
+    const grant = (): void => {
+      learner.pendingLeaseCount--;
+      this.#learners.send(learner, PacketType.LEASE, -1n, TouchTable.encode(rejectedSessions));
+    };
+    // The request itself shows that its sender followed this leader when the lease began. Responses must keep
+    // the order of the requests.
+    if (learner.pendingLeaseCount++ === 0 && this.#formsQuorum(learner)) grant();
+    else this.#grantWhenConfirmed(grant);
   }
 
   /** Called when `ReadBarrier.completedTicket` advances. */

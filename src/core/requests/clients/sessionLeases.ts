@@ -21,6 +21,8 @@ export const leaseExtensionRatio = 0.05;
 
 /** Minimum time between renewals, so that each renewal covers many sessions. */
 const minRenewalIntervalMs = 5;
+/** Renewals overlap on a slow link. With more in flight, the oldest would be too old to release output. */
+const maxRenewalsInFlight = 3;
 /** Maximum held output per connection. Beyond this, reading is paused until the output is released. */
 const maxHeldBytes = 64 * 1024;
 
@@ -66,7 +68,7 @@ export class SessionLeases {
   #isEnabled = false;
   /** The most recent time at which the current leader is known not to have been replaced. */
   #leaderConfirmedMs: number;
-  #isRenewing = false;
+  #renewalsInFlight = 0;
   #lastRenewalMs = 0;
   /** Renewals repeat at this interval until one starts after `#renewUntilMs`. Infinity if none is needed. */
   #renewalIntervalMs = Infinity;
@@ -95,14 +97,12 @@ export class SessionLeases {
   }
 
   /**
-   * Time at which `beginRenewal` must be called, or Infinity if no renewal is needed or one is in progress.
+   * Time at which `beginRenewal` must be called, or Infinity if no renewal is needed or can start.
    */
   get renewalDueMs(): number {
-    if (this.#isRenewing) return Infinity;
-    return (
-      this.#lastRenewalMs +
-      Math.max(minRenewalIntervalMs, this.#isRenewalUrgent ? 0 : this.#renewalIntervalMs)
-    );
+    if (this.#renewalsInFlight >= maxRenewalsInFlight) return Infinity;
+    const intervalMs = this.#isRenewalUrgent && this.#renewalsInFlight === 0 ? 0 : this.#renewalIntervalMs;
+    return this.#lastRenewalMs + Math.max(minRenewalIntervalMs, intervalMs);
   }
 
   /**
@@ -147,7 +147,7 @@ export class SessionLeases {
   beginRenewal(): readonly Session[] {
     const sessions = [...this.#sessionsToRenew];
     this.#sessionsToRenew.clear();
-    this.#isRenewing = true;
+    this.#renewalsInFlight++;
     this.#lastRenewalMs = this.#state.clock.monotonicMs;
     if (this.#lastRenewalMs >= this.#renewUntilMs) this.#renewalIntervalMs = Infinity;
     return sessions;
@@ -158,7 +158,7 @@ export class SessionLeases {
    * date.
    */
   endRenewal(startMs: number): void {
-    this.#isRenewing = false;
+    this.#renewalsInFlight--;
     this.#isRenewalUrgent = false;
     this.onLeaderConfirmed(startMs);
   }

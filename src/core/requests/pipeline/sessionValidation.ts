@@ -108,7 +108,7 @@ export class SessionValidator {
     this.#movedSessionsByOwner.set(previousOwner, movedSessionIds.add(id));
   }
 
-  /** Returns the moved sessions that a learner must disconnect, or null if none has moved since the last call. */
+  /** Returns the moved sessions that a learner must disconnect, or null if there are none. */
   takeMovedSessions(learner: object): bigint[] | null {
     const sessionIds = this.#movedSessionsByOwner.get(learner);
     if (sessionIds === undefined) return null;

@@ -50,7 +50,7 @@ export class LearnerRequestHandler {
   /** Pending sync requests, ordered by zxid and ticket. */
   #pendingSyncs: PendingSync[] = [];
   /**
-   * Pending revalidations per learner. Unless the learner is known to run Zabra, responses are sent in request
+   * Pending revalidations per learner. Unless the learner supports leases, responses are sent in request
    * order, because ZooKeeper observer masters rely on that order.
    */
   readonly #revalidationsByLearner = new Map<LearnerHandler, Fifo<PendingRevalidation>>();

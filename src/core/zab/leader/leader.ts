@@ -408,7 +408,13 @@ export class Leader {
     } as const;
     const server = this.#listener.onEstablished(role, epoch);
     this.#server = server;
-    this.#leases = new LeaseGranter(server, this.learners, this.#quorumPings, this.#options.tickTimeMs);
+    this.#leases = new LeaseGranter(
+      server,
+      this.learners,
+      this.#quorumPings,
+      this.#options.tickTimeMs,
+      (learner) => learner.isParticipant && this.#canConfirmLeadership(new Set([sid, learner.sid])),
+    );
     if (designatedLeader !== sid) server.writePath.stopCommitting();
     for (const learner of this.learners) if (learner.phase === "synced") this.#syncer.sendUpToDate(learner);
   }
@@ -446,13 +452,17 @@ export class Leader {
         return movedSessionIds === null ? usualData : encodePingData({ leaderTimeoutMs, movedSessionIds });
       },
       getLastProposedZxid: () => this.#broadcast.lastProposedZxid,
-      isQuorum: (sids) => this.#server?.isSuperseded === false && this.#reconfig.isQuorum(sids),
+      isQuorum: (sids) => this.#canConfirmLeadership(sids),
       onConfirmed: () => {
         this.#requests.completeSyncs();
         this.#server?.linearizableReads?.onBarrierComplete();
         this.#leases?.onLeadershipConfirmed();
       },
     };
+  }
+
+  #canConfirmLeadership(sids: ReadonlySet<bigint>): boolean {
+    return this.#server?.isSuperseded === false && this.#reconfig.isQuorum(sids);
   }
 
   /** Returns the IDs of this server and of the participants that satisfy `predicate`. */

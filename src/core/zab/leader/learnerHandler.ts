@@ -167,6 +167,8 @@ export class LearnerHandler {
    * sessions can expire.
    */
   supportsLeases = false;
+  /** Number of LEASE requests that await a response. */
+  pendingLeaseCount = 0;
   /** The sync method in use, or null if no sync is in progress. */
   syncKind: SyncKind | null = null;
   /** The last zxid in the learner's log, from ACKEPOCH. */

@@ -146,8 +146,8 @@ export const regressionMutants: Mutants = {
     patches: [
       {
         file: "zab/leaseGrantAndRenewal.ts",
-        before: "this.#grantWhenConfirmed(() =>\n",
-        after: "((grant) => grant())(() =>\n",
+        before: "else this.#grantWhenConfirmed(grant);",
+        after: "else grant();",
       },
     ],
   },

@@ -74,7 +74,13 @@ function setUpLeader() {
   );
   const client = harness.createSession({ timeOut: timeoutMs });
   client.create("/lock", emptyData, CreateMode.EPHEMERAL);
-  const granter = new LeaseGranter(server, learners, readBarrier, limits.tickTimeMs);
+  const granter = new LeaseGranter(
+    server,
+    learners,
+    readBarrier,
+    limits.tickTimeMs,
+    (learner) => learner.isParticipant,
+  );
   const confirmQuorum = (): void => {
     granter.tick();
     readBarrier.completedTicket = barrierCount;
@@ -173,6 +179,17 @@ describe("session lease handling on a learner", () => {
       harness.advance(200);
       respondToRenewal();
     }
+  });
+
+  it("overlaps renewals if each takes a fifth of the timeout", () => {
+    const { harness, renewer, client, respond: respondToRenewal } = setUpLearner();
+    for (let i = 0; i < 20; i++) {
+      if (i >= 2) respondToRenewal();
+      expect(tryRead(client)).to.equal(true);
+      renewer.tick();
+      harness.advance(1000);
+    }
+    expect(renewer.nextDueMs).to.equal(harness.clock.monotonicMs);
   });
 
   it("stops renewing when its lock holders are idle", () => {
@@ -310,6 +327,18 @@ describe("session lease handling on a leader", () => {
     confirmQuorum();
     expect(learner.out.length).to.be.above(0);
     expect(harness.server.sessions.get(client.sessionId)?.expiryMs).to.equal(expiryMs);
+  });
+
+  it("responds to LEASE at once, but in order, if the sender completes a quorum", () => {
+    const { granter, confirmQuorum } = setUpLeader();
+    const learner = new LearnerHandler("learner", Infinity);
+    granter.handleRequest(learner, emptyData);
+    learner.isParticipant = true;
+    granter.handleRequest(learner, emptyData);
+    expect(learner.stats.packetsSent).to.equal(0);
+    confirmQuorum();
+    granter.handleRequest(learner, emptyData);
+    expect(learner.stats.packetsSent).to.equal(3);
   });
 
   for (const hasLeases of [false, true])
