@@ -2,13 +2,31 @@ import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
-/** Whether some certificates have issued each other, as the cross-certificates of two CAs do. */
+/**
+ * Whether Node's issuer lookup could loop among these certificates, as with the cross-certificates of two
+ * CAs. The lookup ends at a certificate that passes `checkIssued` for itself, or that is found as its own
+ * issuer. Any other matching name counts as a link, whatever else OpenSSL requires of an issuer.
+ */
 export function hasIssuerCycle(certificates: readonly X509Certificate[]): boolean {
-  const issuedCertificates = certificates.filter(
-    (current) => !current.checkIssued(current) && certificates.some((issuer) => current.checkIssued(issuer)),
-  );
-  if (issuedCertificates.length === 0) return false;
-  return issuedCertificates.length === certificates.length || hasIssuerCycle(issuedCertificates);
+  let links = certificates
+    .filter((current) => !current.checkIssued(current))
+    .map(({ raw, subject, issuer }) => ({ raw, subject: foldName(subject), issuer: foldName(issuer) }));
+  for (let previousCount = Infinity; links.length < previousCount;) {
+    previousCount = links.length;
+    links = links.filter(({ raw, issuer }, _index, others) =>
+      others.some((other) => other.subject === issuer && !other.raw.equals(raw)),
+    );
+  }
+  return links.length > 0;
+}
+
+/** Ignores case, whitespace and attribute order, so names that are equal for OpenSSL are also equal here. */
+function foldName(name = ""): string {
+  const attributes = name.toLowerCase().split(/\n| \+ /);
+  return attributes
+    .map((text) => text.replace(/\\0[9a-d]|[\s\\]/g, ""))
+    .sort()
+    .join();
 }
 
 /**
@@ -31,15 +49,21 @@ type Pem = string | Uint8Array;
 export function preferRoots<T extends Pem>(ca: T | T[]): (T | string)[] {
   const bundles = Array.isArray(ca) ? ca : [ca];
   const text = bundles.map((pem) => (typeof pem === "string" ? pem : new TextDecoder().decode(pem))).join("");
-  const blocks = new Set(text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g));
   // A cycle and a root take three certificates.
-  if (blocks.size < 3) return bundles;
-  try {
-    const certificates = [...blocks].map((pem) => new X509Certificate(pem));
-    if (!hasIssuerCycle(certificates)) return bundles;
-    return [...certificates.filter((current) => current.checkIssued(current)).map(String), ...bundles];
-  } catch {
-    // Node tolerates a malformed certificate in this option.
-    return bundles;
-  }
+  if (text.split("BEGIN CERTIFICATE").length <= 3) return bundles;
+  const certificates = parseCaBundle(text);
+  if (!hasIssuerCycle(certificates)) return bundles;
+  return [...certificates.filter((current) => current.checkIssued(current)).map(String), ...bundles];
+}
+
+/** Returns the distinct certificates in PEM text. Like Node, tolerates malformed certificates. */
+export function parseCaBundle(text: string): X509Certificate[] {
+  const blocks = new Set(text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g));
+  return [...blocks].flatMap((pem) => {
+    try {
+      return new X509Certificate(pem);
+    } catch {
+      return [];
+    }
+  });
 }
