@@ -150,6 +150,7 @@ export class WebSocketRouter {
   readonly #consoleServer = new WebSocketServer({ noServer: true, maxPayload: maxConsoleMessageBytes });
   readonly #accessGuard: AccessGuard;
   readonly #feedHub: FeedHub;
+  readonly #readOnlySessionIds = new Set<bigint>();
 
   constructor(context: AdminContext, accessGuard: AccessGuard) {
     this.#feedHub = new FeedHub(context, accessGuard);
@@ -186,10 +187,12 @@ export class WebSocketRouter {
     const remoteAddress = formatJavaAddress(socket.remoteAddress);
     if (remoteAddress === null || !this.#context.descriptors.canAcceptClient(socket))
       return webSocket.terminate();
-    const hasNoEphemerals = (sessionId: bigint): boolean =>
-      (this.#context.stateMachines.core?.tree.getEphemeralCount(sessionId) ?? 0) === 0;
+    const hasEphemerals = (sessionId: bigint): boolean =>
+      (this.#context.stateMachines.core?.tree.getEphemeralCount(sessionId) ?? 0) > 0;
     const readOnlyFilter =
-      this.#context.config.admin?.isConsoleReadOnly === true ? new ReadOnlyFilter(hasNoEphemerals) : null;
+      this.#context.config.admin?.isConsoleReadOnly === true
+        ? new ReadOnlyFilter(this.#readOnlySessionIds, hasEphemerals)
+        : null;
     const stream = new WebSocketStream(webSocket, socket, this.#maxFrameBytes, readOnlyFilter);
     const isSecure = "encrypted" in socket;
     const origin = {
