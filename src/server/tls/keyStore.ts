@@ -1,10 +1,12 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
 import { extname } from "node:path";
+import { wallMs } from "../../node/realTime.ts";
 import { createFileError, decodeText, readTextFile, trimBlanks } from "../../node/textFile.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
-import { hasSigned } from "./certificationPath.ts";
+import { hasSigned, hasWeakSignature, isValidAt, type CertificateChain } from "./certificationPath.ts";
 import { JKS_MAGIC, parseJks } from "./jks.ts";
+import { getChainValidityPeriod } from "./keyUsageAndValidity.ts";
 import { decodePemKey, parsePem } from "./pem.ts";
 import { parsePkcs12 } from "./pkcs12.ts";
 import type { StoreSettings, TlsRole, TlsSettings } from "./settings.ts";
@@ -25,7 +27,7 @@ export interface KeyStoreEntry {
   readonly keyType: string;
   /** The unencrypted PKCS #8 private key in PEM format. */
   readonly key: string;
-  /** The certificate chain in PEM format. */
+  /** The certificates to send, in PEM format: `chain`, followed by cross-certificates from other CAs. */
   readonly cert: string;
   /** The key's certificate, followed by any of its issuers that the store contains. */
   readonly chain: readonly X509Certificate[];
@@ -105,12 +107,12 @@ function flatMapSkippingErrors<Item, Result>(
 }
 
 /**
- * Returns one entry per certificate of the key. A store may contain both a renewed certificate and the old
- * one.
+ * Returns an entry for each certificate of the key with its current chain, and one for each chain that takes
+ * over later. A store may contain both the old and the renewed certificate of the key or of a CA.
  */
-function createEntries({ pkcs8, chain }: DecryptedKey, label: string): KeyStoreEntry[] {
+function createEntries({ pkcs8, chain: storedChain }: DecryptedKey, label: string): KeyStoreEntry[] {
   const key = parseKey(pkcs8, label);
-  const certificates = chain.map((der) => parseCertificate(der, label));
+  const certificates = storedChain.map((der) => parseCertificate(der, label));
   if (certificates.length === 0)
     throw new ZabraError(`${label} has no certificate`, "import the key's certificate into the store", {
       code: "ERR_TLS_STORE",
@@ -124,28 +126,65 @@ function createEntries({ pkcs8, chain }: DecryptedKey, label: string): KeyStoreE
     );
   }
   const pem = key.export({ type: "pkcs8", format: "pem" }).toString();
-  return matchingCertificates.map((certificate) => {
-    const certificateChain = buildChain(certificate, certificates);
-    const cert = certificateChain.map((current) => current.toString()).join("");
-    return { label, keyType: key.asymmetricKeyType ?? "", key: pem, cert, chain: certificateChain };
+  return matchingCertificates.flatMap((leaf) => {
+    const entries: KeyStoreEntry[] = [];
+    for (let timeMs = wallMs(); ;) {
+      const chain = buildChain(leaf, certificates, timeMs);
+      const { untilMs } = getChainValidityPeriod(chain);
+      const cert = addCrossCertificates(chain, certificates, timeMs).map(String).join("");
+      const isUnexpired = untilMs > timeMs;
+      if (isUnexpired || entries.length === 0)
+        entries.push({ label, keyType: key.asymmetricKeyType ?? "", key: pem, cert, chain });
+      if (!isUnexpired) return entries;
+      timeMs = untilMs;
+    }
   });
 }
 
+function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  return issuer.subject === certificate.issuer && hasSigned(issuer, certificate);
+}
+
 /**
- * Builds a chain by following issuers, regardless of their order in the store. If an issuer has several
- * certificates, prefers the one that expires last.
+ * Ranks the certificates of one CA, lower being better. A valid cross-certificate ranks above the CA's
+ * self-signed certificate, because a peer that trusts the CA has its own copy.
  */
-function buildChain(leaf: X509Certificate, certificates: readonly X509Certificate[]): X509Certificate[] {
-  const certificatesByExpiry = certificates.toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
-  const chain: X509Certificate[] = [];
-  for (let current: X509Certificate | undefined = leaf; current !== undefined && !chain.includes(current);) {
-    chain.push(current);
-    const child: X509Certificate = current;
-    current = certificatesByExpiry.find(
-      (candidate) => candidate.subject === child.issuer && hasSigned(candidate, child),
-    );
+function rankIssuer(issuer: X509Certificate, timeMs: number): number {
+  if (isIssuedBy(issuer, issuer)) return 1;
+  if (!isValidAt(issuer, timeMs)) return 3;
+  return hasWeakSignature(issuer) ? 2 : 0;
+}
+
+/** Follows the best issuers, regardless of their order in the store. The later expiry breaks a tie. */
+function buildChain(leaf: X509Certificate, certificates: CertificateChain, timeMs: number): CertificateChain {
+  const chain = [leaf];
+  for (const child of chain) {
+    if (isIssuedBy(child, child)) break;
+    const issuers = certificates
+      .filter((issuer) => !chain.includes(issuer) && isIssuedBy(child, issuer))
+      .sort(
+        (a, b) =>
+          rankIssuer(a, timeMs) - rankIssuer(b, timeMs) || Date.parse(b.validTo) - Date.parse(a.validTo),
+      );
+    chain.push(...issuers.slice(0, 1));
   }
   return chain;
+}
+
+/** Appends the certificates that lead to other CAs, because the peer may trust only one of those CAs. */
+function addCrossCertificates(
+  chain: CertificateChain,
+  certificates: CertificateChain,
+  timeMs: number,
+): CertificateChain {
+  const result = [...chain];
+  for (const child of result)
+    for (const other of certificates) {
+      if (result.some(({ subject, issuer }) => subject === other.subject && issuer === other.issuer))
+        continue;
+      if (isIssuedBy(child, other) && rankIssuer(other, timeMs) === 0) result.push(other);
+    }
+  return result;
 }
 
 /**

@@ -31,6 +31,31 @@ describe("PEM store loading", () => {
     it(`reads a PEM file saved ${variant}`, () =>
       expect(loadChainNames(text)).to.deep.equal(["own < above"]));
 
+  const loadSentChains = (text: string): string[] =>
+    loadKeyStore(settings, () => Buffer.from(text), "ssl.keyStore").map(({ cert }) => cert);
+  const copySpec = { name: intermediateCa.name, key: intermediateCa.key, isCa: true };
+
+  it("sends the current issuer until a future certificate of the issuer takes over", () => {
+    const [current, future] = [{ notAfter: "2101" }, { notBefore: "2100" }].map(
+      (validity) => createCertificate({ ...copySpec, issuer: rootCa, ...validity }).certPem,
+    );
+    const { keyPem, certPem } = leafCert;
+    expect(loadSentChains(keyPem + certPem + future + current)).to.deep.equal([
+      certPem + current,
+      certPem + future,
+    ]);
+  });
+
+  it("sends all valid cross-certificates instead of a self-signed issuer", () => {
+    const issuer = createCertificate({ name: "other root", isCa: true });
+    const [selfSigned, expired, weak, cross] = (
+      [{ notAfter: "2130" }, { issuer, notAfter: "2021" }, { issuer, hash: "sha1" }, { issuer }] as const
+    ).map((spec) => createCertificate({ ...copySpec, ...spec }).certPem);
+    expect(loadSentChains(leafCert.pem + selfSigned + expired + weak + cross)).to.deep.equal([
+      leafCert.certPem + intermediateCa.certPem + cross,
+    ]);
+  });
+
   it("ignores certificates that are not in the chain", () =>
     expect(loadChainNames(leafCert.keyPem + otherCert.certPem + leafCert.certPem)).to.deep.equal(["own"]));
 
