@@ -103,8 +103,9 @@ function encodeExtensions(spec: CertificateSpec): Buffer[] {
   return extensions;
 }
 
-/** Encodes an X.509 Name with the given common name, by default as a UTF8String. */
+/** Encodes an X.509 Name with the given common name, by default as a UTF8String. "" is the empty name. */
 export function encodeName(name: string, tag = 0x0c): Buffer {
+  if (name === "") return tlv(0x30);
   return tlv(0x30, tlv(0x31, tlv(0x30, encodeOid("2.5.4.3"), tlv(tag, Buffer.from(name)))));
 }
 

@@ -26,7 +26,7 @@ describe("the client trust store", () => {
   const getTlsOptions = (pem: string) => ({ key: pem, cert: pem, rejectUnauthorized: false });
   let server: AdminTestServer;
 
-  async function start(settings: string[], trustStore = clientCa.certPem): Promise<void> {
+  async function start(settings: string[], trustStore = clientCa.certPem, quorumCas = ""): Promise<void> {
     server = await AdminTestServer.start(
       [
         "admin.forceHttps=true",
@@ -40,7 +40,7 @@ describe("the client trust store", () => {
       ],
       {
         "key.pem": createCertificate().pem,
-        "both.pem": clientCa.certPem + memberCa.certPem,
+        "both.pem": clientCa.certPem + memberCa.certPem + quorumCas,
         "clients.pem": trustStore,
       },
     );
@@ -92,6 +92,68 @@ describe("the client trust store", () => {
     const issuer = createCertificate({ name: "issuer", isCa: true, issuer: memberCa });
     const { certPem } = createCertificate({ name: "issuer", isCa: true, issuer: clientCa, key: issuer.key });
     expect(await isAdmin(createCertificate({ issuer }).pem + certPem)).to.equal(true);
+  });
+
+  const issuerSpec = { name: "issuer", isCa: true, issuer: clientCa };
+
+  it("does not borrow intermediate CAs from the quorum trust store", async () => {
+    const issuer = createCertificate(issuerSpec);
+    await start([], clientCa.certPem, issuer.certPem);
+    const { keyPem, certPem, pem } = createCertificate({ issuer });
+    expect([await isAdmin(keyPem + certPem), await isAdmin(pem)]).to.deep.equal([false, true]);
+  });
+
+  for (const [description, lifetimeMs] of [
+    ["has expired", -5000],
+    ["expires at run time", 2000],
+  ] as const)
+    it(`accepts the renewed certificate of a trusted intermediate CA that ${description}`, async () => {
+      const expiryMs = Date.now() + lifetimeMs;
+      const old = createCertificate({ ...issuerSpec, notAfter: new Date(expiryMs).toISOString() });
+      const issuer = createCertificate({ ...issuerSpec, key: old.key });
+      const { keyPem, certPem, pem } = createCertificate({ name: superUserName, issuer });
+      await start(securePort, clientCa.certPem + old.certPem, old.certPem);
+      const connect = async (): Promise<boolean[]> => [await isClient(pem), await isAdmin(pem)];
+      // The first connections create the TLS contexts. OpenSSL uses the real clock.
+      await connect();
+      await waitFor("the expiry", () => Date.now() > expiryMs + 1000, { timeoutMs: 10_000, intervalMs: 50 });
+      expect(await connect()).to.deep.equal([true, true]);
+      expect(await isClient(keyPem + certPem)).to.equal(false);
+      expect(server.warnings.join()).to.match(/CERT_HAS_EXPIRED.*"CN=issuer" is valid from/);
+    });
+
+  for (const [spec, message] of [
+    [{ extendedKeyUsage: ["serverAuth"] }, 'the extendedKeyUsage of "CN=issuer" does not list clientAuth'],
+    [{ isCa: false }, '"CN=issuer" needs basicConstraints CA:TRUE'],
+  ] as const)
+    it(`names an unsuitable issuer: ${message}`, async () => {
+      await start(securePort);
+      const { pem } = createCertificate({
+        name: superUserName,
+        issuer: createCertificate({ ...issuerSpec, ...spec }),
+      });
+      expect(await isClient(pem)).to.equal(false);
+      expect(server.warnings.join()).to.include(message);
+    });
+
+  it("is reached on the client port only through the first cross-certificate of an issuer", async () => {
+    await start(securePort);
+    const issuer = createCertificate(issuerSpec);
+    const other = createCertificate({ ...issuerSpec, issuer: memberCa, key: issuer.key });
+    const { keyPem, certPem, pem } = createCertificate({ name: superUserName, issuer });
+    expect(await isClient(pem + other.certPem)).to.equal(true);
+    expect(await isClient(keyPem + certPem + other.certPem + issuer.certPem)).to.equal(false);
+  });
+
+  it("reports a change that needs a restart, even without a TLS client port", async () => {
+    await start(["sslQuorumReloadCertFiles=true"]);
+    writeFileSync(join(server.dir, "clients.pem"), memberCa.certPem);
+    await waitFor("the warning", () => server.warnings.join().includes("set client.certReload=true"), {
+      timeoutMs: 15_000,
+      intervalMs: 100,
+    });
+    expect(await isAdmin(member.pem)).to.equal(false);
+    expect(server.warnings.join()).to.include("restart (unless client.certReload=true)");
   });
 
   /** Returns a function that requests a snapshot on one connection, and resolves to the status. */
@@ -175,6 +237,8 @@ describe("the client trust store", () => {
     });
     for (const issuer of [reissued, revoked, reissued])
       expect(await isClient(keyPem + certPem + issuer.certPem)).to.equal(issuer === reissued);
+    const both = keyPem + certPem + revoked.certPem + reissued.certPem;
+    expect([await isClient(both), await isAdmin(both)]).to.deep.equal([true, true]);
   });
 
   it("verifies full chains without the call that leaks issuers before Node 24", async function () {

@@ -127,11 +127,10 @@ export class CertificateAuthenticator {
       verifier.setTrustStore(loadClientTrustStore(config, readFile));
       this.#storeWarning = undefined;
     };
-    if (certReload)
-      this.#reloader = new CertReloader(
-        { settings: { ...settings, keyStore: undefined }, readFile: readStoreFile, log },
-        load,
-      );
+    this.#reloader = new CertReloader(
+      { settings: { ...settings, keyStore: undefined }, readFile: readStoreFile, isOn: certReload, log },
+      load,
+    );
     try {
       load(readStoreFile);
     } catch (error) {

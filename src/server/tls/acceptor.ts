@@ -10,6 +10,7 @@ import {
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { CertificateVerifier, type PeerCertificates, type TlsIdentity } from "./certificateVerifier.ts";
+import { selectAnchors } from "./certificationPath.ts";
 import { readClientHello, TLS_HANDSHAKE, type ClientHello } from "./clientHello.ts";
 import { describeEarlyClose, describeHandshakeFailure, type ConnectionInfo } from "./handshakeErrors.ts";
 import { getStablePeriod, getValidityPeriod } from "./keyUsageAndValidity.ts";
@@ -195,7 +196,6 @@ export class TlsAcceptor {
   readonly #reverseLookup: ReverseLookup;
   readonly #lookupNames: HostNamesLookup | undefined;
   readonly #expectedHosts: (() => Iterable<string>) | undefined;
-  #trustedCertificates: readonly X509Certificate[];
   readonly #pendingBySocket = new Map<Socket, PendingConnection>();
   #unsuccessfulHandshakeCount = 0;
   #limitExceededCount = 0;
@@ -211,7 +211,6 @@ export class TlsAcceptor {
     this.#expectedHosts = options.expectedHosts;
     this.#handshakeTimeoutMs = options.handshakeTimeoutMs ?? DEFAULT_HANDSHAKE_TIMEOUT_MS;
     this.#now = options.now ?? wallMs;
-    this.#trustedCertificates = server.trustedCertificates;
     this.#connectionInfo = {
       peer:
         settings.prefix === "ssl.quorum." && options.noClientAuthSetting === undefined
@@ -249,7 +248,10 @@ export class TlsAcceptor {
       context.allowPartialTrustChain === true &&
       !replaceSecureContext(server, createSecureContext(context))
     )
-      server.setSecureContext({ ...context, ca: this.#trustedCertificates.map(formatTrustAnchor) });
+      server.setSecureContext({
+        ...context,
+        ca: selectAnchors(this.verifier.trustStore, this.#now()).map(formatTrustAnchor),
+      });
     const readCertificates = this.verifier.createHandshakeReader(context.ciphers?.endsWith("@SECLEVEL=0"));
     const handshakeServer = { tlsServer: server, readCertificates, resumableUntilMs: Infinity };
     // Only this event exposes the socket before the end of every handshake. The key material is not used.
@@ -284,7 +286,6 @@ export class TlsAcceptor {
    */
   setContext(serverOptions: TlsServerOptions): void {
     this.#serverCache.replaceStores(serverOptions);
-    this.#trustedCertificates = serverOptions.trustedCertificates;
     this.verifier.setTrustStore(serverOptions.trustedCertificates);
   }
 

@@ -6,7 +6,7 @@ import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ExpiryMonitor } from "./certificateExpiry.ts";
 import { selectStores, type RoleStores } from "./keyStore.ts";
 import { buildSecureContextOptions } from "./secureContext.ts";
-import type { TlsRole, TlsSettings } from "./settings.ts";
+import { RELOAD_SETTING_BY_PREFIX, type TlsRole, type TlsSettings } from "./settings.ts";
 import type { ReadFile } from "./storeContent.ts";
 import type { TlsLog, TlsServerOptions } from "./types.ts";
 
@@ -36,13 +36,6 @@ const DEFAULT_DEBOUNCE_MS = 500;
  */
 const maxDebounceRestarts = 20;
 const DEFAULT_POLL_INTERVAL_MS = 60_000;
-/** The setting that enables reloading, for each TLS prefix. */
-const RELOAD_SETTING_BY_PREFIX = {
-  "ssl.": "client.certReload",
-  "ssl.quorum.": "sslQuorumReloadCertFiles",
-  // The metrics stores are always reloaded, so they have no such setting.
-  "metricsProvider.ssl.": "",
-} as const;
 
 /**
  * Reloads the store and password files of a TLS port when they change (`client.certReload`,

@@ -1,16 +1,17 @@
-import type { X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { wallMs } from "../../node/realTime.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import {
-  canCertifyClient,
+  canCertify,
   findPath,
+  hasPurpose,
   hasWeakSignature,
   isValidAt,
   type CertificateChain,
 } from "./certificationPath.ts";
 import { describeUntrustedCertificate, type ConnectionInfo } from "./handshakeErrors.ts";
-import { getValidityPeriod } from "./keyUsageAndValidity.ts";
+import { getValidityPeriod, type KeyUse } from "./keyUsageAndValidity.ts";
 import { PeerChainReader, type PeerChain } from "./peerChainReader.ts";
 import { parseCertificateFields } from "./revocation/certificateFields.ts";
 import { RevocationChecker, type RevocationOptions } from "./revocation/checker.ts";
@@ -40,6 +41,7 @@ export class CertificateVerifier {
   readonly #superUser: string | undefined;
   readonly #connectionInfo: ConnectionInfo;
   readonly #revocationChecker: RevocationChecker;
+  readonly #peerUse: KeyUse;
   readonly #now: () => number;
   #trustStore: readonly X509Certificate[];
   #chainReader: PeerChainReader;
@@ -53,6 +55,7 @@ export class CertificateVerifier {
     this.#superUser = settings.superUser;
     this.#connectionInfo = connectionInfo;
     this.#revocationChecker = new RevocationChecker(settings, options);
+    this.#peerUse = connectionInfo.isOutbound === true ? "server" : "client";
     this.#now = options.now ?? wallMs;
     this.#trustStore = trustStore;
     this.#chainReader = new PeerChainReader(trustStore);
@@ -82,7 +85,10 @@ export class CertificateVerifier {
       if (chain.length === 0) return undefined;
       if (socket.authorized)
         return { ...peerChain, handshakeTrustStore, handshakeVerifier: this, allowsWeakSignatures };
-      throw this.#createError(String(socket.authorizationError), chain);
+      const code = String(socket.authorizationError);
+      // OpenSSL does not know the trusted certificates that `selectAnchors` left out.
+      const path = /^(UNABLE_TO_|SELF_SIGNED_)/.test(code) ? findPath(chain, handshakeTrustStore) : undefined;
+      throw this.#findValidityError(path ?? []) ?? this.#createError(code, chain);
     };
   }
 
@@ -95,49 +101,71 @@ export class CertificateVerifier {
   async authenticate(certificates: PeerCertificates): Promise<TlsIdentity[]> {
     const { chain, handshakeTrustStore } = certificates;
     return handshakeTrustStore === this.#trustStore
-      ? this.#identify(chain)
+      ? this.#identify(certificates, chain)
       : this.reauthenticate(certificates);
   }
 
   /** Like `authenticate`, but does not rely on the path of the handshake, which may have expired since. */
   async reauthenticate(certificates: PeerCertificates): Promise<TlsIdentity[]> {
-    return this.#identify(this.#validatePath(certificates));
+    const path = this.#findValidPath(certificates);
+    if (path === undefined) throw this.#createPathError(certificates);
+    return this.#identify(certificates, path);
   }
 
-  async #identify(validChain: CertificateChain): Promise<TlsIdentity[]> {
+  async #identify(
+    certificates: PeerCertificates,
+    validChain: CertificateChain,
+    revokedCas: CertificateChain = [],
+  ): Promise<TlsIdentity[]> {
     const trustStore = this.#trustStore;
     checkKeyLengths(validChain, trustStore);
-    await this.#revocationChecker.check(validChain, trustStore);
+    try {
+      await this.#revocationChecker.check(validChain, trustStore);
+    } catch (error) {
+      const revoked = error instanceof ZabraError ? error.cause : undefined;
+      if (!(revoked instanceof X509Certificate) || revoked === validChain[0]) throw error;
+      // The peer may also have sent a reissued certificate for the CA.
+      const excluded = [...revokedCas, revoked];
+      const otherPath = this.#findValidPath(certificates, excluded);
+      if (otherPath === undefined) throw error;
+      return this.#identify(certificates, otherPath, excluded);
+    }
     const id = formatSubjectName(validChain[0].raw);
     const identity: TlsIdentity = { scheme: "x509", id };
     return id === this.#superUser ? [{ scheme: "super", id }, identity] : [identity];
   }
 
   /** Returns a currently valid path to this trust store. OpenSSL has checked the leaf's extensions. */
-  #validatePath(certificates: PeerCertificates): CertificateChain {
-    const { handshakeVerifier, readFullChain, allowsWeakSignatures = false } = certificates;
+  #findValidPath(
+    { chain, readFullChain, allowsWeakSignatures = false }: PeerCertificates,
+    excluded: CertificateChain = [],
+  ): CertificateChain | undefined {
     const nowMs = this.#now();
-    const isTooWeak = (certificate: X509Certificate): boolean =>
-      !allowsWeakSignatures && hasWeakSignature(certificate);
     const isAllowed = (certificate: X509Certificate, path: CertificateChain): boolean =>
       isValidAt(certificate, nowMs) &&
-      !path.some(isTooWeak) &&
-      (path.length === 0 || canCertifyClient(certificate, path));
-    // A peer can omit the intermediate CAs that are in the trust store of its port.
-    const chain = [...certificates.chain, ...handshakeVerifier.trustStore];
-    let validPath = findPath(chain, this.#trustStore, isAllowed);
-    if (validPath === undefined && readFullChain !== undefined) {
-      chain.push(...readFullChain().filter(({ raw }) => !chain.some((known) => known.raw.equals(raw))));
-      validPath = findPath(chain, this.#trustStore, isAllowed);
-    }
-    if (validPath !== undefined) return validPath;
-    const path = findPath(chain, this.#trustStore);
-    if (path === undefined) throw this.#createError("UNABLE_TO_GET_ISSUER_CERT_LOCALLY", chain);
-    if (path.slice(0, -1).some(isTooWeak)) throw this.#createError("UNSPECIFIED", path);
+      !excluded.some(({ raw }) => raw.equals(certificate.raw)) &&
+      (allowsWeakSignatures || !path.some(hasWeakSignature)) &&
+      (path.length === 0 || canCertify(certificate, path, this.#peerUse));
+    const path = findPath(chain, this.#trustStore, isAllowed);
+    if (path !== undefined || readFullChain === undefined) return path;
+    return findPath([chain[0], ...readFullChain()], this.#trustStore, isAllowed);
+  }
+
+  /** Explains why there is no valid path. */
+  #createPathError({ chain, readFullChain, allowsWeakSignatures = false }: PeerCertificates): ZabraError {
+    const path = findPath([...chain, ...(readFullChain?.() ?? [])], this.#trustStore);
+    if (path === undefined) return this.#createError("UNABLE_TO_GET_ISSUER_CERT_LOCALLY", chain);
+    if (!allowsWeakSignatures && path.slice(0, -1).some(hasWeakSignature))
+      return this.#createError("UNSPECIFIED", path);
+    return this.#findValidityError(path) ?? this.#createError("INVALID_CA", path);
+  }
+
+  #findValidityError(path: CertificateChain): ZabraError | undefined {
+    const nowMs = this.#now();
     const outdated = path.find((certificate) => !isValidAt(certificate, nowMs));
-    if (outdated === undefined) throw this.#createError("INVALID_CA", path);
+    if (outdated === undefined) return undefined;
     const isExpired = getValidityPeriod(outdated).untilMs <= nowMs;
-    throw this.#createError(isExpired ? "CERT_HAS_EXPIRED" : "CERT_NOT_YET_VALID", path);
+    return this.#createError(isExpired ? "CERT_HAS_EXPIRED" : "CERT_NOT_YET_VALID", path);
   }
 
   /** @param code OpenSSL's name for the cause. */
@@ -146,10 +174,23 @@ export class CertificateVerifier {
     let details = `subject ${quoteName(subject)}, issuer ${quoteName(issuer)}`;
     if (code === "CERT_HAS_EXPIRED" || code === "CERT_NOT_YET_VALID")
       details += this.#describeValidity(chain);
+    if (code === "INVALID_PURPOSE") details += this.#describePurpose(chain);
     return new ZabraError(`${describeUntrustedCertificate(code, this.#connectionInfo)} (${details})`, "", {
       code: "ERR_TLS_PEER",
       key: "trustStore",
     });
+  }
+
+  /** Names the certificate that OpenSSL does not accept in its role, which may be an issuer. */
+  #describePurpose(chain: CertificateChain): string {
+    const path = findPath(chain, this.#trustStore) ?? chain;
+    const restricted = path.find((certificate) => !hasPurpose(certificate, this.#peerUse));
+    if (restricted !== undefined)
+      return `; the extendedKeyUsage of ${quoteSubject(restricted.raw)} does not list ${this.#peerUse}Auth`;
+    const issuer = path.slice(1).find(({ ca }) => !ca);
+    return issuer === undefined
+      ? `; find that certificate with openssl verify -purpose ssl${this.#peerUse}`
+      : `; ${quoteSubject(issuer.raw)} needs basicConstraints CA:TRUE and the keyUsage keyCertSign`;
   }
 
   /** Names the certificate that is outside its validity period, which may be a CA in the trust store. */

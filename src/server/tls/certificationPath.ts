@@ -1,6 +1,6 @@
 import type { X509Certificate } from "node:crypto";
 import { DER_INTEGER, DerReader } from "./derReader.ts";
-import { getValidityPeriod, isWithinPeriod } from "./keyUsageAndValidity.ts";
+import { getValidityPeriod, isWithinPeriod, type KeyUse } from "./keyUsageAndValidity.ts";
 import { hasPermittedNames } from "./nameConstraints.ts";
 import { parseCertificateFields } from "./revocation/certificateFields.ts";
 
@@ -53,9 +53,17 @@ export function isValidAt(certificate: X509Certificate, nowMs: number): boolean 
   return isWithinPeriod(getValidityPeriod(certificate), nowMs);
 }
 
+/**
+ * Returns the trusted certificates to give to OpenSSL, which prefers an expired intermediate CA in its store
+ * to the renewed certificate that a peer sends.
+ */
+export function selectAnchors(trustStore: readonly X509Certificate[], nowMs: number): X509Certificate[] {
+  return trustStore.filter((anchor) => anchor.subject === anchor.issuer || isValidAt(anchor, nowMs));
+}
+
 const BASIC_CONSTRAINTS_OID = "2.5.29.19";
 const NAME_CONSTRAINTS_OID = "2.5.29.30";
-const CLIENT_AUTH_OID = "1.3.6.1.5.5.7.3.2";
+const PURPOSE_OIDS = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" };
 const KEY_USAGE_OID = "2.5.29.15";
 /** The extensions of RFC 5280 that OpenSSL allows to be critical, and Netscape's certificate type. */
 const KNOWN_EXTENSION_PATTERN = /^(2\.5\.29\.(15|17|19|3[0-3]|36|37|54)|2\.16\.840\.1\.113730\.1\.1)$/;
@@ -65,10 +73,20 @@ const WEAK_SIGNATURE_PATTERN =
 const RSA_PSS_OID = "1.2.840.113549.1.1.10";
 
 /**
- * Whether the extensions of `issuer` allow it to certify the client whose path so far is `path` (RFC 5280,
+ * Whether OpenSSL accepts the extendedKeyUsage of a certificate in the chain of a client or a server.
+ *
+ * DIFFERS: Java checks only the leaf, and also accepts anyExtendedKeyUsage.
+ */
+export function hasPurpose(certificate: X509Certificate, use: KeyUse): boolean {
+  const purposes: readonly string[] | undefined = certificate.keyUsage;
+  return purposes?.includes(PURPOSE_OIDS[use]) ?? true;
+}
+
+/**
+ * Whether the extensions of `issuer` allow it to certify the peer whose path so far is `path` (RFC 5280,
  * 6.1.4). Node can run OpenSSL's path validation only during a handshake, and for only one trust store.
  */
-export function canCertifyClient(issuer: X509Certificate, path: CertificateChain): boolean {
+export function canCertify(issuer: X509Certificate, path: CertificateChain, use: KeyUse): boolean {
   const { extensions, isCa } = parseCertificateFields(issuer.raw);
   const enterExtension = (oid: string): DerReader | undefined => {
     const value = extensions.find((extension) => extension.oid === oid)?.value;
@@ -82,8 +100,7 @@ export function canCertifyClient(issuer: X509Certificate, path: CertificateChain
   if (!isCa && !(isLegacyCa && hasSigned(issuer, issuer))) return false;
   if (extensions.some(({ oid, isCritical }) => isCritical && !KNOWN_EXTENSION_PATTERN.test(oid)))
     return false;
-  const purposes: readonly string[] | undefined = issuer.keyUsage;
-  if (purposes?.includes(CLIENT_AUTH_OID) === false) return false;
+  if (!hasPurpose(issuer, use)) return false;
   // Constraints do not apply to the certificates that a CA issues to itself when it changes keys.
   const constrainedPath = path.filter((current, index) => index === 0 || current.subject !== current.issuer);
   basicConstraints?.read();

@@ -1,4 +1,4 @@
-import type { TlsPrefix } from "./settings.ts";
+import { RELOAD_SETTING_BY_PREFIX, type TlsPrefix } from "./settings.ts";
 
 /** Describes both ends of a connection, for use in error messages. */
 export interface ConnectionInfo {
@@ -160,6 +160,7 @@ export function describeUntrustedCertificate(code: string, connection: Connectio
 
 function getVerifyErrorHint(code: string, connection: ConnectionInfo): string {
   const { peer } = connection;
+  const reloadSetting = RELOAD_SETTING_BY_PREFIX[connection.prefix];
   switch (code) {
     case "CERT_HAS_EXPIRED":
       return (
@@ -170,8 +171,8 @@ function getVerifyErrorHint(code: string, connection: ConnectionInfo): string {
       return ": the certificate is not valid yet, or the clock on one side is wrong";
     case "INVALID_PURPOSE":
       return (
-        `: the certificate's extendedKeyUsage does not allow the ${peer} to present it; ` +
-        `reissue it for ${connection.isOutbound === true ? "serverAuth" : "clientAuth"}`
+        `: every certificate in the chain must allow ${connection.isOutbound === true ? "serverAuth" : "clientAuth"}, ` +
+        "and every issuer must be a CA; reissue the certificate that fails"
       );
     case "CERT_SIGNATURE_FAILURE":
       return (
@@ -191,8 +192,9 @@ function getVerifyErrorHint(code: string, connection: ConnectionInfo): string {
     case "UNABLE_TO_GET_ISSUER_CERT_LOCALLY":
     case "UNABLE_TO_VERIFY_LEAF_SIGNATURE":
       return (
-        `: ${getTrustStoreSetting(connection)} does not contain its issuer; add the CA to that store, ` +
-        `or missing intermediates to the ${peer}'s key store`
+        `: ${getTrustStoreSetting(connection)} does not contain its issuer; add the CA` +
+        (reloadSetting === "" ? "" : ` and restart (unless ${reloadSetting}=true)`) +
+        `, or add intermediates to the ${peer}'s key store`
       );
     case "INVALID_CA":
     case "PATH_LENGTH_EXCEEDED":

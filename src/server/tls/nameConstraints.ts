@@ -46,7 +46,7 @@ function readNames(certificate: X509Certificate, isLeaf: boolean): GeneralName[]
   const { subject, extensions } = parseCertificateFields(certificate.raw);
   const extension = extensions.find(({ oid }) => oid === SUBJECT_ALT_NAME_OID);
   const altNames = readValues(readValues(extension?.value).at(0)?.content);
-  // Node returns undefined for an empty subject.
+  // Depending on its version, Node returns undefined or "" for an empty subject.
   const attributes = (certificate.subject as string | undefined)?.split(/\n| \+ /) ?? [];
   const findAttributes = (tag: number, pattern: RegExp): GeneralName[] =>
     attributes
@@ -54,7 +54,7 @@ function readNames(certificate: X509Certificate, isLeaf: boolean): GeneralName[]
       .map((text) => ({ tag, content: Buffer.from(text) }));
   const canBeHostName = isLeaf && !altNames.some(({ tag }) => tag === DNS_TAG);
   return [
-    { tag: DIRECTORY_NAME_TAG, content: subject },
+    ...(attributes.some(Boolean) ? [{ tag: DIRECTORY_NAME_TAG, content: subject }] : []),
     ...altNames,
     ...findAttributes(EMAIL_TAG, /^emailAddress=(.*)/),
     ...(canBeHostName ? findAttributes(DNS_TAG, /^CN=([\w-]+(\.[\w-]+)+)$/) : []),

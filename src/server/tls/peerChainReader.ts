@@ -8,7 +8,10 @@ const maxChainLength = 20;
 
 /** The certificates of one connection. */
 export interface PeerChain {
-  /** Includes a path to the trust store if OpenSSL found one. A resumed session has only the leaf. */
+  /**
+   * Certificates that the peer sent. They lead to the trust store if OpenSSL found a path. A resumed session
+   * has only the leaf.
+   */
   readonly chain: CertificateChain;
   /** Present if `chain` may omit certificates that the peer sent. Returns none if the socket has closed. */
   readonly readFullChain?: () => CertificateChain;
@@ -36,10 +39,10 @@ export class PeerChainReader {
   /** Call once for each socket. */
   read(socket: TLSSocket, nowMs: number): PeerChain {
     if (!hasIssuerLeak || socket.isSessionReused()) return { chain: readAllCertificates(socket) };
-    const chain = readLinkedCertificates(socket, this.#canFollowIssuers).map(
-      ({ raw }) =>
-        this.#trustedCertificates.find((trusted) => trusted.raw.equals(raw)) ?? new X509Certificate(raw),
-    );
+    // Node appends issuers from the trust store. Another store must not treat them as sent by the peer.
+    const chain = readLinkedCertificates(socket, this.#canFollowIssuers)
+      .filter(({ raw }, index) => index === 0 || !this.#trustedCertificates.some((ca) => ca.raw.equals(raw)))
+      .map(({ raw }) => new X509Certificate(raw));
     const isValid = (certificate: X509Certificate): boolean => isValidAt(certificate, nowMs);
     if (
       chain.length === 0 ||

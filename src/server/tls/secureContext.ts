@@ -4,6 +4,7 @@ import { wallMs } from "../../node/realTime.ts";
 import { getServerSecurityLevel, withSecurityLevel } from "../../node/tlsSecurityLevel.ts";
 import { Notice, ZabraError } from "../../util/zabraError.ts";
 import { getExpiryWarnings } from "./certificateExpiry.ts";
+import { selectAnchors } from "./certificationPath.ts";
 import type { ClientHello } from "./clientHello.ts";
 import { selectKeys } from "./keySelection.ts";
 import { loadKeyStore, loadTrustStore, selectStores, type KeyStoreEntry } from "./keyStore.ts";
@@ -67,7 +68,6 @@ export function buildSecureContextOptions(
   );
   const options = {
     context: {
-      ca,
       allowPartialTrustChain: trustedCertificates.some(({ subject, issuer }) => subject !== issuer),
       honorCipherOrder: true,
       minVersion: protocols.minVersion,
@@ -99,15 +99,17 @@ export function buildSecureContextOptions(
       ),
     );
   }
-  return { ...options, context: applyKeys(options, selectKeys(keys, { use: role, nowMs })) };
+  return { ...options, context: applyKeys(options, selectKeys(keys, { use: role, nowMs }), nowMs) };
 }
 
-/** Returns a copy of the context options that uses the given keys. */
+/** Returns a copy of the context options that uses the given keys, and the trust anchors for `nowMs`. */
 export function applyKeys(
-  { context }: Pick<TlsServerOptions, "context">,
+  { context, trustedCertificates }: Pick<TlsServerOptions, "context" | "trustedCertificates">,
   keys: readonly KeyStoreEntry[],
+  nowMs = wallMs(),
 ): SecureContextOptions {
-  const options = { ...context, key: keys.map(({ key }) => key), cert: keys.map(({ cert }) => cert) };
+  const ca = selectAnchors(trustedCertificates, nowMs).map(String);
+  const options = { ...context, ca, key: keys.map(({ key }) => key), cert: keys.map(({ cert }) => cert) };
   if (!keys.some(({ isWeak }) => isWeak === true))
     return withSecurityLevel(options, getServerSecurityLevel());
   // Disable session tickets at security level 0, because `checkKeyLengths` needs the peer's issuers and a
@@ -229,7 +231,7 @@ export class SecureContextCache<Context> {
     const cachedContext = this.#contexts.get(cacheKey);
     if (cachedContext !== undefined) return cachedContext;
     if (this.#contexts.size >= maxCachedContexts) this.#contexts.clear();
-    const context = this.#createContext(applyKeys(this.#serverOptions, selectedKeys));
+    const context = this.#createContext(applyKeys(this.#serverOptions, selectedKeys, nowMs));
     this.#contexts.set(cacheKey, context);
     return context;
   }

@@ -52,3 +52,11 @@ export type TlsPrefix = "ssl." | "ssl.quorum." | "metricsProvider.ssl.";
 
 /** The side of a TLS connection: `server` for inbound connections, `client` for outbound connections. */
 export type TlsRole = "server" | "client";
+
+/** The setting that enables reloading, for each TLS prefix. */
+export const RELOAD_SETTING_BY_PREFIX = {
+  "ssl.": "client.certReload",
+  "ssl.quorum.": "sslQuorumReloadCertFiles",
+  // The metrics stores are always reloaded, so they have no such setting.
+  "metricsProvider.ssl.": "",
+} as const;

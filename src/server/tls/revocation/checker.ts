@@ -111,7 +111,7 @@ export class RevocationChecker {
 
   /**
    * Resolves if no certificate in the peer's chain is revoked. Rejects with a `ZabraError` if a certificate
-   * is revoked or its status cannot be determined.
+   * is revoked or its status cannot be determined. The `cause` of the error is the revoked certificate, if any.
    */
   async check(chain: CertificateChain, trustedCertificates: readonly X509Certificate[]): Promise<void> {
     if (!this.#settings.crl && !this.#settings.ocsp) return;
@@ -131,21 +131,21 @@ export class RevocationChecker {
     );
     try {
       // As in Java, start with the certificate closest to the trust anchor.
-      const checks = path.reverse().map((link) => this.#findRejectionReason(link, trustedCertificates));
+      const checks = path.reverse().map((link) => this.#checkLink(link, trustedCertificates));
       for (const pendingCheck of checks) {
-        const reason = await Promise.race([pendingCheck, timeoutPromise]);
-        if (reason !== undefined) throw this.#createError(reason);
+        const error = await Promise.race([pendingCheck, timeoutPromise]);
+        if (error !== undefined) throw error;
       }
     } finally {
       clearTimeout(timer);
     }
   }
 
-  /** Resolves with the reason for rejecting a certificate, or with undefined if it is not revoked. */
-  async #findRejectionReason(
+  /** Resolves with the error that rejects a certificate, or with undefined if it is not revoked. */
+  async #checkLink(
     link: CertificationPathLink,
     trustedCertificates: readonly X509Certificate[],
-  ): Promise<string | undefined> {
+  ): Promise<ZabraError | undefined> {
     const { raw } = link.certificate;
     try {
       const fields = parseCertificateFields(raw);
@@ -155,19 +155,24 @@ export class RevocationChecker {
       if (result.status === "good") return undefined;
       const name = formatDistinguishedName(fields.subject);
       return result.status === "revoked"
-        ? `${name} was revoked at ${formatUtcTime(result.revokedAtMs)} (${result.reason}): ${getRevocationHint(result.reason)}`
-        : `cannot determine whether ${name} is revoked: ${result.detail}; ${unknownStatusHint}`;
+        ? this.#createError(
+            `${name} was revoked at ${formatUtcTime(result.revokedAtMs)} (${result.reason}): ${getRevocationHint(result.reason)}`,
+            link.certificate,
+          )
+        : this.#createError(
+            `cannot determine whether ${name} is revoked: ${result.detail}; ${unknownStatusHint}`,
+          );
     } catch (error) {
-      return `cannot parse the certificate: ${getErrorMessage(error)}`;
+      return this.#createError(`cannot parse the certificate: ${getErrorMessage(error)}`);
     }
   }
 
-  #createError(reason: string): ZabraError {
+  #createError(reason: string, revokedCertificate?: X509Certificate): ZabraError {
     const { prefix, ocsp } = this.#settings;
     return new ZabraError(
       `its certificate failed the revocation check (${prefix}${ocsp ? "ocsp" : "crl"}=true): ${reason}`,
       "",
-      { code: "ERR_TLS_PEER" },
+      { code: "ERR_TLS_PEER", cause: revokedCertificate },
     );
   }
 

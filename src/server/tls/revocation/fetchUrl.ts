@@ -2,11 +2,17 @@ import type { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream";
+import type { SecureContext } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { clearTimeout, setTimeout } from "../../../node/realTime.ts";
-import { disableIssuerLookup } from "../../../node/tlsIssuerCycles.ts";
-import { getAggregatedErrors, getErrorMessage, isUnknownIssuerError } from "../../../util/errorInspection.ts";
-import { getHttpsContext } from "./httpsTrust.ts";
+import {
+  getAggregatedErrors,
+  getErrorCode,
+  getErrorMessage,
+  isError,
+  isUnknownIssuerError,
+} from "../../../util/errorInspection.ts";
+import { getHttpsTrust } from "./httpsTrust.ts";
 
 /** Idle timeout of a request, as in Java. */
 const idleTimeoutMs = 15_000;
@@ -42,11 +48,11 @@ export async function fetchUrl(
     totalTimeoutMs,
   );
   try {
-    const response = await sendRequest(url, body, trustStore, controller.signal);
+    const response = await followRedirects(url, body, trustStore, controller.signal);
     const chunks: Uint8Array[] = [];
     let receivedBytes = 0;
     let expectedBytes: number | undefined;
-    for await (const chunk of await decodeBody(response)) {
+    for await (const chunk of response.body ?? []) {
       chunks.push(chunk);
       receivedBytes += chunk.length;
       if (receivedBytes >= maxDerHeaderBytes) expectedBytes ??= getDerLength(Buffer.concat(chunks));
@@ -75,6 +81,8 @@ export async function fetchUrl(
   } finally {
     clearTimeout(idleTimer);
     clearTimeout(totalTimer);
+    // Close the responses that were not read to the end.
+    controller.abort();
   }
 }
 
@@ -85,42 +93,77 @@ async function decodeBody(response: IncomingMessage): Promise<AsyncIterable<Uint
   return pipeline(response, createUnzip(), () => undefined);
 }
 
-/** Sends a request and follows redirects. Rejects unless the final status is 2xx. */
-async function sendRequest(
+interface HttpRequest {
+  readonly method: string;
+  readonly headers: Record<string, string>;
+  readonly body?: Uint8Array;
+  readonly signal: AbortSignal;
+}
+
+interface HttpResponse {
+  readonly status: number;
+  readonly location: string | null;
+  readonly body: AsyncIterable<Uint8Array> | null;
+}
+
+/** Rejects unless the final status is 2xx. Unlike `fetch`, keeps the POST body after a redirect. */
+async function followRedirects(
   url: string,
   body: Uint8Array | undefined,
   trustStore: readonly X509Certificate[],
   signal: AbortSignal,
-): Promise<IncomingMessage> {
+): Promise<HttpResponse> {
+  const headers = { accept: "*/*", connection: "close", "user-agent": "zabra" };
+  const request =
+    body === undefined
+      ? { method: "GET", headers, signal }
+      : { method: "POST", headers: { ...headers, "content-type": "application/ocsp-request" }, body, signal };
   let currentUrl = url;
   for (let redirectCount = 0; redirectCount <= maxRedirects; redirectCount++) {
-    const isHttps = /^https:/i.test(currentUrl);
-    const { request } = isHttps ? await import("node:https") : await import("node:http");
-    const headers = {
-      accept: "*/*",
-      connection: "close",
-      "user-agent": "zabra",
-      ...(body === undefined ? {} : { "content-type": "application/ocsp-request" }),
-    };
-    const options = {
-      method: body === undefined ? "GET" : "POST",
-      headers,
-      signal,
-      // A shared agent would resume TLS sessions that were verified with another trust store.
-      agent: false,
-      ...(isHttps ? { secureContext: await getHttpsContext(trustStore) } : {}),
-    };
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(currentUrl, options, resolve).on("socket", disableIssuerLookup).on("error", reject).end(body);
-    });
-    const { statusCode = 0 } = response;
-    if (statusCode >= 200 && statusCode < 300) return response;
-    response.destroy();
-    const { location } = response.headers;
-    if (statusCode > 399 || location === undefined) throw new Error(`HTTP status ${statusCode}`);
+    const response = await sendRequest(currentUrl, request, trustStore);
+    const { status, location } = response;
+    if (status >= 200 && status < 300) return response;
+    if (status > 399 || location === null) throw new Error(`HTTP status ${status}`);
     currentUrl = new URL(location, currentUrl).href;
   }
   throw new Error(`too many redirects (limit: ${maxRedirects})`);
+}
+
+/** Prefers `fetch`, which applies all of Node's proxy and CA options, but accepts no additional CAs. */
+async function sendRequest(
+  url: string,
+  request: HttpRequest,
+  trustStore: readonly X509Certificate[],
+): Promise<HttpResponse> {
+  const trust = /^https:/i.test(url) ? await getHttpsTrust(trustStore) : undefined;
+  if (trust?.canUseFetch === false) return sendHttpsRequest(url, request, trust.secureContext);
+  try {
+    const { status, headers, body } = await fetch(url, { ...request, redirect: "manual" });
+    return { status, location: headers.get("location"), body };
+  } catch (error) {
+    // fetch rejects with a generic error. The actual reason is in `cause`.
+    const cause: unknown = (isError(error) ? error.cause : undefined) ?? error;
+    const isUntrusted = isUnknownIssuerError(cause) || getErrorCode(cause).startsWith("CERT_");
+    if (trust === undefined || !isUntrusted) throw cause;
+    return sendHttpsRequest(url, request, trust.secureContext);
+  }
+}
+
+async function sendHttpsRequest(
+  url: string,
+  { body, ...options }: HttpRequest,
+  secureContext: SecureContext,
+): Promise<HttpResponse> {
+  const { Agent, globalAgent, request } = await import("node:https");
+  // Copy the proxy options. A shared agent would resume TLS sessions that another trust store verified.
+  const agent = new Agent({ ...globalAgent.options, keepAlive: false, secureContext });
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    request(url, { ...options, agent, timeout: idleTimeoutMs }, resolve)
+      .on("error", reject)
+      .end(body);
+  });
+  const { statusCode = 0, headers } = response;
+  return { status: statusCode, location: headers.location ?? null, body: await decodeBody(response) };
 }
 
 /** Maximum size of a DER header: the tag and up to five length bytes. */

@@ -1,7 +1,9 @@
 import type { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createSecureContext, rootCertificates, type SecureContext } from "node:tls";
-import { preferRoots } from "../../../node/tlsIssuerCycles.ts";
+import { wallMs } from "../../../node/realTime.ts";
+import { hasIssuerCycle, parseCaBundle } from "../../../node/tlsIssuerCycles.ts";
+import { selectAnchors } from "../certificationPath.ts";
 
 /** The CA bundles of Debian, Red Hat, SUSE, and Alpine or macOS. */
 const systemBundlePaths = [
@@ -11,25 +13,41 @@ const systemBundlePaths = [
   "/etc/ssl/cert.pem",
 ];
 
+interface HttpsTrust {
+  /** Trusts the CAs of Node, of the system and of the port's trust store. */
+  readonly secureContext: SecureContext;
+  /** False if the CA bundles have a cycle, on which the handshake of `fetch` could hang. */
+  readonly canUseFetch: boolean;
+}
+
 /** Parsing the public CAs takes tens of milliseconds, so a context lasts until its store is reloaded. */
-const contextByTrustStore = new WeakMap<readonly X509Certificate[], Promise<SecureContext>>();
+const trustByStore = new WeakMap<readonly X509Certificate[], Promise<HttpsTrust>>();
 
 /**
- * Returns the context that verifies the HTTPS servers of CRLs and OCSP responders. It trusts the CAs of Node,
- * of the system and of `trustStore`.
+ * Returns how to verify the HTTPS servers of CRLs and OCSP responders.
  *
  * DIFFERS: ZooKeeper uses the JVM's trust store, which Zabra does not have.
  */
-export function getHttpsContext(trustStore: readonly X509Certificate[]): Promise<SecureContext> {
-  const context = contextByTrustStore.get(trustStore) ?? createHttpsContext(trustStore);
-  contextByTrustStore.set(trustStore, context);
-  return context;
+export function getHttpsTrust(trustStore: readonly X509Certificate[]): Promise<HttpsTrust> {
+  const trust = trustByStore.get(trustStore) ?? loadHttpsTrust(trustStore);
+  trustByStore.set(trustStore, trust);
+  return trust;
 }
 
-async function createHttpsContext(trustStore: readonly X509Certificate[]): Promise<SecureContext> {
+async function loadHttpsTrust(trustStore: readonly X509Certificate[]): Promise<HttpsTrust> {
   const paths = [process.env["NODE_EXTRA_CA_CERTS"], process.env["SSL_CERT_FILE"], ...systemBundlePaths];
   const bundles = await Promise.all(paths.map((path = "") => readFile(path, "latin1").catch(() => "")));
-  return createSecureContext({
-    ca: [...new Set([...preferRoots([...trustStore.map(String), ...bundles]), ...rootCertificates])],
-  });
+  const systemCas = parseCaBundle(bundles.join(""));
+  const roots: X509Certificate[] = [];
+  const intermediates: X509Certificate[] = [];
+  // Leave out what would close a cycle. `disableIssuerLookup` cannot reach a socket inside a proxy tunnel.
+  for (const anchor of selectAnchors([...trustStore, ...systemCas], wallMs())) {
+    if (anchor.checkIssued(anchor)) roots.push(anchor);
+    else if (!hasIssuerCycle([...intermediates, anchor])) intermediates.push(anchor);
+  }
+  const ca = [...roots, ...intermediates, ...rootCertificates].map(String);
+  return {
+    secureContext: createSecureContext({ ca, allowPartialTrustChain: true }),
+    canUseFetch: !hasIssuerCycle(systemCas),
+  };
 }

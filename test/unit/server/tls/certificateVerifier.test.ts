@@ -48,6 +48,7 @@ describe("CertificateVerifier, after a handshake with another trust store", () =
     ["exceeds the path length", "INVALID_CA", {}, limitPath(0)],
     ["permits the subject", "x509:CN=app", limitNames(0xa0, "app")],
     ["permits only another subject", "INVALID_CA", limitNames(0xa0, "ap")],
+    ["constrains subjects, and the subject is empty", "x509:", limitNames(0xa0, "app"), {}, { name: "" }],
     ["excludes the subject", "INVALID_CA", limitNames(0xa1, "app")],
     ["has a SHA-1 signature", "SHA-1", { hash: "sha1" }],
     ["is under a root with a SHA-1 signature", "x509:CN=app", {}, { hash: "sha1" }],

@@ -1,7 +1,12 @@
+import { execFile } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener, type Server, type ServerResponse } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import { expect } from "chai";
 import { fetchUrl } from "../../../../../src/server/tls/revocation/fetchUrl.ts";
@@ -38,6 +43,56 @@ describe("fetchUrl", () => {
     await serve((_request, response) => response.end(derValue), pem);
     for (const body of [undefined, derValue])
       expect(await fetchUrl(url, body, [new X509Certificate(pem)])).to.deep.equal(derValue);
+  });
+
+  it("accepts an intermediate CA as the trust anchor", async () => {
+    const issuer = createCertificate({
+      name: "issuer",
+      isCa: true,
+      issuer: createCertificate({ name: "root" }),
+    });
+    await serve(
+      (_request, response) => response.end(derValue),
+      createCertificate({ hosts: ["127.0.0.1"], issuer }).pem,
+    );
+    expect(await fetchUrl(url, undefined, [issuer.x509])).to.deep.equal(derValue);
+  });
+
+  /** Node reads its proxy and CA options at startup. Resolves to the body as text. */
+  async function fetchInNewProcess(env: Record<string, string>): Promise<string> {
+    const script = `require("./src/server/tls/revocation/fetchUrl.ts").fetchUrl("${url}").then((body) => process.stdout.write(body))`;
+    const options = { env: { ...process.env, ...env } };
+    return (await promisify(execFile)(process.execPath, ["-r", "tsx/cjs", "-e", script], options)).stdout;
+  }
+
+  it("trusts SSL_CERT_DIR with --use-openssl-ca", async () => {
+    const { pem, certPem } = createCertificate({ name: "test", hosts: ["127.0.0.1"] });
+    await serve((_request, response) => response.end("CRL"), pem);
+    const dir = mkdtempSync(join(tmpdir(), "zabra-cas-"));
+    try {
+      // The file name is OpenSSL's hash of CN=test.
+      writeFileSync(join(dir, "756b76dc.0"), certPem);
+      expect(await fetchInNewProcess({ NODE_OPTIONS: "--use-openssl-ca", SSL_CERT_DIR: dir })).to.equal(
+        "CRL",
+      );
+    } finally {
+      rmSync(dir, { recursive: true });
+    }
+  });
+
+  it("uses a proxy with NODE_USE_ENV_PROXY", async function () {
+    let isTunneled = false;
+    await serve((request, response) =>
+      response.end(isTunneled || request.url !== "/" ? "proxied" : "direct"),
+    );
+    if (!process.allowedNodeEnvironmentFlags.has("--use-env-proxy")) return this.skip();
+    server.on("connect", (_request, socket) => {
+      isTunneled = true;
+      socket.write("HTTP/1.1 200 OK\r\n\r\n");
+      server.emit("connection", socket);
+    });
+    const env = { NODE_USE_ENV_PROXY: "1", http_proxy: url, no_proxy: "", NO_PROXY: "" };
+    expect(await fetchInNewProcess(env)).to.equal("proxied");
   });
 
   it("rejects an untrusted HTTPS server, which could replay an older response", async () => {
