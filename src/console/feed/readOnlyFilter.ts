@@ -40,7 +40,7 @@ export class ReadOnlyFilter {
 
   /**
    * @param sessionIds The sessions that read-only connections have opened, shared by their filters. Only
-   *   these sessions can be resumed. A client could otherwise take over another client's session and close it.
+   *   these sessions can be resumed. A client could otherwise close another client's session.
    * @param hasEphemerals Detects a session that has since created ephemeral znodes through a client port.
    */
   constructor(sessionIds: Set<bigint>, hasEphemerals: (sessionId: bigint) => boolean = () => false) {

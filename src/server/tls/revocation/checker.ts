@@ -111,7 +111,7 @@ export class RevocationChecker {
 
   /**
    * Resolves if no certificate in the peer's chain is revoked. Rejects with a `ZabraError` if a certificate
-   * is revoked or its status cannot be determined. The `cause` of the error is the revoked certificate, if any.
+   * is revoked or its status cannot be determined. Its `cause` is the revoked certificate, if any.
    */
   async check(chain: CertificateChain, trustedCertificates: readonly X509Certificate[]): Promise<void> {
     if (!this.#settings.crl && !this.#settings.ocsp) return;
