@@ -59,6 +59,18 @@ describe("silent leader detection", () => {
     expect(haveKeptRoles()).to.equal(true);
   });
 
+  it("keeps the leader if it is heard again shortly after the followers hear each other", async () => {
+    const { ensemble, leader, followers, haveKeptRoles } = await setUp();
+    const [first, second] = followers;
+    ensemble.network.partition(first.sid, second.sid);
+    ensemble.network.partition(second.sid, first.sid);
+    leader.pausedUntilMs = ensemble.time.nowMs + 3500;
+    await ensemble.advance(3000);
+    ensemble.network.healAll();
+    await ensemble.advance(2000);
+    expect(haveKeptRoles()).to.equal(true);
+  });
+
   it("keeps the leader if all servers were paused together", async () => {
     const { ensemble, leader, followers, haveKeptRoles } = await setUp();
     for (const follower of followers) follower.pausedUntilMs = ensemble.time.nowMs + 5000;
@@ -78,16 +90,17 @@ describe("silent leader detection", () => {
     expect(findSuccessor()).to.not.equal(null);
   });
 
-  it("starts session timeouts only when the replaced leader has stopped serving", async () => {
-    const { ensemble, leader, findSuccessor } = await setUp();
-    const [sessionId, timeoutMs] = [77n, 4000];
-    const body = CreateSessionRequest.encode({ timeOut: timeoutMs });
-    leader.core?.leaderWrites?.propose(OpCode.createSession, sessionId, body, null);
-    await ensemble.advance(1000);
-    ensemble.isolate(leader.sid);
-    await ensemble.advance(syncLimitMs + timeoutMs - 600);
-    expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(true);
-    await ensemble.advance(2000);
-    expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(false);
-  });
+  for (const pauseMs of [3000, 60_000])
+    it(`starts session timeouts when a leader that pauses for ${pauseMs} ms can no longer serve`, async () => {
+      const { ensemble, leader, findSuccessor } = await setUp();
+      const [sessionId, timeoutMs] = [77n, 4000];
+      const body = CreateSessionRequest.encode({ timeOut: timeoutMs });
+      leader.core?.leaderWrites?.propose(OpCode.createSession, sessionId, body, null);
+      await ensemble.advance(1000);
+      leader.pausedUntilMs = ensemble.time.nowMs + pauseMs;
+      await ensemble.advance(Math.min(pauseMs, syncLimitMs) + timeoutMs - 600);
+      expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(true);
+      await ensemble.advance(3500);
+      expect(findSuccessor()?.timeouts.has(sessionId)).to.equal(false);
+    });
 });

@@ -257,6 +257,7 @@ export class ZooKeeperServer extends CoreContext {
     this.runDeferredWork();
     this.leases.tick();
     this.#orphanCleaner.closeBatch(maxExpirationsPerTick, (id) => this.leaderWrites?.closeSession(id));
+    if (this.sessions.nextDueMs <= expiryMs) this.sessionValidator?.extendWaitingSessions();
     if (this.#expiryListener !== null)
       this.sessions.expireDue(expiryMs, this.#expiryListener, maxExpirationsPerTick);
     this.connections.closeIdle(expiryMs);

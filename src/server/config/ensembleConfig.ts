@@ -196,7 +196,11 @@ const minLeaderTimeoutMs = 100;
 
 function readLeaderTimeoutMs(settings: Settings): number {
   const name = "zabra.leaderTimeoutMs";
-  return settings.getInt(name) === 0 ? 0 : readIntAtLeast(settings, name, minLeaderTimeoutMs);
+  // An election ends all local sessions, which would survive a pause of the leader.
+  if (settings.find(name) === undefined && settings.getBoolean("localSessionsEnabled")) return 0;
+  const timeoutMs = settings.getInt(name);
+  if (timeoutMs === 0 || timeoutMs >= minLeaderTimeoutMs) return timeoutMs;
+  return settings.replaceInvalidValue(name, 0, `must be 0, or at least ${minLeaderTimeoutMs} milliseconds`);
 }
 
 /**

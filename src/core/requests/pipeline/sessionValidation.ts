@@ -148,6 +148,15 @@ export class SessionValidator {
     }
   }
 
+  /** Keeps the sessions alive that wait for a commit, because a client cannot ping until it is connected. */
+  extendWaitingSessions(): void {
+    const { sessions, clock } = this.#server;
+    for (const sessionId of this.#commitWaitersBySession.keys()) {
+      const session = sessions.get(sessionId);
+      if (session !== undefined) sessions.extend(session, session.timeoutMs, clock.monotonicMs);
+    }
+  }
+
   /** Called when a transaction has been applied. */
   onCommit({ clientId, op }: Proposal): void {
     if (op.type === OpCode.closeSession && this.#server.localSessions !== null)

@@ -301,14 +301,10 @@ export class FastLeaderElection {
     this.#drainSelfNotifications(nowMs);
   }
 
-  /**
-   * Tells `sid` which server this server has elected or proposes. A non-voter gets no proposal, because its
-   * reply would start an endless exchange.
-   */
-  sendVote(sid: bigint): void {
-    if (this.#state !== PeerState.LOOKING)
-      this.#send(sid, this.#currentVote, this.#currentVote.electionEpoch);
-    else if (this.#isVoter(sid)) this.#send(sid, this.#proposal, this.#logicalClock);
+  /** Tells `sid` which server this server proposes or has elected, in a notification with this version. */
+  sendVote(sid: bigint, version: number): void {
+    if (this.#state === PeerState.LOOKING) this.#send(sid, this.#proposal, this.#logicalClock, version);
+    else this.#send(sid, this.#currentVote, this.#currentVote.electionEpoch, version);
   }
 
   /** Handles the timeout that fires if no notification arrives by `deadlineMs`. */
@@ -391,14 +387,14 @@ export class FastLeaderElection {
     for (const sid of getVoters(this.#configs)) this.#send(sid, this.#proposal, this.#logicalClock);
   }
 
-  #send(sid: bigint, candidate: Candidate, electionEpoch: bigint): void {
+  #send(sid: bigint, candidate: Candidate, electionEpoch: bigint, version = notificationVersion): void {
     const { text: config } = this.#configs.committed;
     const { zxid, peerEpoch } = candidate;
     // A ZooKeeper voter cannot handle a vote without a valid leader ID. If there is no candidate, send the
     // recipient's own ID with the lowest possible zxid, so that the vote cannot affect any proposal.
     const leader = candidate === noCandidate ? sid : candidate.leader;
     const vote = { state: this.#state, leader, zxid, electionEpoch, peerEpoch };
-    const notification = { ...vote, version: notificationVersion, config };
+    const notification = { ...vote, version, config };
     if (sid === this.#electionState.sid) this.#selfNotifications.push(notification);
     else this.#listener.send(sid, notification);
   }
@@ -465,6 +461,11 @@ export class FastLeaderElection {
   }
 
   #countVote(sid: bigint, notification: Notification, nowMs: number): void {
+    // A voter that has joined another leader no longer supports the proposal.
+    if (notification.state === PeerState.FOLLOWING && notification.leader !== this.#proposal.leader) {
+      this.#roundVotes.delete(sid);
+      this.#isFinalizing &&= this.#roundVotes.hasQuorumFor(this.#toVote(this.#proposal), this.#configs);
+    }
     if (this.#isFinalizing) {
       // As in ZooKeeper, a vote that arrives during the finalize wait is ignored unless it carries a better
       // proposal.

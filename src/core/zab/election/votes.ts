@@ -59,6 +59,10 @@ export class VoteTracker {
     return [...this.#voteBySid.values()].filter(({ state }) => state === PeerState.LOOKING);
   }
 
+  delete(sid: bigint): void {
+    this.#voteBySid.delete(sid);
+  }
+
   clear(): void {
     this.#voteBySid.clear();
   }

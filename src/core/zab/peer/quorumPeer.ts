@@ -29,7 +29,7 @@ import type { PeerIo } from "./peerIo.ts";
 import { PeerHistory } from "./peerTxnHistory.ts";
 import { CommitTracker } from "./readOnlyMode.ts";
 import { RestoreTracker } from "./restoreTracker.ts";
-import { preVoteVersion, SilentLeaderDetector } from "./silentLeaderDetector.ts";
+import { isPreVote, SilentLeaderDetector } from "./silentLeaderDetector.ts";
 
 /**
  * Tracks how long this peer has not been serving clients, and which servers have sent it votes during that
@@ -282,8 +282,8 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
   handleNotification(sid: bigint, notification: Notification): void {
     if (this.getAddresses(sid) !== null)
       this.#outageTracker.recordVote(sid, this.#clock.monotonicMs, notification.zxid !== -1n);
-    if (notification.version !== preVoteVersion) this.#lookingState.handleNotification(sid, notification);
-    this.#silentLeaderDetector.handleNotification(sid, notification);
+    if (isPreVote(notification)) this.#silentLeaderDetector.handlePreVote(sid, notification);
+    else this.#lookingState.handleNotification(sid, notification);
     this.#applyDecision();
   }
 
@@ -410,6 +410,7 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
   onElected(state: PeerState, { leader }: Vote): void {
     assert(!this.hasRole, "new role started before the previous role ended");
     this.#commitTracker.applyDeferredTxns();
+    this.#silentLeaderDetector.onElected(leader);
     if (state === PeerState.LEADING) this.#becomeLeader();
     else this.#learnerManager.start(leader, this.currentVote, this.#lookingState.election.hasAbstained);
   }
@@ -459,6 +460,7 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
   }
 
   onLearnerServing(): void {
+    if (this.#leader !== null) this.#silentLeaderDetector.onLearnerServing(this.#leader);
     this.#restoreTracker.checkCompletion(this.#leader);
   }
 

@@ -2,25 +2,34 @@ import { notificationVersion, PeerState, type Notification } from "../../../../p
 import type { Clock } from "../../clock.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import type { FastLeaderElection } from "../election/fastLeaderElection.ts";
+import type { Leader } from "../leader/leader.ts";
 import type { Learner } from "../learner/learner.ts";
 import type { ConfigStore } from "./configStore.ts";
 import type { LearnerManager } from "./learnerManager.ts";
 import type { PeerOptions } from "./options.ts";
-import type { PeerIo } from "./peerIo.ts";
 
 /**
- * Marks a notification as a pre-vote. Apache ZooKeeper and earlier Zabra releases read every version above 1
- * alike, so they see a learner's ordinary vote for its leader.
+ * Notification versions with which a server says that it does not hear the leader. Apache ZooKeeper and
+ * earlier Zabra releases read every version above 1 alike, so they see an ordinary vote.
  */
-export const preVoteVersion = 0x1_0000 | notificationVersion;
+const PreVoteVersion = { request: 0x1_0000 | notificationVersion, reply: 0x2_0000 | notificationVersion };
 
-/** Number of pre-votes that a learner sends per leader timeout while its leader is silent. */
-const preVotesPerTimeout = 4;
+export function isPreVote({ version }: Notification): boolean {
+  return version === PreVoteVersion.request || version === PreVoteVersion.reply;
+}
+
+/** Pre-votes start at half of the timeout and repeat every quarter, so the third marks its end. */
+const preVotesUntilTimeout = 3;
+
+/** When the first and the last of a voter's uninterrupted pre-votes arrived. */
+interface PreVoteSeries {
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
 
 interface SilentLeaderDetectorDeps {
   readonly options: PeerOptions;
   readonly config: ConfigStore;
-  readonly io: PeerIo;
   readonly clock: Clock;
   readonly learnerManager: LearnerManager;
   readonly election: FastLeaderElection;
@@ -28,15 +37,16 @@ interface SilentLeaderDetectorDeps {
 
 /**
  * Makes a learner leave a silent leader before syncLimit has passed, if a quorum of voters has lost that
- * leader too. See docs/design/ensemble.md#silent-leaders. A wrong decision costs an election, but cannot
- * affect safety. DIFFERS: an Apache ZooKeeper learner always waits for syncLimit.
+ * leader too. See docs/design/ensemble.md#silent-leaders.
+ * DIFFERS: an Apache ZooKeeper learner always waits for syncLimit.
  */
 export class SilentLeaderDetector {
   readonly #deps: SilentLeaderDetectorDeps;
-  /** When each voter last showed that it does not hear this server's leader. */
-  readonly #lostLeaderMsBySid = new Map<bigint, number>();
+  readonly #preVotesBySid = new Map<bigint, PreVoteSeries>();
   /** The latest period in which the leader sent nothing for half of the timeout. */
-  #silence = { startMs: -Infinity, nextPreVoteMs: Infinity, hasTimedOut: false };
+  #silence = { startMs: -Infinity, nextPreVoteMs: Infinity, preVoteCount: 0 };
+  /** The leader that this server has left early, until the election ends. */
+  #abandonedLeaderSid: bigint | null = null;
   /** Until this time, servers that still wait for a replaced leader may be serving clients. */
   #formerEpochEndMs = -Infinity;
 
@@ -56,30 +66,35 @@ export class SilentLeaderDetector {
     const { learner } = this.#deps.learnerManager;
     const nowMs = this.#deps.clock.monotonicMs;
     if (learner === null || nowMs < this.nextDueMs) return;
-    const startMs = learner.silentSinceMs;
-    const timeoutMs = this.#getTimeoutMs(learner);
-    // The timeout runs in two halves, so that a server that was itself paused has time to read its input.
-    const hasTimedOut = startMs === this.#silence.startMs;
-    const nextPreVoteMs = nowMs + timeoutMs / (hasTimedOut ? preVotesPerTimeout : 2);
-    this.#silence = { startMs, nextPreVoteMs, hasTimedOut };
-    if (!hasTimedOut) return;
-    this.#sendPreVotes();
+    // Count pre-votes instead of time, so that a server that was itself paused can read its input first.
+    this.#silence = {
+      startMs: learner.silentSinceMs,
+      nextPreVoteMs: nowMs + this.#getTimeoutMs(learner) / 4,
+      preVoteCount: this.#getPreVoteCount(learner) + 1,
+    };
+    this.#sendToVoters(PreVoteVersion.request);
     this.#leaveIfQuorumAgrees(learner);
   }
 
-  /** Handles a vote or a pre-vote from `sid`. */
-  handleNotification(sid: bigint, { state, leader, peerEpoch, version }: Notification): void {
-    const { config, clock, election, learnerManager } = this.#deps;
-    const isPreVote = version === preVoteVersion;
-    if (isPreVote) election.sendVote(sid);
-    if (isPreVote && election.state === PeerState.LOOKING) this.#recordEarlyElection();
+  handlePreVote(sid: bigint, preVote: Notification): void {
+    const { options, config, clock, learnerManager } = this.#deps;
+    if (options.leaderTimeoutMs === 0) return;
+    if (preVote.version === PreVoteVersion.request) this.#replyIfAgreed(sid, preVote);
     const { learner } = learnerManager;
     if (learner === null || !config.committed.votingMembers.has(sid)) return;
-    const hasSameLeader =
-      state !== PeerState.LOOKING && leader === learner.master.sid && peerEpoch <= learner.epoch;
-    if (hasSameLeader && !isPreVote) return;
-    this.#lostLeaderMsBySid.set(sid, clock.monotonicMs);
+    const nowMs = clock.monotonicMs;
+    const firstMs = this.#getRecentPreVotes(sid, learner)?.firstMs ?? nowMs;
+    this.#preVotesBySid.set(sid, { firstMs, lastMs: nowMs });
     this.#leaveIfQuorumAgrees(learner);
+  }
+
+  /**
+   * Called when an election ends. If the silent leader has recovered and this server rejoins it, the other
+   * voters must learn that this server's vote for a successor no longer holds.
+   */
+  onElected(leaderSid: bigint): void {
+    if (leaderSid === this.#abandonedLeaderSid) this.#sendToVoters(notificationVersion);
+    this.#abandonedLeaderSid = null;
   }
 
   /**
@@ -95,30 +110,66 @@ export class SilentLeaderDetector {
     }
   }
 
+  /** Withdraws the extension of the sessions that have not resumed, once all members have joined `leader`. */
+  onLearnerServing({ learners, server }: Leader): void {
+    const { options, config, clock } = this.#deps;
+    if (server === null || this.#formerEpochEndMs <= clock.monotonicMs) return;
+    for (const sid of config.committed.servers.keys())
+      if (sid !== options.sid && learners.get(sid)?.isServing !== true) return;
+    this.#formerEpochEndMs = -Infinity;
+    for (const sessionId of server.timeouts.keys()) {
+      const session = server.sessions.get(sessionId);
+      if (session?.owner === null) server.sessions.touch(session, server.clock.monotonicMs);
+    }
+  }
+
   /** Returns the longer of this server's timeout and the leader's, or Infinity if either has none. */
   #getTimeoutMs({ leaderTimeoutMs: announcedMs }: Learner): number {
     const { leaderTimeoutMs } = this.#deps.options;
     return leaderTimeoutMs > 0 && announcedMs > 0 ? Math.max(leaderTimeoutMs, announcedMs) : Infinity;
   }
 
-  #sendPreVotes(): void {
-    const { options, config, io, election } = this.#deps;
-    const { text, votingMembers } = config.committed;
-    const preVote = { ...election.currentVote, state: election.state, version: preVoteVersion, config: text };
-    for (const sid of votingMembers)
-      if (sid !== options.sid && sid !== preVote.leader) io.network.notify(sid, preVote);
+  /** Returns how many pre-votes this server has sent since it last heard from the leader. */
+  #getPreVoteCount({ silentSinceMs }: Learner): number {
+    return silentSinceMs === this.#silence.startMs ? this.#silence.preVoteCount : 0;
+  }
+
+  #getRecentPreVotes(sid: bigint, learner: Learner): PreVoteSeries | null {
+    const series = this.#preVotesBySid.get(sid);
+    const recentMs = this.#deps.clock.monotonicMs - this.#getTimeoutMs(learner) / 2;
+    return series !== undefined && series.lastMs >= recentMs ? series : null;
+  }
+
+  #sendToVoters(version: number): void {
+    const { options, config, election } = this.#deps;
+    for (const sid of config.committed.votingMembers)
+      if (sid !== options.sid && sid !== election.currentVote.leader) election.sendVote(sid, version);
+  }
+
+  #replyIfAgreed(sid: bigint, { leader, peerEpoch }: Notification): void {
+    const { election, learnerManager } = this.#deps;
+    const { state, currentVote } = election;
+    const { learner } = learnerManager;
+    if (state === PeerState.LOOKING) this.#recordEarlyElection();
+    const hasSameLeader =
+      state !== PeerState.LOOKING && currentVote.leader === leader && currentVote.peerEpoch <= peerEpoch;
+    if (!hasSameLeader || (learner !== null && this.#getPreVoteCount(learner) > 0))
+      election.sendVote(sid, PreVoteVersion.reply);
   }
 
   #leaveIfQuorumAgrees(learner: Learner): void {
-    if (!this.#silence.hasTimedOut || learner.silentSinceMs !== this.#silence.startMs) return;
-    const { options, config, clock } = this.#deps;
+    if (this.#getPreVoteCount(learner) < preVotesUntilTimeout) return;
+    const { options, config } = this.#deps;
     const { committed } = config;
-    const recentMs = clock.monotonicMs - this.#getTimeoutMs(learner) / 2;
-    const sids = [...committed.votingMembers].filter(
-      (sid) => sid === options.sid || (this.#lostLeaderMsBySid.get(sid) ?? -Infinity) >= recentMs,
-    );
+    // Pre-votes that arrive all at once were held up by the network, and so perhaps was the leader.
+    const minDurationMs = this.#getTimeoutMs(learner) / 3;
+    const sids = [...committed.votingMembers].filter((sid) => {
+      const series = this.#getRecentPreVotes(sid, learner);
+      return sid === options.sid || (series !== null && series.lastMs - series.firstMs >= minDurationMs);
+    });
     if (!committed.containsQuorum(new Set(sids))) return;
     this.#recordEarlyElection();
+    this.#abandonedLeaderSid = learner.master.sid;
     learner.fail(
       `the leader is silent for ${Math.round(learner.idleMs)} ms (zabra.leaderTimeoutMs), and a quorum has ` +
         `lost it (servers ${sids.join(", ")})`,

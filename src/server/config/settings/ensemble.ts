@@ -183,7 +183,8 @@ export const electionSettings = {
     description:
       "How long a Zabra leader may be [silent](../design/ensemble.md#silent-leaders) before a quorum of " +
       "its followers replaces it. At least `100`, or `0` to wait for `syncLimit` as ZooKeeper does. Test " +
-      "servers default to `0`.",
+      "servers default to `0`. So do servers with `localSessionsEnabled`, because an election ends local " +
+      "sessions.",
   },
   "leader.maxTimeToWaitForEpoch": {
     kind: "prop",

@@ -31,6 +31,22 @@ describe("ensemble-only settings", () => {
     expect(load(3, "observerMasterPort=0").config.ensemble?.observerMasterPort).to.equal(null);
   });
 
+  it("replace a silent leader early by default, unless that would end local sessions", () => {
+    const texts = [
+      "",
+      "zabra.leaderTimeoutMs=0",
+      "localSessionsEnabled=true",
+      "localSessionsEnabled=true\nzabra.leaderTimeoutMs=900",
+    ];
+    expect(texts.map((text) => load(3, text).config.ensemble?.leaderTimeoutMs)).to.deep.equal([
+      1800, 0, 0, 900,
+    ]);
+  });
+
+  it("wait for syncLimit if the leader timeout looks like seconds", () => {
+    expect(load(3, "zabra.leaderTimeoutMs=5").config.ensemble?.leaderTimeoutMs).to.equal(0);
+  });
+
   it("limit concurrent SNAP and DIFF syncs", () => {
     const loadLimits = (text: string): unknown => load(3, text).config.ensemble?.maxConcurrentSyncs;
     expect(loadLimits("")).to.deep.equal({ SNAP: 10, DIFF: 100 });

@@ -117,6 +117,17 @@ describe("session resumption on a leader", () => {
     expect(results).to.deep.equal([true]);
   });
 
+  it("keeps a session alive while its reconnect waits for the disk", () => {
+    const leader = new LeaderHarness();
+    const client = leader.createSession();
+    client.send(OpCode.create, createRequest("/old"));
+    const results = leader.revalidate(follower, client.sessionId);
+    leader.confirm();
+    leader.advance(30_000);
+    leader.settle();
+    expect(results).to.deep.equal([true]);
+  });
+
   it("does not make a session wait for the writes of another session", () => {
     const leader = new LeaderHarness();
     const [writer, reader] = [leader.createSession(), leader.createSession()];

@@ -107,6 +107,14 @@ class TestPeer {
 }
 
 describe("FastLeaderElection", () => {
+  it("does not lead with the vote of a server that has since joined another leader", () => {
+    const peer = new TestPeer(2n).startElection();
+    peer.receive(1n, { leader: 2n });
+    peer.receive(1n, { leader: 3n, zxid: 0n, electionEpoch: 0n, state: PeerState.FOLLOWING }, 10);
+    peer.election.tick(1000);
+    expect(peer.decisions).to.deep.equal([]);
+  });
+
   it("does not lead without a database, even if former followers still vote for it", () => {
     for (const [zxid, decisions] of [
       [5n, [[PeerState.LEADING, 2n]]],
