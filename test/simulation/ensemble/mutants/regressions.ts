@@ -121,6 +121,18 @@ export const regressionMutants: Mutants = {
       { file: "zab/election/memberListGuard.ts", before: "if (config === null ||", after: "if (true ||" },
     ],
   },
+  "general: an election waits for every voter": {
+    patches: [
+      {
+        file: "zab/election/fastLeaderElection.ts",
+        before: "this.#isFinalizing = true;",
+        after: "this.#isFinalizing = this.#latestLeaderBySid.size >= getVoters(this.#configs).size - 1;",
+      },
+    ],
+  },
+  "general: a member mistakes a torn write for corruption": {
+    patches: [{ file: "storage/startupRecovery.ts", before: 'status === "damaged" ||', after: "true ||" }],
+  },
   "general: a truncation keeps the later logs": {
     patches: [{ file: "storage/truncation.ts", before: "[...snapshots, ...logs]", after: "snapshots" }],
   },
