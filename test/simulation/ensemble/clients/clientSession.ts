@@ -75,7 +75,8 @@ export class ClientSession {
   readonly #deps: ClientDeps;
   readonly #random: SeededRandom;
   readonly #listener: SessionListener;
-  readonly #requestedTimeoutMs: number;
+  readonly #defaultTimeoutMs: number;
+  #requestedTimeoutMs: number;
   readonly #canUseReadOnly: boolean;
   readonly #watchOracle: WatchOracle;
   #transport: ClientTransport | null = null;
@@ -110,7 +111,7 @@ export class ClientSession {
   ) {
     this.name = name;
     this.library = library;
-    this.timeoutMs = this.#requestedTimeoutMs = timeoutMs;
+    this.timeoutMs = this.#requestedTimeoutMs = this.#defaultTimeoutMs = timeoutMs;
     this.#deps = deps;
     this.#random = random;
     this.#listener = listener;
@@ -231,6 +232,14 @@ export class ClientSession {
     this.send({ type: OpCode.closeSession, body: {} }, () => this.reconnect());
   }
 
+  /** Abandons the session, if it is connected, and opens a session with this timeout on server `sid`. */
+  replace(timeoutMs: number, sid: bigint): void {
+    if (this.state !== "connected" || this.isPaused) return;
+    this.#isClosing = true;
+    this.reconnect(0, sid);
+    this.#requestedTimeoutMs = timeoutMs;
+  }
+
   /**
    * Simulates the exit of the client process. The server sees the connection close only if
    * `shouldCloseSocket` is true.
@@ -266,6 +275,7 @@ export class ClientSession {
 
   #resetSession(): void {
     this.id = 0n;
+    this.#requestedTimeoutMs = this.#defaultTimeoutMs;
     this.#password = emptyPassword;
     this.#lastZxid = 0n;
     this.#lastAckedRequestSentMs = 0;

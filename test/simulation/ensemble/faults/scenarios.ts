@@ -158,7 +158,11 @@ export function strandClients(cluster: Cluster, clients: readonly SimulatedClien
     if (cluster.isQuorum(new Set(cluster.getSidsExcept(sid, ...minoritySids)))) minoritySids.push(sid);
   const durationMs = settings.peer.syncLimit * settings.peer.tickTimeMs * (1 + random.next());
   for (const client of clients) {
-    client.session.reconnect(0, minoritySids[random.nextInt(minoritySids.length)]);
+    // Prefer a learner, because only large ensembles have one in the minority.
+    const sid = minoritySids[random.chance(0.85) ? minoritySids.length - 1 : 0];
+    // Only a short session expires before the old leader steps down.
+    if (random.chance(0.5)) client.session.replace(2 * settings.peer.tickTimeMs, sid);
+    else client.session.reconnect(0, sid);
     client.idle(durationMs);
     cluster.schedule(clientStepMs, () => client.repeat("ephemeral", 1));
   }
