@@ -9,11 +9,8 @@ import { Probe } from "./probeProcess.ts";
 import { longSessionSettings, parseServerNames, startBenchServer, type ServerName } from "./servers.ts";
 import { printTable } from "./table.ts";
 import { znodeData } from "./treeFixture.ts";
-import { fourLetterWorkloads } from "./workloads/fourLetterCommands.ts";
-import { sessionWorkloads } from "./workloads/sessions.ts";
-import { watchWorkloads } from "./workloads/watches.ts";
+import { allWorkloads } from "./workloads/allWorkloads.ts";
 import type { Workload } from "./workloads/workload.ts";
-import { znodeWorkloads } from "./workloads/znodes.ts";
 
 reportConditionsOnExit();
 
@@ -27,7 +24,6 @@ const { values, positionals } = parseArgs({
 process.env["APACHE_JVM"] ??= "-Xmx6g";
 const serverNames = parseServerNames(values.servers);
 const multipliers = values.sizes.split(",").map(Number);
-const allWorkloads = [...sessionWorkloads, ...watchWorkloads, ...znodeWorkloads, ...fourLetterWorkloads];
 const workloads = allWorkloads.filter(({ key }) => positionals.length === 0 || positionals.includes(key));
 
 /** A workload's duration, and the highest latency that two other clients saw while it ran. */

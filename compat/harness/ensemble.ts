@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "../../test/harness/poll.ts";
@@ -83,6 +83,11 @@ export class Member extends Server {
     );
     writeFileSync(join(this.dataDir, "myid"), String(this.sid));
     super.configure({ ...Object.fromEntries(entries), ...overrides });
+  }
+
+  /** Returns the epoch of the last leader that the member synchronized with. Each election advances it. */
+  readEpoch(): number {
+    return Number(readFileSync(join(String(this.settings["dataDir"]), "version-2/currentEpoch"), "utf8"));
   }
 
   /** A member that has fallen back to standalone mode is not serving its ensemble. */

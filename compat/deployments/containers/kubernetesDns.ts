@@ -1,6 +1,7 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
+import { buildDnsResponse, type DnsRecords } from "../../harness/dns.ts";
 
 interface ResourceList<T> {
   readonly items: readonly (T & {
@@ -14,11 +15,8 @@ interface Endpoint {
   readonly conditions: { readonly ready?: boolean };
 }
 
-type DnsRecords = ReadonlyMap<string, readonly string[]>;
 type ApiGetFn = (path: string) => Promise<string>;
 
-const typeA = 1;
-const typePtr = 12;
 const cacheTtlMs = 30_000;
 
 /** Maps each DNS query to a snapshot of the records taken when the query was cached. */
@@ -53,7 +51,7 @@ export async function startDnsServer(address: string, apiGet: ApiGetFn): Promise
       cache.set(question, { names: dnsRecords, expiresMs: Date.now() + cacheTtlMs });
       return dnsRecords;
     };
-    socket.send(buildResponse(query, selectRecords), remote.port, remote.address);
+    socket.send(buildDnsResponse(query, selectRecords), remote.port, remote.address);
   });
   await once(socket.bind(53, address), "listening");
   void (async () => {
@@ -92,41 +90,4 @@ async function fetchDnsRecords(apiGet: ApiGetFn): Promise<Map<string, string[]>>
     }
   }
   return dnsRecords;
-}
-
-/**
- * Builds the response to a DNS query with a single question (RFC 1035). `selectRecords` returns the cached or
- * current records for that question.
- */
-function buildResponse(query: Buffer, selectRecords: (question: string) => DnsRecords): Buffer {
-  const labels: string[] = [];
-  let offset = 12;
-  for (let length = query[offset++]; length !== undefined && length > 0; length = query[offset++]) {
-    labels.push(query.toString("latin1", offset, (offset += length)));
-  }
-  const name = labels.join(".").toLowerCase();
-  const type = query.readUInt16BE(offset);
-  const dnsRecords = selectRecords(`${type} ${name}`);
-  const values = type === (name.endsWith(".arpa") ? typePtr : typeA) ? (dnsRecords.get(name) ?? []) : [];
-  const answerRecords = values.map((value) => {
-    const parts = value.split(".");
-    const data =
-      type === typeA
-        ? parts.map(Number)
-        : [...parts.flatMap((label) => [label.length, ...Buffer.from(label)]), 0];
-    return Buffer.from([0xc0, 12, 0, type, 0, 1, 0, 0, 0, 1, 0, data.length, ...data]);
-  });
-  const header = Buffer.from([
-    0x85,
-    dnsRecords.has(name) ? 0x80 : 0x83,
-    0,
-    1,
-    0,
-    answerRecords.length,
-    0,
-    0,
-    0,
-    0,
-  ]);
-  return Buffer.concat([query.subarray(0, 2), header, query.subarray(12, offset + 4), ...answerRecords]);
 }

@@ -2,6 +2,7 @@ import { parseArgs } from "node:util";
 import { allFaults } from "./faults/allFaults.ts";
 import { injectedBugs } from "./injectedBugs.ts";
 import type { RowSpec } from "./rowTypes.ts";
+import { getErrorMessage } from "./timeouts.ts";
 
 /** The faults and injected bugs that `--slice` selects. By default, these run against Zabra only. */
 const smokeTestFaults = ["killedLeader", "pausedLeader", "cutOffLeader", "tornWrites"];
@@ -61,12 +62,22 @@ export function parseOptions(): Options {
   };
 }
 
+/** Returns the result of `parse`, or prints its error and exits with code 2. */
+export function parseOrExit<T>(parse: () => T): T {
+  try {
+    return parse();
+  } catch (error) {
+    process.stderr.write(`${getErrorMessage(error)}\n`);
+    return process.exit(2);
+  }
+}
+
 function isApplicable({ fault, servers }: RowSpec): boolean {
   return servers === "zabra" || allFaults[fault].shouldReadWithoutSync !== true;
 }
 
 /** Returns the names in a comma-separated list, or all known names if no list is given. */
-function parseNameList(
+export function parseNameList(
   option: string,
   list: string | undefined,
   validNames: readonly string[],
@@ -80,7 +91,7 @@ function parseNameList(
   return names;
 }
 
-function parseInteger(option: string, text: string, min: number, max: number): number {
+export function parseInteger(option: string, text: string, min: number, max: number): number {
   const value = Number(text);
   if (Number.isInteger(value) && value >= min && value <= max) return value;
   throw new Error(`invalid value "${text}" for --${option}: expected an integer from ${min} to ${max}`);

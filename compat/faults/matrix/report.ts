@@ -76,6 +76,6 @@ function countOperations({ completedCounts }: RowResult): number {
   return Object.values(completedCounts).reduce((sum, count) => sum + count, 0);
 }
 
-function formatSeconds(ms: number): string {
+export function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
 }

@@ -8,7 +8,6 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { compareNodes, sharedHistoryOptions } from "../../harness/compareTrees.ts";
-import { dumpTree } from "../../harness/dumpTree.ts";
 import { createSeededRandom } from "../../harness/load.ts";
 import { ip } from "../../harness/networkNamespaces.ts";
 import { LoadGenerator } from "./clients/load.ts";
@@ -16,11 +15,9 @@ import { startTamperingProxy } from "./clients/tamperingProxy.ts";
 import { allFaults } from "./faults/allFaults.ts";
 import { injectedBugs } from "./injectedBugs.ts";
 import { Cluster } from "./machines/cluster.ts";
-import type { Machine } from "./machines/machine.ts";
 import { Supervisor } from "./machines/supervisor.ts";
 import { ServerError, type Finding, type RowResult, type RowSpec } from "./rowTypes.ts";
-import { getErrorMessage, waitUntil, withTimeoutFallback } from "./timeouts.ts";
-import type { Tree } from "./workloads/workload.ts";
+import { getErrorMessage } from "./timeouts.ts";
 
 if (process.pid !== 1) throw new Error("a row must run in its own namespaces; use npm run compat:matrix");
 const [specJson, dir, preloadLibrary] = process.argv.slice(2);
@@ -63,7 +60,7 @@ async function run(): Promise<void> {
   for (let round = injectedBug === undefined ? 1 : 3; round > 0; round--) await load.waitForProgress();
   await load.stop();
   await supervisor.recover();
-  const trees = await Promise.all(members.map(readTree));
+  const trees = await Promise.all(members.map((member) => member.readTree()));
   for (const [i, tree] of trees.entries()) {
     const names = ["server 1", `server ${i + 1}`] as const;
     for (const message of compareNodes([trees[0], tree], { ...sharedHistoryOptions, names }))
@@ -71,17 +68,6 @@ async function run(): Promise<void> {
   }
   load.verify(trees[0]);
   isVerified = true;
-}
-
-/**
- * Dumps the member's tree. Creating the session for the dump is a write, which ensures that the member has
- * applied all earlier writes.
- */
-function readTree({ sid, port }: Machine): Promise<Tree> {
-  return waitUntil(`server ${sid} returns its tree`, async () => {
-    const dump = dumpTree(port).catch(() => undefined);
-    return (await withTimeoutFallback(dump, 30_000, undefined))?.nodes;
-  });
 }
 
 /**

@@ -1,8 +1,9 @@
+import type { Load } from "../faults/fault.ts";
 import { defaultTimeoutMs, waitUntil, withTimeoutFallback } from "../timeouts.ts";
 import { Counter } from "../workloads/counter.ts";
 import { Leases } from "../workloads/leases.ts";
 import { Lock } from "../workloads/lock.ts";
-import { Register } from "../workloads/register.ts";
+import { Register, type PinnedReaders } from "../workloads/register.ts";
 import { Replies } from "../workloads/replies.ts";
 import { Sequence } from "../workloads/sequence.ts";
 import { Sessions } from "../workloads/sessions.ts";
@@ -12,7 +13,7 @@ import type { Tree, Workload, WorkloadContext } from "../workloads/workload.ts";
 import type { Endpoint } from "./session.ts";
 
 /** Runs all nine workloads concurrently. */
-export class LoadGenerator implements WorkloadContext {
+export class LoadGenerator implements WorkloadContext, Load {
   readonly endpoints: readonly Endpoint[];
   readonly random: () => number;
   readonly register: Register;
@@ -49,6 +50,14 @@ export class LoadGenerator implements WorkloadContext {
       throw new Error("timed out starting the workloads");
     await this.waitForProgress();
     this.#lastWriteMs = performance.now();
+  }
+
+  waitForNextWrite(): Promise<void> {
+    return this.register.waitForNextWrite();
+  }
+
+  openPinnedReaders(sid: number): Promise<PinnedReaders> {
+    return this.register.openPinnedReaders(sid);
   }
 
   /** Resolves once every workload has either made further progress or stopped after finding a violation. */

@@ -49,7 +49,7 @@ function createPowerFault(options: { readonly isEarly?: boolean; readonly isTorn
  * Enables a disk fault on the given members, waits until it has affected at least one fsync on each member,
  * and clears it after the fault duration. Returns the number of fsyncs affected.
  */
-async function injectDiskFault(
+export async function injectDiskFault(
   { waitFaultDuration }: FaultContext,
   targets: readonly Machine[],
   [controlField, value]: readonly ["syncDelayMs" | "isStuck" | "isFailing", number],
@@ -81,7 +81,7 @@ function createBitRotFault(kind: "log" | "snapshot", snapCount: string): Fault {
       const offset = bytes.indexOf(marker, (bytes.indexOf(marker) + bytes.lastIndexOf(marker)) >> 1);
       bytes[offset] ^= 1;
       writeFileSync(file, bytes);
-      await load.register.waitForNextWrite();
+      await load.waitForNextWrite();
       const hasDetectedCorruption = follower.watchLog(/checksum|CRC check|corrupt|damaged/i);
       await follower.launch();
       await waitUntil(
@@ -132,7 +132,7 @@ export const diskFaults: Faults = {
       await follower.kill();
       const fileCount = follower.disk.wipe();
       if (fileCount === 0) throw new Error("the disk was already empty");
-      await Promise.all([load.register.waitForNextWrite(), waitFaultDuration()]);
+      await Promise.all([load.waitForNextWrite(), waitFaultDuration()]);
       await follower.launch();
       return `${fileCount} files deleted`;
     },

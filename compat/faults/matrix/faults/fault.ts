@@ -1,12 +1,24 @@
-import type { LoadGenerator } from "../clients/load.ts";
 import type { Cluster, ClusterOptions } from "../machines/cluster.ts";
 import type { Machine } from "../machines/machine.ts";
 import { waitUntil } from "../timeouts.ts";
+import type { PinnedReaders } from "../workloads/register.ts";
+
+/**
+ * The clients that run during a fault. They keep setting /register, and creating znodes whose data starts
+ * with "entry ".
+ */
+export interface Load {
+  /** Resolves once a write that was sent after this call is acknowledged. */
+  waitForNextWrite(): Promise<void>;
+  waitForProgress(): Promise<void>;
+  /** Only a load that checks for stale reads has this method. */
+  openPinnedReaders?(sid: number): Promise<PinnedReaders>;
+}
 
 /** The context passed to a fault. At this point all members are serving and all workloads are running. */
 export interface FaultContext {
   readonly cluster: Cluster;
-  readonly load: LoadGenerator;
+  readonly load: Load;
   readonly leader: Machine;
   /** A follower chosen by the seed. */
   readonly follower: Machine;
@@ -45,13 +57,13 @@ export type Faults = Readonly<Record<string, Fault>>;
 /** Waits until the other members have elected a new leader that accepts writes. */
 export async function waitForFailover({ cluster, leader, load }: FaultContext): Promise<string> {
   const newLeader = await cluster.waitForLeader(cluster.getMembersExcept(leader));
-  await load.register.waitForNextWrite();
+  await load.waitForNextWrite();
   return `server ${newLeader.sid} replaced server ${leader.sid} as leader`;
 }
 
 /** Waits until the member stops serving and the other members accept writes without it. */
 export async function waitForMemberToStopServing({ load }: FaultContext, member: Machine): Promise<string> {
   await waitUntil(`server ${member.sid} stops serving`, async () => !(await member.isServing()));
-  await load.register.waitForNextWrite();
+  await load.waitForNextWrite();
   return `writes continued without server ${member.sid}`;
 }

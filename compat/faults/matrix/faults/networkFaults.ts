@@ -15,11 +15,11 @@ import {
 function createLeaderPartition(applyPartition: (context: FaultContext) => void, heal = healLinks): Fault {
   return {
     async inject(context) {
-      const readers = await context.load.register.openPinnedReaders(context.leader.sid);
+      const readers = await context.load.openPinnedReaders?.(context.leader.sid);
       applyPartition(context);
       const durationElapsed = context.waitFaultDuration();
       const evidence = await waitForFailover(context);
-      await Promise.all([readers.read(), durationElapsed]);
+      await Promise.all([readers?.read(), durationElapsed]);
       heal(context);
       return evidence;
     },
@@ -86,7 +86,7 @@ export const networkFaults: Faults = {
     isRelayed: true,
     async inject({ cluster: { relay }, load, random, waitFaultDuration }) {
       relay.getDelayMs = () => 20 + random() * 130;
-      await Promise.all([load.register.waitForNextWrite(), waitFaultDuration()]);
+      await Promise.all([load.waitForNextWrite(), waitFaultDuration()]);
       relay.getDelayMs = () => 0;
       if (relay.delayedCount === 0) throw new Error("no traffic between members passed through the relay");
       return `${relay.delayedCount} messages delayed`;

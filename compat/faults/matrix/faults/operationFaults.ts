@@ -17,7 +17,7 @@ async function skewClocks({ cluster, load }: FaultContext, days: number): Promis
     const leader = await cluster.waitForLeader();
     for (const member of cluster.members)
       member.disk.set("clockOffsetSeconds", (member === leader ? days : -days) * secondsPerDay);
-    await load.register.waitForNextWrite();
+    await load.waitForNextWrite();
     const dump = await dumpTree(leader.port, "/register").catch(() => undefined);
     const skewSeconds = (Number(dump?.nodes.get("/register")?.stat.mtime) - Date.now()) / 1000;
     return Math.abs(skewSeconds / secondsPerDay - days) < 0.5;
@@ -25,7 +25,7 @@ async function skewClocks({ cluster, load }: FaultContext, days: number): Promis
 }
 
 /** Sends a reconfiguration to a member and waits until the config lists the given voters and observer. */
-async function reconfigure(
+export async function reconfigure(
   context: FaultContext,
   voters: readonly Machine[],
   observer?: Machine,
@@ -39,9 +39,26 @@ async function reconfigure(
     { newMembers: serverLines.join(",") },
     () => undefined,
   );
-  await load.register.waitForNextWrite();
+  await load.waitForNextWrite();
   await waitUntil("all voters are serving", () => cluster.areAllServing(voters));
   await waitForSameConfig(voters, serverLines);
+}
+
+/** Restarts the members one at a time, and calls `whileStopped` for each. */
+export async function restartInTurn(
+  { cluster, load }: FaultContext,
+  targets: readonly Machine[],
+  whileStopped?: (member: Machine) => void,
+): Promise<void> {
+  for (const member of targets) {
+    await member.stop();
+    whileStopped?.(member);
+    await member.launch();
+    await waitUntil(`all members are serving after the restart of server ${member.sid}`, () =>
+      cluster.areAllServing(targets),
+    );
+    await load.waitForNextWrite();
+  }
 }
 
 /**
@@ -88,16 +105,10 @@ export const operationFaults: Faults = {
     },
   },
   rollingRestart: {
-    async inject({ cluster, load }) {
-      for (const member of cluster.members) {
-        await member.stop();
-        await member.launch();
-        await waitUntil(`all members are serving after the restart of server ${member.sid}`, () =>
-          cluster.areAllServing(),
-        );
-        await load.register.waitForNextWrite();
-      }
-      return `${cluster.members.length} members restarted`;
+    async inject(context) {
+      const { members } = context.cluster;
+      await restartInTurn(context, members);
+      return `${members.length} members restarted`;
     },
   },
   reconfiguration: {

@@ -26,11 +26,11 @@ async function pauseAndResume(
   member: Machine,
   waitForEffect: () => Promise<string>,
 ): Promise<string> {
-  const readers = await context.load.register.openPinnedReaders(member.sid);
+  const readers = await context.load.openPinnedReaders?.(member.sid);
   member.signal("SIGSTOP");
   const [evidence] = await Promise.all([waitForEffect(), context.waitFaultDuration()]);
   // The requests queue up in the member's sockets, and the member reads them when it resumes.
-  const reads = readers.read();
+  const reads = readers?.read();
   await sleep(50);
   member.signal("SIGCONT");
   await reads;

@@ -1,7 +1,9 @@
+import { dumpTree } from "../../../harness/dumpTree.ts";
 import { Member, type Ensemble } from "../../../harness/ensemble.ts";
 import type { Mode } from "../../../harness/server.ts";
 import { ServerError } from "../rowTypes.ts";
-import { withTimeoutFallback } from "../timeouts.ts";
+import { waitUntil, withTimeoutFallback } from "../timeouts.ts";
+import type { Tree } from "../workloads/workload.ts";
 import { Disk } from "./disk.ts";
 
 /** A member that does not respond to `srvr` within this time is considered unresponsive. */
@@ -43,6 +45,17 @@ export class Machine extends Member {
   async describeExit(): Promise<string> {
     await this.reap();
     return `exited (${this.process.exitStatus})`;
+  }
+
+  /**
+   * Dumps the member's tree. Creating the session for the dump is a write, which ensures that the member has
+   * applied all earlier writes.
+   */
+  readTree(): Promise<Tree> {
+    return waitUntil(`server ${this.sid} returns its tree`, async () => {
+      const dump = dumpTree(this.port).catch(() => undefined);
+      return (await withTimeoutFallback(dump, 30_000, undefined))?.nodes;
+    });
   }
 
   /** Returns a function that checks whether the server has logged a match for `pattern` since this call. */

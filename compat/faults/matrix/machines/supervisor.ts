@@ -1,13 +1,7 @@
+import { createWaiter } from "../../../../test/harness/poll.ts";
 import { ServerError } from "../rowTypes.ts";
-import { waitUntil } from "../timeouts.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Machine } from "./machine.ts";
-
-/**
- * A running server that is still not serving this long after the fault is considered hung. It is restarted if
- * its implementation is in `recoverableKinds`.
- */
-const hangTimeoutMs = 15_000;
 
 /**
  * Waits until all members are serving again after a fault. A member that has exited or hung is restarted if
@@ -19,20 +13,24 @@ export class Supervisor {
   readonly interventions: string[] = [];
   readonly #cluster: Cluster;
   readonly #recoverableKinds: readonly string[];
+  readonly #hangTimeoutMs: number;
   readonly #interventionCounts = new Map<Machine, number>();
 
-  constructor(cluster: Cluster, recoverableKinds: readonly string[]) {
+  /** A running server that is still not serving `hangTimeoutMs` after the fault is considered hung. */
+  constructor(cluster: Cluster, recoverableKinds: readonly string[], hangTimeoutMs = 15_000) {
+    this.#hangTimeoutMs = hangTimeoutMs;
     this.#cluster = cluster;
     this.#recoverableKinds = recoverableKinds;
   }
 
   async recover(): Promise<void> {
+    const waitUntil = createWaiter({ timeoutMs: 4 * this.#hangTimeoutMs, intervalMs: 100 });
     let startMs = performance.now();
     await waitUntil("all members are serving again", async () => {
       for (const member of this.#cluster.members) {
         if (await member.isServing()) continue;
         const isHung =
-          this.#recoverableKinds.includes(member.kind) && performance.now() - startMs > hangTimeoutMs;
+          this.#recoverableKinds.includes(member.kind) && performance.now() - startMs > this.#hangTimeoutMs;
         if (member.hasCrashed) await this.#intervene(member, await member.describeExit());
         else if (isHung) await this.#intervene(member, "hung");
         else continue;

@@ -1,0 +1,68 @@
+import { formatSeconds } from "../report.ts";
+import type { Measurement, RunResult } from "./runs.ts";
+
+interface Metric {
+  readonly read: (measurement: Measurement) => number;
+  readonly format: (value: number) => string;
+  /** How far Zabra may exceed ZooKeeper, in addition to `relativeNoise`. */
+  readonly noise: number;
+}
+
+const relativeNoise = 0.1;
+
+function countLostSessions(clientPattern: RegExp): Metric {
+  return {
+    read: ({ lostSessions }) => lostSessions.filter((name) => clientPattern.test(name)).length,
+    format: String,
+    noise: 1,
+  };
+}
+
+const metrics: Readonly<Record<string, Metric>> = {
+  "lost sessions": countLostSessions(/./),
+  // In the total, a gain for one group of clients could hide a loss for another.
+  "lost by Curator on the leader": countLostSessions(/^curator-.*-leader$/),
+  "lost by Curator on followers": countLostSessions(/^curator-.*-(follower|other)$/),
+  "lost by kazoo": countLostSessions(/^kazoo-/),
+  "write outage": { read: ({ outages }) => outages.writeMs, format: formatSeconds, noise: 1000 },
+  "read outage": { read: ({ outages }) => outages.readMs, format: formatSeconds, noise: 1000 },
+  "mean client outage": { read: ({ outages }) => outages.meanClientMs, format: formatSeconds, noise: 1000 },
+  // The Java client waits up to 1 s before each connection attempt, and 1 s more after trying all servers.
+  "worst client outage": { read: ({ outages }) => outages.worstClientMs, format: formatSeconds, noise: 2000 },
+  "operator steps": { read: ({ operatorSteps }) => operatorSteps.length, format: String, noise: 0 },
+};
+
+export const metricNames = Object.keys(metrics);
+
+/** Returns the metrics in which Zabra is worse beyond noise, or all metrics if a run did not complete. */
+export function listFailedMetrics(zabra: RunResult, apache: RunResult): string[] {
+  if ("error" in zabra) return metricNames;
+  if ("error" in apache) return apache.isKnownIssue === true ? [] : metricNames;
+  return metricNames.filter((name) => {
+    const { read, noise } = metrics[name];
+    return read(zabra) > read(apache) * (1 + relativeNoise) + noise;
+  });
+}
+
+/** Returns the failures that noise cannot explain, which a repetition must not hide. */
+export function listDefects(zabra: RunResult, apache: RunResult): string[] {
+  const crashes = "error" in zabra && zabra.hasCrashed === true ? ["a Zabra member exited"] : [];
+  const rejections = ("error" in apache ? [] : apache.directories)
+    .filter(({ apacheFailure }) => apacheFailure === undefined)
+    .flatMap(({ sid, rejections }) => rejections.map((text) => `ZooKeeper's data of server ${sid}: ${text}`));
+  return [...crashes, ...rejections];
+}
+
+export function formatResult(result: RunResult): string {
+  if ("error" in result) return `${result.isKnownIssue === true ? "stays down" : "error"}: ${result.error}`;
+  const { directories, electionCount, evidence, operatorSteps } = result;
+  const values = Object.entries(metrics)
+    .filter(([, { read }], i) => i === 0 || read(result) > 0)
+    .map(([name, { read, format }]) => `${name} ${format(read(result))}`);
+  const acceptedCount = directories.filter(({ rejections }) => rejections.length === 0).length;
+  const acceptance =
+    directories.length > 0 && `${acceptedCount} of ${directories.length} directories accepted`;
+  return [values.join(", "), `elections ${electionCount}`, evidence, ...operatorSteps, acceptance]
+    .filter(Boolean)
+    .join("; ");
+}
