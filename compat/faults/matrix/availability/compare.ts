@@ -53,7 +53,7 @@ async function compare(fault: string, dir: string): Promise<string[]> {
     if (runner.isAborted) return ["interrupted"];
     process.stdout.write(`    Zabra:     ${formatResult(zabra)}\n    ZooKeeper: ${formatResult(apache)}\n`);
     defects.push(...listDefects(zabra, apache));
-    failedMetrics = failedMetrics.filter((name) => listFailedMetrics(zabra, apache).includes(name));
+    failedMetrics = failedMetrics.filter((name) => listFailedMetrics(fault, zabra, apache).includes(name));
     if (failedMetrics.length === 0) return defects;
     isComplete ||= !("error" in zabra || "error" in apache);
   }

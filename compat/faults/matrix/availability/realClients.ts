@@ -31,10 +31,8 @@ export interface Outages {
   readonly writeMs: number;
   /** No client could read. */
   readonly readMs: number;
-  /** The mean of each reading or writing client's longest outage. */
-  readonly meanClientMs: number;
-  readonly worstClientMs: number;
-  readonly worstClient: string;
+  /** The outage of each reading or writing client. */
+  readonly clients: readonly { readonly name: string; readonly ms: number }[];
 }
 
 interface Client {
@@ -148,15 +146,10 @@ export class RealClients implements Load {
         .flatMap(({ steps }) => steps.map(({ endMs }) => Math.max(endMs, this.#startMs)))
         .sort((a, b) => a - b)
         .reduce((longestMs, ms, i, times) => Math.max(longestMs, ms - (times[i - 1] ?? ms)), 0);
-    const activeClients = this.#select("reading", "writing");
-    const outagesMs = activeClients.map((client) => measure([client]));
-    const worstClientMs = Math.max(...outagesMs);
     return {
       writeMs: measure(this.#select("writing")),
       readMs: measure(this.#select("reading")),
-      meanClientMs: outagesMs.reduce((sum, ms) => sum + ms) / outagesMs.length,
-      worstClientMs,
-      worstClient: activeClients[outagesMs.indexOf(worstClientMs)].name,
+      clients: this.#select("reading", "writing").map((client) => ({ name: client.name, ms: measure([client]) })),
     };
   }
 

@@ -26,21 +26,38 @@ const metrics: Readonly<Record<string, Metric>> = {
   "lost by kazoo": countLostSessions(/^kazoo-/),
   "write outage": { read: ({ outages }) => outages.writeMs, format: formatSeconds, noise: 1000 },
   "read outage": { read: ({ outages }) => outages.readMs, format: formatSeconds, noise: 1000 },
-  "mean client outage": { read: ({ outages }) => outages.meanClientMs, format: formatSeconds, noise: 1000 },
+  "mean client outage": { read: ({ outages: { clients } }) => clients.reduce((sum, { ms }) => sum + ms, 0) / clients.length, format: formatSeconds, noise: 1000 },
   // The Java client waits up to 1 s before each connection attempt, and 1 s more after trying all servers.
-  "worst client outage": { read: ({ outages }) => outages.worstClientMs, format: formatSeconds, noise: 2000 },
+  "worst client outage": { read: ({ outages }) => Math.max(...outages.clients.map(({ ms }) => ms)), format: formatSeconds, noise: 2000 },
   "operator steps": { read: ({ operatorSteps }) => operatorSteps.length, format: String, noise: 0 },
 };
+
+/**
+ * The clients whose lost sessions or outages are not compared under a fault, because serving them could
+ * break a guarantee. docs/reliability.md must list each cause.
+ */
+const exemptions: Readonly<Record<string, { readonly sessions?: RegExp; readonly outages?: RegExp }>> = {
+};
+
+function omitExemptClients(fault: string, measurement: Measurement): Measurement {
+  const { lostSessions, outages } = measurement;
+  const exemption = exemptions[fault] ?? {};
+  return {
+    ...measurement,
+    lostSessions: lostSessions.filter((name) => !exemption.sessions?.test(name)),
+    outages: { ...outages, clients: outages.clients.filter(({ name }) => !exemption.outages?.test(name)) },
+  };
+}
 
 export const metricNames = Object.keys(metrics);
 
 /** Returns the metrics in which Zabra is worse beyond noise, or all metrics if a run did not complete. */
-export function listFailedMetrics(zabra: RunResult, apache: RunResult): string[] {
+export function listFailedMetrics(fault: string, zabra: RunResult, apache: RunResult): string[] {
   if ("error" in zabra) return metricNames;
   if ("error" in apache) return apache.isKnownIssue === true ? [] : metricNames;
   return metricNames.filter((name) => {
     const { read, noise } = metrics[name];
-    return read(zabra) > read(apache) * (1 + relativeNoise) + noise;
+    return read(omitExemptClients(fault, zabra)) > read(omitExemptClients(fault, apache)) * (1 + relativeNoise) + noise;
   });
 }
 
