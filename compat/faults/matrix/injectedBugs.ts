@@ -152,6 +152,11 @@ export const injectedBugs: Readonly<Record<string, InjectedBug>> = {
     failingColumns: ["register"],
     settings: { "zabra.linearizableReads": "false" },
   },
+  noDirectorySync: {
+    fault: "powerCut",
+    failingColumns: ["register", "counter", "sequence", "transfers"],
+    inject: ({ members }) => members.forEach(({ disk }) => disk.set("ignoresDirectorySyncs", 1)),
+  },
   noSync: {
     fault: "powerCut",
     failingColumns: ["register", "counter", "sequence", "transfers"],

@@ -24,7 +24,10 @@ export async function simulatePowerLoss(
   });
   await Promise.all(targets.map((member) => member.kill()));
   for (const { disk } of targets) disk.set("isStuck", 0);
-  return targets.reduce((sum, { disk }) => sum + disk.losePower(getPersistedFraction()), 0);
+  const lostBytes = targets.reduce((sum, { disk }) => sum + disk.losePower(getPersistedFraction()), 0);
+  // ZooKeeper does not sync the directory of a new log, and relies on the file system to persist the entry.
+  for (const { kind, disk } of targets) if (kind === "zabra") disk.loseUnsyncedEntries();
+  return lostBytes;
 }
 
 function createPowerFault(options: { readonly isEarly?: boolean; readonly isTorn?: boolean }): Fault {

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { closeSync, cpSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { readSync, rmSync, statSync, writeFileSync, writeSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 
 /** The fields of `struct control` in preload.c, in declaration order. */
 const controlFields = [
@@ -9,6 +9,7 @@ const controlFields = [
   "isStuck",
   "isFailing",
   "keepsSynced",
+  "ignoresDirectorySyncs",
   "clockOffsetSeconds",
   "slowedCount",
   "stuckCount",
@@ -120,6 +121,23 @@ export class Disk {
       lostBytes += unsyncedOffsets.length - persistedCount;
     }
     return lostBytes;
+  }
+
+  /**
+   * Undoes the creations, renames and deletions of files since the last sync of their directory. Call this
+   * after `losePower`.
+   */
+  loseUnsyncedEntries(): void {
+    const entries = this.#readSyncedData(this.#versionDir).toString().matchAll(/^(\d+) (.+)$/gm);
+    for (const path of this.#listPaths()) rmSync(path);
+    for (const [, inode, name] of entries) {
+      const [path, savedPath] = [join(this.#versionDir, name), join(this.#syncedDir, inode)];
+      writeFileSync(path, existsSync(savedPath) ? readFileSync(savedPath) : "");
+    }
+    // The restored files have new inode numbers.
+    this.writeBack();
+    const lines = this.#listPaths().map((path) => `${statSync(path).ino} ${basename(path)}\n`);
+    writeFileSync(this.#getSyncedPath(this.#versionDir), lines.join(""));
   }
 
   /** Copies the data files to a directory that persists after the row ends. */

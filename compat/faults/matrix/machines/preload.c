@@ -1,6 +1,7 @@
 // LD_PRELOAD library that lets the fault matrix control a running server's disk and wall clock. MATRIX_DISK
 // names a directory whose "control" file holds the struct below. disk.ts is the controlling side.
 #define _GNU_SOURCE
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -18,7 +19,7 @@
 #include <unistd.h>
 
 struct control {
-  int32_t syncDelayMs, isStuck, isFailing, keepsSynced, clockOffsetSeconds;
+  int32_t syncDelayMs, isStuck, isFailing, keepsSynced, ignoresDirectorySyncs, clockOffsetSeconds;
   int32_t slowedCount, stuckCount, failedCount;
 };
 
@@ -47,19 +48,39 @@ __attribute__((constructor)) static void mapControl(void) {
   close(fd);
 }
 
-// Saves a copy of the file, named after its inode number. Only these copies survive a simulated power loss.
+static int copyContents(int sourceFd, int targetFd) {
+  ssize_t count;
+  while ((count = sendfile(targetFd, sourceFd, NULL, 1 << 24)) > 0) continue;
+  return count == 0;
+}
+
+// Writes the line "<inode number> <name>" for each file in the directory.
+static int copyEntries(int sourceFd, int targetFd) {
+  DIR *dir = fdopendir(dup(sourceFd));
+  if (dir == NULL) return 0;
+  int isComplete = 1;
+  for (struct dirent *entry; (entry = readdir(dir)) != NULL;)
+    if (entry->d_type == DT_REG)
+      isComplete &= dprintf(targetFd, "%llu %s\n", (unsigned long long)entry->d_ino, entry->d_name) > 0;
+  closedir(dir);
+  return isComplete;
+}
+
+// Saves a copy of the file or directory, named after its inode number. Only these copies survive a simulated
+// power loss.
 static void saveSyncedCopy(int fd) {
   char sourcePath[64], tempPath[PATH_MAX], savedPath[PATH_MAX];
   struct stat status;
-  if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) return;
+  if (fstat(fd, &status) != 0) return;
+  int isDirectory = S_ISDIR(status.st_mode);
+  if (isDirectory ? control->ignoresDirectorySyncs : !S_ISREG(status.st_mode)) return;
   snprintf(sourcePath, sizeof sourcePath, "/proc/self/fd/%d", fd);
   snprintf(tempPath, sizeof tempPath, "%s/copy", diskDir);
   snprintf(savedPath, sizeof savedPath, "%s/%llu", diskDir, (unsigned long long)status.st_ino);
   pthread_mutex_lock(&copyMutex);
   int sourceFd = open(sourcePath, O_RDONLY), targetFd = open(tempPath, O_WRONLY | O_CREAT | O_TRUNC, 0600);
-  ssize_t count;
-  while ((count = sendfile(targetFd, sourceFd, NULL, 1 << 24)) > 0) continue;
-  require(count == 0 && rename(tempPath, savedPath) == 0, "preload: cannot save a copy of the synced file");
+  int isCopied = (isDirectory ? copyEntries : copyContents)(sourceFd, targetFd);
+  require(isCopied && rename(tempPath, savedPath) == 0, "preload: cannot save a copy of the synced file");
   close(sourceFd);
   close(targetFd);
   pthread_mutex_unlock(&copyMutex);
