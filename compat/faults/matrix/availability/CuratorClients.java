@@ -6,11 +6,12 @@ import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryNTimes;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
+import org.apache.zookeeper.ZooDefs.Ids;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.client.ConnectStringParser;
 import org.apache.zookeeper.client.StaticHostProvider;
 
-/** Runs Curator clients. realClients.ts describes the arguments and the output. */
+/** Runs Curator clients and plain Java clients. realClients.ts describes the arguments and the output. */
 public class CuratorClients {
     public static void main(String[] args) {
         int intervalMs = Integer.parseInt(args[0]);
@@ -18,7 +19,9 @@ public class CuratorClients {
             String[] fields = args[i].split(" ");
             new Thread(() -> {
                 try {
-                    run(fields[0], fields[1], connect(Integer.parseInt(fields[2]), fields[3]), intervalMs);
+                    int timeoutMs = Integer.parseInt(fields[2]);
+                    if (fields[0].startsWith("java")) runPlainWriter(fields[0], timeoutMs, fields[3], intervalMs);
+                    else run(fields[0], fields[1], connect(timeoutMs, fields[3]), intervalMs);
                 } catch (Exception error) {
                     error.printStackTrace();
                     System.exit(1);
@@ -52,6 +55,28 @@ public class CuratorClients {
         }
     }
 
+    static void printStep(String name, long sessionId, long startMs) {
+        System.out.println(name + " " + sessionId + " " + startMs + " " + System.nanoTime() / 1_000_000);
+    }
+
+    static void runPlainWriter(String name, int timeoutMs, String servers, int intervalMs) throws Exception {
+        while (true) {
+            ZooKeeper client = new ZooKeeper(servers, timeoutMs, event -> {}, false, createHostProvider(servers));
+            for (boolean isOwner = false; client.getState().isAlive(); ) {
+                Thread.sleep((long) (intervalMs * (0.5 + Math.random())));
+                long startMs = System.nanoTime() / 1_000_000;
+                try {
+                    if (isOwner) client.setData("/register", new byte[0], -1);
+                    else client.create("/owners/" + name, null, Ids.OPEN_ACL_UNSAFE, CreateMode.EPHEMERAL_SEQUENTIAL);
+                    isOwner = true;
+                    printStep(name, client.getSessionId(), startMs);
+                } catch (KeeperException error) {
+                    System.err.println(startMs + " " + name + " " + error.code());
+                }
+            }
+        }
+    }
+
     static void run(String name, String activity, CuratorFramework client, int intervalMs) throws Exception {
         long ownerId = 0;
         for (int step = 0; ; step++) {
@@ -72,7 +97,7 @@ public class CuratorClients {
                 } else if (activity.equals("writing")) {
                     client.setData().forPath("/register", data);
                 }
-                System.out.println(name + " " + sessionId + " " + startMs + " " + System.nanoTime() / 1_000_000);
+                printStep(name, sessionId, startMs);
             } catch (KeeperException error) {
                 System.err.println(startMs + " " + name + " " + error.code());
             }

@@ -13,7 +13,7 @@ import { formatSeconds } from "../report.ts";
 import { comparedFaults } from "./faults.ts";
 import { prepareClients } from "./realClients.ts";
 import { canRun, defaultFaultSeconds, exitIfUnsupported, runFault } from "./runs.ts";
-import { formatResult, listDefects, listFailedMetrics, metricNames } from "./verdict.ts";
+import { formatResult, listDefects, listExemptions, listFailedMetrics, metricNames } from "./verdict.ts";
 
 const options = parseOrExit(() => {
   const { values } = parseArgs({
@@ -64,7 +64,7 @@ process.stdout.write(`seed ${options.seed}, directory ${runner.dir}\n`);
 for (const fault of options.faults.filter(canRun)) {
   const [dir, startMs] = [join(runner.dir, fault), performance.now()];
   const problems = await compare(fault, dir);
-  const title = `${fault} (${formatSeconds(performance.now() - startMs)})`;
+  const title = `${fault} (${[formatSeconds(performance.now() - startMs), ...listExemptions(fault)].join("; ")})`;
   report(problems.length === 0, problems.length === 0 ? title : `${title}: ${problems.join("\n")}`);
   if (problems.length === 0 && !options.shouldKeepDirs) rmSync(dir, { recursive: true });
   if (runner.isAborted) break;

@@ -21,6 +21,8 @@ const stepIntervalMs = 500;
 const timeoutsSeconds = [4, 6, 10, 30];
 const activities = ["idle", "reading", "writing"] as const;
 const roles = ["leader", "follower", "other"];
+/** Curator gives up a suspended session, which hides whether the server has expired the session too. */
+const plainWritersPerMember = 3;
 
 /** The command that starts each library's process. */
 export type ClientCommands = Readonly<Record<string, readonly string[]>>;
@@ -88,16 +90,18 @@ export class RealClients implements Load {
   /** Registers a library's clients and returns their arguments. */
   #addClients(library: string, members: readonly Machine[]): string[] {
     const addresses = members.map(({ host, port }) => `${host}:${port}`);
-    const args = [];
-    for (const seconds of timeoutsSeconds)
-      for (const activity of activities)
-        for (const [i, role] of roles.entries()) {
-          const name = `${library}-${seconds}s-${activity}-${role}`;
-          const servers = [...addresses.slice(i), ...addresses.slice(0, i)].join();
-          this.#clients.push({ name, activity, steps: [] });
-          args.push(`${name} ${activity} ${seconds * 1000} ${servers}`);
-        }
-    return args;
+    const profiles = timeoutsSeconds.flatMap((seconds) => activities.map((activity) => ({ prefix: library, seconds, activity })));
+    if (library === "curator")
+      for (let i = 1; i <= plainWritersPerMember; i++)
+        profiles.push({ prefix: `java${i}`, seconds: timeoutsSeconds[0], activity: "writing" });
+    return profiles.flatMap(({ prefix, seconds, activity }) =>
+      roles.map((role, i) => {
+        const name = `${prefix}-${seconds}s-${activity}-${role}`;
+        const servers = [...addresses.slice(i), ...addresses.slice(0, i)].join();
+        this.#clients.push({ name, activity, steps: [] });
+        return `${name} ${activity} ${seconds * 1000} ${servers}`;
+      }),
+    );
   }
 
   #handleLine(line: string): void {

@@ -23,6 +23,7 @@ const metrics: Readonly<Record<string, Metric>> = {
   // In the total, a gain for one group of clients could hide a loss for another.
   "lost by Curator on the leader": countLostSessions(/^curator-.*-leader$/),
   "lost by Curator on followers": countLostSessions(/^curator-.*-(follower|other)$/),
+  "lost by plain Java": countLostSessions(/^java/),
   "lost by kazoo": countLostSessions(/^kazoo-/),
   "write outage": { read: ({ outages }) => outages.writeMs, format: formatSeconds, noise: 1000 },
   "read outage": { read: ({ outages }) => outages.readMs, format: formatSeconds, noise: 1000 },
@@ -37,6 +38,11 @@ const metrics: Readonly<Record<string, Metric>> = {
  * break a guarantee. docs/reliability.md must list each cause.
  */
 const exemptions: Readonly<Record<string, { readonly sessions?: RegExp; readonly outages?: RegExp }>> = {
+  // A reconnect waits for the session's own write, and Curator gives up after 5/3 of its timeout.
+  stalledDisks: { sessions: /^curator-4s-writing-/ },
+  stalledFollowerDisks: { sessions: /^curator-4s-writing-/ },
+  // The follower cannot renew leases in time. ZooKeeper keeps serving sessions that its leader expires.
+  slowFollowerLink: { outages: /-(4|6|10)s-.*-follower$/ },
 };
 
 function omitExemptClients(fault: string, measurement: Measurement): Measurement {
@@ -47,6 +53,10 @@ function omitExemptClients(fault: string, measurement: Measurement): Measurement
     lostSessions: lostSessions.filter((name) => !exemption.sessions?.test(name)),
     outages: { ...outages, clients: outages.clients.filter(({ name }) => !exemption.outages?.test(name)) },
   };
+}
+
+export function listExemptions(fault: string): string[] {
+  return Object.entries(exemptions[fault] ?? {}).map(([kind, clients]) => `not compared: ${kind} of ${clients}`);
 }
 
 export const metricNames = Object.keys(metrics);

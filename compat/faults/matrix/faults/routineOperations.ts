@@ -36,7 +36,7 @@ async function restartAll(context: FaultContext, whileStopped: (member: Machine)
 
 /** Restarts the followers and then the leader with the current member list. */
 async function rollOutMemberList(context: FaultContext, targets: readonly Machine[]): Promise<void> {
-  const leader = await context.cluster.waitForLeader();
+  const { leader } = await context.cluster.getRoles();
   const leaderLast = [...targets].sort((a, b) => Number(a === leader) - Number(b === leader));
   await restartInTurn(context, leaderLast, (member) => member.configure());
 }
@@ -85,11 +85,12 @@ export const routineOperations: Faults = {
       const { members, spares } = context.cluster;
       const originalMembers = [...members];
       members.push(...spares);
-      await context.cluster.launch(spares);
+      await context.cluster.start(spares);
       await rollOutMemberList(context, originalMembers);
       await context.cluster.waitUntilFormed();
-      await context.cluster.stop(members.splice(-spares.length));
+      members.splice(-spares.length);
       await rollOutMemberList(context, members);
+      await context.cluster.stop(spares);
       return "a voter joined and left";
     },
   },
