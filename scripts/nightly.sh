@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the checks that take too long for .ci/run. Arguments select the check groups to run:
 #   fuzz kill folders older disk suites simulate matrix ensemble three apache310 recipes mutants difference
-#   packages engines kubernetes observe console platforms certificates
+#   packages engines kubernetes observe console platforms certificates availability
 # SHARE scales each loop's duration, frame count and seed count, as a percentage (default: 100). The differential
 # fuzzer runs for DIFF_MINUTES (default: 60) on each of DIFF_SEEDS (default: three fixed seeds and a random one).
 # A full run takes all night.
@@ -153,6 +153,12 @@ for members in zabra,zabra,zabra zabra,apache,zabra; do
 done
 
 wait "$background_pid"
+# These checks measure time, so they run after the background checks.
+if is_selected availability; then
+  .ci/tools nft=nftables
+  run_check npm run --silent compat:availability
+  run_check npm run --silent compat:silent-leader -- --seconds "$(scale 600)"
+fi
 read -r passed failed < <(awk '{ p += $1; f += $2 } END { print p + 0, f + 0 }' "$counts")
 rm "$counts"
 rmdir --ignore-fail-on-non-empty "$logs"

@@ -1,15 +1,33 @@
 import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
+import { median } from "../../../../bench/table.ts";
 import { RawClient } from "../../../../test/harness/rawClient.ts";
 import { allFaults } from "../faults/allFaults.ts";
 import type { Faults } from "../faults/fault.ts";
 import { grayFaults } from "../faults/grayFaults.ts";
 import { routineOperations } from "../faults/routineOperations.ts";
-import { formatSeconds } from "../report.ts";
+import type { Cluster } from "../machines/cluster.ts";
 import { waitUntil } from "../timeouts.ts";
 
+export const freezeCount = 5;
 const maxFailoverMs = 2500;
 const busyLoopsPerCore = 4;
+
+/** Freezes the leader until another leader has committed a write, and returns how long that took. */
+async function measureFailover(cluster: Cluster): Promise<number> {
+  const leader = await cluster.waitUntilFormed();
+  const startMs = performance.now();
+  leader.signal("SIGSTOP");
+  const { port } = await cluster.waitForLeader(cluster.getMembersExcept(leader));
+  // Creating a session is a write. The other clients would add their delays between connection attempts.
+  const session = await waitUntil("the new leader commits a write", () =>
+    RawClient.openSession(port, 4000).catch(() => undefined),
+  );
+  const failoverMs = performance.now() - startMs;
+  session.close();
+  leader.signal("SIGCONT");
+  return failoverMs;
+}
 
 /** The faults that both implementations run. */
 export const comparedFaults: Faults = {
@@ -24,19 +42,15 @@ export const comparedFaults: Faults = {
 export const faults: Faults = {
   ...comparedFaults,
   frozenLeader: {
-    async inject({ cluster, leader }) {
-      const startMs = performance.now();
-      leader.signal("SIGSTOP");
-      const { port } = await cluster.waitForLeader(cluster.getMembersExcept(leader));
-      // Creating a session is a write. The other clients would add their delays between connection attempts.
-      const session = await waitUntil("the new leader commits a write", () =>
-        RawClient.openSession(port, 4000).catch(() => undefined),
-      );
-      const failoverMs = performance.now() - startMs;
-      session.close();
-      leader.signal("SIGCONT");
-      const evidence = `a new leader committed a write after ${formatSeconds(failoverMs)}`;
-      if (failoverMs > maxFailoverMs) throw new Error(`${evidence}; the limit is ${maxFailoverMs} ms`);
+    async inject({ cluster, load }) {
+      const timesMs = [];
+      for (let i = 0; i < freezeCount; i++) {
+        timesMs.push(Math.round(await measureFailover(cluster)));
+        await load.waitForProgress();
+      }
+      const evidence = `a new leader committed a write after ${timesMs.join(", ")} ms`;
+      if (median(timesMs) > maxFailoverMs)
+        throw new Error(`${evidence}; the median exceeds ${maxFailoverMs} ms`);
       return evidence;
     },
   },

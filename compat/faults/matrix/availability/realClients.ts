@@ -90,7 +90,9 @@ export class RealClients implements Load {
   /** Registers a library's clients and returns their arguments. */
   #addClients(library: string, members: readonly Machine[]): string[] {
     const addresses = members.map(({ host, port }) => `${host}:${port}`);
-    const profiles = timeoutsSeconds.flatMap((seconds) => activities.map((activity) => ({ prefix: library, seconds, activity })));
+    const profiles = timeoutsSeconds.flatMap((seconds) =>
+      activities.map((activity) => ({ prefix: library, seconds, activity })),
+    );
     if (library === "curator")
       for (let i = 1; i <= plainWritersPerMember; i++)
         profiles.push({ prefix: `java${i}`, seconds: timeoutsSeconds[0], activity: "writing" });
@@ -153,7 +155,10 @@ export class RealClients implements Load {
     return {
       writeMs: measure(this.#select("writing")),
       readMs: measure(this.#select("reading")),
-      clients: this.#select("reading", "writing").map((client) => ({ name: client.name, ms: measure([client]) })),
+      clients: this.#select("reading", "writing").map((client) => ({
+        name: client.name,
+        ms: measure([client]),
+      })),
     };
   }
 

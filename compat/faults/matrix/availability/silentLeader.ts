@@ -12,13 +12,14 @@ import { LoadClient } from "../../../../src/cli/bench/loadClient.ts";
 import { fail, finishAndExit, report } from "../../../../test/harness/results.ts";
 import { RowRunner } from "../isolatedRow.ts";
 import { parseInteger, parseNameList, parseOrExit } from "../options.ts";
+import { freezeCount } from "./faults.ts";
 import { prepareClients } from "./realClients.ts";
 import { canRun, defaultFaultSeconds, exitIfUnsupported, runFault } from "./runs.ts";
 import { formatResult } from "./verdict.ts";
 
 /** The number of elections that each fault must cause, and whether `--seconds` is its duration. */
 const expectations: Readonly<Record<string, { electionCount: number; isLong?: boolean }>> = {
-  frozenLeader: { electionCount: 1 },
+  frozenLeader: { electionCount: freezeCount },
   bridge: { electionCount: 0 },
   deafFollower: { electionCount: 0 },
   slowFollowerLink: { electionCount: 0 },

@@ -27,9 +27,17 @@ const metrics: Readonly<Record<string, Metric>> = {
   "lost by kazoo": countLostSessions(/^kazoo-/),
   "write outage": { read: ({ outages }) => outages.writeMs, format: formatSeconds, noise: 1000 },
   "read outage": { read: ({ outages }) => outages.readMs, format: formatSeconds, noise: 1000 },
-  "mean client outage": { read: ({ outages: { clients } }) => clients.reduce((sum, { ms }) => sum + ms, 0) / clients.length, format: formatSeconds, noise: 1000 },
+  "mean client outage": {
+    read: ({ outages: { clients } }) => clients.reduce((sum, { ms }) => sum + ms, 0) / clients.length,
+    format: formatSeconds,
+    noise: 1000,
+  },
   // The Java client waits up to 1 s before each connection attempt, and 1 s more after trying all servers.
-  "worst client outage": { read: ({ outages }) => Math.max(...outages.clients.map(({ ms }) => ms)), format: formatSeconds, noise: 2000 },
+  "worst client outage": {
+    read: ({ outages }) => Math.max(...outages.clients.map(({ ms }) => ms)),
+    format: formatSeconds,
+    noise: 2000,
+  },
   "operator steps": { read: ({ operatorSteps }) => operatorSteps.length, format: String, noise: 0 },
 };
 
@@ -56,7 +64,9 @@ function omitExemptClients(fault: string, measurement: Measurement): Measurement
 }
 
 export function listExemptions(fault: string): string[] {
-  return Object.entries(exemptions[fault] ?? {}).map(([kind, clients]) => `not compared: ${kind} of ${clients}`);
+  return Object.entries(exemptions[fault] ?? {}).map(
+    ([kind, clients]) => `not compared: ${kind} of ${clients}`,
+  );
 }
 
 export const metricNames = Object.keys(metrics);
@@ -67,7 +77,10 @@ export function listFailedMetrics(fault: string, zabra: RunResult, apache: RunRe
   if ("error" in apache) return apache.isKnownIssue === true ? [] : metricNames;
   return metricNames.filter((name) => {
     const { read, noise } = metrics[name];
-    return read(omitExemptClients(fault, zabra)) > read(omitExemptClients(fault, apache)) * (1 + relativeNoise) + noise;
+    return (
+      read(omitExemptClients(fault, zabra)) >
+      read(omitExemptClients(fault, apache)) * (1 + relativeNoise) + noise
+    );
   });
 }
 

@@ -128,7 +128,9 @@ export class Disk {
    * after `losePower`.
    */
   loseUnsyncedEntries(): void {
-    const entries = this.#readSyncedData(this.#versionDir).toString().matchAll(/^(\d+) (.+)$/gm);
+    const entries = this.#readSyncedData(this.#versionDir)
+      .toString()
+      .matchAll(/^(\d+) (.+)$/gm);
     for (const path of this.#listPaths()) rmSync(path);
     for (const [, inode, name] of entries) {
       const [path, savedPath] = [join(this.#versionDir, name), join(this.#syncedDir, inode)];
