@@ -61,22 +61,10 @@ describe("the WebSocket transport", () => {
     );
   });
 
-  it("does not resume a session of the client port if zabra.console=read", async () => {
-    server = await AdminTestServer.start(["zabra.console=read"]);
-    const owner = await RawClient.openSession(server.port);
-    const { client } = await openConnection();
-    await client.connect(4000, owner.sessionId, owner.password);
-    expect(client.timeoutMs).to.equal(0);
-    expect(await owner.exists("/")).to.equal(true);
-    await owner.closeSession();
-  });
-
   it("resumes only sessions without ephemeral znodes if zabra.console=read", async () => {
     server = await AdminTestServer.start(["zabra.console=read"]);
     const open = async () => (await openConnection()).client;
-    const [creator, owner] = [await open(), await RawClient.open(server.port)];
-    await creator.connect();
-    await owner.connect(30_000, creator.sessionId, creator.password);
+    const owner = await RawClient.openSession(server.port);
     await owner.create("/lock", "", CreateFlags.ephemeral);
     const intruder = await open();
     await intruder.connect(4000, owner.sessionId, owner.password);

@@ -18,6 +18,8 @@ export const maxRelayBytes = 256 * 1024 * 1024;
  * waits.
  */
 const handshakeTimeoutMs = 3000;
+/** Maximum number of resumable read-only sessions for each ensemble. */
+const maxReadOnlySessions = 10_000;
 /** The "Try Again Later" WebSocket close code (RFC 6455). */
 const tryAgainLaterCloseCode = 1013;
 
@@ -41,6 +43,7 @@ export class SessionRelay {
   readonly #webSocket: WebSocket;
   readonly #target: RelayTarget;
   readonly #readOnlyFilter: ReadOnlyFilter | null;
+  readonly #readOnlySessionIds: Set<bigint> | null;
   #link: Link | null = null;
   #isOpen = false;
   /** Number of bytes sent to the server since its last reply. */
@@ -51,9 +54,13 @@ export class SessionRelay {
    *   sessions that this relay resumes. Null if the browser is allowed to write.
    */
   constructor(webSocket: WebSocket, target: RelayTarget, readOnlySessionIds: Set<bigint> | null) {
+    this.#readOnlySessionIds = readOnlySessionIds;
     this.#webSocket = webSocket;
     this.#target = target;
-    this.#readOnlyFilter = readOnlySessionIds !== null ? new ReadOnlyFilter(readOnlySessionIds) : null;
+    this.#readOnlyFilter =
+      readOnlySessionIds !== null
+        ? new ReadOnlyFilter((sessionId) => readOnlySessionIds.has(sessionId))
+        : null;
     webSocket.on("error", () => undefined);
     webSocket.on("close", () => this.#link?.destroy());
     webSocket.once("message", (firstFrame: Buffer) => {
@@ -109,7 +116,8 @@ export class SessionRelay {
       return call.reply;
     };
     try {
-      const { timeOut } = await connection.open(request, readOnly);
+      const { timeOut, sessionId } = await connection.open(request, readOnly);
+      if (timeOut > 0) this.#rememberSession(sessionId);
       // A zero timeout means that the session has expired. Skip authentication, but still forward the
       // response.
       if (timeOut > 0) await this.#target.authenticate(sendRequest, server);
@@ -118,6 +126,12 @@ export class SessionRelay {
     }
     this.#isOpen = true;
     if (connectResponse !== undefined) this.#forwardToBrowser(connectResponse);
+  }
+
+  #rememberSession(sessionId: bigint): void {
+    if (this.#readOnlySessionIds === null) return;
+    const [oldestId] = this.#readOnlySessionIds.add(sessionId);
+    if (this.#readOnlySessionIds.size > maxReadOnlySessions) this.#readOnlySessionIds.delete(oldestId);
   }
 
   /**

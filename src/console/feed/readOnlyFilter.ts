@@ -10,9 +10,6 @@ const allowedOpCodes: ReadonlySet<number> = new Set(
 
 /** Offset of the session ID in a connect request. */
 const sessionIdOffset = 16;
-/** Offset of the session ID in a connect response. The ID is 0 if the session has expired. */
-const responseSessionIdOffset = 8;
-const maxResumableSessions = 10_000;
 /** A session ID that no server assigns in practice, so the server replies that the session has expired. */
 const unknownSessionId = 1n;
 const requestHeaderBytes = 8;
@@ -32,24 +29,17 @@ placeholderBody.writeInt32BE(placeholderBody.length - 4);
  * the sync is rewritten into the error. No per-request state is needed.
  */
 export class ReadOnlyFilter {
-  readonly #sessionIds: Set<bigint>;
-  readonly #hasEphemerals: (sessionId: bigint) => boolean;
+  readonly #canResume: (sessionId: bigint) => boolean;
   /** The session ID in the connect request: 0 for a new session, or null before the request. */
   #requestedSessionId: bigint | null = null;
   #isConnected = false;
 
   /**
-   * @param sessionIds The sessions that read-only connections have opened, shared by their filters. Only
-   *   these sessions can be resumed. A client could otherwise close another client's session.
-   * @param hasEphemerals Detects a session that has since created ephemeral znodes through a client port.
+   * @param canResume Returns true only for a session without ephemeral znodes. A client could otherwise
+   *   delete those znodes by taking over the session, and then closing it or letting it expire.
    */
-  constructor(sessionIds: Set<bigint>, hasEphemerals: (sessionId: bigint) => boolean = () => false) {
-    this.#sessionIds = sessionIds;
-    this.#hasEphemerals = hasEphemerals;
-  }
-
-  #canResume(sessionId: bigint): boolean {
-    return this.#sessionIds.has(sessionId) && !this.#hasEphemerals(sessionId);
+  constructor(canResume: (sessionId: bigint) => boolean) {
+    this.#canResume = canResume;
   }
 
   /** Maps a frame from the client to the frame to forward to the server. */
@@ -77,10 +67,6 @@ export class ReadOnlyFilter {
 
   /** Maps a frame from the server to the frame to forward to the client. */
   filterReply(frame: Buffer): Buffer {
-    if (!this.#isConnected && frame.length >= responseSessionIdOffset + 8) {
-      const [oldestId] = this.#sessionIds.add(frame.readBigInt64BE(responseSessionIdOffset));
-      if (this.#sessionIds.size > maxResumableSessions) this.#sessionIds.delete(oldestId);
-    }
     this.#isConnected = true;
     if (!placeholderBody.equals(frame.subarray(replyHeaderBytes))) return frame;
     const errorReply = Buffer.from(frame.subarray(0, replyHeaderBytes));

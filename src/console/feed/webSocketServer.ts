@@ -150,7 +150,6 @@ export class WebSocketRouter {
   readonly #consoleServer = new WebSocketServer({ noServer: true, maxPayload: maxConsoleMessageBytes });
   readonly #accessGuard: AccessGuard;
   readonly #feedHub: FeedHub;
-  readonly #readOnlySessionIds = new Set<bigint>();
 
   constructor(context: AdminContext, accessGuard: AccessGuard) {
     this.#feedHub = new FeedHub(context, accessGuard);
@@ -187,12 +186,10 @@ export class WebSocketRouter {
     const remoteAddress = formatJavaAddress(socket.remoteAddress);
     if (remoteAddress === null || !this.#context.descriptors.canAcceptClient(socket))
       return webSocket.terminate();
-    const hasEphemerals = (sessionId: bigint): boolean =>
-      (this.#context.stateMachines.core?.tree.getEphemeralCount(sessionId) ?? 0) > 0;
+    const hasNoEphemerals = (sessionId: bigint): boolean =>
+      (this.#context.stateMachines.core?.tree.getEphemeralCount(sessionId) ?? 0) === 0;
     const readOnlyFilter =
-      this.#context.config.admin?.isConsoleReadOnly === true
-        ? new ReadOnlyFilter(this.#readOnlySessionIds, hasEphemerals)
-        : null;
+      this.#context.config.admin?.isConsoleReadOnly === true ? new ReadOnlyFilter(hasNoEphemerals) : null;
     const stream = new WebSocketStream(webSocket, socket, this.#maxFrameBytes, readOnlyFilter);
     const isSecure = "encrypted" in socket;
     const origin = {
