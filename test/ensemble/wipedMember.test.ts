@@ -58,11 +58,9 @@ describe("a member that has lost its disk", function () {
 
   const removeFromWipedMember = (...pathSegments: string[]): Promise<void> =>
     rm(join(wipedMember.dir, ...pathSegments), { recursive: true });
-  /** Leaves the member's dataDir as a crash would. */
-  const discardSavedLogs = ({ dir }: TestMember): Promise<void> => rm(join(dir, "version-2", "savedLogs"));
   const dataLossCases: [description: string, loseData: () => Promise<void>][] = [
     ["all its data", () => removeFromWipedMember()],
-    ["only its dataLogDir", () => discardSavedLogs(wipedMember).then(() => removeFromWipedMember("logs"))],
+    ["only its dataLogDir", () => removeFromWipedMember("logs")],
     [
       "everything but its epoch files",
       async () => {
@@ -88,7 +86,6 @@ describe("a member that has lost its disk", function () {
   it("loses no writes if it was briefly started before dataLogDir was mounted", async () => {
     for (const member of [leader, wipedMember]) {
       const logDir = join(member.dir, "logs");
-      if (member === leader) await discardSavedLogs(member);
       await rename(logDir, `${logDir}.volume`);
       await startMembers(member);
       await member.stop();
@@ -101,7 +98,6 @@ describe("a member that has lost its disk", function () {
 
   it("does not vote while dataLogDir is unmounted, even if that prevents a quorum", async () => {
     const membersWithWrite = [leader, wipedMember];
-    await Promise.all(membersWithWrite.map(discardSavedLogs));
     const getLogDir = (member: TestMember): string => join(member.dir, "logs");
     for (const member of membersWithWrite) await rename(getLogDir(member), `${getLogDir(member)}.volume`);
     const outcomes = membersWithWrite.map((member) =>
@@ -116,25 +112,6 @@ describe("a member that has lost its disk", function () {
     }
     await Promise.all([...ensemble.members.map(waitForServing), startMembers(...membersWithWrite)]);
     for (const member of ensemble.members) expect(await hasAcknowledgedWrite(member)).to.equal(true);
-  });
-
-  it("loses no writes if all members lose dataLogDir after a graceful shutdown", async () => {
-    const { members } = ensemble;
-    for (const { dir } of members) await rename(join(dir, "logs"), join(dir, "stale"));
-    await Promise.all([...members.map(waitForServing), startMembers(...members)]);
-    for (const member of members) expect(await hasAcknowledgedWrite(member)).to.equal(true);
-
-    // The old volumes return, and lack the latest write.
-    const client = await connectClient(leader.connectString);
-    await client.remove("/acknowledged");
-    await client.close();
-    await Promise.all(members.map((member) => member.stop()));
-    for (const { dir } of members) {
-      await rm(join(dir, "logs"), { recursive: true });
-      await rename(join(dir, "stale"), join(dir, "logs"));
-    }
-    await Promise.all([...members.map(waitForServing), startMembers(...members)]);
-    for (const member of members) expect(await hasAcknowledgedWrite(member)).to.equal(false);
   });
 
   it('votes if the operator has created the "initialize" file', async () => {

@@ -327,12 +327,6 @@ const warningTemplates: Readonly<Record<StartupWarning["code"], FindingTemplate>
     loss: "none, because an older snapshot and the transaction logs contain all the data",
     next: { type: "rewriteSnapshot" },
   },
-  RESTORED_LOGS: {
-    kind: "folder",
-    weight: "todo",
-    loss: "none, because the copies contain every write that this member has acknowledged",
-    next: "put dataLogDir on a persistent volume, and start the server",
-  },
   MISSING_DATA: {
     kind: "folder",
     weight: "todo",

@@ -161,7 +161,7 @@ export function checkLayout({ dataDir, dataLogDir, dirs }: DataLocation): {
   if (logs.some((name) => parseLogName(name) !== null) || latestSnapshotZxid === 0n)
     return { isEmpty: false, findings: [] };
   const hasSeparateLogDir = dataDir !== dataLogDir;
-  // The dry run explains a member's replaced log directory, and knows whether the logs can be restored.
+  // The dry run explains a member's replaced log directory.
   if (hasSeparateLogDir && snapshots.includes(expectedDirectoryIdFileName) && logs.length === 0)
     return { isEmpty: false, findings: [] };
   return {

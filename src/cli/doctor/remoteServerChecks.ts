@@ -144,7 +144,7 @@ function checkMembershipAgreement(results: readonly QueryResult[]): Finding[] {
         "writes independently",
       next:
         "put the same server.N lines in every server's zoo.cfg or dynamicConfigFile, and restart the " +
-        "servers one at a time",
+        "servers one at a time. Add or remove only one voter per rolling restart",
     },
   ];
 }

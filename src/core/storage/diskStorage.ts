@@ -126,8 +126,6 @@ export interface ServerStorage extends TxnLog {
   /** Rereads the file sizes from disk. */
   refreshSizes(): Promise<void>;
   close(): Promise<void>;
-  /** Copies a member's recent logs to dataDir, after `close` in a graceful shutdown. Never rejects. */
-  saveLogs?(): Promise<void>;
 }
 
 /** On-disk storage in ZooKeeper's version-2 directories. */
@@ -173,7 +171,6 @@ export class DiskStorage implements ServerStorage {
       {
         onSynced: (lastZxid, transactionCount, bytes) => listener.onSynced(lastZxid, transactionCount, bytes),
         onFatal: (error) => listener.onFatal(error),
-        onCreated: (name) => this.logDirectory.setNewestLog(name),
         onGrown: (bytes) => void (this.#logBytes += bytes),
       },
     );
@@ -195,7 +192,6 @@ export class DiskStorage implements ServerStorage {
   async truncateAfter(zxid: bigint): Promise<boolean> {
     await this.drain();
     const { dirs, maxJuteLength } = this.#options;
-    await this.logDirectory.prepareDeletion();
     const isTruncated = await truncateAfter(this.#deps.fileSystem, dirs, maxJuteLength, zxid);
     if (isTruncated) this.#logWriter.baseZxid = zxid;
     return isTruncated;
@@ -238,7 +234,6 @@ export class DiskStorage implements ServerStorage {
       createInflater,
       this.logDirectory,
     );
-    await this.logDirectory.refresh();
     this.#snapshotZxid = result.snapshotZxid;
     this.#logWriter.baseZxid = result.lastZxid;
     this.#isDataIntact = true;
@@ -253,7 +248,6 @@ export class DiskStorage implements ServerStorage {
     const { dirs, snapshot } = this.#options;
     const name = formatSnapshotName(source.zxid, snapshot.compression);
     const write = (): Promise<unknown> => this.#writeSnapshot(source, true);
-    await this.logDirectory.prepareDeletion();
     const quarantineDirs = await replaceCorruptData(this.#deps.fileSystem, dirs, wallMs, name, write);
     this.#logWriter.baseZxid = source.zxid;
     this.#isDataIntact = true;
@@ -341,7 +335,6 @@ export class DiskStorage implements ServerStorage {
     for (const { name } of logFiles.sort((a, b) => (a.firstZxid < b.firstZxid ? -1 : 1)))
       await fileSystem.remove(`${logs}/${name}`);
     await fileSystem.syncDirectory(logs);
-    await this.logDirectory.refresh();
     await this.refreshSizes();
   }
 
@@ -443,19 +436,5 @@ export class DiskStorage implements ServerStorage {
     this.#isSnapshotAwaited = true;
     await this.#pendingSnapshot;
     await this.#logWriter.close();
-    await this.logDirectory.drained;
-  }
-
-  async saveLogs(): Promise<void> {
-    if (!this.#isDataIntact || this.#snapshotZxid === null) return;
-    const { dirs, maxJuteLength } = this.#options;
-    await this.logDirectory
-      .save(this.#snapshotZxid, maxJuteLength)
-      .catch((error: unknown) =>
-        this.#listener.warn(
-          `the logs since the last snapshot were not copied to ${dirs.snapshots}: ${getErrorMessage(error)}. ` +
-            `Keep ${dirs.logs} for the next start`,
-        ),
-      );
   }
 }

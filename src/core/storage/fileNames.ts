@@ -37,10 +37,6 @@ export function parseSnapshotName(name: string): { zxid: bigint; compression: Sn
 export const directoryIdFileName = "directoryId";
 /** Name of the file in a member's snapshot directory that holds the expected ID of its log directory. */
 export const expectedDirectoryIdFileName = "expectedDirectoryId";
-/** Name of the file in a member's snapshot directory that holds the name of its newest log. */
-export const newestLogFileName = "newestLog";
-/** Name of the file in a member's snapshot directory that describes its saved logs (see `savedLogs.ts`). */
-export const savedLogsFileName = "savedLogs";
 
 const metadataFileNames: ReadonlySet<string> = new Set([
   "acceptedEpoch",
@@ -48,7 +44,6 @@ const metadataFileNames: ReadonlySet<string> = new Set([
   "initialize",
   directoryIdFileName,
   expectedDirectoryIdFileName,
-  newestLogFileName,
 ]);
 
 /**

@@ -184,25 +184,3 @@ class ErrorWrappingFileHandle implements FileHandle {
     return this.#wrapErrors("write", this.#file.close());
   }
 }
-
-const copyChunkBytes = 1 << 20;
-
-/** Copies up to `maxBytes` bytes of a file to `target`, and syncs `target`. */
-export async function copyContent(
-  fileSystem: FileSystem,
-  sourcePath: string,
-  target: FileHandle,
-  maxBytes = Infinity,
-): Promise<void> {
-  const source = await fileSystem.open(sourcePath, "r");
-  try {
-    const chunk = new Uint8Array(Math.min(copyChunkBytes, await source.size()));
-    for (let position = 0, bytesRead = 1; bytesRead > 0 && position < maxBytes; position += bytesRead) {
-      bytesRead = await source.read(chunk, Math.min(chunk.length, maxBytes - position), position);
-      if (bytesRead > 0) await writeAt(target, chunk.subarray(0, bytesRead), position);
-    }
-    await datasync(target);
-  } finally {
-    await source.close();
-  }
-}

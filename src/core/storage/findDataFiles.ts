@@ -42,8 +42,6 @@ export interface StorageFiles {
    * `LogDirectory`.
    */
   readonly hasLostLogs?: boolean;
-  /** True if `logs` lists the copies in the snapshot directory, from which the logs were just restored. */
-  readonly hasSavedLogs?: boolean;
 }
 
 /**

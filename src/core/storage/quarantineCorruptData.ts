@@ -1,7 +1,9 @@
 import { ZabraError } from "../../util/zabraError.ts";
 import { parseLogName, parseSnapshotName } from "./fileNames.ts";
-import { copyContent, hasErrorCode, wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
+import { datasync, hasErrorCode, wrapDiskErrors, writeAt, type FileSystem } from "./fileSystem.ts";
 import { getParentDir, listExistingDir, type StorageDirs } from "./findDataFiles.ts";
+
+const copyChunkBytes = 1 << 20;
 
 /**
  * Returns the name of the quarantine directory, a sibling of version-2 that holds the files replaced by a
@@ -64,11 +66,21 @@ async function moveFile(fileSystem: FileSystem, from: string, to: string, name: 
 }
 
 async function copyFile(fileSystem: FileSystem, from: string, to: string, name: string): Promise<void> {
-  const target = await fileSystem.open(`${to}/${name}`, "w");
+  const source = await fileSystem.open(`${from}/${name}`, "r");
   try {
-    await copyContent(fileSystem, `${from}/${name}`, target);
+    const target = await fileSystem.open(`${to}/${name}`, "w");
+    try {
+      const chunk = new Uint8Array(Math.min(copyChunkBytes, await source.size()));
+      for (let position = 0, bytesRead = 1; bytesRead > 0; position += bytesRead) {
+        bytesRead = await source.read(chunk, chunk.length, position);
+        if (bytesRead > 0) await writeAt(target, chunk.subarray(0, bytesRead), position);
+      }
+      await datasync(target);
+    } finally {
+      await target.close();
+    }
   } finally {
-    await target.close();
+    await source.close();
   }
   await fileSystem.syncDirectory(to);
 }

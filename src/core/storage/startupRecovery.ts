@@ -213,9 +213,7 @@ export async function recover(
   const { hasLostLogs = false } = files;
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
-  // Replay the saved copies, because a dry run cannot put them in the log directory.
-  const replayDirs = files.hasSavedLogs === true ? { ...dirs, logs: dirs.snapshots } : dirs;
-  const logs = await removeEmptyNewestLog(fileSystem, replayDirs, files.logs, listener);
+  const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
   const { file, failedSnapshots, truncatedCount } = await loadNewestSnapshot(
     fileSystem,
     dirs,
@@ -249,7 +247,7 @@ export async function recover(
   const fallbackSink = new SnapshotFallbackSink(newerSnapshots, txnSink);
   const replayResult = await replayLogs(
     fileSystem,
-    replayDirs,
+    dirs,
     options,
     logs,
     loadedZxid ?? 0n,
@@ -371,16 +369,10 @@ function isInterruptedFirstStart(
  */
 function warnIfLogsLost(
   dirs: StorageDirs,
-  { hasNewLogDir, hasLostLogs = false, hasSavedLogs = false }: StorageFiles,
+  { hasNewLogDir, hasLostLogs = false }: StorageFiles,
   loadedZxid: bigint,
   listener: RecoveryListener,
 ): void {
-  if (hasSavedLogs)
-    listener.warn(
-      `${dirs.logs} does not have this member's logs, so startup restores them from the copies that the ` +
-        "last shutdown saved. A crash saves no copies, so keep dataLogDir on a persistent volume",
-      { code: "RESTORED_LOGS" },
-    );
   if (!hasNewLogDir && !hasLostLogs) return;
   const describeMissingDir = (state: string): string =>
     `the log directory ${dirs.logs} ${state}, although a snapshot exists at ${formatHex(loadedZxid)}`;

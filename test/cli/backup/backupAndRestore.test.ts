@@ -175,7 +175,6 @@ describe("the backup and restore tooling", function () {
   it("refuses to back up a server whose log directory has been replaced", async () => {
     const dataDir = join(tempDir, "data");
     writeFileSync(join(dataDir, "version-2", "expectedDirectoryId"), "1");
-    writeFileSync(join(dataDir, "version-2", "newestLog"), "log.100000001");
     const { code, stderr } = await runCli("backup", backupsDir, "--from", dataDir);
     expect(code).to.equal(1);
     expect(stderr).to.include("does not match the snapshots in");

@@ -39,7 +39,7 @@ export const reducedConstantValues: Readonly<Record<string, Readonly<Record<stri
   "storage/startupRecovery.ts": { largeLogBytes: [1024] },
   "storage/automaticRepair.ts": { maxRepairs: [1] },
   "storage/snapshotReader.ts": { readChunkBytes: [200] },
-  "storage/fileSystem.ts": { copyChunkBytes: [1000] },
+  "storage/quarantineCorruptData.ts": { copyChunkBytes: [1000] },
   "storage/snappy.ts": { snappyBlockBytes: [512] },
   "storage/snapshotWriter.ts": {
     maxSliceBytes: [256],

@@ -298,7 +298,6 @@ export class SimulatedProcess
     this.handleInput(() => this.peer?.stop());
     if (!this.isAlive || this.peer === null) return;
     await this.#storage?.close().catch((error: unknown) => this.#onFatalError(error));
-    await this.#storage?.saveLogs();
   }
 
   /** Sets the server's memory pressure state, which persists across role changes. */

@@ -154,8 +154,8 @@ export class LookingState {
     if (conflictingVoters.length > 0)
       return (
         `an election could produce a second leader, because server ${conflictingVoters.join(" and ")} ` +
-        "can form a separate quorum under a different member list. Give all servers the same server.N " +
-        "entries, and restart the servers whose entries changed, one at a time"
+        "can form a separate quorum under a different member list. Restart this server with those " +
+        "server.N entries, or stop it if they omit it. Then add or remove one voter per rolling restart"
       );
     if (awaitedVoters.includes(this.#deps.options.sid))
       return (

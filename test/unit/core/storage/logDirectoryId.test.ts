@@ -81,71 +81,7 @@ describe("the currentEpoch that a member reports in elections", () => {
       expect(await startWithLogDirs(snapshotDir, originalLogDir)).to.deep.equal([0, 3]);
     });
 
-    it("is preserved if a cleanup deletes directoryId, before or after the start", async () => {
-      disk.eraseFile(`${originalLogDir}/directoryId`);
-      await logDirectory.markComplete();
-      disk.eraseFile(`${originalLogDir}/directoryId`);
-      expect(await startWithLogDirs(originalLogDir)).to.deep.equal([3]);
-    });
-
-    it("is preserved if only the logs are moved", async () => {
-      await disk.makeDirectory(replacementLogDir);
-      await disk.rename(`${originalLogDir}/log.1`, `${replacementLogDir}/log.1`);
-      expect(await startWithLogDirs(replacementLogDir)).to.deep.equal([3]);
-      await logDirectory.markComplete();
-      expect(await startWithLogDirs(originalLogDir, replacementLogDir)).to.deep.equal([0, 3]);
-    });
-
-    it("is preserved if ZooKeeper has continued in a new log directory", async () => {
-      disk.putFile(`${replacementLogDir}/log.9`, Uint8Array.of(1));
-      expect(await startWithLogDirs(replacementLogDir)).to.deep.equal([3]);
-    });
-
-    it("is preserved only with complete logs after a crash while saving or restoring them", async () => {
-      const epochs = new Set<number>();
-      for (let count = 0, hasFailed = true; hasFailed; count++) {
-        await createApacheData();
-        await replaceTextFile(disk, originalLogDir, "log.2", "y");
-        await startWithLogDirs(originalLogDir);
-        let remainingOps = count;
-        let isSaved = false;
-        disk.faultInjector = ({ path }) => (remainingOps-- <= 0 ? createDiskError("EIO", path) : null);
-        try {
-          await logDirectory.save(0n, 1024);
-          isSaved = true;
-          await startWithLogDirs(replacementLogDir);
-          await logDirectory.markComplete();
-          hasFailed = false;
-        } catch (error) {
-          if (remainingOps >= 0) throw error;
-        }
-        disk = disk.crash(random);
-        const [epoch] = await startWithLogDirs(replacementLogDir);
-        epochs.add(epoch);
-        if (isSaved) expect(epoch).to.equal(3);
-        if (epoch === 3)
-          expect([...disk.getFiles(replacementLogDir).keys()]).to.include.members(["log.1", "log.2"]);
-      }
-      expect([...epochs]).to.deep.equal([0, 3]);
-    });
-
-    for (const [title, change] of [
-      ["another release has synchronized since", () => writeEpoch(disk, snapshotDir, "current", 3)],
-      ["a copy is missing", () => disk.remove(`${snapshotDir}/saved-log.1`)],
-      [
-        "the snapshot was replaced",
-        () => disk.rename(`${snapshotDir}/snapshot.0`, `${snapshotDir}/snapshot.5`),
-      ],
-    ] as const)
-      it(`is 0 despite saved logs if ${title}`, async () => {
-        await logDirectory.save(0n, 1024);
-        await change();
-        expect(await startWithLogDirs(replacementLogDir)).to.deep.equal([0]);
-      });
-
-    it("is 0 if the log directory has neither a directoryId file nor the newest log", async () => {
-      logDirectory.setNewestLog("log.5");
-      await logDirectory.drained;
+    it("is 0 if expectedDirectoryId exists but the log directory has no directoryId file", async () => {
       disk.putFile(`${replacementLogDir}/log.1`, Uint8Array.of(1));
       expect(await startWithLogDirs(replacementLogDir)).to.deep.equal([0]);
       disk.eraseFile(`${snapshotDir}/expectedDirectoryId`);
