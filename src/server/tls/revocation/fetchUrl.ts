@@ -86,11 +86,15 @@ export async function fetchUrl(
   }
 }
 
+/** A reader gets stream errors from its iterator. Without a listener, an unread stream would throw them. */
+function ignoreError(): void {}
+
 /** Some object stores compress a response even if the request did not ask for compression. */
 async function decodeBody(response: IncomingMessage): Promise<AsyncIterable<Uint8Array>> {
+  response.on("error", ignoreError);
   if (!/gzip|deflate/i.test(response.headers["content-encoding"] ?? "")) return response;
   const { createUnzip } = await import("node:zlib");
-  return pipeline(response, createUnzip(), () => undefined);
+  return pipeline(response, createUnzip().on("error", ignoreError), ignoreError);
 }
 
 interface HttpRequest {
@@ -159,6 +163,7 @@ async function sendHttpsRequest(
   const agent = new Agent({ ...globalAgent.options, keepAlive: false, secureContext });
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request(url, { ...options, agent, timeout: idleTimeoutMs }, resolve)
+      .on("socket", (socket) => socket.on("error", ignoreError))
       .on("error", reject)
       .end(body);
   });

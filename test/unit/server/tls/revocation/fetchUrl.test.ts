@@ -45,6 +45,19 @@ describe("fetchUrl", () => {
       expect(await fetchUrl(url, body, [new X509Certificate(pem)])).to.deep.equal(derValue);
   });
 
+  it("survives compressed HTTPS responses that it does not read", async () => {
+    const { pem, x509 } = createCertificate({ hosts: ["127.0.0.1"] });
+    await serve((request, response) => {
+      response.writeHead(Number(request.url?.slice(1)), { "content-encoding": "gzip", location: "/200" });
+      response.end(gzipSync(derValue));
+    }, pem);
+    for (const status of [404, 503])
+      expect(await fetchUrl(`${url}/${status}`, undefined, [x509]).catch(String)).to.include(
+        `status ${status}`,
+      );
+    expect(await fetchUrl(`${url}/302`, undefined, [x509])).to.deep.equal(derValue);
+  });
+
   it("accepts an intermediate CA as the trust anchor", async () => {
     const issuer = createCertificate({
       name: "issuer",
