@@ -145,30 +145,35 @@ function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): bool
   return issuer.subject === certificate.issuer && hasSigned(issuer, certificate);
 }
 
-/**
- * Ranks the certificates of one CA, lower being better. A valid cross-certificate ranks above the CA's
- * self-signed certificate, because a peer that trusts the CA has its own copy.
- */
-function rankIssuer(issuer: X509Certificate, timeMs: number): number {
-  if (isIssuedBy(issuer, issuer)) return 1;
-  if (!isValidAt(issuer, timeMs)) return 3;
-  return hasWeakSignature(issuer) ? 2 : 0;
+function isSelfSigned(certificate: X509Certificate): boolean {
+  return isIssuedBy(certificate, certificate);
 }
 
-/** Follows the best issuers, regardless of their order in the store. The later expiry breaks a tie. */
+/** Whether two certificates differ only as a renewal does, and not as a cross-certificate does. */
+function isSameLink(a: X509Certificate, b: X509Certificate): boolean {
+  return a.subject === b.subject && a.issuer === b.issuer && isSelfSigned(a) === isSelfSigned(b);
+}
+
+/**
+ * Follows the first valid issuer in store order, or its latest renewal, until a root. If no issuer is valid,
+ * follows the one that expires last.
+ */
 function buildChain(leaf: X509Certificate, certificates: CertificateChain, timeMs: number): CertificateChain {
   const chain = [leaf];
   for (const child of chain) {
-    if (isIssuedBy(child, child)) break;
-    const issuers = certificates
-      .filter((issuer) => !chain.includes(issuer) && isIssuedBy(child, issuer))
-      .sort(
-        (a, b) =>
-          rankIssuer(a, timeMs) - rankIssuer(b, timeMs) || Date.parse(b.validTo) - Date.parse(a.validTo),
-      );
-    chain.push(...issuers.slice(0, 1));
+    if (isSelfSigned(child)) break;
+    const issuers = certificates.filter((issuer) => !chain.includes(issuer) && isIssuedBy(child, issuer));
+    const valid = issuers.filter((issuer) => isValidAt(issuer, timeMs));
+    const candidates = valid.length === 0 ? issuers : valid.filter((issuer) => isSameLink(issuer, valid[0]));
+    chain.push(...candidates.sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo)).slice(0, 1));
   }
   return chain;
+}
+
+/** Whether sending a certificate could require a lower OpenSSL security level. */
+function isLegacyCertificate(certificate: X509Certificate): boolean {
+  const { modulusLength = Infinity } = certificate.publicKey.asymmetricKeyDetails ?? {};
+  return modulusLength < 2048 || hasWeakSignature(certificate);
 }
 
 /** Appends the certificates that lead to other CAs, because the peer may trust only one of those CAs. */
@@ -180,9 +185,8 @@ function addCrossCertificates(
   const result = [...chain];
   for (const child of result)
     for (const other of certificates) {
-      if (result.some(({ subject, issuer }) => subject === other.subject && issuer === other.issuer))
-        continue;
-      if (isIssuedBy(child, other) && rankIssuer(other, timeMs) === 0) result.push(other);
+      if (!isIssuedBy(child, other) || result.some((added) => isSameLink(added, other))) continue;
+      if (isValidAt(other, timeMs) && !isSelfSigned(other) && !isLegacyCertificate(other)) result.push(other);
     }
   return result;
 }

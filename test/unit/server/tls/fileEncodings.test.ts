@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from "node:crypto";
 import { expect } from "chai";
 import { loadKeyStore, loadTrustStore } from "../../../../src/server/tls/keyStore.ts";
 import { createCertificate } from "../../../harness/certificates.ts";
@@ -46,15 +47,48 @@ describe("PEM store loading", () => {
     ]);
   });
 
-  it("sends all valid cross-certificates instead of a self-signed issuer", () => {
-    const issuer = createCertificate({ name: "other root", isCa: true });
-    const [selfSigned, expired, weak, cross] = (
-      [{ notAfter: "2130" }, { issuer, notAfter: "2021" }, { issuer, hash: "sha1" }, { issuer }] as const
-    ).map((spec) => createCertificate({ ...copySpec, ...spec }).certPem);
-    expect(loadSentChains(leafCert.pem + selfSigned + expired + weak + cross)).to.deep.equal([
-      leafCert.certPem + intermediateCa.certPem + cross,
-    ]);
+  const otherRoot = createCertificate({ name: "other root", isCa: true });
+
+  for (const hash of ["sha256", "sha1"] as const)
+    it(`keeps a ${hash} issuer before a cross-certificate that expires later`, () => {
+      const [expired, first, second] = [
+        { issuer: otherRoot, notAfter: "2021" },
+        { issuer: rootCa, notAfter: "2100", hash },
+        { issuer: otherRoot },
+      ].map((spec) => createCertificate({ ...copySpec, ...spec }).certPem);
+      const { keyPem, certPem } = leafCert;
+      expect(loadSentChains(keyPem + certPem + expired + first + second)[0]).to.equal(
+        certPem + first + second,
+      );
+    });
+
+  it("sends a renewed issuer instead of its predecessor", () => {
+    const { certPem } = createCertificate({ ...copySpec, issuer: rootCa, notAfter: "2130" });
+    expect(loadSentChains(leafCert.pem + certPem)).to.deep.equal([leafCert.certPem + certPem]);
   });
+
+  it("keeps a cross-certificate before a self-signed issuer with the same names", () => {
+    const oldRoot = createCertificate({ name: copySpec.name, isCa: true });
+    const [cross, selfSigned] = [{ issuer: oldRoot }, { notAfter: "2130" }].map(
+      (spec) => createCertificate({ ...copySpec, ...spec }).certPem,
+    );
+    const { keyPem, certPem } = leafCert;
+    expect(loadSentChains(keyPem + certPem + cross + selfSigned)).to.deep.equal([certPem + cross]);
+  });
+
+  for (const [description, spec] of [
+    ["has expired", { notAfter: "2021" }],
+    ["has a SHA-1 signature", { hash: "sha1" }],
+    ["has a short key", { key: generateKeyPairSync("rsa", { modulusLength: 1024 }).privateKey }],
+  ] as const)
+    it(`ends the chain at the root, and omits a bridge CA that ${description}`, () => {
+      const bridge = createCertificate({ name: "bridge", isCa: true, issuer: otherRoot, ...spec });
+      const cross = createCertificate({ name: rootCa.name, key: rootCa.key, isCa: true, issuer: bridge });
+      const sent = [leafCert, intermediateCa, rootCa, cross].map(({ certPem }) => certPem).join("");
+      const store = leafCert.keyPem + sent + bridge.certPem + otherRoot.certPem;
+      expect(loadChainNames(store)).to.deep.equal(["own < above < root"]);
+      expect(loadSentChains(store)).to.deep.equal([sent]);
+    });
 
   it("ignores certificates that are not in the chain", () =>
     expect(loadChainNames(leafCert.keyPem + otherCert.certPem + leafCert.certPem)).to.deep.equal(["own"]));
