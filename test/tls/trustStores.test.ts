@@ -237,8 +237,15 @@ describe("the client trust store", () => {
     });
     for (const issuer of [reissued, revoked, reissued])
       expect(await isClient(keyPem + certPem + issuer.certPem)).to.equal(issuer === reissued);
-    const both = keyPem + certPem + revoked.certPem + reissued.certPem;
-    expect([await isClient(both), await isAdmin(both)]).to.deep.equal([true, true]);
+    const unknown = [[], [encodeCrlDistributionPoints([`${rootCrl.href}.missing`])]].map((extensions) =>
+      createCertificate({ ...spec, key: revoked.key, extensions }),
+    );
+    for (const first of [revoked, ...unknown])
+      for (const second of [reissued, revoked]) {
+        const both = keyPem + certPem + first.certPem + second.certPem;
+        const isValid = second === reissued;
+        expect([await isClient(both), await isAdmin(both)]).to.deep.equal([isValid, isValid]);
+      }
   });
 
   it("verifies full chains without the call that leaks issuers before Node 24", async function () {

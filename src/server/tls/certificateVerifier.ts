@@ -115,17 +115,17 @@ export class CertificateVerifier {
   async #identify(
     certificates: PeerCertificates,
     validChain: CertificateChain,
-    revokedCas: CertificateChain = [],
+    rejectedCas: CertificateChain = [],
   ): Promise<TlsIdentity[]> {
     const trustStore = this.#trustStore;
     checkKeyLengths(validChain, trustStore);
     try {
       await this.#revocationChecker.check(validChain, trustStore);
     } catch (error) {
-      const revoked = error instanceof ZabraError ? error.cause : undefined;
-      if (!(revoked instanceof X509Certificate) || revoked === validChain[0]) throw error;
+      const rejected = error instanceof ZabraError ? error.cause : undefined;
+      if (!(rejected instanceof X509Certificate) || rejected === validChain[0]) throw error;
       // The peer may also have sent a reissued certificate for the CA.
-      const excluded = [...revokedCas, revoked];
+      const excluded = [...rejectedCas, rejected];
       const otherPath = this.#findValidPath(certificates, excluded);
       if (otherPath === undefined) throw error;
       return this.#identify(certificates, otherPath, excluded);

@@ -111,7 +111,7 @@ export class RevocationChecker {
 
   /**
    * Resolves if no certificate in the peer's chain is revoked. Rejects with a `ZabraError` if a certificate
-   * is revoked or its status cannot be determined. Its `cause` is the revoked certificate, if any.
+   * is revoked or its status cannot be determined. Its `cause` is that certificate, if known.
    */
   async check(chain: CertificateChain, trustedCertificates: readonly X509Certificate[]): Promise<void> {
     if (!this.#settings.crl && !this.#settings.ocsp) return;
@@ -161,18 +161,19 @@ export class RevocationChecker {
           )
         : this.#createError(
             `cannot determine whether ${name} is revoked: ${result.detail}; ${unknownStatusHint}`,
+            link.certificate,
           );
     } catch (error) {
       return this.#createError(`cannot parse the certificate: ${getErrorMessage(error)}`);
     }
   }
 
-  #createError(reason: string, revokedCertificate?: X509Certificate): ZabraError {
+  #createError(reason: string, certificate?: X509Certificate): ZabraError {
     const { prefix, ocsp } = this.#settings;
     return new ZabraError(
       `its certificate failed the revocation check (${prefix}${ocsp ? "ocsp" : "crl"}=true): ${reason}`,
       "",
-      { code: "ERR_TLS_PEER", cause: revokedCertificate },
+      { code: "ERR_TLS_PEER", cause: certificate },
     );
   }
 
