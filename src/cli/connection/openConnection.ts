@@ -50,6 +50,21 @@ function getRootCause(error: Error): Error {
   return isError(error.cause) ? getRootCause(error.cause) : error;
 }
 
+/** Returns the remedy if an error means that the server's certificate is not trusted. */
+export function getTrustHint(error: unknown): string | undefined {
+  switch (getErrorCode(error)) {
+    case "UNABLE_TO_GET_ISSUER_CERT":
+      return "an intermediate CA alone is not trusted, so add its root CA to the --ca file or trust store";
+    case "CERT_HAS_EXPIRED":
+      return (
+        "either a trusted CA or a certificate that the server sent has expired, so keep only current CAs " +
+        "in the --ca file or trust store, or renew the server's certificates"
+      );
+    default:
+      return isUnknownIssuerError(error) ? "specify the CA certificate with --ca" : undefined;
+  }
+}
+
 /** Describes a connection failure in terms of the command-line options. */
 function explainLinkError(error: LinkError, isTls: boolean): string {
   const { message, syscall, hostname, address, port } = error;
@@ -57,7 +72,8 @@ function explainLinkError(error: LinkError, isTls: boolean): string {
   if (syscall === "getaddrinfo" && code === "ENOTFOUND") return `unknown host ${hostname}`;
   if (syscall === "getaddrinfo" && code === "EAI_AGAIN") return `DNS lookup failed for ${hostname}`;
   if (syscall === "connect" && code === "ECONNREFUSED") return `nothing is listening on ${address}:${port}`;
-  if (isUnknownIssuerError(error)) return `${message}; specify the CA certificate with --ca`;
+  const trustHint = getTrustHint(error);
+  if (trustHint !== undefined) return `${message}; ${trustHint}`;
   const explanationByCode: Partial<Record<string, string>> = {
     CLOSED_BY_SERVER: isTls
       ? message

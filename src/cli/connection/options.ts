@@ -3,9 +3,11 @@ import type { TlsOptions } from "../../client/node/tls.ts";
 import type { KerberosOptions } from "../../client/platform.ts";
 import type { AuthOptions } from "../../client/session/authentication.ts";
 import { parseJaas, parseKrb5Options, type JaasEntry } from "../../core/auth/sasl/jaasParser.ts";
+import { wallMs } from "../../node/realTime.ts";
 import { splitShellArgs } from "../../node/shellQuote.ts";
 import { createFileError, readTextFile } from "../../node/textFile.ts";
 import { parseJavaProperties } from "../../server/config/propertiesFileParser.ts";
+import { selectKeys } from "../../server/tls/keySelection.ts";
 import { loadKeyStore, loadTrustStore } from "../../server/tls/keyStore.ts";
 import type { StoreSettings } from "../../server/tls/settings.ts";
 import { ZabraError } from "../../util/zabraError.ts";
@@ -163,7 +165,10 @@ function loadClientKeyPair(properties: ClientProperties): { cert?: string; key?:
       : clientKeyStoreName;
   const store = getStoreSettings(properties, name);
   if (store === undefined) return {};
-  const [{ cert, key }] = loadKeyStore(store, readFileSync, name);
+  const [{ cert, key }] = selectKeys(loadKeyStore(store, readFileSync, name), {
+    use: "client",
+    nowMs: wallMs(),
+  });
   return { cert, key };
 }
 

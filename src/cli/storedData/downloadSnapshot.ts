@@ -7,7 +7,7 @@ import { disableIssuerLookup, preferRoots } from "../../node/tlsIssuerCycles.ts"
 import { withClientSecurityLevel } from "../../node/tlsSecurityLevel.ts";
 import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { buildConnectOptions } from "../connection/openConnection.ts";
+import { buildConnectOptions, getTrustHint } from "../connection/openConnection.ts";
 import type { ConnectionArgs } from "../connection/options.ts";
 
 /**
@@ -143,8 +143,8 @@ function describeConnectionError(error: unknown): string {
     return "closed the connection; check that this is the AdminServer port, and whether it requires HTTPS";
   if (/alert certificate required|alert bad certificate/.test(text))
     return "requires a client certificate; specify one with --cert and --key";
-  if (/issuer certificate|self.signed/.test(text))
-    return `has an untrusted certificate (${text}); specify the CA certificate with --ca`;
+  const trustHint = getTrustHint(error);
+  if (trustHint !== undefined) return `has an untrusted certificate (${text}); ${trustHint}`;
   return `did not respond: ${text}`;
 }
 
