@@ -5,6 +5,7 @@ import { compareNodes, sharedHistoryOptions } from "../../../harness/compareTree
 import { dumpTree } from "../../../harness/dumpTree.ts";
 import { Ensemble } from "../../../harness/ensemble.ts";
 import { zabraBin } from "../../../harness/paths.ts";
+import type { Fault } from "../faults/fault.ts";
 import type { Machine } from "../machines/machine.ts";
 import { getErrorMessage } from "../timeouts.ts";
 import type { Tree } from "../workloads/workload.ts";
@@ -54,21 +55,31 @@ async function tryRestart(member: Machine, kind: string, tree: Tree): Promise<st
   }
 }
 
-function tryCommand(...args: string[]): string | undefined {
-  const { status, stdout, stderr } = spawnSync(
-    process.execPath,
-    [process.env["ZABRA_PROGRAM"] ?? zabraBin, ...args],
-    { encoding: "utf8" },
+function tryCommand(args: readonly string[], isAcceptable?: (stdout: string) => boolean): string | undefined {
+  const program = process.env["ZABRA_PROGRAM"] ?? zabraBin;
+  const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args], { encoding: "utf8" });
+  if (status === 0 || (stdout !== "" && isAcceptable?.(stdout) === true)) return undefined;
+  return `${args[0]} exited with code ${status}:\n${stdout}${stderr}`;
+}
+
+/** Returns whether the doctor considers the directory usable, and warns only about corrupt snapshots. */
+function hasOnlySnapshotWarnings(json: string): boolean {
+  const { findings }: { findings: { kind: string; weight: string }[] } = JSON.parse(json);
+  return findings.every(
+    ({ kind, weight }) => weight === "note" || (weight === "todo" && kind === "damaged-snapshot"),
   );
-  return status === 0 ? undefined : `${args[0]} exited with code ${status}:\n${stdout}${stderr}`;
 }
 
 /** Checks the data of a ZooKeeper member that was serving `tree` when it was killed. */
-export async function checkDirectory(member: Machine, tree: Tree): Promise<DirectoryCheck> {
+export async function checkDirectory(member: Machine, tree: Tree, fault: Fault): Promise<DirectoryCheck> {
+  const canCorruptSnapshots = fault.canCorruptSnapshots === true || fault.canLosePower === true;
   const { dataDir, dataLogDir } = copyDirectories(member, join(member.dir, "final"));
   const rejections = [
-    tryCommand("doctor", dataDir, "--logs", dataLogDir),
-    tryCommand("backup", join(member.dir, "backups"), "--from", dataDir, "--logs", dataLogDir),
+    tryCommand(
+      ["doctor", dataDir, "--logs", dataLogDir, "--json"],
+      (json) => canCorruptSnapshots && hasOnlySnapshotWarnings(json),
+    ),
+    tryCommand(["backup", join(member.dir, "backups"), "--from", dataDir, "--logs", dataLogDir]),
     await tryRestart(member, "zabra", tree),
   ].filter((rejection) => rejection !== undefined);
   const apacheFailure = rejections.length > 0 ? await tryRestart(member, "apache", tree) : undefined;

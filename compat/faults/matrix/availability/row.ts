@@ -81,7 +81,7 @@ async function checkDirectories(): Promise<DirectoryCheck[]> {
   const trees = await Promise.all(members.map((member) => member.readTree()));
   await cluster.kill();
   const checks = [];
-  for (const [i, member] of members.entries()) checks.push(await checkDirectory(member, trees[i]));
+  for (const [i, member] of members.entries()) checks.push(await checkDirectory(member, trees[i], fault));
   return checks;
 }
 

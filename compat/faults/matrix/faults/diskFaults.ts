@@ -70,6 +70,7 @@ function createBitRotFault(kind: "log" | "snapshot", snapCount: string): Fault {
   return {
     recoverableKinds: ["apache"],
     settings: { snapCount },
+    canCorruptSnapshots: kind === "snapshot",
     async inject({ follower, load, waitFaultDuration }) {
       const getNewestFile = (): string => follower.disk.listFiles(kind).at(-1) ?? "";
       const marker = "entry ";
@@ -114,6 +115,7 @@ export const diskFaults: Faults = {
   fullDisk: {
     recoverableKinds: ["zabra", "apache"],
     settings: { snapCount: "600" },
+    canCorruptSnapshots: true,
     async inject({ leader, waitFaultDuration }) {
       const hasLoggedError = leader.watchLog(/ENOSPC|no space left/i);
       leader.disk.fill();

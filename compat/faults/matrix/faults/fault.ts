@@ -40,6 +40,8 @@ export interface Fault extends ClusterOptions {
    * restart is a known ZooKeeper issue.
    */
   readonly apacheFailurePattern?: RegExp;
+  /** Whether the fault can leave a corrupt snapshot behind. `canLosePower` implies this. */
+  readonly canCorruptSnapshots?: boolean;
   /**
    * If true, the register workload reads without calling sync first. Only Zabra has a setting that makes such
    * reads linearizable.

@@ -83,6 +83,9 @@ function prepareQuorumTls({ dir, hostname }: Machine): Settings {
   writeFileSync(trustStore, issuer.certPem);
   return {
     sslQuorum: true,
+    // ZooKeeper needs these two settings to accept a certificate that has no IP address.
+    "fips-mode": false,
+    "ssl.quorum.allowReverseDnsLookup": true,
     "ssl.quorum.keyStore.location": keyStore,
     "ssl.quorum.trustStore.location": trustStore,
   };

@@ -88,6 +88,12 @@ export const routineOperations: Faults = {
       await context.cluster.start(spares);
       await rollOutMemberList(context, originalMembers);
       await context.cluster.waitUntilFormed();
+      await context.load.waitForProgress();
+      // A member cannot follow a leader that it does not list, so the departing voter must not lead.
+      await context.cluster.stop(spares);
+      await context.cluster.waitUntilFormed(originalMembers);
+      await context.cluster.start(spares);
+      await context.load.waitForProgress();
       members.splice(-spares.length);
       await rollOutMemberList(context, members);
       await context.cluster.stop(spares);
