@@ -154,6 +154,43 @@ function isSameLink(a: X509Certificate, b: X509Certificate): boolean {
   return a.subject === b.subject && a.issuer === b.issuer && isSelfSigned(a) === isSelfSigned(b);
 }
 
+/** Whether certificates that satisfy `isUsable` lead from `start` to a root, or to the end of the store. */
+function hasPath(
+  start: X509Certificate,
+  certificates: CertificateChain,
+  isUsable: (certificate: X509Certificate) => boolean,
+): boolean {
+  const reached = new Set([start]);
+  for (const child of reached) {
+    if (!isUsable(child)) continue;
+    const issuers = certificates.filter((issuer) => isIssuedBy(child, issuer));
+    if (issuers.length === 0 || issuers.includes(child)) return true;
+    for (const issuer of issuers) reached.add(issuer);
+  }
+  return false;
+}
+
+/**
+ * Returns the issuers that are valid at `timeMs`, preferring those whose own issuers are valid too. Omits a
+ * path with a weak signature if the store has a root or a reissued certificate that replaces it.
+ */
+function selectIssuers(
+  issuers: CertificateChain,
+  certificates: CertificateChain,
+  timeMs: number,
+): CertificateChain {
+  const isValid = (certificate: X509Certificate): boolean => isValidAt(certificate, timeMs);
+  const isStrong = (certificate: X509Certificate): boolean =>
+    isValid(certificate) && (isSelfSigned(certificate) || !hasWeakSignature(certificate));
+  const valid = issuers.filter((issuer) => hasPath(issuer, certificates, isValid));
+  if (valid.length === 0) return issuers.filter(isValid);
+  const strong = valid.filter((issuer) => hasPath(issuer, certificates, isStrong));
+  return valid.filter(
+    (issuer) =>
+      strong.includes(issuer) || !strong.some((other) => isSelfSigned(other) || isSameLink(other, issuer)),
+  );
+}
+
 /**
  * Follows the first valid issuer in store order, or its latest renewal, until a root. If no issuer is valid,
  * follows the one that expires last.
@@ -163,7 +200,7 @@ function buildChain(leaf: X509Certificate, certificates: CertificateChain, timeM
   for (const child of chain) {
     if (isSelfSigned(child)) break;
     const issuers = certificates.filter((issuer) => !chain.includes(issuer) && isIssuedBy(child, issuer));
-    const valid = issuers.filter((issuer) => isValidAt(issuer, timeMs));
+    const valid = selectIssuers(issuers, certificates, timeMs);
     const candidates = valid.length === 0 ? issuers : valid.filter((issuer) => isSameLink(issuer, valid[0]));
     chain.push(...candidates.sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo)).slice(0, 1));
   }

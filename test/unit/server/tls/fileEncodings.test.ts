@@ -62,6 +62,28 @@ describe("PEM store loading", () => {
       );
     });
 
+  it("skips a cross-certificate that leads to an expired root", () => {
+    const expiredRoot = createCertificate({ name: "expired", isCa: true, notAfter: "2021" });
+    const cross = createCertificate({ ...copySpec, issuer: expiredRoot });
+    const store = [leafCert, cross, expiredRoot, intermediateCa, rootCa]
+      .map(({ certPem }) => certPem)
+      .join("");
+    expect(loadChainNames(leafCert.keyPem + store)).to.deep.equal(["own < above < root"]);
+  });
+
+  it("skips a SHA-1 certificate that a root or a reissued certificate replaces", () => {
+    const weakIssuer = createCertificate({ ...copySpec, issuer: rootCa, hash: "sha1", notAfter: "2130" });
+    const weakRoot = createCertificate({
+      name: rootCa.name,
+      key: rootCa.key,
+      isCa: true,
+      issuer: otherRoot,
+      hash: "sha1",
+    });
+    const sent = leafCert.certPem + intermediateCa.certPem + rootCa.certPem;
+    expect(loadSentChains(leafCert.keyPem + weakIssuer.certPem + weakRoot.certPem + sent)[0]).to.equal(sent);
+  });
+
   it("sends a renewed issuer instead of its predecessor", () => {
     const { certPem } = createCertificate({ ...copySpec, issuer: rootCa, notAfter: "2130" });
     expect(loadSentChains(leafCert.pem + certPem)).to.deep.equal([leafCert.certPem + certPem]);
