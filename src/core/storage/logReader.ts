@@ -94,8 +94,10 @@ class TrailingRecordSearch {
   readonly #maxBodyBytes: number;
   /** Offset at which the first invalid record ends according to its header, or 0 if the header is lost. */
   readonly #invalidRecordEnd: number;
-  /** Offset at which the search starts. Anything that looks like a record before it is znode data. */
-  readonly #startOffset: number;
+  /** Records before this offset are the invalid record's znode data. */
+  #znodeDataEnd: number;
+  /** The zxid after that of the invalid record, until the first valid record has been found. */
+  #successorZxid: bigint | null;
 
   /**
    * @param firstBytes The start of the tail.
@@ -105,7 +107,9 @@ class TrailingRecordSearch {
     const view = new DataView(firstBytes.buffer, firstBytes.byteOffset, firstBytes.byteLength);
     const length = firstBytes.length < recordHeaderBytes ? 0 : view.getInt32(lengthOffset);
     this.#invalidRecordEnd = length > 0 && length <= maxBodyBytes ? recordHeaderBytes + length + 1 : 0;
-    this.#startOffset = findZnodeDataEnd(view, this.#invalidRecordEnd);
+    this.#znodeDataEnd = findZnodeDataEnd(view, this.#invalidRecordEnd);
+    this.#successorZxid =
+      this.#znodeDataEnd > 0 ? view.getBigInt64(recordHeaderBytes + bodyZxidOffset) + 1n : null;
     this.#maxBodyBytes = maxBodyBytes;
     this.#nextZxid = nextZxid;
   }
@@ -116,7 +120,7 @@ class TrailingRecordSearch {
    */
   scan({ bytes, offset, end }: TailWindow, limit: number): number {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    let pos = Math.max(0, this.#startOffset - offset);
+    let pos = 0;
     while (pos < limit && pos + recordHeaderBytes + minBodyBytes < end) {
       const next = findRecordEnd(bytes, view, pos, end, this.#maxBodyBytes);
       if (next < 0) {
@@ -139,6 +143,10 @@ class TrailingRecordSearch {
   }
 
   #add(zxid: bigint, offset: number, recordBytes: number): void {
+    // If bytes are missing from the middle of the file, the real next record has moved into the znode data.
+    if (zxid === this.#successorZxid) this.#znodeDataEnd = 0;
+    this.#successorZxid = null;
+    if (offset < this.#znodeDataEnd) return;
     // A record inside the invalid record is znode data, so its zxid says nothing about this log.
     if (offset >= this.#invalidRecordEnd) {
       this.missingTxns += this.#countMissingTxns(zxid, offset);

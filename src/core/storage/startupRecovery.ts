@@ -44,10 +44,11 @@ async function replayLogs(
   dirs: StorageDirs,
   { maxJuteLength, canSyncFromLeader = false }: ReplayOptions,
   logs: readonly LogFile[],
-  snapshotZxid: bigint,
+  loadedZxid: bigint | null,
   sink: TxnSink,
   listener: RecoveryListener,
 ): Promise<{ lastZxid: bigint; txnCount: number }> {
+  const snapshotZxid = loadedZxid ?? 0n;
   // Start with the log that contains the first transaction after the snapshot, `snapshotZxid + 1`.
   const allPaths = logs.map(({ name }) => `${dirs.logs}/${name}`);
   const candidatePaths = allPaths.filter((_, i) => logs[i].zxid <= snapshotZxid + 1n);
@@ -70,6 +71,8 @@ async function replayLogs(
     try {
       const previousZxid = await readPreviousZxid(file, log);
       const gapError = checkPreviousZxid(path, log, previousZxid, orderChecker.lastZxid);
+      // Digests do not cover sessions, so they excuse a gap only if the operator trusts a missing snapshot.
+      if (gapError !== null && loadedZxid !== null) throw gapError;
       if (isAfterTornLog && previousZxid === null && log.zxid > orderChecker.lastZxid + 1n)
         sink.onPossibleGap?.();
       if (gapError !== null) sink.onPossibleGap?.();
@@ -250,7 +253,7 @@ export async function recover(
     dirs,
     options,
     logs,
-    loadedZxid ?? 0n,
+    loadedZxid,
     newerSnapshots.length === 0 ? txnSink : fallbackSink,
     listener,
   );
@@ -285,10 +288,6 @@ class SnapshotFallbackSink implements TxnSink {
   applyTxn(bytes: Uint8Array, start: number, end: number): void {
     this.#missingZxids.delete(readRecordZxid(bytes, start, end));
     this.#sink.applyTxn(bytes, start, end);
-  }
-
-  get hasPossibleGap(): boolean {
-    return this.#sink.hasPossibleGap ?? true;
   }
 
   onPossibleGap(): void {

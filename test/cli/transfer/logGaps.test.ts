@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -8,6 +8,7 @@ import { encodeTxn } from "../../../protocol/records/txnCodec.ts";
 import { loadDataDir } from "../../../src/cli/storedData/dataDirLoader.ts";
 import { StateLoader } from "../../../src/cli/storedData/snapshotLoader.ts";
 import { LogWriter } from "../../../src/core/storage/logWriter.ts";
+import { startServer } from "../../../src/index.ts";
 import { nodeFileSystem } from "../../../src/server/disk/nodeFileSystem.ts";
 import { appendTxn } from "../../harness/appendTxn.ts";
 
@@ -41,6 +42,11 @@ describe("loading a log without a snapshot", () => {
     loader.finishSnapshot(0n);
     await writeLog(0x100000000n, [0x100000001n], loader.tree.getDigest());
     expect(await load()).to.equal(0x100000001n);
+    // An older snapshot shows that a newer one, which may have held sessions, is missing.
+    const dataDir = join(directory, "empty");
+    await (await startServer({ port: 0, dataDir })).stop();
+    copyFileSync(join(dataDir, "version-2", "snapshot.0"), join(directory, "snapshot.0"));
+    expect(await load()).to.include("are missing");
   });
 
   for (const [title, digest] of [

@@ -363,6 +363,10 @@ describe("a record whose znode data contains log records", () => {
       expect(await classify(log)).to.equal("clean");
       expect(await classify(log.subarray(0, 8192))).to.equal("torn");
       expect(await classify(Buffer.from(log).fill(0, 4096, 8192))).to.equal("torn");
+      const shortenedLog = log.subarray(0, log.length - data.length);
+      expect(await classify(shortenedLog, data.subarray(getRecordOffset(2), getRecordOffset(20)))).to.equal(
+        "damaged",
+      );
       log[5000] ^= 1;
       expect(await classify(log)).to.equal("damaged");
       log.writeInt32BE(100_000, getRecordOffset(1) + 8);
