@@ -3,10 +3,13 @@ import type { LookupAddress } from "node:dns";
 
 /**
  * Stubs dns.lookup() with the given addresses until `restore()` is called. A name with an empty list fails
- * with ENOTFOUND. Addresses are returned in the given order, except that `verbatim: false` sorts IPv4 first.
+ * with `code`. Addresses are returned in the given order, except that `verbatim: false` sorts IPv4 first.
  * List IPv6 addresses first to mimic the system resolver.
  */
-export function stubDnsLookup(addressesByName: Readonly<Record<string, readonly string[]>>): {
+export function stubDnsLookup(
+  addressesByName: Readonly<Record<string, readonly string[]>>,
+  code = "ENOTFOUND",
+): {
   restore(): void;
 } {
   const { lookup } = dns;
@@ -16,7 +19,7 @@ export function stubDnsLookup(addressesByName: Readonly<Record<string, readonly 
       const addresses = addressesByName[name];
       if (addresses === undefined) return Reflect.apply(target, thisArg, args);
       if (addresses.length === 0)
-        return callback(Object.assign(new Error(`getaddrinfo ENOTFOUND ${name}`), { code: "ENOTFOUND" }), []);
+        return callback(Object.assign(new Error(`getaddrinfo ${code} ${name}`), { code }), []);
       const results = addresses.map((address) => ({ address, family: address.includes(":") ? 6 : 4 }));
       if (options.verbatim === false) results.sort((a, b) => a.family - b.family);
       return options.all === true

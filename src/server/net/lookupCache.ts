@@ -9,12 +9,12 @@ const maxEntries = 1000;
 export interface LookupResult<T> {
   /** The result of the last successful lookup. */
   readonly value: T;
-  /** The error of the last completed lookup, or null if that lookup succeeded. */
-  readonly error: Error | null;
+  /** If `value` is from an earlier lookup, the current one, which has failed or is still running. */
+  readonly currentLookup: Promise<T> | null;
 }
 
 interface Entry<T> {
-  last: LookupResult<T> | null;
+  last: T | null;
   /** The result for all callers until the running lookup completes. */
   pending: Promise<LookupResult<T>> | null;
 }
@@ -36,26 +36,26 @@ export class LookupCache<T> {
   resolve(key: string): Promise<LookupResult<T>> {
     const entry = this.#getEntry(key);
     return (entry.pending ??= new Promise((resolve, reject) => {
-      const timer = setTimeout(() => entry.last !== null && resolve(entry.last), lookupGraceMs);
-      const finish = (result: LookupResult<T> | Error): void => {
-        clearTimeout(timer);
-        entry.pending = null;
-        if ("value" in result) resolve((entry.last = result));
-        else reject(result);
+      const currentLookup = this.#lookup(key);
+      const fallBack = (): void => {
+        if (entry.last !== null) resolve({ value: entry.last, currentLookup });
       };
-      this.#lookup(key).then(
-        (value) => finish({ value, error: null }),
-        (cause: unknown) => {
-          const error = toError(cause);
-          finish(entry.last === null ? error : { value: entry.last.value, error });
-        },
-      );
+      const timer = setTimeout(fallBack, lookupGraceMs);
+      currentLookup
+        .finally(() => {
+          clearTimeout(timer);
+          entry.pending = null;
+        })
+        .then(
+          (value) => resolve({ value: (entry.last = value), currentLookup: null }),
+          (error: unknown) => (entry.last === null ? reject(toError(error)) : fallBack()),
+        );
     }));
   }
 
   /** Records a result from another source. */
   set(key: string, value: T): void {
-    this.#getEntry(key).last = { value, error: null };
+    this.#getEntry(key).last = value;
   }
 
   #getEntry(key: string): Entry<T> {

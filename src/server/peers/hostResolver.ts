@@ -1,6 +1,6 @@
 import { isIP, type LookupFunction } from "node:net";
 import { clearInterval, delay, setInterval } from "../../node/realTime.ts";
-import { getErrorCode, toError } from "../../util/errorInspection.ts";
+import { toError } from "../../util/errorInspection.ts";
 import { addressCache } from "../net/addresses.ts";
 import { lookupGraceMs, type LookupResult } from "../net/lookupCache.ts";
 
@@ -31,7 +31,7 @@ async function resolveMember(host: string): Promise<LookupResult<readonly string
   if (addresses.length === 0) return addressCache.resolve(host);
   const value = addresses.toSorted((a, b) => isIP(a) - isIP(b));
   addressCache.set(host, value);
-  return { value, error: null };
+  return { value, currentLookup: null };
 }
 
 /** Resolves host names in the background, so that their addresses are known if DNS fails later. */
@@ -124,15 +124,15 @@ export class AddressWatcher {
   /**
    * Returns the current addresses, or the last known addresses while DNS is down.
    *
-   * DIFFERS: ZooKeeper also dials the last address of a name that no longer exists. Kubernetes removes a
-   * pod's name and reuses its address, possibly in another ensemble. Zabra dials such an address only while
-   * an open connection shows that the member is still there.
+   * DIFFERS: ZooKeeper always dials the last known address. Kubernetes reuses a pod's address, possibly in
+   * another ensemble, whose data could then replace this one's. Zabra dials such an address only while an
+   * open connection shows that the member is still there.
    */
   async #resolve(): Promise<readonly string[]> {
-    const { value: addresses, error } = await resolveMember(this.#hostname);
-    if (error !== null && getErrorCode(error) === "ENOTFOUND" && !addresses.some(this.#isConnected))
-      throw error;
-    return addresses;
+    const { value: addresses, currentLookup } = await resolveMember(this.#hostname);
+    if (currentLookup === null) return addresses;
+    const connectedAddresses = addresses.filter(this.#isConnected);
+    return connectedAddresses.length > 0 ? connectedAddresses : currentLookup;
   }
 
   stop(): void {

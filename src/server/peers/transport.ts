@@ -1,5 +1,5 @@
 import { connect, createServer, type LookupFunction, type Socket } from "node:net";
-import { clearInterval, clearTimeout, setInterval, setTimeout } from "../../node/realTime.ts";
+import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { QuorumSaslConfig } from "../config/quorumSecurityConfig.ts";
@@ -12,9 +12,6 @@ import { AddressWatcher, prefetchAddresses } from "./hostResolver.ts";
 import type { PeerAuthenticator } from "./quorumDigestMd5.ts";
 import type { KnownHostsProvider, QuorumTls } from "./quorumTls.ts";
 import { destroySocket, type HandshakeListener } from "./unidentifiedConnections.ts";
-
-/** How often the members' names are resolved. DNS may learn a new address after the member has connected. */
-const prefetchIntervalMs = 30_000;
 
 export interface DialTarget {
   readonly host: string;
@@ -34,7 +31,6 @@ export class PeerTransport {
   /** The remote address of each open connection that has passed authentication. */
   readonly #addressBySocket = new Map<Socket, string | null>();
   readonly #getKnownHosts: KnownHostsProvider;
-  readonly #prefetchTimer: NodeJS.Timeout;
 
   /** @param keepAlive Whether to enable TCP keepalive (tcpKeepAlive). */
   constructor(
@@ -44,7 +40,6 @@ export class PeerTransport {
     getKnownHosts: KnownHostsProvider = () => [],
   ) {
     this.#getKnownHosts = getKnownHosts;
-    this.#prefetchTimer = setInterval(() => prefetchAddresses(getKnownHosts()), prefetchIntervalMs).unref();
     this.#tls = tls;
     this.#authenticator = authenticator;
     this.#keepAlive = keepAlive;
@@ -174,7 +169,6 @@ export class PeerTransport {
   }
 
   close(): void {
-    clearInterval(this.#prefetchTimer);
     this.#tls?.close();
     this.#authenticator?.close?.();
   }

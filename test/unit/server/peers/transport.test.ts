@@ -54,34 +54,35 @@ describe("PeerTransport.dial with a dual-stack host name", () => {
   });
 });
 
-describe("PeerTransport.dial with a host name that no longer exists", () => {
-  it("uses the last known address only while a connection to that address is open", async () => {
-    const addresses = { "removed.test": ["127.0.0.1"] };
-    const dnsStub = stubDnsLookup(addresses);
-    const transport = new PeerTransport(null, null);
-    const server = createServer((socket) => socket.on("error", () => undefined)).listen(0, "127.0.0.1");
-    await once(server, "listening");
-    const { port } = server.address() as AddressInfo;
-    const sockets: Socket[] = [];
-    const dial = (): Promise<string> =>
-      new Promise((resolve) => {
-        const onReady = (socket: Socket): void => {
-          sockets.push(socket);
-          transport.authenticate(socket, { onReady: () => resolve("connected"), onError: resolve });
-        };
-        transport.dial({ host: "removed.test", port }, 5000, { onReady, onError: resolve });
-      });
-    try {
-      expect(await dial()).to.equal("connected");
-      addresses["removed.test"] = [];
-      expect(await dial()).to.equal("connected");
-      await Promise.all(sockets.map((socket) => once(socket.destroy(), "close")));
-      expect(await dial()).to.include("ENOTFOUND");
-    } finally {
-      for (const socket of sockets) socket.destroy();
-      dnsStub.restore();
-      transport.close();
-      server.close();
-    }
-  });
+describe("PeerTransport.dial with a host name that no longer resolves", () => {
+  for (const code of ["ENOTFOUND", "EAI_AGAIN"])
+    it(`uses the last known address after ${code} only while a connection to it is open`, async () => {
+      const addresses = { "removed.test": ["127.0.0.1"] };
+      const dnsStub = stubDnsLookup(addresses, code);
+      const transport = new PeerTransport(null, null);
+      const server = createServer((socket) => socket.on("error", () => undefined)).listen(0, "127.0.0.1");
+      await once(server, "listening");
+      const { port } = server.address() as AddressInfo;
+      const sockets: Socket[] = [];
+      const dial = (): Promise<string> =>
+        new Promise((resolve) => {
+          const onReady = (socket: Socket): void => {
+            sockets.push(socket);
+            transport.authenticate(socket, { onReady: () => resolve("connected"), onError: resolve });
+          };
+          transport.dial({ host: "removed.test", port }, 5000, { onReady, onError: resolve });
+        });
+      try {
+        expect(await dial()).to.equal("connected");
+        addresses["removed.test"] = [];
+        expect(await dial()).to.equal("connected");
+        await Promise.all(sockets.map((socket) => once(socket.destroy(), "close")));
+        expect(await dial()).to.include(code);
+      } finally {
+        for (const socket of sockets) socket.destroy();
+        dnsStub.restore();
+        transport.close();
+        server.close();
+      }
+    });
 });
