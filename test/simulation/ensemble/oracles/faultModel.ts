@@ -1,4 +1,5 @@
 import type { Cluster } from "../cluster.ts";
+import { currentRelease } from "../release.ts";
 
 /**
  * Tracks which servers have lost data to injected faults. Decides whether a loss of data or availability is a
@@ -11,6 +12,8 @@ export class FaultModel {
   readonly #silentlyTruncatedSids = new Set<bigint>();
   /** Servers whose current disk has had files corrupted or removed. The damage can outlast a synchronization. */
   readonly #sidsWithAlteredFiles = new Set<bigint>();
+  /** Servers that have not synchronized since their disk was replaced. */
+  readonly #emptiedSids = new Set<bigint>();
   readonly #cluster: Cluster;
   #hasLostData = false;
 
@@ -31,6 +34,7 @@ export class FaultModel {
   onDiskReplaced(sid: bigint): void {
     this.onDataLost(sid);
     this.#sidsWithAlteredFiles.delete(sid);
+    this.#emptiedSids.add(sid);
   }
 
   hasAlteredFiles(sid: bigint): boolean {
@@ -44,6 +48,7 @@ export class FaultModel {
   /** Called when the server has synchronized with an established leader. */
   onSynchronized(sid: bigint): void {
     this.#sidsWithData.add(sid);
+    this.#emptiedSids.delete(sid);
     this.#silentlyTruncatedSids.delete(sid);
   }
 
@@ -53,6 +58,10 @@ export class FaultModel {
    */
   getExemption(): string | null {
     if (this.#silentlyTruncatedSids.size > 0) return "corruption indistinguishable from a torn write";
+    // The previous release can count a repeated vote from an earlier election, and then vote without data.
+    for (const sid of this.#emptiedSids)
+      if (this.#cluster.releases.getRelease(sid) !== currentRelease)
+        return "the previous release has an empty disk";
     return !this.#hasLostData || this.canTolerateLoss([]) ? null : "no quorum has intact data";
   }
 
