@@ -478,6 +478,7 @@ export class Server {
       .catch((error: unknown) => this.#log.error({ err: error }, "failed to close the transaction log"));
     this.#flusher.run();
     await Promise.all([this.#clientListener.shutdown(), this.#httpServers.close()]);
+    await this.#member?.peer.saveFinalSnapshot();
     await this.#auditLog?.close();
     this.#disk.release();
     this.#flusher.stop();

@@ -58,9 +58,12 @@ describe("a member that has lost its disk", function () {
 
   const removeFromWipedMember = (...pathSegments: string[]): Promise<void> =>
     rm(join(wipedMember.dir, ...pathSegments), { recursive: true });
+  /** Makes the member ignore the snapshot of its shutdown, which a crash would not have left. */
+  const forgetShutdown = ({ dir }: TestMember): Promise<void> =>
+    rm(join(dir, "version-2", "newestFile"), { force: true });
   const dataLossCases: [description: string, loseData: () => Promise<void>][] = [
     ["all its data", () => removeFromWipedMember()],
-    ["only its dataLogDir", () => removeFromWipedMember("logs")],
+    ["only its dataLogDir", () => forgetShutdown(wipedMember).then(() => removeFromWipedMember("logs"))],
     [
       "everything but its epoch files",
       async () => {
@@ -86,6 +89,7 @@ describe("a member that has lost its disk", function () {
   it("loses no writes if it was briefly started before dataLogDir was mounted", async () => {
     for (const member of [leader, wipedMember]) {
       const logDir = join(member.dir, "logs");
+      if (member === leader) await forgetShutdown(member);
       await rename(logDir, `${logDir}.volume`);
       await startMembers(member);
       await member.stop();
@@ -98,6 +102,7 @@ describe("a member that has lost its disk", function () {
 
   it("does not vote while dataLogDir is unmounted, even if that prevents a quorum", async () => {
     const membersWithWrite = [leader, wipedMember];
+    await Promise.all(membersWithWrite.map(forgetShutdown));
     const getLogDir = (member: TestMember): string => join(member.dir, "logs");
     for (const member of membersWithWrite) await rename(getLogDir(member), `${getLogDir(member)}.volume`);
     const outcomes = membersWithWrite.map((member) =>
@@ -112,6 +117,33 @@ describe("a member that has lost its disk", function () {
     }
     await Promise.all([...ensemble.members.map(waitForServing), startMembers(...membersWithWrite)]);
     for (const member of ensemble.members) expect(await hasAcknowledgedWrite(member)).to.equal(true);
+  });
+
+  it("loses no writes if all members lose dataLogDir after a graceful shutdown", async () => {
+    const { members } = ensemble;
+    const startAll = () => Promise.all([...members.map(waitForServing), startMembers(...members)]);
+    /** Restarts first, so that no member has a write in flight at the shutdown. */
+    async function stopIdle(): Promise<void> {
+      await Promise.all(members.map((member) => member.stop()));
+      await startAll();
+      await Promise.all(members.map((member) => member.stop()));
+    }
+    await stopIdle();
+    for (const { dir } of members) await rename(join(dir, "logs"), join(dir, "stale"));
+    await startAll();
+    for (const member of members) expect(await hasAcknowledgedWrite(member)).to.equal(true);
+
+    // The old volumes return, and lack the latest write.
+    const client = await connectClient(leader.connectString);
+    await client.remove("/acknowledged");
+    await client.close();
+    await stopIdle();
+    for (const { dir } of members) {
+      await rm(join(dir, "logs"), { recursive: true });
+      await rename(join(dir, "stale"), join(dir, "logs"));
+    }
+    await startAll();
+    for (const member of members) expect(await hasAcknowledgedWrite(member)).to.equal(false);
   });
 
   it('votes if the operator has created the "initialize" file', async () => {

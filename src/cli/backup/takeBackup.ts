@@ -1,18 +1,14 @@
 import { closeSync, constants, createReadStream, createWriteStream, existsSync, openSync } from "node:fs";
-import { chmod, copyFile, mkdir, mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
+import { chmod, copyFile, mkdir, mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import {
-  directoryIdFileName,
-  expectedDirectoryIdFileName,
-  formatSnapshotName,
-  parseSnapshotName,
-} from "../../core/storage/fileNames.ts";
+import { formatSnapshotName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import { hasErrorCode } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
+import { hasCompleteLogs } from "../../core/storage/logDirectoryId.ts";
 import { classifyTailStrictly, findLastWrittenLog } from "../../core/storage/logReader.ts";
 import { detectCompression } from "../../core/storage/snapshotFormat.ts";
 import { fsyncDirectory } from "../../node/durableWrites.ts";
@@ -452,17 +448,9 @@ export async function copyDataDir(dirs: StorageDirs, targetDir: string, options:
     }
 }
 
-/**
- * Rejects if the log directory's ID differs from the ID recorded next to the snapshots. See `LogDirectory`.
- */
+/** Rejects if the log directory does not belong to the snapshots. See `LogDirectory`. */
 async function checkLogDirectory({ snapshots, logs }: StorageDirs): Promise<void> {
-  const readId = (path: string): Promise<string | null> =>
-    readFile(path, "utf8").catch((error: unknown) => {
-      if (hasErrorCode(error, "ENOENT")) return null;
-      throw error;
-    });
-  const expectedId = await readId(join(snapshots, expectedDirectoryIdFileName));
-  if (expectedId === null || expectedId === (await readId(join(logs, directoryIdFileName)))) return;
+  if (await hasCompleteLogs(nodeFileSystem, { snapshots, logs })) return;
   throw new ZabraError(
     `log directory ${logs} does not match the snapshots in ${snapshots}, so the backup could be ` +
       "missing writes",

@@ -327,6 +327,12 @@ const warningTemplates: Readonly<Record<StartupWarning["code"], FindingTemplate>
     loss: "none, because an older snapshot and the transaction logs contain all the data",
     next: { type: "rewriteSnapshot" },
   },
+  REPLACED_LOGS: {
+    kind: "folder",
+    weight: "todo",
+    loss: "none",
+    next: "make sure that dataLogDir is on a mounted, persistent volume",
+  },
   MISSING_DATA: {
     kind: "folder",
     weight: "todo",

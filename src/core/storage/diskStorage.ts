@@ -171,6 +171,7 @@ export class DiskStorage implements ServerStorage {
       {
         onSynced: (lastZxid, transactionCount, bytes) => listener.onSynced(lastZxid, transactionCount, bytes),
         onFatal: (error) => listener.onFatal(error),
+        onCreated: (name) => this.logDirectory.onLogCreated(name),
         onGrown: (bytes) => void (this.#logBytes += bytes),
       },
     );
@@ -191,6 +192,8 @@ export class DiskStorage implements ServerStorage {
    */
   async truncateAfter(zxid: bigint): Promise<boolean> {
     await this.drain();
+    // The truncation may delete the log that identifies the directory.
+    await this.logDirectory.restoreId();
     const { dirs, maxJuteLength } = this.#options;
     const isTruncated = await truncateAfter(this.#deps.fileSystem, dirs, maxJuteLength, zxid);
     if (isTruncated) this.#logWriter.baseZxid = zxid;
@@ -435,6 +438,16 @@ export class DiskStorage implements ServerStorage {
   async close(): Promise<void> {
     this.#isSnapshotAwaited = true;
     await this.#pendingSnapshot;
-    await this.#logWriter.close();
+    await this.#logWriter.close().finally(() => this.logDirectory.drained);
+  }
+
+  /**
+   * Makes dataDir sufficient for the next start, for containers that discard a separate log directory. Call
+   * this after `close`. Does nothing if the log continues after `zxid`.
+   */
+  async writeFinalSnapshot(zxid: bigint, createSource: () => SnapshotSource): Promise<void> {
+    if (!this.logDirectory.isComplete || zxid !== this.#logWriter.lastZxid) return;
+    if (zxid === this.#snapshotZxid || (await this.takeSnapshot(createSource())))
+      await this.logDirectory.recordFinalSnapshot(zxid);
   }
 }

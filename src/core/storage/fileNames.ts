@@ -37,6 +37,8 @@ export function parseSnapshotName(name: string): { zxid: bigint; compression: Sn
 export const directoryIdFileName = "directoryId";
 /** Name of the file in a member's snapshot directory that holds the expected ID of its log directory. */
 export const expectedDirectoryIdFileName = "expectedDirectoryId";
+/** Name of the file in a member's snapshot directory that names the file with its last transaction. */
+export const newestFileRecordName = "newestFile";
 
 const metadataFileNames: ReadonlySet<string> = new Set([
   "acceptedEpoch",
@@ -44,6 +46,7 @@ const metadataFileNames: ReadonlySet<string> = new Set([
   "initialize",
   directoryIdFileName,
   expectedDirectoryIdFileName,
+  newestFileRecordName,
 ]);
 
 /**

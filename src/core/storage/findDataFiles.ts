@@ -1,6 +1,11 @@
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
-import { parseLogName, parseSnapshotName, type SnapshotCompression } from "./fileNames.ts";
+import {
+  newestFileRecordName,
+  parseLogName,
+  parseSnapshotName,
+  type SnapshotCompression,
+} from "./fileNames.ts";
 import type { DirectoryEntry, FileSystem } from "./fileSystem.ts";
 
 /** The version-2 directories for snapshots and logs. They are the same if dataLogDir is not set. */
@@ -42,6 +47,7 @@ export interface StorageFiles {
    * `LogDirectory`.
    */
   readonly hasLostLogs?: boolean;
+  readonly hasNewestFileRecord: boolean;
 }
 
 /**
@@ -87,7 +93,8 @@ export async function findDataFiles(
   }
   snapshots.sort((a, b) => (a.zxid < b.zxid ? 1 : -1));
   logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1));
-  return { snapshots, logs, tempFiles, hasNewLogDir: logListing.isNew };
+  const hasNewestFileRecord = snapshotEntries.some(({ name }) => name === newestFileRecordName);
+  return { snapshots, logs, tempFiles, hasNewLogDir: logListing.isNew, hasNewestFileRecord };
 }
 
 async function listOrCreateDir(

@@ -1,7 +1,12 @@
 import { ZabraError } from "../../util/zabraError.ts";
 import { readTextFile, replaceTextFile } from "./atomicFile.ts";
 import { writeEpoch } from "./epochFiles.ts";
-import { directoryIdFileName, expectedDirectoryIdFileName } from "./fileNames.ts";
+import {
+  directoryIdFileName,
+  expectedDirectoryIdFileName,
+  formatSnapshotName,
+  newestFileRecordName,
+} from "./fileNames.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
 import { findDataFiles, type StorageDirs, type StorageFiles } from "./findDataFiles.ts";
 
@@ -9,12 +14,41 @@ import { findDataFiles, type StorageDirs, type StorageFiles } from "./findDataFi
 const unknownId = "unknown";
 
 /**
+ * Formats the `newestFile` record for a snapshot that no logged transaction follows. ZooKeeper and earlier
+ * releases do not update the record, so it is valid only in the epoch in which it was written.
+ */
+async function formatSnapshotRecord(fileSystem: FileSystem, dir: string, zxid: bigint): Promise<string> {
+  const epoch = await readTextFile(fileSystem, dir, "currentEpoch");
+  return `${formatSnapshotName(zxid, "none")} in epoch ${epoch?.trim()}`;
+}
+
+/** Checks whether a member's directories hold all of its transactions, without changing them. */
+export async function hasCompleteLogs(fileSystem: FileSystem, dirs: StorageDirs): Promise<boolean> {
+  const expectedId = await readTextFile(fileSystem, dirs.snapshots, expectedDirectoryIdFileName);
+  if (expectedId === null) return true;
+  if ((await fileSystem.list(dirs.logs)) === null) return false;
+  const id = await readTextFile(fileSystem, dirs.logs, directoryIdFileName);
+  if (id === expectedId) return true;
+  const { logs, snapshots } = await findDataFiles(fileSystem, dirs, false);
+  const record = await readTextFile(fileSystem, dirs.snapshots, newestFileRecordName);
+  if (id === null && record === logs.at(-1)?.name) return true;
+  return (
+    snapshots.length > 0 &&
+    record === (await formatSnapshotRecord(fileSystem, dirs.snapshots, snapshots[0].zxid))
+  );
+}
+
+/**
  * Detects when an ensemble member has lost its dataLogDir but kept its dataDir. The member has then lost
  * acknowledged writes, so it must vote as if it had no data until it has synced with a leader.
  *
- * A separate log directory is assigned a random ID, and dataDir records the expected ID. While the two IDs
- * differ, the logs are considered lost. A volume that is mounted late still has the expected ID, so its logs
- * are accepted. Once the member has synced into a new directory, the old volume's ID no longer matches.
+ * A separate log directory is assigned a random ID, and dataDir records the expected ID. A volume that is
+ * mounted late still has the expected ID, so its logs are accepted. Once the member has synced into a new
+ * directory, the old volume's ID no longer matches.
+ *
+ * Operators move logs without the ID, and delete it with other old files. dataDir therefore also records the
+ * file that holds the member's last transaction: its newest log, or the snapshot of a graceful shutdown. The
+ * logs are lost only if the IDs differ and that file is missing.
  *
  * DIFFERS: Apache ZooKeeper does not detect the loss and votes based on its last snapshot.
  */
@@ -24,6 +58,10 @@ export class LogDirectory {
   readonly #random: () => number;
   /** The log directory's ID, as read during the last recovery. Null if the directory does not need an ID. */
   #id: string | null = null;
+  #isComplete = false;
+  /** The content of `newestFile` once `#pendingWrite` has completed. */
+  #record: string | null = null;
+  #pendingWrite: Promise<void> = Promise.resolve();
 
   constructor(disk: FileSystem, dirs: StorageDirs, random: () => number) {
     this.#disk = disk;
@@ -31,13 +69,24 @@ export class LogDirectory {
     this.#random = random;
   }
 
-  /** Lists the data files and checks that the log directory's ID matches the ID recorded in dataDir. */
+  /** Whether this is a member's separate log directory, and no transaction is missing. */
+  get isComplete(): boolean {
+    return this.#isComplete;
+  }
+
+  /** Resolves when no write is in progress. */
+  get drained(): Promise<void> {
+    return this.#pendingWrite;
+  }
+
+  /** Lists the data files and checks that the log directory is the one that dataDir expects. */
   async findFiles(datadirAutocreate: boolean): Promise<StorageFiles> {
     const fileSystem = wrapDiskErrors(this.#disk, "DISK_FAULT");
     const { snapshots, logs } = this.#dirs;
     let expectedId: string | null = null;
     const readExpectedId = (): Promise<string | null> =>
       readTextFile(fileSystem, snapshots, expectedDirectoryIdFileName);
+    await this.#pendingWrite;
     // A dataDir written by ZooKeeper or an earlier Zabra release has no expected ID. The missing log
     // directory is then the only evidence of the loss, so record the loss before recreating the directory.
     const files = await findDataFiles(this.#disk, this.#dirs, datadirAutocreate, async () => {
@@ -50,43 +99,129 @@ export class LogDirectory {
     const hasSynced = epoch !== null && !/^(0|-1)\s*$/.test(epoch);
     if (hasSynced && files.snapshots.length + files.logs.length === 0)
       await writeEpoch(this.#disk, snapshots, "current", 0);
+    if (files.hasNewestFileRecord)
+      this.#record = await readTextFile(fileSystem, snapshots, newestFileRecordName);
     if (expectedId === null && logs === snapshots) return files;
 
     this.#id = await readTextFile(fileSystem, logs, directoryIdFileName);
     if (this.#id === null) {
-      // The original directory has reappeared. A replacement directory would have been assigned an ID before
-      // its first log was written.
-      if (expectedId === unknownId && files.logs.length > 0) {
-        await fileSystem.remove(`${snapshots}/${expectedDirectoryIdFileName}`);
-        await fileSystem.syncDirectory(snapshots);
-        expectedId = null;
-      }
-      this.#id = String(Math.floor(this.#random() * Number.MAX_SAFE_INTEGER));
-      await replaceTextFile(fileSystem, logs, directoryIdFileName, this.#id);
+      // A replacement directory would have been assigned an ID before its first log was written.
+      const newestLog = files.logs.at(-1)?.name;
+      if (expectedId === unknownId && newestLog !== undefined) this.#writeRecord(newestLog);
+      await this.#pendingWrite;
+      const isOriginal = this.#record === newestLog;
+      await this.#assignId(fileSystem, isOriginal);
+      if (isOriginal) expectedId = this.#id;
     }
-    if (this.#id === expectedId) return files;
-    if (expectedId !== null && hasSynced) return { ...files, hasLostLogs: true };
-    await replaceTextFile(fileSystem, snapshots, expectedDirectoryIdFileName, this.#id);
+    this.#isComplete = this.#id === expectedId || expectedId === null || !hasSynced;
+    if (!this.#isComplete) return { ...files, hasLostLogs: true };
+    if (this.#id !== expectedId) await this.#expectId(fileSystem);
     return files;
   }
 
+  /** Checks whether the member wrote this snapshot at a graceful shutdown, and has logged nothing since. */
+  async isFinalSnapshot(zxid: bigint): Promise<boolean> {
+    if (!this.#hasSnapshotRecord) return false;
+    const fileSystem = wrapDiskErrors(this.#disk, "DISK_FAULT");
+    return this.#record === (await formatSnapshotRecord(fileSystem, this.#dirs.snapshots, zxid));
+  }
+
+  /** Records a snapshot that contains every logged transaction. The log must be closed. */
+  async recordFinalSnapshot(zxid: bigint): Promise<void> {
+    this.#writeRecord(await formatSnapshotRecord(this.#disk, this.#dirs.snapshots, zxid));
+    await this.#pendingWrite;
+  }
+
+  /** Durably withdraws the record of a final snapshot, because transactions follow that snapshot. */
+  async withdrawFinalSnapshot(): Promise<void> {
+    if (!this.#hasSnapshotRecord) return;
+    const { snapshots } = this.#dirs;
+    if ((await readTextFile(this.#disk, snapshots, newestFileRecordName)) !== null)
+      await this.#disk.remove(`${snapshots}/${newestFileRecordName}`);
+    await this.#disk.syncDirectory(snapshots);
+    this.#record = null;
+  }
+
+  /** Must complete before the first transaction is written to a new log. */
+  async onLogCreated(name: string): Promise<void> {
+    await this.withdrawFinalSnapshot();
+    if (this.#isComplete) this.#writeRecord(name);
+  }
+
+  /** Gives the directory a new ID if its ID was deleted at runtime, but its newest log was not. */
+  async restoreId(): Promise<void> {
+    if (!this.#isComplete) return;
+    const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
+    if ((await readTextFile(fileSystem, this.#dirs.logs, directoryIdFileName)) !== null) return;
+    const record = this.#record;
+    if (this.#hasSnapshotRecord || (await this.#listLogs()).some((name) => name === record))
+      await this.#assignId(fileSystem, true);
+  }
+
   /**
-   * Records the log directory's ID as the expected ID. Call this once the member has a leader's history on
+   * Records the log directory's ID as the expected ID. Call this once the member has its whole history on
    * disk. Throws ZabraError if the directory was replaced at runtime, because the logs would then be split
    * across two directories.
    */
   async markComplete(): Promise<void> {
     if (this.#id === null) return;
     const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
-    const { snapshots, logs } = this.#dirs;
-    if ((await readTextFile(fileSystem, logs, directoryIdFileName)) !== this.#id)
-      throw new ZabraError(
-        `the log directory ${logs} was replaced while the server was running, for example by mounting ` +
-          "a volume over it",
-        "restart the server",
-        { code: "LOST_FOLDER" },
-      );
-    if ((await readTextFile(fileSystem, snapshots, expectedDirectoryIdFileName)) !== this.#id)
+    const { logs } = this.#dirs;
+    const hasId = async (): Promise<boolean> =>
+      (await readTextFile(fileSystem, logs, directoryIdFileName)) === this.#id;
+    if (!(await hasId())) {
+      await this.restoreId();
+      if (!(await hasId()))
+        throw new ZabraError(
+          `the log directory ${logs} was replaced while the server was running, for example by mounting ` +
+            "a volume over it or by deleting its newest log",
+          "restart the server",
+          { code: "LOST_FOLDER" },
+        );
+    }
+    await this.#expectId(fileSystem);
+    this.#isComplete = true;
+    const record = this.#record;
+    if (this.#hasSnapshotRecord) return;
+    const newestLog = (await this.#listLogs()).at(-1);
+    // A log that was created during the listing has already been recorded.
+    if (this.#record === record) this.#writeRecord(newestLog ?? "none");
+  }
+
+  get #hasSnapshotRecord(): boolean {
+    return this.#record?.startsWith("snapshot.") === true;
+  }
+
+  async #listLogs(): Promise<string[]> {
+    return (await findDataFiles(this.#disk, this.#dirs, false)).logs.map(({ name }) => name);
+  }
+
+  /**
+   * Writes the record in the background, so that the log never waits for the disk of dataDir. If the write
+   * fails, only the ID identifies the directory.
+   */
+  #writeRecord(record: string): void {
+    if (record === this.#record) return;
+    this.#record = record;
+    this.#pendingWrite = this.#pendingWrite
+      .then(() => replaceTextFile(this.#disk, this.#dirs.snapshots, newestFileRecordName, record))
+      .catch(() => undefined);
+  }
+
+  /**
+   * Assigns a new ID. An ID is never reused, because the directory that the logs came from may still have it.
+   * The directory gets its ID last, so that its newest log still identifies it after a crash.
+   */
+  async #assignId(fileSystem: FileSystem, isExpected: boolean): Promise<void> {
+    this.#id = String(Math.floor(this.#random() * Number.MAX_SAFE_INTEGER));
+    if (isExpected) await this.#expectId(fileSystem);
+    await replaceTextFile(fileSystem, this.#dirs.logs, directoryIdFileName, this.#id);
+  }
+
+  async #expectId(fileSystem: FileSystem): Promise<void> {
+    const { snapshots } = this.#dirs;
+    const expectedId = await readTextFile(fileSystem, snapshots, expectedDirectoryIdFileName);
+    if (this.#id !== null && expectedId !== this.#id)
       await replaceTextFile(fileSystem, snapshots, expectedDirectoryIdFileName, this.#id);
   }
 }

@@ -3,7 +3,7 @@ import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { canStartEmpty, consumeInitializeFile } from "./dbAutocreate.ts";
 import { SnapshotError } from "./errors.ts";
-import { expectedDirectoryIdFileName } from "./fileNames.ts";
+import { expectedDirectoryIdFileName, newestFileRecordName } from "./fileNames.ts";
 import { datasync, startDatasync, wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
 import {
   findDataFiles,
@@ -213,9 +213,12 @@ export async function recover(
   const files = await (options.canSyncFromLeader === true
     ? logDirectory.findFiles(options.datadirAutocreate)
     : findDataFiles(disk, dirs, options.datadirAutocreate));
-  const { hasLostLogs = false } = files;
+  let { hasLostLogs = false } = files;
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
+  // A standalone server would not keep the record current.
+  if (files.hasNewestFileRecord && options.canSyncFromLeader !== true)
+    await fileSystem.remove(`${dirs.snapshots}/${newestFileRecordName}`);
   const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
   const { file, failedSnapshots, truncatedCount } = await loadNewestSnapshot(
     fileSystem,
@@ -236,7 +239,8 @@ export async function recover(
         "an interrupted first startup",
       { code: "TORN_LOG" },
     );
-  if (loadedZxid !== null) warnIfLogsLost(dirs, files, loadedZxid, listener);
+  const isFinalSnapshot = loadedZxid !== null && (await logDirectory.isFinalSnapshot(loadedZxid));
+  if (loadedZxid !== null && !isFinalSnapshot) warnIfLogsLost(dirs, files, loadedZxid, listener);
   const hadInitializeFile = await consumeInitializeFile(fileSystem, dirs);
   if (loadedZxid === null) {
     const hasDatabase = logs.length > 0 || hadInitializeFile || canStartEmpty(dirs, options, listener);
@@ -260,6 +264,19 @@ export async function recover(
   if (newerSnapshots.length > 0) txnSink.verifyDeferredDigests?.();
   txnSink.finishReplay?.();
   fallbackSink.verify(dirs, replayResult.lastZxid);
+  if (!isFinalSnapshot || replayResult.txnCount > 0) {
+    if (isFinalSnapshot) warnIfLogsLost(dirs, files, loadedZxid, listener);
+    await logDirectory.withdrawFinalSnapshot();
+  } else if (hasLostLogs) {
+    await logDirectory.markComplete();
+    hasLostLogs = false;
+    listener.warn(
+      `the log directory ${dirs.logs} was emptied, moved or replaced. No transaction is missing, because ` +
+        "this member wrote a snapshot when it shut down. A crash leaves no such snapshot, so dataLogDir " +
+        "must be on a persistent volume",
+      { code: "REPLACED_LOGS" },
+    );
+  }
   await fileSystem.syncDirectory(dirs.snapshots);
   if (dirs.logs !== dirs.snapshots) await fileSystem.syncDirectory(dirs.logs);
   return { ...replayResult, snapshotZxid: loadedZxid, hadInitializeFile, hasLostLogs };

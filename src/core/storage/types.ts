@@ -97,7 +97,8 @@ export interface StartupWarning {
    * MISSING_DATA means that the server is starting without data that the operator may expect it to have.
    * UNUSED_LOG means that the name of a log without transactions does not follow the last transaction.
    */
-  readonly code: "TORN_LOG" | "UNUSED_LOG" | "LATE_TRANSACTION" | "DAMAGED_SNAPSHOT" | "MISSING_DATA";
+  readonly code:
+    "TORN_LOG" | "UNUSED_LOG" | "LATE_TRANSACTION" | "DAMAGED_SNAPSHOT" | "MISSING_DATA" | "REPLACED_LOGS";
   readonly file?: string;
   /** The message without its trailing hint. Omitted if the message contains no hint. */
   readonly reason?: string;

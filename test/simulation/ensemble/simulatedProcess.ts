@@ -89,6 +89,7 @@ export class SimulatedProcess
   readonly #dirtyHandlers = new Set<LearnerHandler>();
   #dirtyLearner: Learner | null = null;
   #storage: DiskStorage | null = null;
+  #peerDisk: PeerDisk | null = null;
   #data: PeerData | null = null;
   #leaderSocket: SimulatedSocket | null = null;
   #leaderSplitter: PacketSplitter | null = null;
@@ -184,6 +185,7 @@ export class SimulatedProcess
         yieldToEventLoop: () => this.#time.sleep(1),
       },
     );
+    this.#peerDisk = peerDisk;
     this.#updateClock();
     this.peer = new QuorumPeer(
       {
@@ -298,6 +300,8 @@ export class SimulatedProcess
     this.handleInput(() => this.peer?.stop());
     if (!this.isAlive || this.peer === null) return;
     await this.#storage?.close().catch((error: unknown) => this.#onFatalError(error));
+    await this.#peerDisk?.drained;
+    if (this.isAlive) await this.peer.saveFinalSnapshot();
   }
 
   /** Sets the server's memory pressure state, which persists across role changes. */

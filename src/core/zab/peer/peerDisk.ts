@@ -18,6 +18,10 @@ import type { PeerData } from "./peerData.ts";
 /** The signature that follows a snapshot on the wire. */
 const snapshotSignature = "BenWasHere";
 
+/** A snapshot of a larger tree would delay the shutdown by more than about a second. */
+const maxFinalSnapshotNodes = 250_000;
+const maxFinalSnapshotBytes = 64 * 1024 * 1024;
+
 export interface PeerDiskOptions {
   /** The directory that contains the snapshots and epoch files. */
   readonly dir: string;
@@ -159,6 +163,17 @@ export class PeerDisk {
       await this.#storage.truncateAfter(zxid);
       this.#listener.handleInput(done);
     });
+  }
+
+  /** See `DiskStorage.writeFinalSnapshot`. A failure is not fatal, because the logs are complete. */
+  async saveFinalSnapshot(): Promise<void> {
+    const { tree, timeouts, lastZxid } = this.#data;
+    if (tree.nodeCount > maxFinalSnapshotNodes || tree.approximateDataSize > maxFinalSnapshotBytes) return;
+    try {
+      await this.#storage.writeFinalSnapshot(lastZxid, () => tree.createSnapshot(lastZxid, timeouts));
+    } catch (error) {
+      this.#listener.warn(`${getErrorMessage(error)}. The next start needs the logs in dataLogDir`);
+    }
   }
 
   /**

@@ -1,10 +1,13 @@
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { applyTxn } from "../../../../src/core/requests/writes/applyTxn.ts";
 import { repairCooldownMs } from "../../../../src/core/storage/automaticRepair.ts";
+import { directoryIdFileName } from "../../../../src/core/storage/fileNames.ts";
 import type { QuorumConfig } from "../../../../src/core/zab/quorum/quorumConfig.ts";
 import { openAcl } from "../../../harness/coreClient.ts";
 import type { Cluster } from "../cluster.ts";
+import { listLogs } from "../dataFiles.ts";
 import type { FaultModel } from "../oracles/faultModel.ts";
+import { currentRelease } from "../release.ts";
 import { DiskCorruptor } from "./diskFaults.ts";
 
 const checkIntervalMs = 100;
@@ -122,6 +125,22 @@ export class DataFaultInjector {
       cluster.trace(sid, "log volume remounted");
       this.#faultModel.onDataLost(sid);
     });
+  }
+
+  /** Deletes the ID of a serving member's log directory, as a cleanup of old files does. */
+  deleteDirectoryId(sid: bigint): void {
+    const cluster = this.#cluster;
+    const { dirs } = cluster.settings.storage;
+    const disk = cluster.getDisk(sid);
+    if (disk.getFile(dirs.logs, directoryIdFileName) === undefined || !this.#canLoseData([sid])) return;
+    // A running server exits if it cannot recognize the directory.
+    const role = cluster.getProcess(sid)?.core?.role.kind ?? "readOnly";
+    const isCurrentRelease = cluster.releases.getRelease(sid) === currentRelease;
+    if (role === "readOnly" || !isCurrentRelease || listLogs(disk, dirs).length < 2)
+      cluster.killAndRestart(sid, 600);
+    cluster.getDisk(sid).eraseFile(`${dirs.logs}/${directoryIdFileName}`);
+    cluster.trace(sid, "directory ID deleted");
+    this.#faultModel.onFilesAltered(sid);
   }
 
   /**

@@ -348,6 +348,7 @@ export class FaultInjector {
         const sid = cluster.pickRandomSid();
         this.#stopGracefully(sid, () => dataFaults.loseLogVolume(sid));
       },
+      deleteDirectoryId: () => dataFaults.deleteDirectoryId(cluster.pickRandomSid()),
       corruptOne: () => dataFaults.corrupt([cluster.pickRandomSid()]),
       corruptSeveral: () => dataFaults.corrupt(cluster.sids.filter(() => cluster.random.chance(0.7))),
       diverge: () => dataFaults.injectDivergence(cluster.pickRandomSid()),

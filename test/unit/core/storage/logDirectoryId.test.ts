@@ -105,6 +105,57 @@ describe("the currentEpoch that a member reports in elections", () => {
       expect(await startWithLogDirs(originalLogDir)).to.deep.equal([0]);
     });
 
+    describe("once the newest log is recorded", () => {
+      async function createLog(name: string): Promise<void> {
+        await replaceTextFile(disk, originalLogDir, name, "x");
+        await logDirectory.onLogCreated(name);
+        await logDirectory.drained;
+      }
+
+      beforeEach(() => createLog("log.5"));
+
+      it("is preserved if only the logs are moved, and is 0 in the directory that they left", async () => {
+        await disk.makeDirectory(replacementLogDir);
+        await disk.rename(`${originalLogDir}/log.5`, `${replacementLogDir}/log.5`);
+        expect(await startWithLogDirs(replacementLogDir, originalLogDir)).to.deep.equal([3, 0]);
+      });
+
+      it("is 0 if the newest log was not moved", async () => {
+        disk.putFile(`${replacementLogDir}/log.1`, Uint8Array.of(1));
+        expect(await startWithLogDirs(replacementLogDir)).to.deep.equal([0]);
+      });
+
+      it("is 0 if an interrupted synchronization has created a log with the same name", async () => {
+        await startWithLogDirs(replacementLogDir);
+        await replaceTextFile(disk, replacementLogDir, "log.5", "x");
+        expect(await startWithLogDirs(replacementLogDir)).to.deep.equal([0]);
+      });
+
+      it("is preserved if old files are deleted while the server is running", async () => {
+        for (const name of ["log.1", "directoryId"]) disk.eraseFile(`${originalLogDir}/${name}`);
+        await logDirectory.markComplete();
+        expect(await startWithLogDirs(originalLogDir)).to.deep.equal([3]);
+      });
+
+      it("relies on a final snapshot only until the next log is created", async () => {
+        await logDirectory.recordFinalSnapshot(0n);
+        await startWithLogDirs(originalLogDir);
+        expect(await logDirectory.isFinalSnapshot(0n)).to.equal(true);
+        disk.faultInjector = ({ path }) => (path.endsWith(".tmp") ? createDiskError("ENOSPC", path) : null);
+        await logDirectory.onLogCreated("log.9");
+        await logDirectory.drained;
+        disk = disk.crash(random);
+        await startWithLogDirs(replacementLogDir);
+        expect(await logDirectory.isFinalSnapshot(0n)).to.equal(false);
+      });
+
+      it("does not rely on a final snapshot from another epoch", async () => {
+        await logDirectory.recordFinalSnapshot(0n);
+        await writeEpoch(disk, snapshotDir, "current", 4);
+        expect(await logDirectory.isFinalSnapshot(0n)).to.equal(false);
+      });
+    });
+
     it("stays 0 if synchronization with the leader is interrupted", async () => {
       await startWithLogDirs(replacementLogDir);
       await replaceTextFile(disk, replacementLogDir, "log.1", "x");
