@@ -58,12 +58,22 @@ describe("a member that has lost its disk", function () {
 
   const removeFromWipedMember = (...pathSegments: string[]): Promise<void> =>
     rm(join(wipedMember.dir, ...pathSegments), { recursive: true });
-  /** Makes the member ignore the snapshot of its shutdown, which a crash would not have left. */
-  const forgetShutdown = ({ dir }: TestMember): Promise<void> =>
-    rm(join(dir, "version-2", "newestFile"), { force: true });
+  /** Deletes the snapshot of the member's shutdown, which a crash would not have left. */
+  async function forgetShutdown({ dir }: TestMember): Promise<void> {
+    for (const name of await readdir(join(dir, "version-2")))
+      if (name.startsWith("finalSnapshot.")) await rm(join(dir, "version-2", name));
+  }
   const dataLossCases: [description: string, loseData: () => Promise<void>][] = [
     ["all its data", () => removeFromWipedMember()],
     ["only its dataLogDir", () => forgetShutdown(wipedMember).then(() => removeFromWipedMember("logs"))],
+    [
+      "the logs that another program wrote after the last shutdown",
+      async () => {
+        const epochPath = join(wipedMember.dir, "version-2", "currentEpoch");
+        await rename(`${epochPath}.tmp`, epochPath);
+        await removeFromWipedMember("logs");
+      },
+    ],
     [
       "everything but its epoch files",
       async () => {
@@ -122,13 +132,6 @@ describe("a member that has lost its disk", function () {
   it("loses no writes if all members lose dataLogDir after a graceful shutdown", async () => {
     const { members } = ensemble;
     const startAll = () => Promise.all([...members.map(waitForServing), startMembers(...members)]);
-    /** Restarts first, so that no member has a write in flight at the shutdown. */
-    async function stopIdle(): Promise<void> {
-      await Promise.all(members.map((member) => member.stop()));
-      await startAll();
-      await Promise.all(members.map((member) => member.stop()));
-    }
-    await stopIdle();
     for (const { dir } of members) await rename(join(dir, "logs"), join(dir, "stale"));
     await startAll();
     for (const member of members) expect(await hasAcknowledgedWrite(member)).to.equal(true);
@@ -137,13 +140,27 @@ describe("a member that has lost its disk", function () {
     const client = await connectClient(leader.connectString);
     await client.remove("/acknowledged");
     await client.close();
-    await stopIdle();
+    await Promise.all(members.map((member) => member.stop()));
     for (const { dir } of members) {
       await rm(join(dir, "logs"), { recursive: true });
       await rename(join(dir, "stale"), join(dir, "logs"));
     }
     await startAll();
     for (const member of members) expect(await hasAcknowledgedWrite(member)).to.equal(false);
+  });
+
+  it('returns to the last regular snapshot if the logs are removed and "initialize" exists', async () => {
+    await removeFromWipedMember("logs");
+    await writeFile(join(wipedMember.dir, "initialize"), "");
+    expect(await startWithoutLeader()).to.match(/^ready/);
+    expect(await hasAcknowledgedWrite(wipedMember)).to.equal(false);
+  });
+
+  it("keeps the snapshot of a shutdown only until the next start", async () => {
+    const listFiles = async () => (await readdir(join(wipedMember.dir, "version-2"))).join();
+    expect(await listFiles()).to.include("finalSnapshot.");
+    await startMembers(wipedMember);
+    expect(await listFiles()).not.to.include("finalSnapshot.");
   });
 
   it('votes if the operator has created the "initialize" file', async () => {

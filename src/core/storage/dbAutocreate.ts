@@ -32,19 +32,26 @@ export function canStartEmpty(
   return false;
 }
 
+/** Returns the directories that contain an `initialize` file. */
+export async function findInitializeDirs(fileSystem: FileSystem, dirs: StorageDirs): Promise<string[]> {
+  const foundDirs: string[] = [];
+  for (const parent of new Set([getParentDir(dirs.snapshots), getParentDir(dirs.logs)]))
+    if ((await fileSystem.list(parent))?.some(({ name }) => name === "initialize") === true)
+      foundDirs.push(parent);
+  return foundDirs;
+}
+
 /**
  * Deletes the `initialize` file next to version-2 and returns whether it existed. With db.autocreate=false,
  * this file is required to create a new database (spec/disk.md#empty-data). DIFFERS: ZooKeeper checks only
  * dataLogDir, even though zkServer-initialize.sh creates the file in dataDir.
  */
 export async function consumeInitializeFile(fileSystem: FileSystem, dirs: StorageDirs): Promise<boolean> {
-  let hasFile = false;
-  for (const parent of new Set([getParentDir(dirs.snapshots), getParentDir(dirs.logs)])) {
-    if ((await fileSystem.list(parent))?.some(({ name }) => name === "initialize") !== true) continue;
+  const parents = await findInitializeDirs(fileSystem, dirs);
+  for (const parent of parents) {
     await fileSystem.remove(`${parent}/initialize`);
     // The file also lets a member vote without its data, so it must not reappear after a power failure.
     await fileSystem.syncDirectory(parent);
-    hasFile = true;
   }
-  return hasFile;
+  return parents.length > 0;
 }

@@ -6,7 +6,8 @@ import { readHistory } from "./catchUpReader.ts";
 import type { CommittedProposal } from "./committedLog.ts";
 import { formatSnapshotName, parseLogName } from "./fileNames.ts";
 import type { FileSystem } from "./fileSystem.ts";
-import { listExistingDir, type StorageDirs } from "./findDataFiles.ts";
+import { formatFinalSnapshotName, markFinalSnapshotValid } from "./finalSnapshot.ts";
+import { findDataFiles, listExistingDir, type StorageDirs } from "./findDataFiles.ts";
 import { LogDirectory } from "./logDirectoryId.ts";
 import { LogWriter } from "./logWriter.ts";
 import { purgeDataDirs } from "./purge.ts";
@@ -20,7 +21,7 @@ import {
   type SnapshotOptions,
   type WrittenSnapshot,
 } from "./snapshotWriter.ts";
-import { recover, type RecoveryResult } from "./startupRecovery.ts";
+import { recover, replayLogs, type RecoveryResult } from "./startupRecovery.ts";
 import { truncateAfter } from "./truncation.ts";
 import type { RecoveryListener, SnapshotSink, SnapshotSource, TxnLog, TxnSink } from "./types.ts";
 
@@ -442,12 +443,28 @@ export class DiskStorage implements ServerStorage {
   }
 
   /**
-   * Makes dataDir sufficient for the next start, for containers that discard a separate log directory. Call
-   * this after `close`. Does nothing if the log continues after `zxid`.
+   * Writes the snapshot of a graceful shutdown (see `finalSnapshot.ts`). Call this after `close`. First
+   * passes the logged transactions after `appliedZxid` to `sink`.
    */
-  async writeFinalSnapshot(zxid: bigint, createSource: () => SnapshotSource): Promise<void> {
-    if (!this.logDirectory.isComplete || zxid !== this.#logWriter.lastZxid) return;
-    if (zxid === this.#snapshotZxid || (await this.takeSnapshot(createSource())))
-      await this.logDirectory.recordFinalSnapshot(zxid);
+  async writeFinalSnapshot(
+    appliedZxid: bigint,
+    sink: TxnSink,
+    createSource: (zxid: bigint) => SnapshotSource,
+  ): Promise<void> {
+    if (!this.logDirectory.isComplete) return;
+    const { fileSystem } = this.#deps;
+    const options = this.#options;
+    const { dirs } = options;
+    const files = await findDataFiles(fileSystem, dirs, false);
+    const { lastZxid } =
+      appliedZxid < this.#logWriter.lastZxid
+        ? await replayLogs(fileSystem, dirs, options, files.logs, appliedZxid, sink, this.#listener)
+        : { lastZxid: appliedZxid };
+    if (lastZxid < this.#logWriter.lastZxid) return;
+    const name = formatFinalSnapshotName(files, lastZxid);
+    await this.#runSnapshotWriter(createSource(lastZxid), true, (disk, dir, source, snapshot, ...args) =>
+      writeSnapshot(disk, dir, source, { ...snapshot, name, compression: "none" }, ...args),
+    );
+    await markFinalSnapshotValid(fileSystem, dirs.snapshots);
   }
 }

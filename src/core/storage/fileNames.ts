@@ -37,8 +37,10 @@ export function parseSnapshotName(name: string): { zxid: bigint; compression: Sn
 export const directoryIdFileName = "directoryId";
 /** Name of the file in a member's snapshot directory that holds the expected ID of its log directory. */
 export const expectedDirectoryIdFileName = "expectedDirectoryId";
-/** Name of the file in a member's snapshot directory that names the file with its last transaction. */
-export const newestFileRecordName = "newestFile";
+/** Name of the file in a member's snapshot directory that holds the name of its newest log. */
+export const newestLogFileName = "newestLog";
+/** See `finalSnapshot.ts`. */
+export const finalSnapshotPrefix = "finalSnapshot.";
 
 const metadataFileNames: ReadonlySet<string> = new Set([
   "acceptedEpoch",
@@ -46,7 +48,7 @@ const metadataFileNames: ReadonlySet<string> = new Set([
   "initialize",
   directoryIdFileName,
   expectedDirectoryIdFileName,
-  newestFileRecordName,
+  newestLogFileName,
 ]);
 
 /**

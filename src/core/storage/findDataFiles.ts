@@ -1,7 +1,7 @@
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import {
-  newestFileRecordName,
+  finalSnapshotPrefix,
   parseLogName,
   parseSnapshotName,
   type SnapshotCompression,
@@ -47,7 +47,8 @@ export interface StorageFiles {
    * `LogDirectory`.
    */
   readonly hasLostLogs?: boolean;
-  readonly hasNewestFileRecord: boolean;
+  /** Names of the files that a graceful shutdown has left, complete or not. See `finalSnapshot.ts`. */
+  readonly finalSnapshots: readonly string[];
 }
 
 /**
@@ -79,8 +80,10 @@ export async function findDataFiles(
   if (hasSeparateLogDir) checkNoMisplacedFiles(snapshotEntries, logEntries, dirs);
   const snapshots: SnapshotFile[] = [];
   const tempFiles: string[] = [];
+  const finalSnapshots: string[] = [];
   for (const { name } of snapshotEntries) {
     if (/^snapshot\.[0-9a-f]+(\.gz|\.snappy)?\.tmp$/.test(name)) tempFiles.push(name);
+    if (name.startsWith(finalSnapshotPrefix)) finalSnapshots.push(name);
     const parsedName = parseSnapshotName(name);
     // Ignore snapshot.ffffffffffffffff, which ZooKeeper writes for an empty tree but cannot read back
     // (spec/disk.md#empty-data).
@@ -93,8 +96,7 @@ export async function findDataFiles(
   }
   snapshots.sort((a, b) => (a.zxid < b.zxid ? 1 : -1));
   logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1));
-  const hasNewestFileRecord = snapshotEntries.some(({ name }) => name === newestFileRecordName);
-  return { snapshots, logs, tempFiles, hasNewLogDir: logListing.isNew, hasNewestFileRecord };
+  return { snapshots, logs, tempFiles, finalSnapshots, hasNewLogDir: logListing.isNew };
 }
 
 async function listOrCreateDir(

@@ -1,26 +1,12 @@
 import { ZabraError } from "../../util/zabraError.ts";
 import { readTextFile, replaceTextFile } from "./atomicFile.ts";
 import { writeEpoch } from "./epochFiles.ts";
-import {
-  directoryIdFileName,
-  expectedDirectoryIdFileName,
-  formatSnapshotName,
-  newestFileRecordName,
-} from "./fileNames.ts";
+import { directoryIdFileName, expectedDirectoryIdFileName, newestLogFileName } from "./fileNames.ts";
 import { wrapDiskErrors, type FileSystem } from "./fileSystem.ts";
 import { findDataFiles, type StorageDirs, type StorageFiles } from "./findDataFiles.ts";
 
 /** Recorded as the expected ID if the log directory went missing before it was assigned an ID. */
 const unknownId = "unknown";
-
-/**
- * Formats the `newestFile` record for a snapshot that no logged transaction follows. ZooKeeper and earlier
- * releases do not update the record, so it is valid only in the epoch in which it was written.
- */
-async function formatSnapshotRecord(fileSystem: FileSystem, dir: string, zxid: bigint): Promise<string> {
-  const epoch = await readTextFile(fileSystem, dir, "currentEpoch");
-  return `${formatSnapshotName(zxid, "none")} in epoch ${epoch?.trim()}`;
-}
 
 /** Checks whether a member's directories hold all of its transactions, without changing them. */
 export async function hasCompleteLogs(fileSystem: FileSystem, dirs: StorageDirs): Promise<boolean> {
@@ -28,14 +14,9 @@ export async function hasCompleteLogs(fileSystem: FileSystem, dirs: StorageDirs)
   if (expectedId === null) return true;
   if ((await fileSystem.list(dirs.logs)) === null) return false;
   const id = await readTextFile(fileSystem, dirs.logs, directoryIdFileName);
-  if (id === expectedId) return true;
-  const { logs, snapshots } = await findDataFiles(fileSystem, dirs, false);
-  const record = await readTextFile(fileSystem, dirs.snapshots, newestFileRecordName);
-  if (id === null && record === logs.at(-1)?.name) return true;
-  return (
-    snapshots.length > 0 &&
-    record === (await formatSnapshotRecord(fileSystem, dirs.snapshots, snapshots[0].zxid))
-  );
+  if (id !== null) return id === expectedId;
+  const { logs } = await findDataFiles(fileSystem, dirs, false);
+  return (await readTextFile(fileSystem, dirs.snapshots, newestLogFileName)) === logs.at(-1)?.name;
 }
 
 /**
@@ -47,8 +28,7 @@ export async function hasCompleteLogs(fileSystem: FileSystem, dirs: StorageDirs)
  * directory, the old volume's ID no longer matches.
  *
  * Operators move logs without the ID, and delete it with other old files. dataDir therefore also records the
- * file that holds the member's last transaction: its newest log, or the snapshot of a graceful shutdown. The
- * logs are lost only if the IDs differ and that file is missing.
+ * name of the newest log, which identifies a directory that has no ID.
  *
  * DIFFERS: Apache ZooKeeper does not detect the loss and votes based on its last snapshot.
  */
@@ -59,8 +39,8 @@ export class LogDirectory {
   /** The log directory's ID, as read during the last recovery. Null if the directory does not need an ID. */
   #id: string | null = null;
   #isComplete = false;
-  /** The content of `newestFile` once `#pendingWrite` has completed. */
-  #record: string | null = null;
+  /** The content of `newestLog` once `#pendingWrite` has completed. */
+  #newestLog: string | null = null;
   #pendingWrite: Promise<void> = Promise.resolve();
 
   constructor(disk: FileSystem, dirs: StorageDirs, random: () => number) {
@@ -99,17 +79,18 @@ export class LogDirectory {
     const hasSynced = epoch !== null && !/^(0|-1)\s*$/.test(epoch);
     if (hasSynced && files.snapshots.length + files.logs.length === 0)
       await writeEpoch(this.#disk, snapshots, "current", 0);
-    if (files.hasNewestFileRecord)
-      this.#record = await readTextFile(fileSystem, snapshots, newestFileRecordName);
     if (expectedId === null && logs === snapshots) return files;
 
+    const acceptedId = this.#isComplete ? this.#id : null;
+    this.#newestLog = await readTextFile(fileSystem, snapshots, newestLogFileName);
     this.#id = await readTextFile(fileSystem, logs, directoryIdFileName);
+    if (this.#id !== null && this.#id === acceptedId) return files;
     if (this.#id === null) {
       // A replacement directory would have been assigned an ID before its first log was written.
       const newestLog = files.logs.at(-1)?.name;
-      if (expectedId === unknownId && newestLog !== undefined) this.#writeRecord(newestLog);
+      if (expectedId === unknownId && newestLog !== undefined) this.#recordNewestLog(newestLog);
       await this.#pendingWrite;
-      const isOriginal = this.#record === newestLog;
+      const isOriginal = this.#newestLog === newestLog;
       await this.#assignId(fileSystem, isOriginal);
       if (isOriginal) expectedId = this.#id;
     }
@@ -119,33 +100,16 @@ export class LogDirectory {
     return files;
   }
 
-  /** Checks whether the member wrote this snapshot at a graceful shutdown, and has logged nothing since. */
-  async isFinalSnapshot(zxid: bigint): Promise<boolean> {
-    if (!this.#hasSnapshotRecord) return false;
-    const fileSystem = wrapDiskErrors(this.#disk, "DISK_FAULT");
-    return this.#record === (await formatSnapshotRecord(fileSystem, this.#dirs.snapshots, zxid));
+  /**
+   * Accepts the directory because a snapshot has all transactions. The original directory stays the expected
+   * one until the member has synchronized, in case its volume is only mounted late.
+   */
+  accept(): void {
+    this.#isComplete = this.#id !== null;
   }
 
-  /** Records a snapshot that contains every logged transaction. The log must be closed. */
-  async recordFinalSnapshot(zxid: bigint): Promise<void> {
-    this.#writeRecord(await formatSnapshotRecord(this.#disk, this.#dirs.snapshots, zxid));
-    await this.#pendingWrite;
-  }
-
-  /** Durably withdraws the record of a final snapshot, because transactions follow that snapshot. */
-  async withdrawFinalSnapshot(): Promise<void> {
-    if (!this.#hasSnapshotRecord) return;
-    const { snapshots } = this.#dirs;
-    if ((await readTextFile(this.#disk, snapshots, newestFileRecordName)) !== null)
-      await this.#disk.remove(`${snapshots}/${newestFileRecordName}`);
-    await this.#disk.syncDirectory(snapshots);
-    this.#record = null;
-  }
-
-  /** Must complete before the first transaction is written to a new log. */
-  async onLogCreated(name: string): Promise<void> {
-    await this.withdrawFinalSnapshot();
-    if (this.#isComplete) this.#writeRecord(name);
+  onLogCreated(name: string): void {
+    if (this.#isComplete) this.#recordNewestLog(name);
   }
 
   /** Gives the directory a new ID if its ID was deleted at runtime, but its newest log was not. */
@@ -153,9 +117,8 @@ export class LogDirectory {
     if (!this.#isComplete) return;
     const fileSystem = wrapDiskErrors(this.#disk, "FAILED_DISK");
     if ((await readTextFile(fileSystem, this.#dirs.logs, directoryIdFileName)) !== null) return;
-    const record = this.#record;
-    if (this.#hasSnapshotRecord || (await this.#listLogs()).some((name) => name === record))
-      await this.#assignId(fileSystem, true);
+    const record = this.#newestLog;
+    if (record !== null && (await this.#listLogs()).includes(record)) await this.#assignId(fileSystem, true);
   }
 
   /**
@@ -181,15 +144,10 @@ export class LogDirectory {
     }
     await this.#expectId(fileSystem);
     this.#isComplete = true;
-    const record = this.#record;
-    if (this.#hasSnapshotRecord) return;
+    const record = this.#newestLog;
     const newestLog = (await this.#listLogs()).at(-1);
     // A log that was created during the listing has already been recorded.
-    if (this.#record === record) this.#writeRecord(newestLog ?? "none");
-  }
-
-  get #hasSnapshotRecord(): boolean {
-    return this.#record?.startsWith("snapshot.") === true;
+    if (this.#newestLog === record) this.#recordNewestLog(newestLog ?? "none");
   }
 
   async #listLogs(): Promise<string[]> {
@@ -200,11 +158,11 @@ export class LogDirectory {
    * Writes the record in the background, so that the log never waits for the disk of dataDir. If the write
    * fails, only the ID identifies the directory.
    */
-  #writeRecord(record: string): void {
-    if (record === this.#record) return;
-    this.#record = record;
+  #recordNewestLog(record: string): void {
+    if (record === this.#newestLog) return;
+    this.#newestLog = record;
     this.#pendingWrite = this.#pendingWrite
-      .then(() => replaceTextFile(this.#disk, this.#dirs.snapshots, newestFileRecordName, record))
+      .then(() => replaceTextFile(this.#disk, this.#dirs.snapshots, newestLogFileName, record))
       .catch(() => undefined);
   }
 

@@ -170,8 +170,8 @@ interface LogWriterListener {
   onSynced(lastZxid: bigint, transactionCount: number, bytes: number): void;
   /** Called when the log has grown by `bytes` bytes on disk, including preallocated space. */
   onGrown?(bytes: number): void;
-  /** Called when a new log file has been created durably. The first write waits for the result. */
-  onCreated?(name: string): Promise<void>;
+  /** Called when a new log file has been created durably. */
+  onCreated?(name: string): void;
   /** Called once if the disk fails. No further transactions are acknowledged. */
   onFatal(error: Error): void;
 }
@@ -430,7 +430,7 @@ export class LogWriter {
     // Assign the handle now so that `#closeFiles` closes it even if the next step fails.
     slot.file = file;
     await this.#fileSystem.syncDirectory(directory);
-    await this.#listener.onCreated?.(name);
+    this.#listener.onCreated?.(name);
     this.#path = path;
     this.#position = 0;
     this.#writtenEndOffset = 0;

@@ -23,6 +23,8 @@ export interface SnapshotOptions {
   readonly includeDigest: boolean;
   /** Whether to write the last processed zxid (serializeLastProcessedZxid.enabled). */
   readonly includeLastZxid: boolean;
+  /** Replaces the regular file name. */
+  readonly name?: string;
 }
 
 /**
@@ -84,7 +86,7 @@ export async function prepareSnapshot(
   createDeflater: () => Deflater,
 ): Promise<WrittenSnapshot & { readonly stagedFile: StagedFile }> {
   assert(source.zxid >= 0n, "cannot write a snapshot without data");
-  const name = formatSnapshotName(source.zxid, options.compression);
+  const name = options.name ?? formatSnapshotName(source.zxid, options.compression);
   let bytes = 0;
   const stagedFile = await stageFile(fileSystem, directory, `${directory}/${name}`, async (file) => {
     const output = new SnapshotOutput(

@@ -3,8 +3,9 @@ import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { canStartEmpty, consumeInitializeFile } from "./dbAutocreate.ts";
 import { SnapshotError } from "./errors.ts";
-import { expectedDirectoryIdFileName, newestFileRecordName } from "./fileNames.ts";
+import { expectedDirectoryIdFileName } from "./fileNames.ts";
 import { datasync, startDatasync, wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
+import { consumeFinalSnapshots, findFinalSnapshot } from "./finalSnapshot.ts";
 import {
   findDataFiles,
   type LogFile,
@@ -39,7 +40,7 @@ interface ReplayOptions {
  * Passes every transaction after `snapshotZxid` to the sink, in order. Truncates a torn write at the end of
  * the newest log and syncs that log. Throws ZabraError if acknowledged transactions are corrupt.
  */
-async function replayLogs(
+export async function replayLogs(
   fileSystem: FileSystem,
   dirs: StorageDirs,
   { maxJuteLength, canSyncFromLeader = false }: ReplayOptions,
@@ -216,22 +217,25 @@ export async function recover(
   let { hasLostLogs = false } = files;
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
-  // A standalone server would not keep the record current.
-  if (files.hasNewestFileRecord && options.canSyncFromLeader !== true)
-    await fileSystem.remove(`${dirs.snapshots}/${newestFileRecordName}`);
   const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
+  const finalSnapshot =
+    options.canSyncFromLeader === true ? await findFinalSnapshot(fileSystem, dirs, files) : null;
   const { file, failedSnapshots, truncatedCount } = await loadNewestSnapshot(
     fileSystem,
     dirs,
     options,
-    files.snapshots,
+    finalSnapshot === null ? files.snapshots : [finalSnapshot, ...files.snapshots],
     snapshotSink,
     listener,
     createInflater,
   );
   const loadedZxid = file?.zxid ?? null;
-  if (file !== null) await fixSnapshotSuffix(fileSystem, dirs.snapshots, file, files.snapshots, listener);
-  else if (!isInterruptedFirstStart(files.snapshots, truncatedCount, logs))
+  const isFinalSnapshot = finalSnapshot !== null && file?.name === finalSnapshot.name;
+  await consumeFinalSnapshots(fileSystem, dirs.snapshots, files, file);
+  if (file !== null) {
+    if (!isFinalSnapshot)
+      await fixSnapshotSuffix(fileSystem, dirs.snapshots, file, files.snapshots, listener);
+  } else if (!isInterruptedFirstStart(files.snapshots, truncatedCount, logs))
     checkCanStartWithoutSnapshot(dirs, options, failedSnapshots, logs);
   else
     listener.warn(
@@ -239,7 +243,6 @@ export async function recover(
         "an interrupted first startup",
       { code: "TORN_LOG" },
     );
-  const isFinalSnapshot = loadedZxid !== null && (await logDirectory.isFinalSnapshot(loadedZxid));
   if (loadedZxid !== null && !isFinalSnapshot) warnIfLogsLost(dirs, files, loadedZxid, listener);
   const hadInitializeFile = await consumeInitializeFile(fileSystem, dirs);
   if (loadedZxid === null) {
@@ -250,7 +253,9 @@ export async function recover(
     if (!hasDatabase)
       return { lastZxid: -1n, snapshotZxid: null, txnCount: 0, hadInitializeFile, hasLostLogs };
   }
-  const newerSnapshots = failedSnapshots.filter(({ zxid }) => zxid !== loadedZxid);
+  const newerSnapshots = failedSnapshots.filter(
+    ({ name, zxid }) => zxid !== loadedZxid && name !== finalSnapshot?.name,
+  );
   const fallbackSink = new SnapshotFallbackSink(newerSnapshots, txnSink);
   const replayResult = await replayLogs(
     fileSystem,
@@ -264,16 +269,15 @@ export async function recover(
   if (newerSnapshots.length > 0) txnSink.verifyDeferredDigests?.();
   txnSink.finishReplay?.();
   fallbackSink.verify(dirs, replayResult.lastZxid);
-  if (!isFinalSnapshot || replayResult.txnCount > 0) {
-    if (isFinalSnapshot) warnIfLogsLost(dirs, files, loadedZxid, listener);
-    await logDirectory.withdrawFinalSnapshot();
-  } else if (hasLostLogs) {
-    await logDirectory.markComplete();
+  // Transactions after the final snapshot are from logs that the member had stopped using.
+  if (isFinalSnapshot && replayResult.txnCount > 0) warnIfLogsLost(dirs, files, finalSnapshot.zxid, listener);
+  else if (isFinalSnapshot) {
+    logDirectory.accept();
     hasLostLogs = false;
     listener.warn(
-      `the log directory ${dirs.logs} was emptied, moved or replaced. No transaction is missing, because ` +
-        "this member wrote a snapshot when it shut down. A crash leaves no such snapshot, so dataLogDir " +
-        "must be on a persistent volume",
+      `the log directory ${dirs.logs} was emptied or replaced, so startup uses the snapshot that this member ` +
+        `wrote when it shut down, at ${formatHex(finalSnapshot.zxid)}. A crash leaves no such snapshot, so ` +
+        "dataLogDir must be on a persistent volume",
       { code: "REPLACED_LOGS" },
     );
   }

@@ -10,6 +10,7 @@ const minCaseRates: Readonly<Record<string, number>> = {
   "progress despite persistent faults": 0.6,
   "snapshots checked": 0.9,
   "snapshots with concurrent writes": 0.5,
+  "final snapshots": 0.01,
   "logs purged": 0.08,
   "truncations with a later log": 0.02,
   "sessions closed with ephemeral znodes": 0.5,

@@ -167,10 +167,10 @@ export class PeerDisk {
 
   /** See `DiskStorage.writeFinalSnapshot`. A failure is not fatal, because the logs are complete. */
   async saveFinalSnapshot(): Promise<void> {
-    const { tree, timeouts, lastZxid } = this.#data;
+    const { tree, timeouts, lastZxid, loader } = this.#data;
     if (tree.nodeCount > maxFinalSnapshotNodes || tree.approximateDataSize > maxFinalSnapshotBytes) return;
     try {
-      await this.#storage.writeFinalSnapshot(lastZxid, () => tree.createSnapshot(lastZxid, timeouts));
+      await this.#storage.writeFinalSnapshot(lastZxid, loader, (zxid) => tree.createSnapshot(zxid, timeouts));
     } catch (error) {
       this.#listener.warn(`${getErrorMessage(error)}. The next start needs the logs in dataLogDir`);
     }

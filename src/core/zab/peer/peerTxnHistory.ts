@@ -82,6 +82,8 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
    * clients, or if its data has since been truncated, replaced or reloaded.
    */
   servedConfigVersion: bigint | null = null;
+  /** True while the tree may not correspond to any position in the log. */
+  #isReplacingTree = false;
   readonly #config: ConfigStore;
   readonly #io: PeerIo;
   readonly #clock: Clock;
@@ -180,8 +182,10 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
    */
   truncate(zxid: bigint, done: (isTruncated: boolean) => void): void {
     this.servedConfigVersion = null;
+    this.#isReplacingTree = true;
     assert(this.#logProgress.isAllLogged, "cannot truncate the log while transactions are unsynced");
     this.#io.disk.truncate(zxid, (isTruncated) => {
+      this.#isReplacingTree = false;
       this.canTruncate = isTruncated;
       this.needsSnapshot ||= this.data.corruption !== null;
       if (!isTruncated) return done(false);
@@ -193,6 +197,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
 
   receiveSnapshot(zxid: bigint, done: () => void): void {
     this.servedConfigVersion = null;
+    this.#isReplacingTree = true;
     assert(this.#logProgress.isAllLogged, "cannot receive a snapshot while transactions are unsynced");
     this.data.committedLog.clear();
     this.isRestored = false;
@@ -209,6 +214,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
       "cannot save the leader's snapshot while transactions are unsynced",
     );
     const onSaved = (): void => {
+      this.#isReplacingTree = false;
       this.#logProgress.resetTo(zxid);
       this.needsSnapshot = false;
       this.canTruncate = true;
@@ -234,11 +240,18 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
     });
   }
 
+  async saveFinalSnapshot(): Promise<void> {
+    if (!this.needsSnapshot && !this.#isReplacingTree && this.data.epochs.current > 0)
+      await this.#io.disk.saveFinalSnapshot();
+  }
+
   /** Reloads the tree from disk. Used when the in-memory tree has diverged from the data on disk. */
   reload(done: () => void): void {
     assert(this.#logProgress.isAllLogged, "cannot reload the tree while transactions are unsynced");
     this.data.committedLog.clear();
+    this.#isReplacingTree = true;
     this.#io.disk.reload((lastZxid) => {
+      this.#isReplacingTree = false;
       this.needsSnapshot ||= this.data.isSuspect;
       this.#resetTo(lastZxid, done);
     });
@@ -248,7 +261,9 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
   restore(state: RestoredState, preparedState: PreparedState, done: () => void): void {
     assert(this.#logProgress.isAllLogged, "cannot restore a state while transactions are unsynced");
     assert(state.zxid > this.data.lastZxid, "restored state must be newer than the current state");
+    this.#isReplacingTree = true;
     this.#io.disk.install(preparedState, () => {
+      this.#isReplacingTree = false;
       this.data.replace(state);
       this.needsSnapshot = false;
       this.canTruncate = true;

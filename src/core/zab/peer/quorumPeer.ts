@@ -101,8 +101,6 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
    */
   #isQuiesced = false;
   #isStopped = false;
-  /** The last committed zxid at the time when this peer last stopped serving. */
-  #lastServedZxid: bigint | null = null;
 
   constructor(options: PeerOptions, data: PeerData, io: PeerIo, clock: Clock, random: () => number) {
     this.#options = options;
@@ -385,25 +383,14 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
     this.#isStopped = true;
     this.#lookingState.stop();
     this.#commitTracker.onRoleEnd();
-    if ((this.#leader ?? this.#learnerManager.learner)?.server) this.#recordServedState();
     this.#leader?.stop("the server is stopping");
     this.#leader = null;
     this.#learnerManager.stop();
   }
 
-  /**
-   * Writes the snapshot of a graceful shutdown, once the peer has stopped and its log is closed. The tree
-   * must be committed, because ZooKeeper cannot truncate transactions that are in a snapshot.
-   */
-  async saveFinalSnapshot(): Promise<void> {
-    const { needsSnapshot, servedConfigVersion } = this.#history;
-    if (!needsSnapshot && servedConfigVersion !== null && this.#lastServedZxid === this.lastZxid)
-      await this.#io.disk.saveFinalSnapshot();
-  }
-
-  #recordServedState(): void {
-    this.#history.servedConfigVersion = this.config.version;
-    this.#lastServedZxid = this.lastZxid;
+  /** Writes the snapshot of a graceful shutdown, once the peer has stopped and its log is closed. */
+  saveFinalSnapshot(): Promise<void> {
+    return this.#history.saveFinalSnapshot();
   }
 
   // ---- election callbacks -----------------------------------------------------------------------------
@@ -500,7 +487,7 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
     this.#outageTracker.begin(this.#clock.monotonicMs);
     this.electionMetrics.onRoleEnd(server !== null);
     if (isDirty) this.#history.servedConfigVersion = null;
-    else if (server !== null) this.#recordServedState();
+    else if (server !== null) this.#history.servedConfigVersion = this.config.version;
     this.#commitTracker.onRoleEnd();
     server?.endRole();
     if (server !== null) this.#lookingState.onRoleEnd(server);

@@ -203,12 +203,14 @@ export class FaultInjector {
     const cluster = this.#cluster;
     const process = cluster.getProcess(sid);
     if (process === null) return;
-    void process.stop();
-    cluster.schedule(100, () => {
+    const restart = (): void => {
       if (cluster.getProcess(sid) !== process) return;
       cluster.killAndRestart(sid, 300);
       onStopped?.();
-    });
+    };
+    void process.stop().then(() => cluster.schedule(0, restart));
+    // The grace period sometimes ends during the shutdown.
+    cluster.schedule(cluster.random.chance(0.25) ? 100 : 1500, restart);
   }
 
   #injectMemoryPressure(sid: bigint): void {

@@ -1,6 +1,6 @@
 import type { DiskStorage, StorageOptions } from "../../../../src/core/storage/diskStorage.ts";
 import { isCorruptionError } from "../../../../src/core/storage/errors.ts";
-import { formatSnapshotName } from "../../../../src/core/storage/fileNames.ts";
+import { finalSnapshotPrefix, formatSnapshotName } from "../../../../src/core/storage/fileNames.ts";
 import type { Cluster } from "../cluster.ts";
 import { listLogs, listSnapshots, readZxids, type DataFile } from "../dataFiles.ts";
 import type { SimulatedProcess } from "../simulatedProcess.ts";
@@ -65,6 +65,16 @@ export class StorageOracle {
       const isWritten = await takeSnapshot(source, ...args);
       if (isWritten) onWritten(source.zxid);
       return isWritten;
+    };
+    const writeFinalSnapshot = storage.writeFinalSnapshot.bind(storage);
+    storage.writeFinalSnapshot = async (...args) => {
+      await writeFinalSnapshot(...args);
+      for (const [name, bytes] of process.disk.getFiles(dirs.snapshots)) {
+        if (!process.isAlive || !name.startsWith(finalSnapshotPrefix)) continue;
+        const zxid = BigInt(`0x${name.split(".")[1]}`);
+        this.#uncheckedSnapshots.add({ sid: process.sid, name, zxid, bytes });
+        this.#reporter.recordCase("final snapshots");
+      }
     };
     const repair = storage.repair.bind(storage);
     storage.repair = async (source, ...args) => {

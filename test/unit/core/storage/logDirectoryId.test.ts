@@ -108,7 +108,7 @@ describe("the currentEpoch that a member reports in elections", () => {
     describe("once the newest log is recorded", () => {
       async function createLog(name: string): Promise<void> {
         await replaceTextFile(disk, originalLogDir, name, "x");
-        await logDirectory.onLogCreated(name);
+        logDirectory.onLogCreated(name);
         await logDirectory.drained;
       }
 
@@ -135,24 +135,6 @@ describe("the currentEpoch that a member reports in elections", () => {
         for (const name of ["log.1", "directoryId"]) disk.eraseFile(`${originalLogDir}/${name}`);
         await logDirectory.markComplete();
         expect(await startWithLogDirs(originalLogDir)).to.deep.equal([3]);
-      });
-
-      it("relies on a final snapshot only until the next log is created", async () => {
-        await logDirectory.recordFinalSnapshot(0n);
-        await startWithLogDirs(originalLogDir);
-        expect(await logDirectory.isFinalSnapshot(0n)).to.equal(true);
-        disk.faultInjector = ({ path }) => (path.endsWith(".tmp") ? createDiskError("ENOSPC", path) : null);
-        await logDirectory.onLogCreated("log.9");
-        await logDirectory.drained;
-        disk = disk.crash(random);
-        await startWithLogDirs(replacementLogDir);
-        expect(await logDirectory.isFinalSnapshot(0n)).to.equal(false);
-      });
-
-      it("does not rely on a final snapshot from another epoch", async () => {
-        await logDirectory.recordFinalSnapshot(0n);
-        await writeEpoch(disk, snapshotDir, "current", 4);
-        expect(await logDirectory.isFinalSnapshot(0n)).to.equal(false);
       });
     });
 
