@@ -216,7 +216,7 @@ async function captureFromDataDir(
     snapshots: snapshotDir,
     logs: logs === undefined ? snapshotDir : await resolveDataDir(logs),
   };
-  await copyDataDir(sourceDirs, dataDir, { gzip, signal });
+  await copyDataDir(sourceDirs, dataDir, { gzip, signal, onWarning });
   const state = await loadCopy(dataDir, sourceDirs, onWarning);
   return { state, completeZxid: state.zxid };
 }
@@ -431,12 +431,13 @@ interface CopyOptions {
   /** Whether to gzip uncompressed snapshots. */
   readonly gzip: boolean;
   readonly signal: AbortSignal;
+  readonly onWarning: (message: string) => void;
 }
 
 /**
  * Copies a server's snapshots and transaction logs into one directory. The server may be running: anything
  * that it writes during the copy is excluded, so the copy represents a single point in time. Rejects with a
- * `ZabraError` if a log is corrupt.
+ * `ZabraError` if the newest log is corrupt.
  */
 export async function copyDataDir(dirs: StorageDirs, targetDir: string, options: CopyOptions): Promise<void> {
   await checkLogDirectory(dirs);
@@ -460,7 +461,7 @@ async function checkLogDirectory({ snapshots, logs }: StorageDirs): Promise<void
 }
 
 async function copyDataFiles(dirs: StorageDirs, targetDir: string, options: CopyOptions): Promise<void> {
-  const { gzip, signal } = options;
+  const { gzip, signal, onWarning } = options;
   // List the snapshots and logs before copying, so that the copied logs contain everything that the snapshots
   // need.
   const snapshots = ((await nodeFileSystem.list(dirs.snapshots)) ?? []).filter(
@@ -487,32 +488,44 @@ async function copyDataFiles(dirs: StorageDirs, targetDir: string, options: Copy
   for (const [index, { name, path }] of logs.entries()) {
     signal.throwIfAborted();
     setProgress(`copying ${name}`);
-    await copyLog(path, join(targetDir, name), index >= lastWrittenIndex);
+    await copyLog(path, join(targetDir, name), index >= lastWrittenIndex, onWarning);
   }
 }
 
-/** Copies a log up to its last complete transaction, omitting any record that the server is still writing. */
-async function copyLog(sourcePath: string, targetPath: string, isNewestLog: boolean): Promise<void> {
-  const endOffset = await findValidEndOffset(sourcePath, isNewestLog);
-  if (endOffset === 0) return;
-  await pipeline(createReadStream(sourcePath, { end: endOffset - 1 }), createWriteStream(targetPath));
+/**
+ * Copies a log up to its last complete transaction, omitting any record that the server is still writing. A
+ * corrupt older log is copied in full, so that loading the copy fails exactly if that log is needed.
+ */
+async function copyLog(
+  sourcePath: string,
+  targetPath: string,
+  isNewestLog: boolean,
+  onWarning: CopyOptions["onWarning"],
+): Promise<void> {
+  const { validEndOffset, isCorrupt } = await findLogEnd(sourcePath, isNewestLog);
+  if (isCorrupt) {
+    const reason = `${sourcePath} is corrupt at offset ${validEndOffset}`;
+    if (isNewestLog)
+      throw new ZabraError(reason, "inspect the file with zabra txnlog, and back up another member", {
+        code: "FAILED",
+      });
+    onWarning(`${reason}, so the backup cannot restore a point in time that needs the rest of this log`);
+  } else if (validEndOffset === 0) return;
+  const end = isCorrupt ? Infinity : validEndOffset - 1;
+  await pipeline(createReadStream(sourcePath, { end }), createWriteStream(targetPath));
   await syncFile(targetPath);
 }
 
-/** Returns the end offset of the last complete transaction in a log, or 0 if there is none. */
-async function findValidEndOffset(path: string, isNewestLog: boolean): Promise<number> {
+/** Finds the end offset of the last complete transaction in a log, which is 0 if there is none. */
+async function findLogEnd(
+  path: string,
+  isNewestLog: boolean,
+): Promise<{ validEndOffset: number; isCorrupt: boolean }> {
   for (let previousOffset = -1; ;) {
-    const scan = await scanLog(path, maxRecordBytes, () => undefined, isNewestLog);
-    if (classifyTailStrictly(scan.end, scan.tail) !== "damaged") return scan.validEndOffset;
-    // A record that the server is still writing can look corrupt, so fail only if two scans stop at the same
-    // offset.
-    if (scan.validEndOffset === previousOffset)
-      throw new ZabraError(
-        `${path} is corrupt at offset ${scan.validEndOffset}; inspect the file with zabra txnlog, and ` +
-          "back up another member",
-        "",
-        { code: "FAILED" },
-      );
-    previousOffset = scan.validEndOffset;
+    const { validEndOffset, end, tail } = await scanLog(path, maxRecordBytes, () => undefined, isNewestLog);
+    const isCorrupt = classifyTailStrictly(end, tail) === "damaged";
+    // A record that the server is still writing can look corrupt, so two scans must stop at the same offset.
+    if (!isCorrupt || validEndOffset === previousOffset) return { validEndOffset, isCorrupt };
+    previousOffset = validEndOffset;
   }
 }

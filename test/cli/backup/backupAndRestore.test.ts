@@ -187,6 +187,27 @@ describe("the backup and restore tooling", function () {
     expect(stderr).to.include("is corrupt at offset");
   });
 
+  it("backs up a corrupt older log only if a snapshot supersedes it", () =>
+    withGoldenCopy("damaged_no_padding/data", async (dataDir) => {
+      const versionDir = join(dataDir, "version-2");
+      const restartedServer = await startServer({ port: 0, dataDir, config: { snapCount: 2 } });
+      for (let i = 0; i < 5; i++) await (await connect(restartedServer.connectString)).close();
+      await restartedServer.stop();
+      const log = readFileSync(join(versionDir, "log.1"));
+      writeFileSync(join(versionDir, "log.1"), Buffer.concat([log.subarray(0, 50), log.subarray(16)]));
+      const backup = await runCli("backup", backupsDir, "--from", dataDir);
+      expect(backup.code, backup.stderr).to.equal(0);
+      expect(backup.stderr).to.include("log.1 is corrupt at offset 16");
+      expect((await runCli("export", backupsDir)).stdout).to.equal((await runCli("export", dataDir)).stdout);
+      expect((await runCli("doctor", dataDir)).code).to.equal(0);
+
+      for (const name of readdirSync(versionDir))
+        if (/^snapshot\.(?!0$)/.test(name)) rmSync(join(versionDir, name));
+      const failedBackup = await runCli("backup", backupsDir, "--from", dataDir);
+      expect(failedBackup.code).to.equal(1);
+      expect(failedBackup.stderr).to.include("log.1 at offset 16");
+    }));
+
   it("ignores stale records after the padding of an older log, as recovery does", () =>
     withGoldenCopy("damaged_no_padding/data", async (dataDir) => {
       const logPath = join(dataDir, "version-2", "log.1");
