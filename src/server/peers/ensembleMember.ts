@@ -113,7 +113,7 @@ export class EnsembleMember
       master: options.unlistedObserver?.wrapLink(this.#leaderConnection) ?? this.#leaderConnection,
       learners: this.#learnerAcceptor,
       clientListener: this,
-      configFiles: createConfigFiles(options, deps),
+      configFiles: createConfigFiles(options, deps, () => this.#prepareToBlock()),
       report: this.report.bind(this),
     };
     this.peer = new QuorumPeer(createPeerOptions(options), data, peerDeps, deps.clock, Math.random);
@@ -150,6 +150,15 @@ export class EnsembleMember
   flush(): void {
     this.#learnerAcceptor.flush();
     this.#leaderConnection.flush();
+  }
+
+  /**
+   * Called before synchronous disk I/O, during which a leader sends no PINGs. The output that is flushed here
+   * cannot depend on that I/O, because it was produced earlier.
+   */
+  #prepareToBlock(): void {
+    this.peer.leader?.suspendLeaderTimeout();
+    this.#learnerAcceptor.flush();
   }
 
   async stop(): Promise<void> {
@@ -257,10 +266,15 @@ function createPeerOptions({ ensemble, ...options }: MemberOptions): Required<Pe
   };
 }
 
-function createConfigFiles({ ensemble, dir }: MemberOptions, deps: MemberDeps): ConfigFiles {
+function createConfigFiles(
+  { ensemble, dir }: MemberOptions,
+  deps: MemberDeps,
+  beforeSave: () => void,
+): ConfigFiles {
   const { configFile, sid, rewrittenValues } = ensemble;
   const dynamicFiles = new DynamicConfigFiles(configFile, sid, deps.log, rewrittenValues, dirname(dir));
   const saveOrFail = (save: () => void): void => {
+    beforeSave();
     try {
       save();
     } catch (error) {

@@ -227,6 +227,13 @@ export class Leader {
     this.#quorumPings.pingAll(true);
   }
 
+  /** Makes the learners wait for syncLimit instead of the leader timeout, until the next regular PING. */
+  suspendLeaderTimeout(): void {
+    const data = encodePingData({ leaderTimeoutMs: 0, movedSessionIds: [] });
+    for (const learner of this.learners)
+      if (learner.phase === "serving") this.#quorumPings.ping(learner, data);
+  }
+
   stepDown(reason: string, hasLostQuorum = false): void {
     if (this.#isStopped) return;
     this.stop(reason);

@@ -146,14 +146,9 @@ export class QuorumPinger implements ReadBarrier {
     this.#leader.onConfirmed();
   }
 
-  ping(learner: LearnerHandler): void {
+  ping(learner: LearnerHandler, data = this.#leader.takePingData(learner)): void {
     // A learner ignores PINGs that arrive before UPTODATE and responds to all later ones in order.
     if (learner.phase === "serving") learner.pingTracker.recordSent();
-    this.#learners.send(
-      learner,
-      PacketType.PING,
-      this.#leader.getLastProposedZxid(),
-      this.#leader.takePingData(learner),
-    );
+    this.#learners.send(learner, PacketType.PING, this.#leader.getLastProposedZxid(), data);
   }
 }
