@@ -116,6 +116,8 @@ export interface ServerDeps {
   readonly ownsProcess?: boolean;
   /** Called on every memory check, which runs at least twice a second unless the server is idle. */
   readonly onMemoryCheck?: ((core: ZooKeeperServer) => void) | undefined;
+  /** Called before `closed` resolves if the disk has failed, and a restart is safe once the disk works. */
+  readonly onRestartable?: () => void;
   /** Test hooks. Set only for a test server or a member of `zabra ensemble`. */
   readonly testHooks?: TestHooks;
   /** Set only by `zabra observe`. */
@@ -170,7 +172,7 @@ export class Server {
   constructor(
     config: ServerConfig,
     diskBackend: DiskBackend | null,
-    { log, ownsProcess = false, onMemoryCheck, testHooks, unlistedObserver }: ServerDeps,
+    { log, ownsProcess = false, onMemoryCheck, onRestartable, testHooks, unlistedObserver }: ServerDeps,
   ) {
     this.#testHooks = testHooks;
     this.#unlistedObserver = unlistedObserver;
@@ -178,7 +180,7 @@ export class Server {
     this.#config = config;
     this.#log = log = createServerLog(log, config.ensemble?.sid ?? null, this.#stateMachines);
     this.#flusher = new FlushScheduler(this.#stateMachines, ownsProcess && config.ensemble === null);
-    this.#lifecycle = new Lifecycle(log, () => this.#tearDown());
+    this.#lifecycle = new Lifecycle(log, () => this.#tearDown(onRestartable));
     this.#context = {
       config,
       log,
@@ -487,8 +489,8 @@ export class Server {
     await new Promise((resolve) => setImmediate(resolve));
   }
 
-  /** Releases all resources after a failure. Nothing is received, sent or logged after this point. */
-  #tearDown(): Promise<void> {
+  /** Releases all resources after a failure. Nothing is received or sent after this point. */
+  #tearDown(onRestartable: ServerDeps["onRestartable"]): Promise<void> {
     this.#auditLog?.logServerEvent("serverStop", "invoked");
     this.#stopTimers();
     this.#flusher.stop();
@@ -496,7 +498,7 @@ export class Server {
     const shutdownTasks = [
       this.#clientListener.destroy(),
       this.#member?.stop() ?? Promise.resolve(),
-      this.#disk.storage.close(),
+      this.#disk.closeAfterFailure(onRestartable),
       this.#httpServers.close(),
       this.#auditLog?.close() ?? Promise.resolve(),
     ];

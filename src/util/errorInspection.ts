@@ -31,6 +31,11 @@ export function isVolumeFull(error: unknown): boolean {
   return isCausedBy(error, "ENOSPC") || isCausedBy(error, "EDQUOT");
 }
 
+/** Returns whether a disk error can end while the process runs. A missing directory does not count. */
+export function isRecoverableDiskError(error: unknown): boolean {
+  return isVolumeFull(error) || ["EIO", "EROFS", "EACCES", "EPERM"].some((code) => isCausedBy(error, code));
+}
+
 /*
  * Parse error messages only as a last resort, for errors from Node or dependencies that have no structured
  * equivalent (enforced by test/unit/tidy). All Zabra errors carry structured data.

@@ -22,7 +22,7 @@ import {
   getSudoPrefix,
   listDir,
 } from "./directoryChecks.ts";
-import { checkDiskSpace } from "./diskSpaceChecks.ts";
+import { checkDiskSpace, checkDiskWrites } from "./diskSpaceChecks.ts";
 import { dryRunStartup, type DryRunResult } from "./dryRunStartup.ts";
 import type { Remedy } from "./remedy.ts";
 import { planRepair, type RepairPlan } from "./repair.ts";
@@ -60,6 +60,8 @@ export async function diagnoseData(name: string, location: DataLocation): Promis
   const { isEmpty, findings } = checkLayout(location);
   if (isEmpty) return { name, findings, state: null, lockOwner, repair: null, dryRun: null };
   findings.push(...(await checkOwnershipAndDiskSpace(location)));
+  // A server releases its lock when a write fails. While it holds the lock, the disk works or hangs.
+  if (lockOwner === null) findings.push(...(await checkDiskWrites(location)));
   for (let attempt = 1; ; attempt++) {
     const isLastAttempt = attempt === maxReadAttempts || lockOwner === null;
     try {

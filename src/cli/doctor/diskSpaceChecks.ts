@@ -1,10 +1,13 @@
-import { statfs } from "node:fs/promises";
+import { fdatasync } from "node:fs";
+import { constants, open, statfs } from "node:fs/promises";
+import { promisify } from "node:util";
 import { parseSnapshotName } from "../../core/storage/fileNames.ts";
 import type { DirectoryEntry } from "../../core/storage/fileSystem.ts";
 import { planPurge } from "../../core/storage/purge.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
 import { formatDuCommand } from "../../server/disk/diskFullHints.ts";
 import { formatMegabytes } from "../../util/byteSizes.ts";
+import { getErrorCode, getErrorMessage } from "../../util/errorInspection.ts";
 import type { DataLocation } from "./dataLocation.ts";
 import type { Finding } from "./reportFormat.ts";
 
@@ -80,7 +83,7 @@ export async function checkDiskSpace(
       kind: "volume",
       weight: freeSpace.inodes === 0 || freeSpace.bytes < minFreeBytes ? "refused" : "todo",
       cause: `the volume containing ${dir} ${shortageDescription}`,
-      loss: "no acknowledged writes are lost, but the server will exit on the next write if the volume is full",
+      loss: "no acknowledged writes are lost, but the server cannot serve while the volume is full",
       next: isPurgeWorthwhile
         ? {
             type: "shell",
@@ -94,6 +97,34 @@ export async function checkDiskSpace(
           },
     });
   }
+  return findings;
+}
+
+/** Linux's O_TMPFILE, which Node does not define. It creates a file without a directory entry. */
+const unnamedFileFlag = 0o20_000_000 | constants.O_DIRECTORY;
+
+/** Reports volumes on which a synced write fails with an I/O error. Leaves the directories unchanged. */
+export async function checkDiskWrites({ dirs }: DataLocation): Promise<Finding[]> {
+  if (process.platform !== "linux") return [];
+  const findings: Finding[] = [];
+  for (const dir of new Set([dirs.snapshots, dirs.logs]))
+    try {
+      const file = await open(dir, unnamedFileFlag | constants.O_WRONLY, 0o600);
+      await file
+        .write("probe")
+        .then(() => promisify(fdatasync)(file.fd))
+        .finally(() => file.close());
+    } catch (error) {
+      // Other checks report missing space and permissions, and some file systems lack O_TMPFILE.
+      if (getErrorCode(error) !== "EIO") continue;
+      findings.push({
+        kind: "disk",
+        weight: "refused",
+        cause: `the volume containing ${dir} does not accept writes: ${getErrorMessage(error)}`,
+        loss: "none detected, but the server cannot serve until the disk is repaired or replaced",
+        next: { type: "checkDisk" },
+      });
+    }
   return findings;
 }
 

@@ -142,7 +142,8 @@ async function runUntilClosed(
     ...config,
     log: { ...config.log, format: logOptions.format ?? null },
   });
-  const startupPromise = runServer(
+  const startupPromise = startServerOrMember(
+    runServer,
     withLogFormat(loadedConfig),
     { log, ownsProcess: true, onMemoryCheck: (core) => onMemoryCheck?.(core) },
     () => loadCommandConfig(command).then(withLogFormat),
@@ -169,6 +170,23 @@ async function runUntilClosed(
     shutdownHandlers.dispose();
     removeErrorHandlers();
   }
+}
+
+/** Starts a standalone server, which exits after a disk failure, or a member, which restarts. */
+async function startServerOrMember(
+  runServer: ServerModule["runServer"],
+  config: ServerConfig,
+  deps: ServerDeps,
+  reloadConfig: () => Promise<ServerConfig>,
+): Promise<RunningServer> {
+  if (config.ensemble === null) return runServer(config, deps, reloadConfig);
+  const { RestartingMember } = await import("./diskFailureRestart.ts");
+  // A restart reloads the configuration, because the member list may have changed since the first startup.
+  const member = new RestartingMember(config, deps.log, async (isRestart, onRestartable) =>
+    runServer(isRestart ? await reloadConfig() : config, { ...deps, onRestartable }, reloadConfig),
+  );
+  await member.started;
+  return member;
 }
 
 /**

@@ -257,6 +257,9 @@ export class LogWriter {
   /** Resolves when the additional file handles have opened or failed to open. */
   #extraHandlesReady: Promise<void> | null = null;
   #position = 0;
+  /** End offset of the transactions that were reported through `onSynced`. */
+  #syncedEndOffset = 0;
+  #closedAfterFailure: Promise<void> | null = null;
   #fileSize = 0;
   /** End offset of the data or prefilled zeros written to the file. */
   #writtenEndOffset = 0;
@@ -429,6 +432,7 @@ export class LogWriter {
     const file = await openNewLog(this.#fileSystem, path);
     // Assign the handle now so that `#closeFiles` closes it even if the next step fails.
     slot.file = file;
+    this.#syncedEndOffset = 0;
     await this.#fileSystem.syncDirectory(directory);
     this.#listener.onCreated?.(name);
     this.#path = path;
@@ -535,6 +539,7 @@ export class LogWriter {
     const { lastZxid, count, length } = slot.block;
     assert(lastZxid > this.#syncedZxid, "transactions synced out of order");
     this.#syncedZxid = lastZxid;
+    this.#syncedEndOffset += length;
     const { sizeLimitBytes } = this.#options;
     if (sizeLimitBytes > 0 && this.#position > sizeLimitBytes) this.#isRollRequested = true;
     if (this.#rollAfterZxid !== null && lastZxid >= this.#rollAfterZxid) {
@@ -561,14 +566,30 @@ export class LogWriter {
     onIdle?.();
   }
 
-  /** Flushes all buffered transactions and closes the files. */
+  /**
+   * Removes the unacknowledged end of the log. After a failed sync, the page cache can show data that no
+   * later sync writes to disk. The next startup would load that data and acknowledge it as durable.
+   */
+  async #truncateAndClose(): Promise<void> {
+    try {
+      await this.#slots[0].file?.truncate(this.#syncedEndOffset);
+    } finally {
+      await this.#closeFiles();
+    }
+  }
+
+  /**
+   * Flushes all buffered transactions and closes the files. After a failure, discards the unsynced
+   * transactions instead, and rejects if they may remain in the file.
+   */
   async close(): Promise<void> {
     while (!this.#hasFailed && (this.#inFlightSlots.length > 0 || this.#currentBlock.count > 0)) {
       const idlePromise = new Promise<void>((resolve) => (this.#onIdle = resolve));
       this.flush();
       await idlePromise;
     }
-    assert(this.#hasFailed || this.pendingCount === 0, "log closed with unsynced transactions");
+    if (this.#hasFailed) return (this.#closedAfterFailure ??= this.#truncateAndClose());
+    assert(this.pendingCount === 0, "log closed with unsynced transactions");
     await this.#closeFiles();
   }
 }

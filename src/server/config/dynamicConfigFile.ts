@@ -352,7 +352,7 @@ export class DynamicConfigFiles implements ConfigFiles {
     throw new ZabraError(
       `${reason}${shouldCopy ? ` or in ${dataDir} (${String(copyError)})` : ""}`,
       "free disk space or make the directory writable, then restart the server",
-      { code: "FAILED_DISK" },
+      { code: "FAILED_DISK", cause: copyError ?? saveError },
     );
   }
 }

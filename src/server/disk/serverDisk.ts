@@ -15,7 +15,7 @@ import { MemoryStorage } from "../../core/storage/memoryStorage.ts";
 import { DataTree } from "../../core/tree/dataTree.ts";
 import { getLegacyCharsets } from "../../node/jvmCharsets.ts";
 import { monotonicMs } from "../../node/realTime.ts";
-import { getErrorMessage, isVolumeFull } from "../../util/errorInspection.ts";
+import { getErrorMessage, isRecoverableDiskError, isVolumeFull } from "../../util/errorInspection.ts";
 import { ExitCode, getExitCode } from "../../util/exitCodes.ts";
 import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import type { DiskConfig, ServerConfig } from "../config/serverConfig.ts";
@@ -53,6 +53,8 @@ export class ServerDisk implements StorageListener {
   readonly #diskBackend: DiskBackend | null;
   readonly #openLogs: OpenLogs | undefined;
   #lock: LockHandle | null = null;
+  /** The disk error that shut down the server, if any. */
+  #failure: unknown = null;
 
   /** @param diskBackend The modules for on-disk storage. Null if all data is kept in memory. */
   constructor(
@@ -92,6 +94,23 @@ export class ServerDisk implements StorageListener {
     this.#lock?.release();
   }
 
+  /** Closes the storage of a failed server. Calls `onRestartable` if a working disk is all that it needs. */
+  async closeAfterFailure(onRestartable: (() => void) | undefined): Promise<void> {
+    try {
+      await this.storage.close();
+    } catch (error) {
+      return this.#log.error(
+        `cannot remove the failed write from the transaction log in ${this.#config.dataLogDir}: ` +
+          `${getErrorMessage(error)}; repair the disk, and unmount it or reboot before you restart the ` +
+          "server, because the page cache may show data that is not on disk",
+      );
+    }
+    if (onRestartable === undefined || !isRecoverableDiskError(this.#failure)) return;
+    // The purge at startup would come too late, because the restart waits for free space.
+    if (isVolumeFull(this.#failure)) await this.#autopurge?.purgeNow();
+    onRestartable();
+  }
+
   startPurge(): void {
     this.#autopurge?.start();
   }
@@ -127,12 +146,12 @@ export class ServerDisk implements StorageListener {
    * Shuts down the server because the log cannot be written. No further requests are acknowledged or served.
    */
   onFatal(error: Error): void {
-    this.#lifecycle.fail(
-      `cannot write the transaction log in ${this.#config.dataLogDir}: ${error.message}; no ` +
-        "acknowledged writes were lost. Free up space, repair the disk or fix the directory permissions, " +
-        `then restart${this.#getDiskFullHint(error)}`,
+    this.#fail(
       error,
       ExitCode.TXNLOG_WRITE_FAILED,
+      `cannot write the transaction log in ${this.#config.dataLogDir}: ${error.message}; no ` +
+        "acknowledged writes were lost. Free up space, repair the disk or fix the directory permissions, " +
+        "then restart the server if it has exited",
     );
   }
 
@@ -143,8 +162,8 @@ export class ServerDisk implements StorageListener {
     this.#fail(error, getExitCode(error, ExitCode.TXNLOG_WRITE_FAILED));
   }
 
-  #fail(error: unknown, exitCode: ExitCode): void {
-    const message = getErrorMessage(error);
+  #fail(error: unknown, exitCode: ExitCode, message = getErrorMessage(error)): void {
+    if (!this.#lifecycle.hasFailed) this.#failure = error;
     this.#lifecycle.fail(`${message}${this.#getDiskFullHint(error)}`, error, exitCode);
   }
 

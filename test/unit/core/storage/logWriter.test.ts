@@ -153,6 +153,20 @@ describe("LogWriter", () => {
     expect(fatalErrors).to.deep.equal([]);
   });
 
+  it("removes the transactions of a failed sync when it is closed", async () => {
+    const { writer, disk } = await createFixture({ preAllocBytes: 65536 });
+    for (const zxid of [1n, 2n, 3n, 4n]) {
+      if (zxid === 2n) writer.rollAfterPending();
+      if (zxid === 4n)
+        disk.faultInjector = ({ name, path }) => (name === "datasync" ? createDiskError("EIO", path) : null);
+      appendTxn(writer, zxid, createBody(zxid));
+      writer.flush();
+      await settle();
+    }
+    await writer.close();
+    expect(await readZxids(disk, "log.2")).to.deep.equal([2n, 3n]);
+  });
+
   it("limits each write to 1000 transactions", async () => {
     const { writer, syncedZxids, operations, disk } = await createFixture();
     for (let zxid = 1n; zxid <= 2500n; zxid++) appendTxn(writer, zxid, createBody(zxid));

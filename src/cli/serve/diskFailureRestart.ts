@@ -1,0 +1,120 @@
+import { randomBytes } from "node:crypto";
+import { stageFile } from "../../core/storage/atomicFile.ts";
+import { datasync, writeAt } from "../../core/storage/fileSystem.ts";
+import { delay, monotonicMs } from "../../node/realTime.ts";
+import type { ServerConfig } from "../../server/config/serverConfig.ts";
+import { buildStorageOptions } from "../../server/config/storageConfig.ts";
+import { nodeFileSystem } from "../../server/disk/nodeFileSystem.ts";
+import type { Log } from "../../server/log/logger.ts";
+import type { ServerExit } from "../../server/runtime/lifecycle.ts";
+import { assert } from "../../util/assert.ts";
+import { getErrorMessage, isRecoverableDiskError } from "../../util/errorInspection.ts";
+import { ExitCode } from "../../util/exitCodes.ts";
+import type { RunningServer } from "../signals.ts";
+
+const probeIntervalMs = 1000;
+/** Large enough that the space freed by discarding the failed write does not pass for a recovery. */
+const probeBytes = 1024 * 1024;
+const maxRestartDelayMs = 60_000;
+/** A member that has run for this long restarts with the shortest delay again. */
+const stableRunMs = 60_000;
+
+/** Starts a server. The server calls `onRestartable` before it closes, if it may be restarted. */
+type StartServer = (isRestart: boolean, onRestartable: () => void) => Promise<RunningServer>;
+
+/**
+ * An ensemble member that restarts within the process once its failed disk accepts writes again. Until then,
+ * all of its ports are closed, so it cannot vote or look ready. A ZooKeeper member also rejoins on its own.
+ */
+export class RestartingMember implements RunningServer {
+  /** Rejects if a restart fails for a reason that waiting does not fix. */
+  readonly closed: Promise<ServerExit>;
+  /** Settles with the first startup, which is not retried. */
+  readonly started: Promise<void>;
+  readonly #dirs: readonly string[];
+  readonly #log: Log;
+  readonly #startServer: StartServer;
+  readonly #stopController = new AbortController();
+  #server: RunningServer | null = null;
+  #isRestartable = false;
+  #restartDelayMs = probeIntervalMs;
+
+  constructor(config: ServerConfig, log: Log, startServer: StartServer) {
+    const { snapshots, logs } = buildStorageOptions(config).dirs;
+    this.#dirs = [...new Set([logs, snapshots])];
+    this.#log = log;
+    this.#startServer = startServer;
+    this.started = this.#start(false);
+    this.closed = new Promise((resolve, reject) => {
+      this.#stopController.signal.addEventListener("abort", () => {
+        // Like the first startup, a restart can be interrupted at any point.
+        if (this.#server === null) resolve({ exitCode: ExitCode.EXECUTION_FINISHED });
+      });
+      this.started.then(
+        () => this.#supervise().then(resolve, reject),
+        () => undefined, // the caller reports startup errors
+      );
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#stopController.abort();
+    await this.#server?.stop();
+  }
+
+  async #start(isRestart: boolean): Promise<void> {
+    this.#isRestartable = false;
+    this.#server = await this.#startServer(isRestart, () => (this.#isRestartable = true));
+  }
+
+  async #supervise(): Promise<ServerExit> {
+    for (;;) {
+      const startedMs = monotonicMs();
+      const exit = await this.#waitForExit();
+      if (!this.#isRestartable || this.#stopController.signal.aborted) return exit;
+      // Release the old tree before the next one is loaded.
+      this.#server = null;
+      if (monotonicMs() - startedMs >= stableRunMs) this.#restartDelayMs = probeIntervalMs;
+      this.#log.error(
+        "this member has left the ensemble until its disk accepts writes again; free up space, repair the " +
+          `disk or fix the permissions of ${this.#dirs.join(" and ")}, and the member restarts on its own`,
+      );
+      await this.#restart();
+    }
+  }
+
+  #waitForExit(): Promise<ServerExit> {
+    assert(this.#server !== null, "the member is not running");
+    return this.#server.closed;
+  }
+
+  async #restart(): Promise<void> {
+    const { signal } = this.#stopController;
+    for (let lastReason = ""; ;) {
+      await delay(this.#restartDelayMs, undefined, { signal });
+      try {
+        for (const dir of this.#dirs) await probeDirectory(dir);
+        signal.throwIfAborted();
+        // Back off, so that a disk that passes the probe but fails under load cannot keep causing elections.
+        this.#restartDelayMs = Math.min(2 * this.#restartDelayMs, maxRestartDelayMs);
+        this.#log.info("the disk accepts writes again; restarting");
+        return await this.#start(true);
+      } catch (error) {
+        if (!isRecoverableDiskError(error)) throw error;
+        const reason = getErrorMessage(error);
+        if (reason !== lastReason) this.#log.error(`still waiting for the disk: ${reason}`);
+        lastReason = reason;
+      }
+    }
+  }
+}
+
+/** Writes, syncs and deletes a temporary file. The data is random, because the volume may compress it. */
+async function probeDirectory(dir: string): Promise<void> {
+  const stagedFile = await stageFile(nodeFileSystem, dir, `${dir}/writeProbe`, async (file) => {
+    await writeAt(file, randomBytes(probeBytes), 0);
+    await datasync(file);
+  });
+  await stagedFile.remove();
+  await nodeFileSystem.syncDirectory(dir);
+}

@@ -1,0 +1,29 @@
+// Preload this module with `--import` to inject disk faults. While FAULT_DIR has a file named `failing`,
+// fdatasync fails with EIO, and with `untruncatable` so does ftruncate. A file named `stall` makes the next
+// fsyncSync block for the number of milliseconds in that file.
+import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import { join } from "node:path";
+
+const { fdatasync, fsyncSync, ftruncate } = fs;
+const getPath = (name: string): string => join(process.env["FAULT_DIR"] ?? "", name);
+
+function fail(done: fs.NoParamCallback): void {
+  setImmediate(done, Object.assign(new Error("EIO: i/o error"), { code: "EIO" }));
+}
+
+Object.assign(fs, {
+  fdatasync: (fd: number, done: fs.NoParamCallback) =>
+    fs.existsSync(getPath("failing")) ? fail(done) : fdatasync(fd, done),
+  ftruncate: (fd: number, length: number, done: fs.NoParamCallback) =>
+    fs.existsSync(getPath("untruncatable")) ? fail(done) : ftruncate(fd, length, done),
+  fsyncSync(fd: number) {
+    if (fs.existsSync(getPath("stall"))) {
+      const stallMs = Number(fs.readFileSync(getPath("stall"), "utf8"));
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, stallMs);
+      fs.rmSync(getPath("stall"));
+    }
+    fsyncSync(fd);
+  },
+});
+syncBuiltinESMExports();
