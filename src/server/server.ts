@@ -502,7 +502,11 @@ export class Server {
       this.#httpServers.close(),
       this.#auditLog?.close() ?? Promise.resolve(),
     ];
-    return Promise.allSettled(shutdownTasks).then(() => this.#disk.release());
+    return Promise.allSettled(shutdownTasks).then(() => {
+      this.#disk.release();
+      // The process's logger outlives this server. It must not report the old role or retain the tree.
+      this.#stateMachines.core = this.#stateMachines.peer = null;
+    });
   }
 
   /** Releases all resources after a failed startup. */
