@@ -40,6 +40,8 @@ interface TailAnalysis {
   readonly hasBitFlip: boolean;
   /** Whether the first invalid record is intact except for its length, and a lost sector is not the cause. */
   readonly hasWrongLength: boolean;
+  /** Distance from the first invalid record to a complete copy of it, or 0. See `findRetriedRecord`. */
+  readonly retryDistance: number;
 }
 
 const emptyTail: TailAnalysis = {
@@ -50,6 +52,7 @@ const emptyTail: TailAnalysis = {
   isSectorMissing: false,
   hasBitFlip: false,
   hasWrongLength: false,
+  retryDistance: 0,
 };
 
 /** The transaction types whose record starts with a path and the znode's data. */
@@ -175,7 +178,7 @@ function inspectTail(
   { bytes, end }: TailWindow,
   fileOffset: number,
   search: TrailingRecordSearch,
-): TailAnalysis {
+): Omit<TailAnalysis, "retryDistance"> {
   const trailingRecords = search.count;
   const corruptEndOffset = trailingRecords === 0 ? end : Math.min(search.firstOffset, bytes.length);
   const isSectorMissing = hasMissingSector(bytes, corruptEndOffset, fileOffset);
@@ -195,6 +198,35 @@ function inspectTail(
     hasBitFlip,
     hasWrongLength,
   };
+}
+
+/** Size of the BufferedOutputStream through which ZooKeeper writes its log. */
+const zooKeeperBufferBytes = 8192;
+
+/**
+ * Returns the offset in the tail of a complete copy of its first record, or 0 if there is none. A full disk
+ * cuts a write short at a sector boundary. When space is available again, ZooKeeper appends its whole buffer
+ * once more, so nothing is missing:
+ *
+ *     record 7, start of record 8 | record 7, record 8, record 9
+ */
+function findRetriedRecord(
+  { bytes, end }: TailWindow,
+  fileOffset: number,
+  maxBodyBytes: number,
+  zxid: bigint,
+): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  for (let cut = sectorBytes - (fileOffset % sectorBytes); cut < zooKeeperBufferBytes; cut += sectorBytes)
+    for (let pos = cut; pos < zooKeeperBufferBytes && pos + recordHeaderBytes < end;) {
+      const next = findRecordEnd(bytes, view, pos, end, maxBodyBytes);
+      if (next < 0) break;
+      // Comparing the bytes keeps a record inside the data of a torn znode from passing for the copy.
+      const hasZxid = view.getBigInt64(pos + recordHeaderBytes + bodyZxidOffset) === zxid;
+      if (hasZxid && bytes.subarray(pos, pos + cut).every((byte, i) => byte === bytes[i])) return pos;
+      pos = next;
+    }
+  return 0;
 }
 
 /**
@@ -363,8 +395,8 @@ interface ReadLogOptions {
 
 /**
  * Reads a log one record at a time. `onRecord` receives each body as bytes[start, end), which is only valid
- * during the call, and the record's offset in the file. Only one chunk is held in memory, or one record if
- * that is larger.
+ * during the call, and the offset at which the previous record ends. Only one chunk is held in memory, or one
+ * record if that is larger.
  */
 export async function readLog(
   file: ReadableFile,
@@ -381,9 +413,10 @@ export async function readLog(
         : emptyTail;
     return { end: { kind: headerProblem, length: 0 }, validEndOffset: 0, fileBytes, recordCount: 0, tail };
   }
-  const readWindow = new ReadWindow(file, logHeaderBytes, Math.min(chunkBytes, fileBytes));
+  let readWindow = new ReadWindow(file, logHeaderBytes, Math.min(chunkBytes, fileBytes));
   let recordCount = 0;
   let lastRecordOffset = 0;
+  let validEndOffset = logHeaderBytes;
   for (;;) {
     const remainingBytes = fileBytes - readWindow.position;
     const view = parseRecord(
@@ -396,12 +429,12 @@ export async function readLog(
     if (view.kind === "more") {
       await readWindow.fill(view.bytes);
     } else if (view.kind === "record") {
-      onRecord(readWindow.bytes, view.start, view.end, readWindow.position);
+      onRecord(readWindow.bytes, view.start, view.end, validEndOffset);
       recordCount++;
       lastRecordOffset = readWindow.position;
       readWindow.advance(view.next);
+      validEndOffset = readWindow.position;
     } else {
-      const validEndOffset = readWindow.position;
       const paddingBytes = isNewestLog ? newestLogPaddingBytes : olderLogPaddingBytes;
       const hasHole =
         view.kind === "end" && !(await readWindow.startsWithZeros(Math.min(remainingBytes, paddingBytes)));
@@ -410,7 +443,10 @@ export async function readLog(
       if (end.kind === "end" || (await wasAppendedDuringScan(file, end, validEndOffset, fileBytes)))
         return { ...scan, end: { kind: "end", length: 0 }, tail: emptyTail };
       const nextZxid = recordCount === 0 ? firstZxid : (await readZxidAt(file, lastRecordOffset)) + 1n;
-      return { ...scan, end, tail: await readTail(file, scan, maxBodyBytes, nextZxid, isNewestLog) };
+      const tail = await readTail(file, scan, maxBodyBytes, nextZxid, isNewestLog);
+      // Callers identify a written log by its first record, so that record must be valid.
+      if (tail.retryDistance === 0 || recordCount === 0) return { ...scan, end, tail };
+      readWindow = new ReadWindow(file, validEndOffset + tail.retryDistance, readWindow.bytes.length);
     }
   }
 }
@@ -535,7 +571,9 @@ async function readTail(
     window = await readWindow((buffer ??= new Uint8Array(tailWindowBytes)), nextOffset);
   }
   search.scan(window, window.end);
-  return inspectTail(firstWindow, validEndOffset, search);
+  const retryDistance =
+    nextZxid === null ? 0 : findRetriedRecord(firstWindow, validEndOffset, maxBodyBytes, nextZxid);
+  return { ...inspectTail(firstWindow, validEndOffset, search), retryDistance };
 }
 
 /** Returns the index after the last nonzero byte. Skips words, because padding can be gigabytes long. */

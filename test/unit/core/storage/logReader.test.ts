@@ -58,6 +58,31 @@ function toReadableFile(bytes: Uint8Array): ReadableFile {
 
 const getRecordOffset = (index: number): number => 16 + index * recordBytes;
 
+describe("a log that ZooKeeper continued after its disk was full", () => {
+  const resumeAt = (cutOffset: number, index: number) => (bytes: Uint8Array) =>
+    Buffer.concat([bytes.subarray(0, cutOffset), bytes.subarray(getRecordOffset(index))]);
+
+  it("yields each transaction once, wherever the partial record ends", async () => {
+    const log = await createLog(520);
+    for (let cutOffset = 512; cutOffset <= 512 * recordBytes; cutOffset += 512) {
+      const index = Math.floor((cutOffset - 16) / recordBytes);
+      if (getRecordOffset(index) === cutOffset) continue;
+      const file = toReadableFile(resumeAt(cutOffset, index - (index % 3))(log));
+      const { recordCount, end } = await readLog(file, 1 << 20, () => undefined);
+      expect([recordCount, end.kind], `cut at ${cutOffset}`).to.deep.equal([520, "end"]);
+    }
+  });
+
+  it("is corrupt if the partial record is not repeated", async () => {
+    expect(await scanCorruptLog(40, resumeAt(4096, 27))).to.equal("26 records, noEndMark, damaged, 13 after");
+  });
+
+  it("is corrupt if the partial record differs from the record with its zxid", async () => {
+    const summary = await scanCorruptLog(40, (bytes) => resumeAt(4096, 26)(bytes).fill(0xff, 4095, 4096));
+    expect(summary).to.equal("26 records, noEndMark, damaged, 14 after");
+  });
+});
+
 describe("log tail classification", () => {
   it("reports a bit flip in the middle of a log as corruption, not as a lost sector", async () => {
     const disk = new SimulatedDisk();
