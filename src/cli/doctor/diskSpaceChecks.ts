@@ -110,10 +110,12 @@ export async function checkDiskWrites({ dirs }: DataLocation): Promise<Finding[]
   for (const dir of new Set([dirs.snapshots, dirs.logs]))
     try {
       const file = await open(dir, unnamedFileFlag | constants.O_WRONLY, 0o600);
-      await file
-        .write("probe")
-        .then(() => promisify(fdatasync)(file.fd))
-        .finally(() => file.close());
+      try {
+        await file.write("probe");
+        await promisify(fdatasync)(file.fd);
+      } finally {
+        await file.close();
+      }
     } catch (error) {
       // Other checks report missing space and permissions, and some file systems lack O_TMPFILE.
       if (getErrorCode(error) !== "EIO") continue;
