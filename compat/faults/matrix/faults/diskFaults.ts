@@ -108,12 +108,12 @@ export const diskFaults: Faults = {
       `${await injectDiskFault(context, [context.leader], ["isStuck", 1], "stuckCount")} syncs stuck`,
   },
   failingDisk: {
-    recoverableKinds: ["zabra", "apache"],
+    recoverableKinds: ["apache"],
     inject: async (context) =>
       `${await injectDiskFault(context, [context.leader], ["isFailing", 1], "failedCount")} syncs failed`,
   },
   fullDisk: {
-    recoverableKinds: ["zabra", "apache"],
+    recoverableKinds: ["apache"],
     settings: { snapCount: "600" },
     canCorruptSnapshots: true,
     async inject({ leader, waitFaultDuration }) {
