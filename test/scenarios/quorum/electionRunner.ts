@@ -44,12 +44,14 @@ export class ElectionRunner {
   #addServer([id, ...args]: string[]): void {
     const sid = BigInt(id);
     const fields = new Map(args.map((arg) => arg.split("=", 2) as [string, string]));
+    const currentEpoch = BigInt(fields.get("epoch") ?? 0);
     const electionState = {
       sid,
       isParticipant: !args.includes("observer"),
       lastLoggedZxid: parseZxid(fields.get("at") ?? "0:0"),
-      currentEpoch: BigInt(fields.get("epoch") ?? 0),
-    };
+      currentEpoch,
+      dataLoss: currentEpoch === 0n ? "empty" : null,
+    } as const;
     const configs = { committed: this.#config, lastSeen: null };
     const election = new FastLeaderElection(
       electionState,

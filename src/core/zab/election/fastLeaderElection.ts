@@ -1,5 +1,6 @@
 import { notificationVersion, PeerState, type Notification } from "../../../../protocol/records/election.ts";
 import { assert } from "../../../util/assert.ts";
+import { DataLossGuard } from "./dataLossGuard.ts";
 import {
   canLead,
   DeferredCandidacy,
@@ -9,7 +10,6 @@ import {
   shouldDeferCandidacy,
   toCandidate,
 } from "./deferredCandidacy.ts";
-import { EmptyVoterGuard } from "./emptyVoterGuard.ts";
 import { MemberListGuard } from "./memberListGuard.ts";
 import {
   defaultElectionOptions,
@@ -123,7 +123,7 @@ export class FastLeaderElection {
    * only briefly for other candidates.
    */
   #hasBeenCandidate = false;
-  readonly #emptyVoterGuard = new EmptyVoterGuard();
+  readonly #dataLossGuard = new DataLossGuard();
   readonly #memberListGuard = new MemberListGuard();
   #hasAbstained = false;
   /** Result of the last election. */
@@ -193,7 +193,7 @@ export class FastLeaderElection {
    * data.
    */
   get awaitedVoters(): readonly bigint[] {
-    return this.#emptyVoterGuard.getAwaitedVoters(this.#electionState, this.#configs, this.#roundVotes);
+    return this.#dataLossGuard.getAwaitedVoters(this.#electionState, this.#configs, this.#roundVotes);
   }
 
   /** The voters whose different member list keeps this server from electing a candidate that has a quorum. */
@@ -204,8 +204,8 @@ export class FastLeaderElection {
   }
 
   /**
-   * True if this server has no data and did not vote for the elected leader. If so, this server must not
-   * count toward the quorum that establishes the new epoch.
+   * True if this server may be missing writes and did not vote for the elected leader. If so, this server
+   * must not count toward the quorum that establishes the new epoch.
    */
   get hasAbstained(): boolean {
     return this.#hasAbstained;
@@ -275,6 +275,7 @@ export class FastLeaderElection {
   onEstablished(epoch: bigint): void {
     assert(this.#state !== PeerState.LOOKING, "cannot establish an epoch in the LOOKING state");
     this.#currentVote = { ...this.#currentVote, peerEpoch: epoch };
+    this.#hasAbstained = false;
     this.#latestLeaderBySid.clear();
   }
 
@@ -283,7 +284,7 @@ export class FastLeaderElection {
    * method.
    */
   handleNotification(sid: bigint, notification: ReceivedNotification, nowMs: number): void {
-    if (this.#isVoter(sid)) this.#emptyVoterGuard.observe(sid, notification);
+    if (this.#isVoter(sid)) this.#dataLossGuard.observe(sid, notification);
     if (this.#adoptNewerConfig(notification)) return;
     if (this.#reply(sid, notification)) return;
     if (!isPeerState(notification.state)) return;
@@ -333,8 +334,12 @@ export class FastLeaderElection {
     return this.#isRunning && this.#state === PeerState.LOOKING;
   }
 
+  #canBeMissingWrites(): boolean {
+    return this.#dataLossGuard.isActive(this.#electionState, this.#configs);
+  }
+
   #shouldAbstain(): boolean {
-    return this.awaitedVoters.length > 0;
+    return this.#dataLossGuard.shouldAbstain(this.#electionState, this.#configs, this.#roundVotes);
   }
 
   /**
@@ -343,7 +348,7 @@ export class FastLeaderElection {
    * voters that are about to elect a leader without this server.
    */
   #requestFreshVotes(): void {
-    if (!this.#shouldAbstain() || !this.#emptyVoterGuard.canHaveOldVotes(this.#logicalClock)) return;
+    if (!this.awaitedVoters.some((sid) => this.#dataLossGuard.canBeOldVote(sid, this.#logicalClock))) return;
     this.#logicalClock = BigInt.asIntN(64, this.#logicalClock + 1n);
     this.#roundVotes.clear();
   }
@@ -351,7 +356,7 @@ export class FastLeaderElection {
   /** Withdraws a vote that this server cast before it learned that it must abstain. */
   #withdrawVote(nowMs: number): void {
     if (this.#isFinalizing) this.#resetTimeout(nowMs);
-    if (this.#proposal === noCandidate || this.#proposal.leader === this.#electionState.sid) return;
+    if (this.#proposal.leader === this.#getInitialProposal().leader) return;
     this.#proposal = this.#getInitialProposal();
     this.#broadcast(nowMs);
   }
@@ -491,9 +496,8 @@ export class FastLeaderElection {
   #countLookingVote(sid: bigint, notification: Notification, nowMs: number): void {
     const { leader, zxid, electionEpoch, peerEpoch } = notification;
     const initialProposal = this.#getInitialProposal();
-    const isGuardActive = this.#emptyVoterGuard.isActive(this.#electionState, this.#configs);
-    // A server without usable data supports no candidate. It only joins each round, which shows an empty
-    // voter that its notification is not an old repeat.
+    const isGuardActive = this.#canBeMissingWrites();
+    // A vote with zxid -1 supports no candidate. It only shows the guard that its sender takes part.
     if (zxid === -1n && !isGuardActive) return;
     if (electionEpoch < this.#logicalClock && !this.#shouldAdoptAnyRound()) return;
     const isNewRound = electionEpoch !== this.#logicalClock;
@@ -505,10 +509,6 @@ export class FastLeaderElection {
       this.#logicalClock = electionEpoch;
       this.#roundVotes.clear();
       this.#proposal = initialProposal;
-    }
-    if (initialProposal.zxid === -1n) {
-      if (isNewRound) this.#broadcast(nowMs);
-      return;
     }
     this.#roundVotes.put(sid, {
       leader,
@@ -541,7 +541,7 @@ export class FastLeaderElection {
    * joins. Its vote is then never counted, even if the proposed configuration needs that vote.
    */
   #shouldAdoptAnyRound(): boolean {
-    return this.#deferredCandidacy === null && this.#proposal.leader === noVote;
+    return this.#deferredCandidacy === null && this.#proposal.leader === noVote && !this.#shouldAbstain();
   }
 
   /**
@@ -575,8 +575,8 @@ export class FastLeaderElection {
   }
 
   #canJoinLeader(votes: VoteTracker, vote: Vote): boolean {
-    const isEligible =
-      this.#deferredCandidacy === null && !this.#emptyVoterGuard.isActive(this.#electionState, this.#configs);
+    // A server that has lost data must not lead, even if its followers from before a restart still vote for it.
+    const isEligible = this.#deferredCandidacy === null && !this.#canBeMissingWrites();
     const isCurrentRound = isEligible && vote.electionEpoch === this.#logicalClock;
     const leaderConfig = this.#memberListGuard.getJoinableConfig(vote.leader, this.#electionState.sid);
     return [this.#configs.committed, leaderConfig].some(
@@ -588,10 +588,7 @@ export class FastLeaderElection {
 
   #resetTimeout(nowMs: number): void {
     this.#isFinalizing = false;
-    const isPolling =
-      this.#electionState.currentEpoch <= 0n ||
-      this.#electionState.lastLoggedZxid === -1n ||
-      this.#memberListGuard.hasReports;
+    const isPolling = this.#electionState.currentEpoch <= 0n || this.#memberListGuard.hasReports;
     this.#deadlineMs = this.#backoff.getNextResendMs(nowMs, isPolling);
   }
 
@@ -601,9 +598,7 @@ export class FastLeaderElection {
     const learnerState = isParticipant ? PeerState.FOLLOWING : PeerState.OBSERVING;
     this.#state = vote.leader === sid ? PeerState.LEADING : learnerState;
     this.#currentVote = { ...vote, state: PeerState.LOOKING, version: 0 };
-    this.#hasAbstained =
-      this.#emptyVoterGuard.isActive(this.#electionState, this.#configs) &&
-      this.#proposal.leader !== vote.leader;
+    this.#hasAbstained = this.#canBeMissingWrites() && this.#proposal.leader !== vote.leader;
     this.#isFinalizing = false;
     this.#stop();
     this.#selfNotifications = [];
@@ -656,8 +651,7 @@ export function canJoinLeader(
     !votes.hasQuorumFor(vote, { committed, lastSeen: null, oracle })
   )
     return false;
-  // A server without data must not lead, even if its followers from before a restart are still voting for it.
-  return vote.leader === sid ? isCurrentRound && zxid !== -1n : votes.isLeading(vote.leader);
+  return vote.leader === sid ? isCurrentRound : votes.isLeading(vote.leader);
 }
 
 /**

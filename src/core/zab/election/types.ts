@@ -111,6 +111,15 @@ export interface ReceivedNotification extends Notification {
   readonly senderConfig: ElectionConfig | null;
 }
 
+/**
+ * Why a server may be missing writes that it has acknowledged. Synchronizing with a leader ends this state.
+ * - `empty`: the server has never synchronized, or its disk was replaced.
+ * - `lostLogs`: the log directory is missing or was replaced.
+ * - `noDatabase`: the server has no data, and db.autocreate is false. Its zxid is -1.
+ * - `corrupt`: the server has discarded its corrupt data. Its zxid is -1.
+ */
+export type DataLossReason = "empty" | "lostLogs" | "noDatabase" | "corrupt";
+
 /** The local state with which this server enters an election. */
 export interface ElectionState {
   readonly sid: bigint;
@@ -118,6 +127,7 @@ export interface ElectionState {
   readonly isParticipant: boolean;
   readonly lastLoggedZxid: bigint;
   readonly currentEpoch: bigint;
+  readonly dataLoss: DataLossReason | null;
   /**
    * True if this server is a candidate even though it is a voter only in the proposed configuration. This
    * happens if the last leader was missing transactions that this server has logged.
@@ -128,13 +138,8 @@ export interface ElectionState {
    * leads only if no voter has a healthy tree.
    */
   readonly isSuspect?: boolean;
-  /**
-   * True if the operator accepts the risk of losing writes. This server then votes even if it has no data,
-   * and may lead despite a digest mismatch without waiting for all voters.
-   */
+  /** True if the operator lets this server lead despite a digest mismatch, without waiting for all voters. */
   readonly hasOverride?: boolean;
-  /** True if this server has lost its log directory, which also implies that the ensemble is not new. */
-  readonly hasLostLogs?: boolean;
 }
 
 /** Election timeouts, and whether an election may change the configuration. */

@@ -35,11 +35,7 @@ export interface LearnerState {
    * snapshot.
    */
   readonly needsSnapshot: boolean;
-  /** True if this server has lost transactions that it may have acknowledged. Implies `needsSnapshot`. */
-  readonly isCorrupt?: boolean;
-  /**
-   * True if this server abstained in the election because it has no data and its disk may have been replaced.
-   */
+  /** True if this server abstained in the election because it may be missing acknowledged writes. */
   readonly hasAbstained?: boolean;
   /**
    * The leader's epoch and last zxid when it was elected. If the leader was already established, its
@@ -364,7 +360,7 @@ export class LearnerSync {
   #handleLeaderInfo({ type, zxid }: QuorumPacket): void {
     if (type !== PacketType.LEADERINFO)
       return this.#fail(`expected LEADERINFO but received ${packetTypeName(type)}`);
-    const { acceptedEpoch, currentEpoch, leader, isCorrupt = false, hasAbstained = false } = this.#state;
+    const { acceptedEpoch, currentEpoch, leader, hasAbstained = false } = this.#state;
     this.#epoch = getEpoch(zxid);
     if (this.#epoch < acceptedEpoch)
       return this.#fail(
@@ -376,7 +372,7 @@ export class LearnerSync {
     this.#phase = "accepting";
     // Exclude a server that abstained from the epoch quorum only if the leader is not established yet. An
     // established leader no longer needs that quorum, so it receives a normal ACKEPOCH, as in ZooKeeper.
-    const isExcludedFromQuorum = isCorrupt || (hasAbstained && leader.currentEpoch !== this.#epoch);
+    const isExcludedFromQuorum = hasAbstained && leader.currentEpoch !== this.#epoch;
     const done = this.#beginDiskOperation(() => this.#sendAckEpoch(isExcludedFromQuorum ? -1 : currentEpoch));
     this.#history.writeEpoch("accepted", this.#epoch, done);
   }
@@ -397,8 +393,8 @@ export class LearnerSync {
 
   /**
    * Sends ACKEPOCH. A `currentEpoch` of -1 excludes this server from the leader's quorum. Pass -1 if the
-   * epoch was already accepted, so that this server is not counted twice. Also pass -1 if this server's data
-   * is corrupt, because it then cannot confirm that the leader has every committed transaction.
+   * epoch was already accepted, so that this server is not counted twice. Also pass -1 if this server has
+   * abstained, because it then cannot confirm that the leader has every committed transaction.
    */
   #sendAckEpoch(currentEpoch: number): void {
     this.#phase = "awaitingSync";

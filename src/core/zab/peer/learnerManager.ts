@@ -101,7 +101,7 @@ export class LearnerManager {
   /**
    * Starts following or observing the elected leader.
    * @param vote The vote that elected the leader.
-   * @param hasAbstained Whether this server has no data and did not vote for the leader.
+   * @param hasAbstained Whether this server may be missing writes and did not vote for the leader.
    */
   start(leaderSid: bigint, vote: Vote, hasAbstained: boolean): void {
     const { options, io, config, history, clock, roleListener } = this.#deps;
@@ -126,7 +126,6 @@ export class LearnerManager {
         currentEpoch: epochs.current,
         lastLoggedZxid: lastZxid,
         needsSnapshot: history.needsSnapshot || !history.canTruncate,
-        isCorrupt: history.data.corruption !== null,
         hasAbstained,
         leader: { currentEpoch: Number(vote.peerEpoch), lastZxid: vote.zxid },
         configVersion: committed.version,

@@ -270,19 +270,17 @@ export class LookingState {
   #getElectionState(): ElectionState {
     const { options, config, history, learnerManager, commitTracker } = this.#deps;
     const { data, needsSnapshot } = history;
-    // Vote with zxid -1 and epoch 0 to signal that this server has no usable data, so that its vote does not
-    // count.
-    if (data.corruption !== null)
-      return { sid: options.sid, isParticipant: config.isParticipant, lastLoggedZxid: -1n, currentEpoch: 0n };
+    const state = { sid: options.sid, isParticipant: config.isParticipant, dataLoss: data.dataLoss };
+    // As in ZooKeeper, a server without a database reports -1 for both. Epoch 0 tells the other voters that
+    // an operator may still recover this server's data.
+    if (state.dataLoss === "noDatabase") return { ...state, lastLoggedZxid: -1n, currentEpoch: -1n };
+    if (state.dataLoss === "corrupt") return { ...state, lastLoggedZxid: -1n, currentEpoch: 0n };
     return {
-      sid: options.sid,
-      isParticipant: config.isParticipant,
+      ...state,
       lastLoggedZxid: commitTracker.lastLoggedZxid,
-      // As in ZooKeeper, a server without a database reports epoch -1.
-      currentEpoch: data.lastZxid === -1n ? -1n : BigInt(data.epochs.current),
+      currentEpoch: BigInt(data.epochs.current),
       isSuspect: needsSnapshot,
       hasOverride: data.hasOverride,
-      hasLostLogs: data.hasLostLogs,
       isEarlyCandidate: learnerManager.isAhead && !needsSnapshot,
     };
   }

@@ -4,6 +4,7 @@ import type { TreeLoader } from "../../requests/maintenance/treeAndSessionRecove
 import type { SessionTimeouts } from "../../requests/sessions/sessionTracker.ts";
 import { createCommittedLogAppender, type CommittedLog } from "../../storage/committedLog.ts";
 import type { Tree } from "../../tree/tree.ts";
+import type { DataLossReason } from "../election/types.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { ProposedTxn } from "../roleInterfaces.ts";
 
@@ -54,11 +55,7 @@ export class PeerData {
    * override applies until the peer first serves clients.
    */
   hasOverride = false;
-  /**
-   * Whether the transaction logs were missing at recovery. Only relevant until the peer has synced with a
-   * leader.
-   */
-  hasLostLogs = false;
+  #hasLostLogs = false;
   /** Hooks for an observer that does not appear in the ensemble's configuration. Null on any other server. */
   unlistedObserver: UnlistedObserverHooks | null = null;
 
@@ -109,8 +106,16 @@ export class PeerData {
    * unchanged because the logs may become available again.
    */
   markLogsLost(): void {
-    this.hasLostLogs = true;
+    this.#hasLostLogs = true;
     this.epochs.current = 0;
+  }
+
+  /** Why this peer may be missing writes that it has acknowledged, or null if its log can be trusted. */
+  get dataLoss(): DataLossReason | null {
+    if (this.corruption !== null) return "corrupt";
+    if (this.lastZxid === -1n) return "noDatabase";
+    if (this.epochs.current > 0 || this.hasOverride) return null;
+    return this.#hasLostLogs ? "lostLogs" : "empty";
   }
 
   /**

@@ -95,7 +95,11 @@ export const regressionMutants: Mutants = {
   },
   "general: a member with a replaced disk votes": {
     patches: [
-      { file: "zab/election/emptyVoterGuard.ts", before: "if (currentEpoch !== 0n ||", after: "if (true ||" },
+      {
+        file: "zab/election/dataLossGuard.ts",
+        before: "if (dataLoss === null)",
+        after: "if (lastLoggedZxid !== -1n)",
+      },
     ],
   },
   "general: a member with a replaced log disk votes": {
@@ -110,8 +114,8 @@ export const regressionMutants: Mutants = {
   "general: a member with a replaced disk counts a repeated old vote": {
     patches: [
       {
-        file: "zab/election/emptyVoterGuard.ts",
-        before: "vote.electionEpoch === this.#firstRoundBySid.get(sid)",
+        file: "zab/election/dataLossGuard.ts",
+        before: "this.canBeOldVote(sid, vote.electionEpoch)",
         after: "false",
       },
     ],

@@ -457,7 +457,13 @@ async function startVoter(
   sid: bigint,
   config: ReturnType<typeof createMajorityConfig>,
 ): Promise<{ connections: TestEndpoint; startElection: () => void; decision: Promise<[PeerState, bigint]> }> {
-  const electionState = { sid, isParticipant: true, lastLoggedZxid: 0n, currentEpoch: 0n };
+  const electionState = {
+    sid,
+    isParticipant: true,
+    lastLoggedZxid: 0n,
+    currentEpoch: 0n,
+    dataLoss: "empty",
+  } as const;
   const configs = { committed: config, lastSeen: null };
   let resolveDecision: (decision: [PeerState, bigint]) => void = () => {};
   const decision = new Promise<[PeerState, bigint]>((resolve) => (resolveDecision = resolve));

@@ -5,12 +5,17 @@ import {
   type Notification,
 } from "../../../../../protocol/records/election.ts";
 import { FastLeaderElection } from "../../../../../src/core/zab/election/fastLeaderElection.ts";
-import type { ElectionConfig, ElectionState } from "../../../../../src/core/zab/election/types.ts";
+import type {
+  DataLossReason,
+  ElectionConfig,
+  ElectionState,
+} from "../../../../../src/core/zab/election/types.ts";
 import { noVote } from "../../../../../src/core/zab/election/votes.ts";
 import { defaultEnsembleConfig } from "../../../../harness/defaultOptions.ts";
 import { createMajorityConfig } from "./simulatedEnsemble.ts";
 
 const threeVoterConfig = createMajorityConfig([1n, 2n, 3n]);
+const noDatabase = { zxid: -1n, epoch: -1n, dataLoss: "noDatabase" } as const;
 
 /** Wraps a `FastLeaderElection` and records its notifications, decisions and configuration changes. */
 class TestPeer {
@@ -28,6 +33,7 @@ class TestPeer {
   readonly #isEarlyCandidate: boolean;
   readonly #epoch: bigint;
   readonly #hasOverride: boolean;
+  readonly #dataLoss: DataLossReason | null;
 
   constructor(
     sid = 2n,
@@ -40,9 +46,11 @@ class TestPeer {
       isEarlyCandidate = false,
       epoch = 1n,
       hasOverride = false,
+      dataLoss = null as DataLossReason | null,
     } = {},
   ) {
     this.#epoch = epoch;
+    this.#dataLoss = dataLoss;
     this.#hasOverride = hasOverride;
     this.#isSuspect = isSuspect;
     this.#isEarlyCandidate = isEarlyCandidate;
@@ -71,6 +79,7 @@ class TestPeer {
       isParticipant: this.#isParticipant,
       lastLoggedZxid: this.#zxid,
       currentEpoch: this.#epoch,
+      dataLoss: this.#dataLoss,
       hasOverride: this.#hasOverride,
       isSuspect: this.#isSuspect,
       isEarlyCandidate: this.#isEarlyCandidate,
@@ -116,11 +125,11 @@ describe("FastLeaderElection", () => {
   });
 
   it("does not lead without a database, even if former followers still vote for it", () => {
-    for (const [zxid, decisions] of [
-      [5n, [[PeerState.LEADING, 2n]]],
-      [-1n, []],
+    for (const [options, decisions] of [
+      [{}, [[PeerState.LEADING, 2n]]],
+      [noDatabase, []],
     ] as const) {
-      const peer = new TestPeer(2n, { zxid }).startElection();
+      const peer = new TestPeer(2n, options).startElection();
       for (const sid of [1n, 3n]) peer.receive(sid, { leader: 2n, state: PeerState.FOLLOWING });
       expect(peer.decisions).to.deep.equal(decisions);
     }
@@ -139,7 +148,7 @@ describe("FastLeaderElection", () => {
   });
 
   it("resends its vote at least every two seconds if it has no database", () => {
-    const { election } = new TestPeer(2n, { zxid: -1n }).startElection();
+    const { election } = new TestPeer(2n, noDatabase).startElection();
     for (let count = 0; count < 10; count++) {
       const nowMs = election.deadlineMs;
       election.tick(nowMs);
@@ -457,7 +466,13 @@ describe("FastLeaderElection", () => {
 
   it("requires a quorum of both the committed and the last seen configuration", () => {
     const decisions: PeerState[] = [];
-    const electionState = { sid: 3n, isParticipant: true, lastLoggedZxid: 5n, currentEpoch: 1n };
+    const electionState = {
+      sid: 3n,
+      isParticipant: true,
+      lastLoggedZxid: 5n,
+      currentEpoch: 1n,
+      dataLoss: null,
+    };
     const configs = { committed: threeVoterConfig, lastSeen: createMajorityConfig([3n, 4n, 5n], 8n) };
     const election = new FastLeaderElection(
       electionState,
@@ -487,7 +502,13 @@ describe("FastLeaderElection", () => {
 
   it("joins an established leader using the committed configuration, not a newer uncommitted one", () => {
     const decisions: [PeerState, bigint][] = [];
-    const electionState = { sid: 3n, isParticipant: true, lastLoggedZxid: 9n, currentEpoch: 1n };
+    const electionState = {
+      sid: 3n,
+      isParticipant: true,
+      lastLoggedZxid: 9n,
+      currentEpoch: 1n,
+      dataLoss: null,
+    };
     const configs = { committed: threeVoterConfig, lastSeen: createMajorityConfig([1n, 3n], 8n) };
     const election = new FastLeaderElection(
       electionState,
@@ -565,7 +586,7 @@ describe("FastLeaderElection", () => {
 describe("FastLeaderElection on a server with no data", () => {
   const emptyVote = { zxid: 0n, peerEpoch: 0n };
   const createEmptyPeer = (options = {}): TestPeer =>
-    new TestPeer(2n, { zxid: 0n, epoch: 0n, ...options }).startElection();
+    new TestPeer(2n, { zxid: 0n, epoch: 0n, dataLoss: "empty", ...options }).startElection();
   /** Sends a voter's first vote, and its vote in the round that the empty server then starts. */
   const takePart = (peer: TestPeer, sid: bigint, vote: Partial<Notification>): void => {
     peer.receive(sid, vote);
@@ -613,7 +634,7 @@ describe("FastLeaderElection on a server with no data", () => {
   });
 
   it("joins a new round without supporting a candidate if it has no database", () => {
-    const peer = createEmptyPeer({ zxid: -1n, epoch: -1n });
+    const peer = createEmptyPeer(noDatabase);
     peer.takeSent();
     peer.receive(1n, { electionEpoch: 4n });
     expect(peer.takeSent()).to.deep.equal(["1: 2 -1 4 -1", "3: 2 -1 4 -1"]);
@@ -682,8 +703,37 @@ describe("FastLeaderElection on a server with no data", () => {
     expect(peer.election.logicalClock).to.equal(1n);
   });
 
-  it("votes if the operator override is set", () => {
-    const peer = createEmptyPeer({ hasOverride: true });
+  for (const options of [{ dataLoss: "lostLogs" }, { dataLoss: "corrupt", zxid: -1n }, noDatabase]) {
+    it(`abstains even if all voters take part (${options.dataLoss})`, () => {
+      const peer = createEmptyPeer(options);
+      takePart(peer, 1n, {});
+      takePart(peer, 3n, emptyVote);
+      expect(waitForDecisions(peer)).to.deep.equal([]);
+      expect(peer.sent.filter(([, { leader }]) => leader !== 2n)).to.deep.equal([]);
+    });
+
+    it(`stays out of the epoch quorum only until it has synchronized (${options.dataLoss})`, () => {
+      const peer = createEmptyPeer(options);
+      peer.receive(1n, { leader: 3n, state: PeerState.FOLLOWING });
+      peer.receive(3n, { state: PeerState.LEADING });
+      expect(peer.election.hasAbstained).to.equal(true);
+      peer.election.onEstablished(1n);
+      peer.election.setDesignatedLeader(1n, 6n, true);
+      expect(peer.election.hasAbstained).to.equal(false);
+    });
+  }
+
+  it("does not respond to repeated votes as an observer without a database", () => {
+    const peer = new TestPeer(4n, { ...noDatabase, isParticipant: false }).startElection();
+    peer.receive(1n, { electionEpoch: 5n });
+    peer.takeSent();
+    peer.receive(2n, { electionEpoch: 3n });
+    peer.receive(1n, { electionEpoch: 5n });
+    expect(peer.takeSent()).to.deep.equal([]);
+  });
+
+  it("votes if the operator override has cleared the state", () => {
+    const peer = createEmptyPeer({ dataLoss: null });
     peer.receive(1n, {});
     expect(waitForDecisions(peer)).to.deep.equal([[PeerState.FOLLOWING, 1n]]);
   });

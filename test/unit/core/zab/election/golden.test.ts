@@ -64,7 +64,8 @@ function replayElection(
     isParticipant,
     lastLoggedZxid: isParticipant ? firstNotification.zxid : 0n,
     currentEpoch: isParticipant ? firstNotification.peerEpoch : 0n,
-  };
+    dataLoss: firstNotification.peerEpoch > 0n ? null : "empty",
+  } as const;
   const sentBySid = new Map<bigint, string[]>();
   const decisions: string[] = [];
   const configs = { committed: config, lastSeen: null };

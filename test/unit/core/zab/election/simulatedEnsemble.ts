@@ -104,7 +104,8 @@ export class SimulatedEnsemble {
       lastLoggedZxid: voter.zxid,
       currentEpoch: voter.epoch,
       isSuspect: voter.isSuspect,
-    };
+      dataLoss: voter.epoch === 0n ? "empty" : null,
+    } as const;
     voter.election.startElection(electionState, { committed: this.#config, lastSeen: null }, this.nowMs);
   }
 
@@ -190,7 +191,7 @@ export class SimulatedEnsemble {
   }
 
   #createElection(sid: bigint, zxid: bigint, epoch: bigint, isParticipant: boolean): FastLeaderElection {
-    const electionState = { sid, isParticipant, lastLoggedZxid: zxid, currentEpoch: epoch };
+    const electionState = { sid, isParticipant, lastLoggedZxid: zxid, currentEpoch: epoch, dataLoss: null };
     return new FastLeaderElection(
       electionState,
       { committed: this.#config, lastSeen: null },

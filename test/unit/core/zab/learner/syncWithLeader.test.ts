@@ -185,7 +185,7 @@ describe("LearnerSync", () => {
   });
 
   it("sends currentEpoch -1 in ACKEPOCH if the local data is corrupt", () => {
-    const corruptState = { isCorrupt: true, needsSnapshot: true, lastLoggedZxid: -1n };
+    const corruptState = { hasAbstained: true, needsSnapshot: true, lastLoggedZxid: -1n };
     const learner = new TestLearner(corruptState).deliverAndSettle(PacketType.LEADERINFO, makeZxid(2, 0));
     expect(learner.takeActions()).to.include("disk: acceptedEpoch 2");
     const { data } = QuorumPacket.decode(learner.sentPackets[1]);

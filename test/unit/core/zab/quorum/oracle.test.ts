@@ -34,7 +34,13 @@ describe("a server in a two-server ensemble with an oracle", () => {
   });
 
   describe("in an election", () => {
-    const electionState = { sid: 1n, isParticipant: true, lastLoggedZxid: 5n, currentEpoch: 1n };
+    const electionState = {
+      sid: 1n,
+      isParticipant: true,
+      lastLoggedZxid: 5n,
+      currentEpoch: 1n,
+      dataLoss: null,
+    };
 
     function startElection(sids: readonly bigint[] = [1n, 2n]): {
       election: FastLeaderElection;
