@@ -79,6 +79,14 @@ describe("silent leader detection", () => {
     expect(haveKeptRoles()).to.equal(true);
   });
 
+  it("stops dialing a successor that has joined the recovered leader", async () => {
+    const { ensemble, leader, followers, haveKeptRoles } = await setUp();
+    leader.pausedUntilMs = ensemble.time.nowMs + 1850;
+    await ensemble.advance(3000);
+    expect(haveKeptRoles()).to.equal(false);
+    expect(followers.map(({ core }) => core?.role.kind)).to.deep.equal(["learner", "learner"]);
+  });
+
   it("counts a voter that has long been looking for a leader", async () => {
     const { ensemble, leader, followers, findSuccessor } = await setUp();
     ensemble.network.partition(leader.sid, followers[0].sid);
