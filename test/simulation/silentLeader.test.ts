@@ -12,8 +12,8 @@ const usualOptions = {
 const syncLimitMs = 10_000;
 
 /** Starts three servers, and returns shortly after they have started serving. */
-async function setUp(options = {}) {
-  const ensemble = new IdleEnsemble(1, { ...usualOptions, ...options });
+async function setUp(options = {}, seed = 1) {
+  const ensemble = new IdleEnsemble(seed, { ...usualOptions, ...options }, "/logs/version-2");
   const processes = [...ensemble.processes.values()];
   while (processes.some(({ core }) => core === null)) await ensemble.advance(10);
   await ensemble.advance(50);
@@ -79,12 +79,35 @@ describe("silent leader detection", () => {
     expect(haveKeptRoles()).to.equal(true);
   });
 
-  it("stops dialing a successor that has joined the recovered leader", async () => {
+  for (const dir of ["/data", "/logs"])
+    it(`keeps a paused leader if its successor's disk hangs in ${dir}`, async () => {
+      const { ensemble, leader, followers, haveKeptRoles } = await setUp();
+      followers[1].disk.onOperation = ({ path }) => ensemble.time.sleep(path.startsWith(dir) ? 60_000 : 1);
+      leader.pausedUntilMs = ensemble.time.nowMs + 2500;
+      await ensemble.advance(5000);
+      expect(haveKeptRoles()).to.equal(true);
+    });
+
+  it("keeps following a briefly paused leader if the disk is full", async () => {
     const { ensemble, leader, followers, haveKeptRoles } = await setUp();
-    leader.pausedUntilMs = ensemble.time.nowMs + 1850;
+    for (const { disk } of followers) disk.faultInjector = () => new Error("ENOSPC");
+    leader.pausedUntilMs = ensemble.time.nowMs + 1200;
     await ensemble.advance(3000);
-    expect(haveKeptRoles()).to.equal(false);
-    expect(followers.map(({ core }) => core?.role.kind)).to.deep.equal(["learner", "learner"]);
+    expect(haveKeptRoles()).to.equal(true);
+  });
+
+  it("reunites the members quickly if the leader recovers during the election", async () => {
+    // The order of the votes decides whether the successor or its follower is left behind.
+    for (let seed = 1; seed <= 12; seed++) {
+      const { ensemble, leader, followers, haveKeptRoles } = await setUp({}, seed);
+      leader.pausedUntilMs = ensemble.time.nowMs + 1850;
+      await ensemble.advance(3200);
+      expect(haveKeptRoles()).to.equal(false);
+      expect(
+        [leader, ...followers].map(({ core }) => core !== null),
+        `seed ${seed}`,
+      ).to.not.include(false);
+    }
   });
 
   it("counts a voter that has long been looking for a leader", async () => {

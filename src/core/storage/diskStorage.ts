@@ -2,10 +2,11 @@ import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { assert } from "../../util/assert.ts";
 import { getErrorMessage } from "../../util/errorInspection.ts";
 import { ZabraError } from "../../util/zabraError.ts";
+import { stageFile } from "./atomicFile.ts";
 import { readHistory } from "./catchUpReader.ts";
 import type { CommittedProposal } from "./committedLog.ts";
 import { formatSnapshotName, parseLogName } from "./fileNames.ts";
-import type { FileSystem } from "./fileSystem.ts";
+import { datasync, writeAt, type FileSystem } from "./fileSystem.ts";
 import { formatFinalSnapshotName, markFinalSnapshotValid } from "./finalSnapshot.ts";
 import { findDataFiles, listExistingDir, type StorageDirs } from "./findDataFiles.ts";
 import { LogDirectory } from "./logDirectoryId.ts";
@@ -176,6 +177,19 @@ export class DiskStorage implements ServerStorage {
         onGrown: (bytes) => void (this.#logBytes += bytes),
       },
     );
+  }
+
+  /** Resolves when the disk of each directory has responded to a synced write, even with an error. */
+  async probe(): Promise<void> {
+    const { snapshots, logs } = this.#options.dirs;
+    const probeDir = async (dir: string): Promise<void> => {
+      const stagedFile = await stageFile(this.#deps.fileSystem, dir, `${dir}/probe`, async (file) => {
+        await writeAt(file, new Uint8Array(1), 0);
+        await datasync(file);
+      });
+      await stagedFile.remove();
+    };
+    await Promise.allSettled(Array.from(new Set([snapshots, logs]), probeDir));
   }
 
   async drain(): Promise<void> {

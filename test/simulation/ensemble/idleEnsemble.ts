@@ -24,8 +24,13 @@ export class IdleEnsemble {
   readonly #random: SeededRandom;
   readonly #configFilesBySid = new Map<bigint, SimulatedConfigFiles>();
 
-  constructor(seed: number, peerOptions: Partial<typeof settings.peer> = {}) {
-    this.#settings = { ...settings, peer: { ...settings.peer, ...peerOptions } };
+  constructor(
+    seed: number,
+    peerOptions: Partial<typeof settings.peer> = {},
+    logDir = settings.storage.dirs.logs,
+  ) {
+    const storage = { ...settings.storage, dirs: { ...settings.storage.dirs, logs: logDir } };
+    this.#settings = { ...settings, storage, peer: { ...settings.peer, ...peerOptions } };
     this.#random = new SeededRandom(seed);
     this.network = new SimulatedNetwork(this.time, new SeededRandom(seed));
     const config = QuorumConfig.fromEntries(sids.map((sid) => [`server.${sid}`, `10.0.0.${sid}:2888:3888`]));

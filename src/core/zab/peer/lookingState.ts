@@ -188,16 +188,6 @@ export class LookingState {
     this.voteSender.onNotificationReceived(clock.monotonicMs);
     const senderConfig = this.#configCache.parse(notification.config);
     this.election.handleNotification(sid, { ...notification, senderConfig }, clock.monotonicMs);
-    if (notification.state === PeerState.FOLLOWING) this.#stopDialing(sid, notification.leader);
-  }
-
-  /** Gives up on the elected leader if it is server `sid`, which has since joined another leader. */
-  #stopDialing(sid: bigint, leaderSid: bigint): void {
-    const { learner } = this.#deps.learnerManager;
-    const { leader, electionEpoch } = this.election.currentVote;
-    // A designated leader (round -1) has sent no vote, so a new connection can repeat that it is following.
-    if (sid === leader && electionEpoch !== -1n && learner?.isConnected === false)
-      learner.fail(`server ${sid} was elected, but follows server ${leaderSid}`);
   }
 
   /** Runs the timers that are due. The caller must call `applyDecision` afterward. */

@@ -197,6 +197,14 @@ export class PeerDisk {
     });
   }
 
+  /** Calls `done` when the disks have responded to a write. */
+  probe(done: () => void): void {
+    this.#enqueue(async () => {
+      await this.#storage.probe();
+      this.#listener.handleInput(done);
+    });
+  }
+
   whenIdle(done: () => void): void {
     this.#enqueue(async () => {
       // Wait for any snapshot in progress, because it may include transactions that the next leader will

@@ -284,7 +284,21 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
       this.#outageTracker.recordVote(sid, this.#clock.monotonicMs, notification.zxid !== -1n);
     if (isPreVote(notification)) this.#silentLeaderDetector.handlePreVote(sid, notification);
     else this.#lookingState.handleNotification(sid, notification);
+    if (notification.state === PeerState.FOLLOWING && !isPreVote(notification))
+      this.#onVoterFollowing(sid, notification.leader);
     this.#applyDecision();
+  }
+
+  /** Ends a role that has not started yet if it needs server `sid`, which has joined another leader. */
+  #onVoterFollowing(sid: bigint, leaderSid: bigint): void {
+    const { currentVote } = this;
+    // A designated leader (round -1) involves no votes, so a new connection can repeat an older notification.
+    if (leaderSid === currentVote.leader || currentVote.electionEpoch === -1n) return;
+    const { learner } = this.#learnerManager;
+    const reason = `server ${sid} follows server ${leaderSid} instead`;
+    if (sid === currentVote.leader && learner?.isConnected === false) learner.fail(reason);
+    else if (this.#leader?.server === null && !this.#lookingState.election.hasQuorumSupport)
+      this.#leader.stepDown(reason);
   }
 
   /** Handles a new learner connection. Returns null if this server is not currently accepting learners. */

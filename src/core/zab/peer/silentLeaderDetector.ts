@@ -7,6 +7,7 @@ import type { Learner } from "../learner/learner.ts";
 import type { ConfigStore } from "./configStore.ts";
 import type { LearnerManager } from "./learnerManager.ts";
 import type { PeerOptions } from "./options.ts";
+import type { PeerIo } from "./peerIo.ts";
 
 /**
  * Notification versions with which a server says that it does not hear the leader. Apache ZooKeeper and
@@ -30,6 +31,7 @@ interface PreVoteSeries {
 interface SilentLeaderDetectorDeps {
   readonly options: PeerOptions;
   readonly config: ConfigStore;
+  readonly io: PeerIo;
   readonly clock: Clock;
   readonly learnerManager: LearnerManager;
   readonly election: FastLeaderElection;
@@ -49,6 +51,8 @@ export class SilentLeaderDetector {
   #abandonedLeaderSid: bigint | null = null;
   /** Until this time, servers that still wait for a replaced leader may be serving clients. */
   #formerEpochEndMs = -Infinity;
+  /** While the disk has not responded, this server does not agree to an election. */
+  #isProbingDisk = false;
 
   constructor(deps: SilentLeaderDetectorDeps) {
     this.#deps = deps;
@@ -72,14 +76,17 @@ export class SilentLeaderDetector {
       nextPreVoteMs: nowMs + this.#getTimeoutMs(learner) / 4,
       preVoteCount: this.#getPreVoteCount(learner) + 1,
     };
-    this.#sendToVoters(PreVoteVersion.request);
+    if (!this.#isProbingDisk) {
+      this.#sendToVoters(PreVoteVersion.request);
+      if (this.#silence.preVoteCount === 1 && this.#deps.config.isParticipant) this.#probeDisk();
+    }
     this.#leaveIfQuorumAgrees(learner);
   }
 
   handlePreVote(sid: bigint, preVote: Notification): void {
     const { options, config, clock, learnerManager } = this.#deps;
     if (options.leaderTimeoutMs === 0) return;
-    if (preVote.version === PreVoteVersion.request) this.#replyIfAgreed(sid, preVote);
+    if (preVote.version === PreVoteVersion.request && !this.#isProbingDisk) this.#replyIfAgreed(sid, preVote);
     const { learner } = learnerManager;
     if (learner === null || !config.committed.votingMembers.has(sid)) return;
     const nowMs = clock.monotonicMs;
@@ -123,6 +130,15 @@ export class SilentLeaderDetector {
     }
   }
 
+  /**
+   * An idle server does not notice that its disk hangs, and could win an election whose epoch it cannot
+   * store. This server's next election also waits for the probe, because it requires an idle disk.
+   */
+  #probeDisk(): void {
+    this.#isProbingDisk = true;
+    this.#deps.io.disk.probe(() => (this.#isProbingDisk = false));
+  }
+
   /** Returns the longer of this server's timeout and the leader's, or Infinity if either has none. */
   #getTimeoutMs({ leaderTimeoutMs: announcedMs }: Learner): number {
     const { leaderTimeoutMs } = this.#deps.options;
@@ -164,8 +180,9 @@ export class SilentLeaderDetector {
     // Pre-votes that arrive all at once were held up by the network, and so perhaps was the leader.
     const minDurationMs = this.#getTimeoutMs(learner) / 3;
     const sids = [...committed.votingMembers].filter((sid) => {
+      if (sid === options.sid) return !this.#isProbingDisk;
       const series = this.#getRecentPreVotes(sid, learner);
-      return sid === options.sid || (series !== null && series.lastMs - series.firstMs >= minDurationMs);
+      return series !== null && series.lastMs - series.firstMs >= minDurationMs;
     });
     if (!committed.containsQuorum(new Set(sids))) return;
     this.#recordEarlyElection();
