@@ -297,8 +297,9 @@ export class QuorumPeer implements RoleListener, LookingStateListener {
     const { learner } = this.#learnerManager;
     const reason = `server ${sid} follows server ${leaderSid} instead`;
     if (sid === currentVote.leader && learner?.isConnected === false) learner.fail(reason);
-    else if (this.#leader?.server === null && !this.#lookingState.election.hasQuorumSupport)
-      this.#leader.stepDown(reason);
+    if (this.#leader?.server !== null || this.#lookingState.election.hasQuorumSupport) return;
+    this.#options.metrics?.counters.quitLeadingDueToDisloyalVoter.add(1);
+    this.#leader.stepDown(reason);
   }
 
   /** Handles a new learner connection. Returns null if this server is not currently accepting learners. */
