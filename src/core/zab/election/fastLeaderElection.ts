@@ -575,7 +575,7 @@ export class FastLeaderElection {
   }
 
   #canJoinLeader(votes: VoteTracker, vote: Vote): boolean {
-    // A server that has lost data must not lead, even if its followers from before a restart still vote for it.
+    // A server that has lost data must not lead, even if its former followers still vote for it.
     const isEligible = this.#deferredCandidacy === null && !this.#canBeMissingWrites();
     const isCurrentRound = isEligible && vote.electionEpoch === this.#logicalClock;
     const leaderConfig = this.#memberListGuard.getJoinableConfig(vote.leader, this.#electionState.sid);
