@@ -19,7 +19,7 @@ export class LearnerHarness extends CoreHarness {
     const forwardedPackets: ForwardedPacket[] = [];
     const leader: LeaderLink = {
       forwardRequest: (sessionId, cxid, type) => void forwardedPackets.push({ type, sessionId, cxid }),
-      revalidate: (sessionId) => void forwardedPackets.push({ type: "revalidate", sessionId, cxid: 0 }),
+      revalidate: ({ sessionId }) => void forwardedPackets.push({ type: "revalidate", sessionId, cxid: 0 }),
     };
     super({ ...options, role: { kind: "learner", leader } });
     this.forwardedPackets = forwardedPackets;
@@ -61,8 +61,8 @@ export class LearnerHarness extends CoreHarness {
     this.pump();
   }
 
-  respondToRevalidate(sessionId: bigint, isValid: boolean): void {
-    this.server.revalidator?.onResponse(sessionId, isValid);
+  respondToRevalidate(sessionId: bigint, isValid: boolean, barrierZxid = -1n): void {
+    this.server.revalidator?.onResponse(sessionId, isValid, barrierZxid);
     this.pump();
   }
 }

@@ -72,6 +72,17 @@ export interface ReadOnlyRole {
   readonly endedSessionIds?: ReadonlySet<bigint>;
 }
 
+/** A request to resume a session. */
+export interface ValidationRequest {
+  readonly sessionId: bigint;
+  readonly timeoutMs: number;
+  /** Whether the client's server has `CommitBarriers`. ZooKeeper and earlier Zabra releases do not. */
+  readonly canHoldRequests: boolean;
+}
+
+/** `barrierZxid` is the write that the client's requests must wait for, or -1 if there is none. */
+export type ValidationCallback = (isValid: boolean, barrierZxid: bigint) => void;
+
 /** The connection to the leader. */
 export interface LeaderLink {
   /**
@@ -89,5 +100,5 @@ export interface LeaderLink {
    * Asks the leader whether the session is alive. The response is delivered to
    * `SessionRevalidator.onResponse`.
    */
-  revalidate(sessionId: bigint, timeoutMs: number): void;
+  revalidate(request: ValidationRequest): void;
 }

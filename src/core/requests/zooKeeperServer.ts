@@ -10,6 +10,7 @@ import { SessionCloseLimiter } from "./limits/sessionCloseLimiter.ts";
 import { ContainerCleaner } from "./maintenance/containerAndTtlCleaner.ts";
 import { DigestVerifier } from "./maintenance/digestVerification.ts";
 import { OrphanedEphemeralCleaner } from "./maintenance/orphanedEphemerals.ts";
+import { CommitBarriers } from "./pipeline/commitBarriers.ts";
 import { Committer } from "./pipeline/committer.ts";
 import { ConnectHandler } from "./pipeline/connectHandler.ts";
 import { EagerAclWriteHandler } from "./pipeline/eagerAclCheck.ts";
@@ -78,19 +79,21 @@ export class ZooKeeperServer extends CoreContext {
     this.#orphanCleaner = new OrphanedEphemeralCleaner(this);
 
     const { localSessions } = this;
+    const localSessionHandler = localSessions === null ? null : new LocalSessionHandler(this, localSessions);
+    const readHandler = new ReadHandler(this, localSessionHandler);
+    const commitBarriers = new CommitBarriers(this, readHandler);
     const sessionValidator =
       this.learnerSessions === null
         ? new SessionValidator(
             this,
+            commitBarriers,
             () => this.writePath.getOutstanding(),
             (sessionId) => this.connectHandler.disconnectSession(sessionId, "session moved"),
           )
         : null;
     this.sessionValidator = sessionValidator;
-    const localSessionHandler = localSessions === null ? null : new LocalSessionHandler(this, localSessions);
     const closeLimiter = new SessionCloseLimiter();
-    const readHandler = new ReadHandler(this, localSessionHandler);
-    const committer = new Committer(this, readHandler, closeLimiter, sessionValidator);
+    const committer = new Committer(this, commitBarriers, readHandler, closeLimiter, sessionValidator);
     this.reads = readHandler;
     this.writePath = new WritePipeline(this, committer);
     this.leaderWrites =
@@ -131,6 +134,7 @@ export class ZooKeeperServer extends CoreContext {
       : writes;
     this.#dispatcher = new RequestDispatcher(
       this,
+      commitBarriers,
       readHandler,
       this.linearizableReads,
       writeHandler,
@@ -139,6 +143,7 @@ export class ZooKeeperServer extends CoreContext {
     this.#sampler = new RequestSampler(this, this.#dispatcher);
     this.connectHandler = new ConnectHandler(
       this,
+      commitBarriers,
       localSessionHandler,
       writes,
       sessionValidator,

@@ -4,7 +4,6 @@ import {
   LearnerRequest,
   PacketType,
   packetTypeName,
-  RevalidateRequest,
   RevalidateResponse,
   TouchTable,
   type QuorumPacket,
@@ -12,6 +11,7 @@ import {
 import { formatHex, getCounter } from "../../../protocol/zxidAndHex.ts";
 import { assert } from "../../util/assert.ts";
 import { isGeneratedCxid } from "../requests/pipeline/learnerWriteHandler.ts";
+import type { ValidationCallback, ValidationRequest } from "../requests/serverRole.ts";
 import {
   LearnerConnections,
   type LearnerMasterNetwork,
@@ -19,7 +19,7 @@ import {
 } from "./leader/learnerAdmissionAndTimeouts.ts";
 import type { LearnerHandler } from "./leader/learnerHandler.ts";
 import { LearnerSyncer } from "./leader/learnerSyncer.ts";
-import { encodePingData } from "./packetCodec.ts";
+import { decodeValidationRequest, encodePingData } from "./packetCodec.ts";
 import type { QuorumConfig } from "./quorum/quorumConfig.ts";
 import type { ProposedTxn, RoleListener, SyncSourceHistory } from "./roleInterfaces.ts";
 
@@ -101,7 +101,7 @@ export interface ObserverMasterDeps extends Pick<RoleListener, "report"> {
   /** Called before a sync is forwarded. `onResponse` is called asynchronously when the leader responds. */
   registerSync(onResponse: () => void): void;
   /** Sends a REVALIDATE to the leader. `onResponse` is called asynchronously. */
-  revalidate(sessionId: bigint, timeoutMs: number, onResponse: (isValid: boolean) => void): void;
+  revalidate(request: ValidationRequest, onResponse: ValidationCallback): void;
   /** Whether the leader supports LEASE. */
   supportsLease(): boolean;
   /** Forwards a LEASE request to the leader. `onResponse` is called asynchronously. */
@@ -315,7 +315,8 @@ export class ObserverMaster {
   }
 
   #handleRevalidate(learner: LearnerHandler, packet: QuorumPacket): void {
-    const { sessionId, timeout } = RevalidateRequest.decode(packet.data ?? emptyBytes);
+    const request = decodeValidationRequest(packet);
+    const { sessionId, timeoutMs } = request;
     if (this.#pendingRevalidationCount >= maxPendingRevalidations)
       return this.learners.disconnect(learner, "too many pending session revalidations");
     this.#options.metrics?.counters.revalidateCount.add(1);
@@ -324,16 +325,16 @@ export class ObserverMaster {
     const hasMoved = this.#sessionOwners.moveSession(sessionId, learner);
     if (hasMoved) this.#follower.onSessionMoved(sessionId);
     this.#pendingRevalidationCount++;
-    this.#follower.revalidate(sessionId, timeout, (isValid) => {
+    this.#follower.revalidate(request, (isValid, barrierZxid) => {
       this.#pendingRevalidationCount--;
       this.learners.send(
         learner,
         PacketType.REVALIDATE,
-        -1n,
+        barrierZxid,
         RevalidateResponse.encode({ sessionId, valid: isValid }),
       );
       if (!isValid) return;
-      this.#follower.touch(sessionId, timeout);
+      this.#follower.touch(sessionId, timeoutMs);
       // If the session was still being upgraded to global when the REVALIDATE arrived, report the move now.
       if (!hasMoved) this.#follower.onSessionMoved(sessionId);
     });

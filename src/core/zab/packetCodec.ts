@@ -2,9 +2,15 @@ import { JuteError } from "../../../protocol/jute/juteError.ts";
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
-import { leaseSupport, PacketType } from "../../../protocol/records/quorum.ts";
+import {
+  leaseSupport,
+  PacketType,
+  RevalidateRequest,
+  type QuorumPacket,
+} from "../../../protocol/records/quorum.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import type { AuthId } from "../auth/authId.ts";
+import type { ValidationRequest } from "../requests/serverRole.ts";
 import { readTxn } from "../requests/writes/txnOp.ts";
 import { QuorumConfig } from "./quorum/quorumConfig.ts";
 
@@ -44,6 +50,18 @@ export function writeRequest(
     out.writeString(scheme);
     out.writeString(id);
   }
+}
+
+/**
+ * The zxid of a REVALIDATE request with `canHoldRequests`. The zxid of the response is then the commit barrier.
+ * ZooKeeper and earlier Zabra releases send -1 in both packets.
+ */
+export const canHoldRequestsZxid = 0n;
+
+/** Decodes a learner's REVALIDATE. Throws JuteError if the data is malformed. */
+export function decodeValidationRequest({ zxid, data }: QuorumPacket): ValidationRequest {
+  const { sessionId, timeout } = RevalidateRequest.decode(data ?? emptyBytes);
+  return { sessionId, timeoutMs: timeout, canHoldRequests: zxid === canHoldRequestsZxid };
 }
 
 /** What a Zabra leader or observer master adds to its PINGs. Apache ZooKeeper learners ignore it. */

@@ -46,9 +46,6 @@ const metrics: Readonly<Record<string, Metric>> = {
  * break a guarantee. docs/reliability.md must list each cause.
  */
 const exemptions: Readonly<Record<string, { readonly sessions?: RegExp; readonly outages?: RegExp }>> = {
-  // A reconnect waits for the session's own write, and Curator gives up after 5/3 of its timeout.
-  stalledDisks: { sessions: /^curator-4s-writing-/ },
-  stalledFollowerDisks: { sessions: /^curator-4s-writing-/ },
   // The follower cannot renew leases in time. ZooKeeper keeps serving sessions that its leader expires.
   slowFollowerLink: { outages: /-(4|6|10)s-.*-follower$/ },
 };

@@ -84,6 +84,8 @@ export interface InFlightWrite {
   readonly requestType: number;
   readonly receivedMs: number;
   readonly largeBytes: number;
+  /** Set if the entry stands for the writes of other connections up to this zxid (`CommitBarriers`). */
+  readonly barrierZxid?: bigint;
 }
 
 /** Client information that the I/O layer has when it accepts a connection. */

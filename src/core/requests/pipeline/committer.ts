@@ -12,6 +12,7 @@ import type { SessionCloseLimiter } from "../limits/sessionCloseLimiter.ts";
 import { applySessionTxn } from "../sessions/sessionTracker.ts";
 import { applyTxn, writeChangedStat, writeCreatedStat } from "../writes/applyTxn.ts";
 import type { TxnOp } from "../writes/txnOp.ts";
+import type { CommitBarriers } from "./commitBarriers.ts";
 import type { Proposal } from "./proposal.ts";
 import type { ReadHandler } from "./readHandler.ts";
 import type { SessionValidator } from "./sessionValidation.ts";
@@ -22,6 +23,7 @@ import type { SessionValidator } from "./sessionValidation.ts";
  */
 export class Committer {
   readonly #server: CoreContext;
+  readonly #commitBarriers: CommitBarriers;
   readonly #readHandler: ReadHandler;
   readonly #closeLimiter: SessionCloseLimiter;
   /** Null unless this server is a leader or standalone. */
@@ -30,12 +32,14 @@ export class Committer {
 
   constructor(
     server: CoreContext,
+    commitBarriers: CommitBarriers,
     readHandler: ReadHandler,
     closeLimiter: SessionCloseLimiter,
     sessionValidator: SessionValidator | null,
   ) {
     this.#sessionValidator = sessionValidator;
     this.#server = server;
+    this.#commitBarriers = commitBarriers;
     this.#readHandler = readHandler;
     this.#closeLimiter = closeLimiter;
   }
@@ -62,6 +66,7 @@ export class Committer {
     if (connection !== null) this.#completeRequest(proposal, connection);
     if (closedConnection !== null && closedConnection !== connection)
       this.#server.connections.close(closedConnection, "session closed");
+    this.#commitBarriers.onCommit(zxid);
     this.#sessionValidator?.onCommit(proposal);
     if (proposal.closeCost > 0) this.#closeLimiter.release(proposal.closeCost);
   }

@@ -10,6 +10,7 @@ import { beginReply, endReply } from "../clients/replySender.ts";
 import type { CoreContext } from "../coreContext.ts";
 import { ConnectionThrottle, getConnectCost } from "../limits/connectionLimits.ts";
 import { negotiateTimeout, SessionIdGenerator, type Session } from "../sessions/sessionTracker.ts";
+import type { CommitBarriers } from "./commitBarriers.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
 import type { WriteHandler } from "./readOnlyWriteHandler.ts";
 import type { SessionRevalidator, SessionValidator } from "./sessionValidation.ts";
@@ -23,6 +24,7 @@ const globalSessionRejectedReason = "cannot resume a global session on a read-on
 export class ConnectHandler {
   readonly throttle: ConnectionThrottle;
   readonly #server: CoreContext;
+  readonly #commitBarriers: CommitBarriers;
   readonly #localSessionHandler: LocalSessionHandler | null;
   readonly #writes: WriteHandler;
   readonly #sessionIdGenerator: SessionIdGenerator;
@@ -36,6 +38,7 @@ export class ConnectHandler {
 
   constructor(
     server: CoreContext,
+    commitBarriers: CommitBarriers,
     localSessionHandler: LocalSessionHandler | null,
     writes: WriteHandler,
     sessionValidator: SessionValidator | null,
@@ -43,6 +46,7 @@ export class ConnectHandler {
     random: () => number,
   ) {
     this.#server = server;
+    this.#commitBarriers = commitBarriers;
     this.#localSessionHandler = localSessionHandler;
     this.#writes = writes;
     this.#sessionValidator = sessionValidator;
@@ -175,15 +179,11 @@ export class ConnectHandler {
     this.disconnectSession(sessionId, "client reconnected");
     connection.sessionId = sessionId;
     this.#pendingResumes.set(sessionId, connection);
+    const request = { sessionId, timeoutMs: connection.sessionTimeoutMs, canHoldRequests: true };
     if (this.#sessionValidator !== null)
-      return this.#sessionValidator.validate(
-        sessionId,
-        connection.sessionTimeoutMs,
-        this.#server,
-        (isValid) => {
-          if (this.#removePendingResume(connection)) this.#finishResume(connection, isValid);
-        },
-      );
+      return this.#sessionValidator.validate(request, this.#server, (isValid, barrierZxid) => {
+        if (this.#removePendingResume(connection)) this.#finishResume(connection, isValid, barrierZxid);
+      });
     if (this.#revalidator === null || isUnlistedObserver) return this.#resumeLocalSession(connection);
     const session = sessions.get(sessionId);
     if (session?.local === true) {
@@ -193,9 +193,8 @@ export class ConnectHandler {
     }
     this.#revalidator.onResume(sessionId);
     this.#revalidator.validate(
-      sessionId,
-      connection.sessionTimeoutMs,
-      (isValid) => this.#resumeGlobalSession(connection, isValid),
+      request,
+      (isValid, barrierZxid) => this.#resumeGlobalSession(connection, isValid, barrierZxid),
       () => connection.stale,
     );
   }
@@ -244,21 +243,22 @@ export class ConnectHandler {
    * Resumes a global session on a learner. Closes the connection if the leader's response disagrees with the
    * committed session table.
    */
-  #resumeGlobalSession(connection: ClientConnection, isValid: boolean): void {
+  #resumeGlobalSession(connection: ClientConnection, isValid: boolean, barrierZxid: bigint): void {
     if (!this.#removePendingResume(connection)) return;
     const { sessions, timeouts, clock, connections } = this.#server;
     const { sessionId, sessionTimeoutMs } = connection;
     if (isValid !== timeouts.has(sessionId))
       return connections.close(connection, "session is being created or closed");
     if (isValid) sessions.create(sessionId, sessionTimeoutMs, clock.monotonicMs);
-    this.#finishResume(connection, isValid);
+    this.#finishResume(connection, isValid, barrierZxid);
   }
 
-  #finishResume(connection: ClientConnection, isValid: boolean): void {
+  #finishResume(connection: ClientConnection, isValid: boolean, barrierZxid = -1n): void {
     const { sessions, connectResponder } = this.#server;
     const session = isValid ? sessions.get(connection.sessionId) : undefined;
     if (session === undefined) return connectResponder.reject(connection);
     this.#attachSession(connection, session);
+    this.#commitBarriers.add(connection, barrierZxid);
     connectResponder.accept(connection);
   }
 

@@ -64,7 +64,10 @@ export class EagerAclWriteHandler implements WriteHandler {
     largeBytes: number,
   ): void {
     const start = reader.position;
-    const err = this.#checkAcl(connection, type, reader);
+    // The writes that a commit barrier waits for may change the ACL.
+    const head = connection.peek();
+    const isTreeStale = head?.isHeld === false && head.barrierZxid !== undefined;
+    const err = isTreeStale ? ErrorCode.OK : this.#checkAcl(connection, type, reader);
     reader.position = start;
     if (err === ErrorCode.OK)
       return this.#writes.write(connection, xid, type, reader, receivedMs, largeBytes);

@@ -474,11 +474,16 @@ export class ReadHandler {
   }
 
   /**
-   * Answers the connection's held requests, stopping at its next write or at a request whose read barrier has
-   * not completed.
+   * Answers the connection's held requests, stopping at its next write or at a read barrier or commit
+   * barrier that has not completed.
    */
   drain(connection: ClientConnection): void {
-    for (let request = connection.peek(); request?.isHeld === true; request = connection.peek()) {
+    for (let request = connection.peek(); request !== null; request = connection.peek()) {
+      if (!request.isHeld) {
+        if (request.barrierZxid === undefined || request.barrierZxid > this.#server.lastProcessedZxid) break;
+        connection.dequeue();
+        continue;
+      }
       if (request.ticket > this.completedTicket) break;
       connection.dequeue();
       request.seekToBody(this.#heldRequestReader);

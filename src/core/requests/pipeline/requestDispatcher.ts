@@ -10,6 +10,7 @@ import { beginReply, endReply, frameLengthBytes, replyHeaderBytes } from "../cli
 import type { CoreContext } from "../coreContext.ts";
 import { maxHeldRequests } from "../limits/outstandingAndLargeRequests.ts";
 import { AuthHandler } from "./authHandler.ts";
+import type { CommitBarriers } from "./commitBarriers.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
 import type { ReadHandler } from "./readHandler.ts";
 import type { WriteHandler } from "./readOnlyWriteHandler.ts";
@@ -25,6 +26,7 @@ export function getRequestKind(type: number): RequestKind {
 /** Validates each request and routes it to the read, write or authentication handler. */
 export class RequestDispatcher {
   readonly #server: CoreContext;
+  readonly #commitBarriers: CommitBarriers;
   readonly #readHandler: ReadHandler;
   /** Null unless this server is a leader or a learner. */
   readonly #linearizableReads: LinearizableReads | null;
@@ -36,12 +38,14 @@ export class RequestDispatcher {
 
   constructor(
     server: CoreContext,
+    commitBarriers: CommitBarriers,
     readHandler: ReadHandler,
     linearizableReads: LinearizableReads | null,
     writes: WriteHandler,
     localSessionHandler: LocalSessionHandler | null,
   ) {
     this.#server = server;
+    this.#commitBarriers = commitBarriers;
     this.#readHandler = readHandler;
     this.#linearizableReads = linearizableReads;
     this.#writes = writes;
@@ -95,6 +99,7 @@ export class RequestDispatcher {
     }
     outstanding.inProcess++;
     recorder.recordRequest(false);
+    this.#commitBarriers.onRequest(connection, type);
     if (this.#shouldHandleAsWrite(connection, type))
       writes.write(connection, xid, type, reader, clock.monotonicMs, largeBytes);
     else if (this.#linearizableReads?.needsBarrier(type) === true)
@@ -159,6 +164,7 @@ export class RequestDispatcher {
       );
       return readHandler.drain(connection);
     }
+    this.#commitBarriers.onRequest(connection, type);
     if (this.#shouldHandleAsWrite(connection, type)) {
       request.seekToBody(reader);
       return this.#writes.write(connection, xid, type, reader, receivedMs, largeBytes);

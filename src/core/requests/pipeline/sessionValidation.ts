@@ -2,8 +2,9 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import { Fifo } from "../../../util/fifo.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { CoreContext } from "../coreContext.ts";
-import type { LeaderLink, ReadBarrier } from "../serverRole.ts";
+import type { LeaderLink, ReadBarrier, ValidationCallback, ValidationRequest } from "../serverRole.ts";
 import type { Session } from "../sessions/sessionTracker.ts";
+import type { CommitBarriers } from "./commitBarriers.ts";
 import type { Proposal } from "./proposal.ts";
 import type { SyncTracker } from "./syncAndLinearizableReads.ts";
 
@@ -13,15 +14,15 @@ const maxEndedSessions = 100_000;
 /** The `#endedSessions` value for a closed global session. Compares greater than any read barrier ticket. */
 const closedSentinel = Infinity;
 
-interface PendingValidation {
-  readonly sessionId: bigint;
+interface PendingValidation extends ValidationRequest {
+  readonly owner: object;
   /** False if the session was unknown or closing when the request arrived. */
   readonly wasLive: boolean;
   /** The zxid of the session's last in-flight proposal when the request arrived, or 0 if it had none. */
   readonly zxid: bigint;
   /** The `ReadBarrier` ticket to wait for, or 0 if no barrier is needed. */
   readonly ticket: number;
-  readonly onResult: (isValid: boolean) => void;
+  readonly onResult: ValidationCallback;
 }
 
 /**
@@ -30,13 +31,16 @@ interface PendingValidation {
  * result is delayed until:
  *
  * - a quorum has confirmed the leader, because a newer leader may have created or closed the session.
- * - the session's earlier writes are committed, so that the new connection observes all of them.
- * - a closing session's closeSession is committed. Until then, a restart or an election revives the session.
+ * - the session's createSession or closeSession is committed. Until then, a restart or an election undoes it.
+ *
+ * The session's other writes are already ordered, so the client's server only has to hold the new requests
+ * behind them (`CommitBarriers`). If that server cannot, the result waits for those writes too.
  *
  * DIFFERS: Apache ZooKeeper responds immediately from its session tracker.
  */
 export class SessionValidator {
   readonly #server: CoreContext;
+  readonly #commitBarriers: CommitBarriers;
   /** Null on a standalone server. */
   readonly #readBarrier: ReadBarrier | null;
   readonly #getOutstandingProposals: () => Iterable<Proposal>;
@@ -57,11 +61,13 @@ export class SessionValidator {
 
   constructor(
     server: CoreContext,
+    commitBarriers: CommitBarriers,
     getOutstandingProposals: () => Iterable<Proposal>,
     disconnectSession: (sessionId: bigint) => void,
   ) {
     this.#disconnectSession = disconnectSession;
     this.#server = server;
+    this.#commitBarriers = commitBarriers;
     this.#readBarrier = server.role.kind === "leader" ? server.role.readBarrier : null;
     this.#getOutstandingProposals = getOutstandingProposals;
   }
@@ -70,7 +76,8 @@ export class SessionValidator {
    * Transfers the session to `owner` (this server or a learner's connection) and checks whether the session
    * is valid. `onResult` is called once, possibly synchronously, unless this server stops serving first.
    */
-  validate(sessionId: bigint, timeoutMs: number, owner: object, onResult: (isValid: boolean) => void): void {
+  validate(request: ValidationRequest, owner: object, onResult: ValidationCallback): void {
+    const { sessionId, timeoutMs } = request;
     const { sessions, clock } = this.#server;
     const session = sessions.get(sessionId);
     const isLocal = session?.local === true;
@@ -86,7 +93,7 @@ export class SessionValidator {
       if (proposal.clientId === sessionId) zxid = proposal.zxid;
     const ticket = isLocal ? 0 : (this.#readBarrier?.requestTicket() ?? 0);
     if (session === undefined) this.#recordEndedSession(sessionId, ticket);
-    const validation = { sessionId, wasLive, zxid, ticket, onResult };
+    const validation = { ...request, owner, wasLive, zxid, ticket, onResult };
     if (ticket === 0) return this.#finishValidation(validation);
     this.#barrierWaiters.push(validation);
     this.advance();
@@ -169,12 +176,19 @@ export class SessionValidator {
 
   /** Reports the result, or waits for the session's next commit. */
   #finishValidation(validation: PendingValidation): void {
-    const { sessionId, wasLive, zxid, onResult } = validation;
-    const session = this.#server.sessions.get(sessionId);
+    const { sessionId, owner, canHoldRequests, wasLive, zxid, onResult } = validation;
+    const { sessions, timeouts, lastProcessedZxid } = this.#server;
+    const session = sessions.get(sessionId);
+    const isValid = wasLive && session?.closing === false;
     const isClosePending = session?.closing === true && !session.local;
-    if (zxid <= this.#server.lastProcessedZxid && !isClosePending)
-      return onResult(wasLive && session?.closing === false);
+    if (zxid <= lastProcessedZxid && !isClosePending) return onResult(isValid, -1n);
     const waiters = this.#commitWaitersBySession.get(sessionId);
+    // An observer master matches a session's responses to its requests by their order.
+    const isNext = waiters?.some((waiter) => waiter.owner === owner) !== true;
+    if (isValid && canHoldRequests && isNext && (session.local || timeouts.has(sessionId))) {
+      this.#commitBarriers.onResume(zxid);
+      return onResult(true, zxid);
+    }
     if (waiters === undefined) this.#commitWaitersBySession.set(sessionId, [validation]);
     else waiters.push(validation);
   }
@@ -191,8 +205,6 @@ export class SessionValidator {
     }
   }
 }
-
-type ValidationCallback = (isValid: boolean) => void;
 
 /**
  * Checks with the leader whether clients may resume their sessions on this learner or on one of its
@@ -227,26 +239,25 @@ export class SessionRevalidator {
    * returns true before the request is sent.
    */
   validate(
-    sessionId: bigint,
-    timeoutMs: number,
+    request: ValidationRequest,
     onResult: ValidationCallback,
     isAbandoned = (): boolean => false,
   ): void {
     const { leases, learnerSessions } = this.#server;
     // Every leader that grants leases has a `SessionValidator`.
-    if (leases.canReportTouches) return this.#send(sessionId, timeoutMs, onResult);
+    if (leases.canReportTouches) return this.#send(request, onResult);
     // Report the client's activity with the next PING, because a sync waits for the disks.
-    learnerSessions?.touchById(sessionId, timeoutMs);
+    learnerSessions?.touchById(request.sessionId, request.timeoutMs);
     this.#waitForOrphanedWrites(() => {
       // Skip an abandoned attempt, because REVALIDATE would move the session away from the client's current
       // server.
-      if (isAbandoned()) return onResult(false);
+      if (isAbandoned()) return onResult(false, -1n);
       let isValid = false;
       let remainingResponses = 2;
       const onResponse = (): void => {
-        if (--remainingResponses === 0) onResult(isValid);
+        if (--remainingResponses === 0) onResult(isValid, -1n);
       };
-      this.#send(sessionId, timeoutMs, (response) => {
+      this.#send({ ...request, canHoldRequests: false }, (response) => {
         isValid = response;
         onResponse();
       });
@@ -276,17 +287,18 @@ export class SessionRevalidator {
     });
   }
 
-  #send(sessionId: bigint, timeoutMs: number, onResponse: ValidationCallback): void {
+  #send(request: ValidationRequest, onResponse: ValidationCallback): void {
+    const { sessionId } = request;
     const callbacks = this.#callbacksBySession.get(sessionId);
     if (callbacks === undefined) this.#callbacksBySession.set(sessionId, [onResponse]);
     else callbacks.push(onResponse);
-    this.#leader.revalidate(sessionId, timeoutMs);
+    this.#leader.revalidate(request);
   }
 
   /** Handles the leader's response to the oldest REVALIDATE for the session. */
-  onResponse(sessionId: bigint, isValid: boolean): void {
+  onResponse(sessionId: bigint, isValid: boolean, barrierZxid: bigint): void {
     const callbacks = this.#callbacksBySession.get(sessionId);
     if (callbacks?.length === 1) this.#callbacksBySession.delete(sessionId);
-    callbacks?.shift()?.(isValid);
+    callbacks?.shift()?.(isValid, barrierZxid);
   }
 }

@@ -76,7 +76,8 @@ export class LinearizableReads {
   }
 }
 
-function isTreeRead(type: number): boolean {
+/** Returns whether `linearizableReads` applies to the request type. */
+export function isTreeRead(type: number): boolean {
   switch (type) {
     case OpCode.exists:
     case OpCode.getData:

@@ -4,7 +4,6 @@ import {
   LearnerRequest,
   PacketType,
   packetTypeName,
-  RevalidateRequest,
   RevalidateResponse,
   TouchTable,
   type QuorumPacket,
@@ -14,6 +13,7 @@ import { assert } from "../../../util/assert.ts";
 import { Fifo } from "../../../util/fifo.ts";
 import type { AuthId } from "../../auth/authId.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
+import { decodeValidationRequest } from "../packetCodec.ts";
 import type { RoleListener } from "../roleInterfaces.ts";
 import type { LeaderBroadcast } from "./leaderBroadcast.ts";
 import type { QuorumPinger } from "./leadershipConfirmation.ts";
@@ -86,7 +86,7 @@ export class LearnerRequestHandler {
         if (server !== null) touchSessions(server, learner, data ?? emptyBytes);
         return this.#quorumPings.handleResponse(learner);
       case PacketType.REVALIDATE:
-        return this.#handleRevalidate(server, learner, data ?? emptyBytes);
+        return this.#handleRevalidate(server, learner, packet);
       case PacketType.REQUEST:
         if (server !== null) this.#handleRequest(server, learner, packet);
         return;
@@ -122,20 +122,21 @@ export class LearnerRequestHandler {
     this.#revalidationsByLearner.delete(learner);
   }
 
-  #handleRevalidate(server: ZooKeeperServer | null, learner: LearnerHandler, data: Uint8Array): void {
-    const { sessionId, timeout } = RevalidateRequest.decode(data);
+  #handleRevalidate(server: ZooKeeperServer | null, learner: LearnerHandler, packet: QuorumPacket): void {
+    const request = decodeValidationRequest(packet);
+    const { sessionId } = request;
     const validator = server?.sessionValidator ?? null;
     if (validator === null) return this.#learners.disconnect(learner, "received REVALIDATE before UPTODATE");
     server?.metrics.counters.revalidateCount.add(1);
     const queue = this.#revalidationsByLearner.get(learner) ?? new Fifo();
     this.#revalidationsByLearner.set(learner, queue);
     if (learner.supportsLeases && queue.length === 0)
-      return validator.validate(sessionId, timeout, learner, (isValid) =>
-        this.#sendRevalidationResponse(learner, sessionId, isValid),
+      return validator.validate(request, learner, (isValid, barrierZxid) =>
+        this.#sendRevalidationResponse(learner, sessionId, isValid, barrierZxid),
       );
     const revalidation: PendingRevalidation = { sessionId, isValid: null };
     queue.push(revalidation);
-    validator.validate(sessionId, timeout, learner, (isValid) => {
+    validator.validate({ ...request, canHoldRequests: false }, learner, (isValid) => {
       revalidation.isValid = isValid;
       this.#sendRevalidationResponses(learner, queue);
     });
@@ -144,12 +145,17 @@ export class LearnerRequestHandler {
   #sendRevalidationResponses(learner: LearnerHandler, queue: Fifo<PendingRevalidation>): void {
     for (let next = queue.first(); next !== null && next.isValid !== null; next = queue.first()) {
       queue.shift();
-      this.#sendRevalidationResponse(learner, next.sessionId, next.isValid);
+      this.#sendRevalidationResponse(learner, next.sessionId, next.isValid, -1n);
     }
   }
 
-  #sendRevalidationResponse(learner: LearnerHandler, sessionId: bigint, valid: boolean): void {
-    this.#learners.send(learner, PacketType.REVALIDATE, -1n, RevalidateResponse.encode({ sessionId, valid }));
+  #sendRevalidationResponse(learner: LearnerHandler, sessionId: bigint, valid: boolean, zxid: bigint): void {
+    this.#learners.send(
+      learner,
+      PacketType.REVALIDATE,
+      zxid,
+      RevalidateResponse.encode({ sessionId, valid }),
+    );
   }
 
   #handleRequest(server: ZooKeeperServer, learner: LearnerHandler, { data, authinfo }: QuorumPacket): void {

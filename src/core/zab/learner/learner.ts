@@ -16,13 +16,14 @@ import { Fifo } from "../../../util/fifo.ts";
 import { copyToSlab } from "../../../util/slabAllocator.ts";
 import { getReadLimitBytes } from "../../../util/storedRecordLimit.ts";
 import type { AuthId } from "../../auth/authId.ts";
-import type { LeaderLink } from "../../requests/serverRole.ts";
+import type { LeaderLink, ValidationRequest } from "../../requests/serverRole.ts";
 import { readTxn } from "../../requests/writes/txnOp.ts";
 import type { ZooKeeperServer } from "../../requests/zooKeeperServer.ts";
 import { isNextZxid } from "../../storage/logGapsAndDuplicates.ts";
 import { LeaseRenewer } from "../leaseGrantAndRenewal.ts";
 import type { ObserverMaster } from "../observerMaster.ts";
 import {
+  canHoldRequestsZxid,
   decodePingData,
   readTxnConfig,
   readTxnTime,
@@ -57,7 +58,7 @@ export interface LearnerBroadcastDeps {
   onPing(zxid: bigint, data: PingData | null): void;
   /** Handles the response to the oldest LEASE request. */
   onLeaseResponse(response: Uint8Array): void;
-  onRevalidateResponse(sessionId: bigint, isValid: boolean): void;
+  onRevalidateResponse(sessionId: bigint, isValid: boolean, barrierZxid: bigint): void;
   /** Completes the oldest pending sync request. */
   onSyncResponse(): void;
   /** Closes the connection and returns to leader election. */
@@ -158,7 +159,7 @@ export class LearnerBroadcast {
         return this.#deps.onSyncResponse();
       case PacketType.REVALIDATE: {
         const { sessionId, valid } = RevalidateResponse.decode(data ?? emptyBytes);
-        return this.#deps.onRevalidateResponse(sessionId, valid);
+        return this.#deps.onRevalidateResponse(sessionId, valid, zxid);
       }
       default:
         this.#deps.report("warn", `ignoring unexpected ${packetTypeName(type)} packet from the leader`);
@@ -604,8 +605,8 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
     this.leases?.onResponse(response);
   }
 
-  onRevalidateResponse(sessionId: bigint, isValid: boolean): void {
-    this.#activeServer.revalidator?.onResponse(sessionId, isValid);
+  onRevalidateResponse(sessionId: bigint, isValid: boolean, barrierZxid: bigint): void {
+    this.#activeServer.revalidator?.onResponse(sessionId, isValid, barrierZxid);
   }
 
   onSyncResponse(): void {
@@ -647,7 +648,8 @@ export class Learner implements LeaderLink, LearnerSyncListener, LearnerBroadcas
     this.#flush();
   }
 
-  revalidate(sessionId: bigint, timeoutMs: number): void {
-    this.#write(PacketType.REVALIDATE, -1n, RevalidateRequest.encode({ sessionId, timeout: timeoutMs }));
+  revalidate({ sessionId, timeoutMs, canHoldRequests }: ValidationRequest): void {
+    const zxid = canHoldRequests ? canHoldRequestsZxid : -1n;
+    this.#write(PacketType.REVALIDATE, zxid, RevalidateRequest.encode({ sessionId, timeout: timeoutMs }));
   }
 }

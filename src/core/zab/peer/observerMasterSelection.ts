@@ -104,8 +104,7 @@ export class ObserverMasterRole {
           server.connections.orphanedWriteCount++;
           learner.send(packet);
         },
-        revalidate: (sessionId, timeoutMs, onResponse) =>
-          server.revalidator?.validate(sessionId, timeoutMs, onResponse),
+        revalidate: (request, onResponse) => server.revalidator?.validate(request, onResponse),
         registerSync: (onResponse) => server.learnerWrites?.syncs.register(onResponse),
         supportsLease: () => learner.leases?.isSupported === true,
         requestLease: (touchTable, onResponse) => learner.leases?.request(touchTable, onResponse),

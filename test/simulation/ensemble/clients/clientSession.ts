@@ -433,6 +433,7 @@ export class ClientSession {
     );
     if (isSameSession && this.isRelyingOnSession && history.closedSessions.has(sessionId))
       this.#reportViolation(`resumed session ${toHex(sessionId)} after its close was committed`);
+    if (isSameSession) this.#deps.replyOracle.onResumed(sessionId, time.nowMs);
     this.#watchOracle.onConnected();
     for (const request of buildSetWatchesRequests(
       this.#watchOracle,

@@ -106,6 +106,9 @@ export class ReplyOracle {
   readonly #history: History;
   /** For each session, the writes that may still take effect, oldest first. */
   readonly #pendingWrites = new Map<bigint, SentRequest[]>();
+  /** For pending writes from earlier connections, the time at which their session resumed. */
+  readonly #resumedMsByWrite = new Map<SentRequest, number>();
+  readonly #lastWriteBySession = new Map<bigint, Proposal>();
 
   constructor(history: History) {
     this.#history = history;
@@ -118,17 +121,35 @@ export class ReplyOracle {
     pendingWrites.push(request);
   }
 
+  onResumed(sessionId: bigint, nowMs: number): void {
+    for (const write of this.#pendingWrites.get(sessionId) ?? [])
+      if (!this.#resumedMsByWrite.has(write)) this.#resumedMsByWrite.set(write, nowMs);
+  }
+
+  /** Forbids the pending writes to take effect that the reply to `request` would have had to reflect. */
+  #ruleOutLateWrites(request: SentRequest, shouldBeFresh: boolean): void {
+    for (const [write, resumedMs] of this.#resumedMsByWrite) {
+      const isSameSession = write.sessionId === request.sessionId;
+      if (!isSameSession && !(shouldBeFresh && request.sentMs > resumedMs)) continue;
+      this.#resumedMsByWrite.delete(write);
+      const pendingWrites = this.#pendingWrites.get(write.sessionId) ?? [];
+      pendingWrites.splice(0, pendingWrites.indexOf(write) + 1);
+    }
+  }
+
   /**
-   * Checks that a write takes effect at most once, and never after a later write from the same session.
-   * Returns the violation, if any.
+   * Checks that a write takes effect at most once, never after a later write from the same session, and never
+   * after a reply has ruled it out. Returns the violation, if any.
    */
-  checkOrder({ zxid, request }: Proposal): string | null {
+  checkOrder(proposal: Proposal): string | null {
+    const { zxid, request } = proposal;
+    this.#lastWriteBySession.set(request.sessionId, proposal);
     const pendingWrites = this.#pendingWrites.get(request.sessionId) ?? [];
     const index = pendingWrites.findIndex((sentRequest) => isSameRequest(sentRequest, request));
     pendingWrites.splice(0, index + 1);
     return index >= 0
       ? null
-      : `transaction ${toHex(zxid)} is a duplicate write or is out of order within its session`;
+      : `transaction ${toHex(zxid)} is a late or duplicate write or is out of order within its session`;
   }
 
   /**
@@ -150,6 +171,10 @@ export class ReplyOracle {
         `received a stale reply to request type ${request.type} at zxid ${toHex(zxid)}, after a client had ` +
         `seen ${toHex(request.minZxid)}`
       );
+    const lastWrite = this.#lastWriteBySession.get(request.sessionId);
+    if (lastWrite !== undefined && lastWrite.proposedMs < request.sentMs && zxid < lastWrite.zxid)
+      return `received a reply at zxid ${toHex(zxid)}, before its own write ${toHex(lastWrite.zxid)}`;
+    this.#ruleOutLateWrites(request, shouldBeFresh);
     if (zxid > this.newestSeenZxid && this.#history.getProposal(zxid) !== null) this.newestSeenZxid = zxid;
     return null;
   }

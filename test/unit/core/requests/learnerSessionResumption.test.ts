@@ -117,6 +117,19 @@ describe("session resumption on a learner", () => {
     expect(client.getConnectResponse().sessionId).to.equal(previousClient.sessionId);
   });
 
+  it("responds at once, and holds requests until the leader's commit barrier is applied", () => {
+    const learner = createLearnerWithSession();
+    learner.server.leases.canReportTouches = true;
+    const client = reconnect(learner);
+    learner.respondToRevalidate(sessionId, true, learner.server.lastProcessedZxid + 2n);
+    expect(client.getConnectResponse().sessionId).to.equal(sessionId);
+    client.send(OpCode.exists, { path: "/old", watch: false }, 1);
+    learner.commit(78n, 0, createSessionOp);
+    expect(client.received).to.deep.equal([]);
+    learner.commit(sessionId, 1, staleCreateOp);
+    expect(client.takeReply(1).err).to.equal(ErrorCode.OK);
+  });
+
   it("reports the session as active while it waits for a sync", () => {
     const learner = createLearnerWithSession();
     reconnect(learner);

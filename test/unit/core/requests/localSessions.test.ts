@@ -38,7 +38,7 @@ function createLearner(options: HarnessOptions): {
     leader: {
       forwardRequest: (sessionId, cxid, type, body) =>
         void forwardedRequests.push({ sessionId, cxid, type, body: [...body] }),
-      revalidate: (sessionId) => void revalidatedIds.push(sessionId),
+      revalidate: ({ sessionId }) => void revalidatedIds.push(sessionId),
     },
   };
   const harness = new CoreHarness({ ...options, role });

@@ -64,7 +64,8 @@ class ObserverMasterFixture {
       getCommittedConfig: () => config,
       forwardToLeader: (packet) => void this.forwardedPackets.push(packet),
       registerSync: (onResponse) => void this.pendingSyncs.push(onResponse),
-      revalidate: (_sessionId, _timeoutMs, onResponse) => void this.revalidations.push(onResponse),
+      revalidate: ({ canHoldRequests }, onResponse) =>
+        void this.revalidations.push((isValid) => onResponse(isValid, canHoldRequests ? 7n : -1n)),
       supportsLease: () => this.supportsLease,
       requestLease: (_touchTable, onResponse) => void this.leaseRequests.push(onResponse),
       isGlobalSession: () => true,
@@ -230,6 +231,14 @@ describe("ObserverMaster", () => {
       { sessionId: 52n, valid: false },
     ]);
     expect(fixture.touchedSessions).to.deep.equal(["50 for 700", "51 for 700"]);
+  });
+
+  it("requests and relays a commit barrier only for an observer that can hold requests", () => {
+    const observer = fixture.addObserver(8n);
+    const data = RevalidateRequest.encode({ sessionId: 5n, timeout: 700 });
+    for (const zxid of [-1n, 0n]) fixture.send(observer, PacketType.REVALIDATE, zxid, data);
+    for (const respond of fixture.revalidations) respond(true);
+    expect(fixture.takePacketSummaries(observer)).to.deep.equal(["REVALIDATE -1", "REVALIDATE 7"]);
   });
 
   it("replies to a forwarded sync only after the leader responds", () => {

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { ErrorCode } from "../../../../../protocol/errorCodes.ts";
-import { CreateMode } from "../../../../../protocol/flags.ts";
+import { CreateMode, Perms } from "../../../../../protocol/flags.ts";
 import { JuteReader } from "../../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import { CreateRequest, CreateSessionRequest } from "../../../../../protocol/records/client.ts";
@@ -58,9 +58,13 @@ class LeaderHarness extends CoreHarness {
   }
 
   /** Starts revalidating a session and returns an array that will receive the result. */
-  revalidate(learner: object, sessionId = remoteSessionId): boolean[] {
+  revalidate(learner: object, sessionId = remoteSessionId, canHoldRequests = false): boolean[] {
     const results: boolean[] = [];
-    this.server.sessionValidator?.validate(sessionId, 10_000, learner, (isValid) => results.push(isValid));
+    this.server.sessionValidator?.validate(
+      { sessionId, timeoutMs: 10_000, canHoldRequests },
+      learner,
+      (isValid) => results.push(isValid),
+    );
     return results;
   }
 }
@@ -106,7 +110,7 @@ describe("session resumption on a leader", () => {
     expect(results).to.deep.equal([false]);
   });
 
-  it("responds to a learner only after the session's earlier writes are committed", () => {
+  it("responds to a learner that cannot hold requests only after the earlier writes are committed", () => {
     const leader = new LeaderHarness();
     const client = leader.createSession();
     client.send(OpCode.create, createRequest("/old"));
@@ -146,6 +150,88 @@ describe("session resumption on a leader", () => {
     reconnect(leader, previousClient.sessionId);
     leader.settle();
     expect(otherClient.call(OpCode.exists, { path: "/old", watch: false }).err).to.equal(ErrorCode.NONODE);
+  });
+});
+
+describe("session resumption with an uncommitted write", () => {
+  const existsRequest = { path: "/old", watch: false };
+
+  function resumeWriter(harness: CoreHarness): CoreClient {
+    const writer = harness.createSession();
+    writer.send(OpCode.create, createRequest("/old"));
+    const client = reconnect(harness, writer.sessionId);
+    if (harness instanceof LeaderHarness) harness.confirm();
+    expect(client.getConnectResponse().sessionId).to.equal(writer.sessionId);
+    return client;
+  }
+
+  for (const [role, Harness] of [
+    ["leader", LeaderHarness],
+    ["standalone server", CoreHarness],
+  ] as const)
+    it(`responds at once on a ${role}, and orders new requests after the write`, () => {
+      const harness = new Harness();
+      const client = resumeWriter(harness);
+      client.send(OpCode.exists, existsRequest, 1);
+      client.send(OpCode.delete, { path: "/old", version: -1 }, 2);
+      client.send(OpCode.exists, existsRequest, 3);
+      expect(client.received).to.deep.equal([]);
+      harness.settle();
+      expect([1, 2, 3].map((xid) => client.takeReply(xid).err)).to.deep.equal([0, 0, ErrorCode.NONODE]);
+    });
+
+  it("holds another session's sync, but not its plain read", () => {
+    const harness = new CoreHarness();
+    const reader = harness.createSession();
+    resumeWriter(harness);
+    reader.send(OpCode.exists, existsRequest, 1);
+    expect(reader.takeReply(1).err).to.equal(ErrorCode.NONODE);
+    reader.send(OpCode.sync, { path: "/" }, 2);
+    reader.send(OpCode.exists, existsRequest, 3);
+    harness.settle();
+    expect([2, 3].map((xid) => reader.takeReply(xid).err)).to.deep.equal([0, 0]);
+  });
+
+  it("holds another session's linearizable read", () => {
+    const harness = new CoreHarness({ linearizableReads: true });
+    const reader = harness.createSession();
+    resumeWriter(harness);
+    reader.send(OpCode.exists, existsRequest, 1);
+    harness.settle();
+    expect(reader.takeReply(1).err).to.equal(ErrorCode.OK);
+  });
+
+  it("does not check an ACL eagerly that the write replaces", () => {
+    const leader = new LeaderHarness({ enableEagerAclCheck: true });
+    const writer = leader.createSession();
+    writer.call(OpCode.create, { ...createRequest("/a"), acl: [{ ...openAcl[0], perms: Perms.ADMIN }] });
+    writer.send(OpCode.setACL, { path: "/a", acl: openAcl, version: -1 });
+    const client = reconnect(leader, writer.sessionId);
+    leader.confirm();
+    client.getConnectResponse();
+    expect(client.call(OpCode.setData, { path: "/a", data, version: -1 }).err).to.equal(ErrorCode.OK);
+  });
+
+  it("keeps the order of a session's responses to each learner", () => {
+    const leader = new LeaderHarness();
+    const { sessionId } = resumeWriter(leader);
+    const results = [
+      leader.revalidate(follower, sessionId),
+      leader.revalidate(follower, sessionId, true),
+      leader.revalidate(otherFollower, sessionId, true),
+    ];
+    leader.confirm();
+    expect(results).to.deep.equal([[], [], [true]]);
+  });
+
+  it("waits if the write is the createSession", () => {
+    const leader = new LeaderHarness();
+    leader.forward(follower, 0, OpCode.createSession, createSessionBody);
+    const results = leader.revalidate(otherFollower, remoteSessionId, true);
+    leader.confirm();
+    expect(results).to.deep.equal([]);
+    leader.settle();
+    expect(results).to.deep.equal([true]);
   });
 });
 
