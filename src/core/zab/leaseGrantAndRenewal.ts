@@ -1,6 +1,5 @@
 import { PacketType, TouchTable, type Touch } from "../../../protocol/records/quorum.ts";
 import { Fifo } from "../../util/fifo.ts";
-import { leaseExtensionRatio } from "../requests/clients/sessionLeases.ts";
 import type { ReadBarrier } from "../requests/serverRole.ts";
 import type { ZooKeeperServer } from "../requests/zooKeeperServer.ts";
 import type { LearnerConnections } from "./leader/learnerAdmissionAndTimeouts.ts";
@@ -153,20 +152,17 @@ export class LeaseRenewer {
     const { leases, clock, learnerWrites } = this.#server;
     const startMs = clock.monotonicMs;
     if (startMs < leases.renewalDueMs) return;
-    const sessions = leases.beginRenewal();
+    const requests = leases.beginRenewal();
     if (!this.isSupported) return learnerWrites?.syncs.send(() => leases.endRenewal(startMs));
-    const touchTimesMs = sessions.map(
-      ({ touchedMs, timeoutMs }) => touchedMs + leaseExtensionRatio * timeoutMs,
-    );
     // Request only the remainder of each session's timeout, so that renewals keep no idle session alive.
-    const touches = sessions.map(({ id, timeoutMs }, i) => ({
+    const touches = requests.map(({ session: { id, timeoutMs }, touchMs }) => ({
       sessionId: id,
-      timeout: Math.max(0, Math.ceil(touchTimesMs[i] + timeoutMs - startMs)),
+      timeout: Math.max(0, Math.ceil(touchMs + timeoutMs - startMs)),
     }));
     this.request(TouchTable.encode(touches), (response) => {
       for (const { sessionId } of TouchTable.decode(response)) this.#closeRejectedSession(sessionId);
-      for (const [i, session] of sessions.entries())
-        session.confirmedMs = Math.max(session.confirmedMs, touchTimesMs[i]);
+      for (const { session, touchMs } of requests)
+        session.confirmedMs = Math.max(session.confirmedMs, touchMs);
       leases.endRenewal(startMs);
     });
   }

@@ -17,12 +17,12 @@ const roundTripRatio = 0.1;
  * Time that a learner requests beyond the session timeout. Clients ping after a third of the timeout, so
  * without it, the reply to every ping would be held.
  */
-export const leaseExtensionRatio = 0.05;
+const leaseExtensionRatio = 0.05;
 
 /** Minimum time between renewals, so that each renewal covers many sessions. */
 const minRenewalIntervalMs = 5;
-/** Renewals overlap on a slow link. With more in flight, the oldest would be too old to release output. */
-const maxRenewalsInFlight = 3;
+/** Renewals continue while a lost packet blocks the responses, so that the last response is still fresh. */
+const maxRenewalsInFlight = 32;
 /** Maximum held output per connection. Beyond this, reading is paused until the output is released. */
 const maxHeldBytes = 64 * 1024;
 
@@ -39,6 +39,12 @@ interface LeaseState {
   isPaused: boolean;
   /** Time at which the connection must be checked again. */
   dueMs: number;
+}
+
+/** A session to renew, and the time from which its timeout is to count. */
+interface LeaseRequest {
+  readonly session: Session;
+  readonly touchMs: number;
 }
 
 /**
@@ -143,14 +149,30 @@ export class SessionLeases {
     return (mayHoldLock || this.#needsLease(connection, session)) && !this.#isLeaseFresh(connection, session);
   }
 
-  /** Starts a renewal. Returns the sessions whose latest touches the caller must report to the leader. */
-  beginRenewal(): readonly Session[] {
+  /** Called when a request starts waiting for the leader, so that its reply need not wait for a renewal too. */
+  onRequestWaiting(connection: ClientConnection): void {
+    const { session, mayHoldLock } = connection;
+    if (mayHoldLock && this.canReportTouches && session !== null && !this.#sessionsToRenew.has(session))
+      this.#scheduleRenewal(session, this.#getTimeoutMs(connection));
+  }
+
+  /** Starts a renewal. Returns the touches that the caller must report to the leader. */
+  beginRenewal(): readonly LeaseRequest[] {
     const sessions = [...this.#sessionsToRenew];
     this.#sessionsToRenew.clear();
     this.#renewalsInFlight++;
     this.#lastRenewalMs = this.#state.clock.monotonicMs;
     if (this.#lastRenewalMs >= this.#renewUntilMs) this.#renewalIntervalMs = Infinity;
-    return sessions;
+    return sessions.map((session) => {
+      const { connection, timeoutMs } = session;
+      let activeMs = session.touchedMs;
+      if (connection !== null && connection.waitingCount > 0) {
+        // A client that waits for a reply sends nothing until its next ping, but is not idle.
+        activeMs = Math.min(this.#lastRenewalMs, activeMs + holdAgeRatio * timeoutMs);
+        this.onRequestWaiting(connection);
+      }
+      return { session, touchMs: activeMs + leaseExtensionRatio * timeoutMs };
+    });
   }
 
   /**
@@ -304,14 +326,19 @@ export class SessionLeases {
       ? nowMs - this.#getConfirmedTouchMs(connection, session)
       : 0;
     const holdAgeMs = holdAgeRatio * timeoutMs;
-    // Renew ahead of need, so that the lease is still fresh when the client's next request arrives.
-    this.#renewalIntervalMs = Math.min(this.#renewalIntervalMs, roundTripRatio * timeoutMs);
-    this.#renewUntilMs = Math.max(this.#renewUntilMs, nowMs + roundTripRatio * timeoutMs);
+    this.#scheduleRenewal(session, timeoutMs);
     this.#isRenewalUrgent ||= leaderAgeMs >= holdAgeMs || (touchAgeMs >= holdAgeMs && this.canReportTouches);
-    if (this.canReportTouches) this.#sessionsToRenew.add(session);
     return (
       Math.max(leaderAgeMs, touchAgeMs) < holdAgeMs && nowMs < this.#getCloseDeadlineMs(connection, session)
     );
+  }
+
+  /** Renews ahead of need, so that the lease is still fresh for the next output. */
+  #scheduleRenewal(session: Session<ClientConnection>, timeoutMs: number): void {
+    const intervalMs = roundTripRatio * timeoutMs;
+    this.#renewalIntervalMs = Math.min(this.#renewalIntervalMs, intervalMs);
+    this.#renewUntilMs = Math.max(this.#renewUntilMs, this.#state.clock.monotonicMs + intervalMs);
+    if (this.canReportTouches) this.#sessionsToRenew.add(session);
   }
 
   // ---- connections at risk ------------------------------------------------------------------------------

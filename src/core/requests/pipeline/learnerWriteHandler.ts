@@ -112,6 +112,7 @@ export class LearnerWriteHandler implements WriteHandler {
     pendingWrite.xid = xid;
     pendingWrite.localError = this.#localSessionHandler?.upgradeIfNeeded(this, connection, type, body) ?? 0;
     connection.enqueue(pendingWrite);
+    this.#server.leases.onRequestWaiting(connection);
     recorder.recordForward(pendingWrite);
     if (type === OpCode.sync) {
       const bodyCopy = copyBytes(body);

@@ -39,6 +39,7 @@ export class LinearizableReads {
     const ticket = this.#readBarrier.requestTicket();
     request.ticket = ticket;
     connection.enqueue(request);
+    this.#server.leases.onRequestWaiting(connection);
     if (ticket <= this.#readHandler.completedTicket) this.#readHandler.drain(connection);
     else if (this.#server.isSuperseded) this.#server.connections.close(connection, "leadership lost");
     else this.#waiters.push({ ticket, connection });

@@ -192,6 +192,41 @@ describe("session lease handling on a learner", () => {
     expect(renewer.nextDueMs).to.equal(harness.clock.monotonicMs);
   });
 
+  it("renews while a request waits for the leader, so that a slow reply is not held", () => {
+    const { harness, renewer, client, respond: respondToRenewal } = setUpLearner();
+    tryRead(client);
+    client.send(OpCode.sync, { path: "/" });
+    for (let i = 0; i < 4; i++) {
+      renewer.tick();
+      harness.advance(1000);
+      respondToRenewal();
+    }
+    tryRead(client);
+    harness.server.learnerWrites?.syncs.onResponse();
+    harness.pump();
+    expect(client.takeReceived()).to.have.length(2);
+  });
+
+  it("counts a waiting client as active for at most 30% of the timeout", () => {
+    const { harness, renewer, requests: leaseRequests, client } = setUpLearner();
+    tryRead(client);
+    client.send(OpCode.sync, { path: "/" });
+    harness.advance(8000);
+    renewer.tick();
+    expect(leaseRequests.at(-1)?.[0].timeout).to.equal(13_500 - 8000);
+  });
+
+  it("releases output as soon as a stalled link delivers its responses", () => {
+    const { harness, renewer, client, respond: respondToRenewal } = setUpLearner();
+    for (let i = 0; i < 7; i++) {
+      tryRead(client);
+      renewer.tick();
+      harness.advance(1000);
+    }
+    for (let i = 0; i < 7; i++) respondToRenewal();
+    expect(client.takeReceived()).to.have.length(4);
+  });
+
   it("stops renewing when its lock holders are idle", () => {
     const { harness, renewer, client, respond: respondToRenewal } = setUpLearner();
     tryRead(client);
