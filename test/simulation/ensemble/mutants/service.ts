@@ -17,6 +17,24 @@ function skipReadBarrier({ linearizableReads }: ZooKeeperServer): void {
 
 /** Mutants that reply without first confirming that their tree contains all acknowledged writes. */
 export const staleReadMutants: Mutants = {
+  "a resumed session reads before its earlier writes are applied": {
+    patches: [
+      {
+        file: "requests/pipeline/connectHandler.ts",
+        before: "this.#commitBarriers.add(connection, barrierZxid);",
+        after: "",
+      },
+    ],
+  },
+  "a sync overtakes the earlier writes of a resumed session": {
+    patches: [
+      {
+        file: "requests/pipeline/sessionValidation.ts",
+        before: "this.#commitBarriers.onResume(zxid);",
+        after: "",
+      },
+    ],
+  },
   // This mutant reproduces the behavior of ZooKeeper's leader.
   "a leader replies to a sync without confirming its quorum": {
     faultKinds: ["deposeLeader"],
