@@ -88,7 +88,7 @@ export class ZooKeeperServer extends CoreContext {
             this,
             commitBarriers,
             () => this.writePath.getOutstanding(),
-            (sessionId) => this.connectHandler.disconnectSession(sessionId, "session moved"),
+            (sessionId, reason) => this.connectHandler.disconnectSession(sessionId, reason),
           )
         : null;
     this.sessionValidator = sessionValidator;
@@ -261,6 +261,7 @@ export class ZooKeeperServer extends CoreContext {
     const expiryMs = Math.min(this.clock.monotonicMs, expiryLimitMs);
     this.runDeferredWork();
     this.leases.tick();
+    this.sessionValidator?.tick();
     this.#orphanCleaner.closeBatch(maxExpirationsPerTick, (id) => this.leaderWrites?.closeSession(id));
     if (this.sessions.nextDueMs <= expiryMs) this.sessionValidator?.extendWaitingSessions();
     if (this.#expiryListener !== null)
@@ -284,6 +285,7 @@ export class ZooKeeperServer extends CoreContext {
     return Math.min(
       expiryMs <= expiryLimitMs ? expiryMs : Infinity,
       this.leases.nextDueMs,
+      this.sessionValidator?.nextDueMs ?? Infinity,
       this.#containerCleaner?.nextDueMs ?? Infinity,
       this.throttleQueue.nextDueMs,
       this.authThrottle.nextDueMs,

@@ -11,11 +11,18 @@ import type { SyncTracker } from "./syncAndLinearizableReads.ts";
 /** Default for `ServerOptions.maxEndedSessions`. */
 const maxEndedSessions = 100_000;
 
+/**
+ * How long the leader's own client waits for a quorum. A leader that has been replaced would otherwise keep the
+ * client from trying another server until its connect timeout.
+ */
+const maxConfirmationWaitMs = 1500;
+
 /** The `#endedSessions` value for a closed global session. Compares greater than any read barrier ticket. */
 const closedSentinel = Infinity;
 
 interface PendingValidation extends ValidationRequest {
   readonly owner: object;
+  readonly receivedMs: number;
   /** False if the session was unknown or closing when the request arrived. */
   readonly wasLive: boolean;
   /** The zxid of the session's last in-flight proposal when the request arrived, or 0 if it had none. */
@@ -44,9 +51,11 @@ export class SessionValidator {
   /** Null on a standalone server. */
   readonly #readBarrier: ReadBarrier | null;
   readonly #getOutstandingProposals: () => Iterable<Proposal>;
-  readonly #disconnectSession: (sessionId: bigint) => void;
+  readonly #disconnectSession: (sessionId: bigint, reason: string) => void;
   /** Validations waiting for a read barrier, in arrival order. */
   readonly #barrierWaiters = new Fifo<PendingValidation>();
+  /** The `#barrierWaiters` that are this server's own clients, unless `tick` has disconnected them. */
+  readonly #localWaiters = new Set<PendingValidation>();
   /** Validations waiting for a commit of their own session, in arrival order. */
   readonly #commitWaitersBySession = new Map<bigint, PendingValidation[]>();
   /** The sessions with ephemeral znodes that each learner has lost and has not been told about. */
@@ -63,7 +72,7 @@ export class SessionValidator {
     server: CoreContext,
     commitBarriers: CommitBarriers,
     getOutstandingProposals: () => Iterable<Proposal>,
-    disconnectSession: (sessionId: bigint) => void,
+    disconnectSession: (sessionId: bigint, reason: string) => void,
   ) {
     this.#disconnectSession = disconnectSession;
     this.#server = server;
@@ -93,9 +102,10 @@ export class SessionValidator {
       if (proposal.clientId === sessionId) zxid = proposal.zxid;
     const ticket = isLocal ? 0 : (this.#readBarrier?.requestTicket() ?? 0);
     if (session === undefined) this.#recordEndedSession(sessionId, ticket);
-    const validation = { ...request, owner, wasLive, zxid, ticket, onResult };
+    const validation = { ...request, owner, receivedMs: clock.monotonicMs, wasLive, zxid, ticket, onResult };
     if (ticket === 0) return this.#finishValidation(validation);
     this.#barrierWaiters.push(validation);
+    if (owner === this.#server) this.#localWaiters.add(validation);
     this.advance();
   }
 
@@ -110,7 +120,7 @@ export class SessionValidator {
     sessions.setOwner(session, owner);
     this.#movedSessionsByOwner.get(owner)?.delete(id);
     if (previousOwner === null || previousOwner === owner || tree.getEphemeralCount(id) === 0) return;
-    if (previousOwner === this.#server) return this.#disconnectSession(id);
+    if (previousOwner === this.#server) return this.#disconnectSession(id, "session moved");
     const movedSessionIds = this.#movedSessionsByOwner.get(previousOwner) ?? new Set();
     this.#movedSessionsByOwner.set(previousOwner, movedSessionIds.add(id));
   }
@@ -151,8 +161,23 @@ export class SessionValidator {
     for (let validation = waiters.first(); validation !== null; validation = waiters.first()) {
       if (validation.ticket > (this.#readBarrier?.completedTicket ?? 0)) return;
       waiters.shift();
+      this.#localWaiters.delete(validation);
       this.#finishValidation(validation);
     }
+  }
+
+  /** Time at which `tick` must next be called. */
+  get nextDueMs(): number {
+    if (this.#localWaiters.size === 0) return Infinity;
+    return (this.#barrierWaiters.first()?.receivedMs ?? Infinity) + maxConfirmationWaitMs;
+  }
+
+  /** Disconnects this server's waiting clients while the oldest confirmation is overdue. */
+  tick(): void {
+    if (this.#server.clock.monotonicMs < this.nextDueMs) return;
+    for (const { sessionId } of this.#localWaiters)
+      this.#disconnectSession(sessionId, "a quorum did not confirm the leader");
+    this.#localWaiters.clear();
   }
 
   /** Keeps the sessions alive that wait for a commit, because a client cannot ping until it is connected. */

@@ -79,6 +79,20 @@ describe("session resumption on a leader", () => {
     expect(client.getConnectResponse().sessionId).to.equal(sessionId);
   });
 
+  it("disconnects only a client for which no quorum confirms leadership in time", () => {
+    const leader = new LeaderHarness();
+    const confirmedClient = reconnect(leader, leader.createSession().sessionId);
+    leader.confirm();
+    const client = reconnect(leader, leader.createSession().sessionId);
+    leader.advance(1499);
+    expect([client.isClosed, leader.server.nextDueMs]).to.deep.equal([false, leader.clock.monotonicMs + 1]);
+    leader.advance(1);
+    expect([client.received, client.isClosed, confirmedClient.isClosed]).to.deep.equal([[], true, false]);
+    const laterClient = reconnect(leader, remoteSessionId);
+    leader.advance(1);
+    expect(laterClient.isClosed).to.equal(true);
+  });
+
   it("reports an unknown session as expired only after a quorum has confirmed leadership", () => {
     const leader = new LeaderHarness();
     const [client, results] = [reconnect(leader, remoteSessionId), leader.revalidate(follower)];
