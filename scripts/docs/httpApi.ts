@@ -176,6 +176,11 @@ ${formatTable(
       "`possibleDataLoss`",
       "Only with `no_leader`: whether the election lacks a vote because data may be lost.",
     ],
+    [
+      "`lastLeaseDisconnect`",
+      "Only after a [lease](../reliability.md#locks) has disconnected a client: `ageMs`, and the `cause`, " +
+        "which is `quorum` or `client`.",
+    ],
     ["`role`", "`standalone`, `leader`, `follower`, `observer`, `read-only` or `looking`."],
     ["`serverId`", "The ID from `myid`, or 0 on a standalone server."],
     ["`clientPort`, `secureClientPort`", "The client ports, or -1 for a port that is not configured."],

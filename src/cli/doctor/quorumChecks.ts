@@ -6,6 +6,7 @@ import type { Tree } from "../../core/tree/tree.ts";
 import { QuorumConfig } from "../../core/zab/quorum/quorumConfig.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { quoteShellArg } from "../../node/shellQuote.ts";
+import type { LeaseDisconnect } from "../../server/admin/healthRoutes.ts";
 import { haveCommonAddress, parseFileVersion } from "../../server/config/dynamicConfigFile.ts";
 import type { EnsembleConfig, ServerConfig } from "../../server/config/serverConfig.ts";
 import { createTransport, type PeerTransport } from "../../server/peers/transport.ts";
@@ -122,12 +123,12 @@ interface PeerProbeResult {
   /** Whether the peer was reachable, but either side rejected the other. */
   readonly isRejected: boolean;
   /** `closed` means that the peer closed the connection after the handshake, without giving a reason. */
-  readonly problem: CertificateProblem | "closed" | undefined;
+  readonly problem: CertificateProblem | "closed" | "unresolved" | undefined;
 }
 
 /**
  * Finds problems that prevent leader election: certificates that members reject and, if the server is running
- * without a leader, peers that do not respond.
+ * without a leader, peers that do not respond. Also reports a recent disconnect caused by a lease.
  */
 export async function checkQuorum(config: ServerConfig, isRunning: boolean): Promise<Finding[]> {
   const { ensemble } = config;
@@ -157,8 +158,34 @@ export async function checkQuorum(config: ServerConfig, isRunning: boolean): Pro
   );
   const findings = [...(certificateFinding === null ? [] : [certificateFinding]), ...rejectionFindings];
   if (!isRunning || findings.some(({ weight }) => weight === "refused")) return findings;
-  const { leaderless } = await checkHealth(config);
+  const { leaderless, lastLeaseDisconnect } = await checkHealth(config);
+  findings.push(...checkLeaseDisconnect(lastLeaseDisconnect));
   return leaderless === undefined ? findings : [...findings, createNoLeaderFinding(leaderless, results)];
+}
+
+/** How long a disconnect caused by a lease is reported. */
+const maxLeaseDisconnectAgeMs = 3_600_000;
+
+/** Explains a recent disconnect. The finding is only a note, because the cause may have passed. */
+export function checkLeaseDisconnect(disconnect: LeaseDisconnect | undefined): Finding[] {
+  if (disconnect === undefined || disconnect.ageMs > maxLeaseDisconnectAgeMs) return [];
+  const [cause, suspects] =
+    disconnect.cause === "quorum"
+      ? ["a quorum did not renew its lease in time", "the members and the network between them"]
+      : ["its client sent nothing for most of the session timeout", "the client and its network"];
+  return [
+    {
+      kind: "server",
+      weight: "note",
+      cause:
+        `a session with ephemeral znodes was disconnected ${Math.round(disconnect.ageMs / 1000)} s ago, ` +
+        `because ${cause}`,
+      loss: "none, unless the session expired before its client reconnected",
+      next:
+        `if zk_lease_disconnects keeps rising, check ${suspects} for stalls, or use a session timeout ` +
+        "of at least five times the longest stall",
+    },
+  ];
 }
 
 /** Explains why a running server has no leader. */
@@ -168,16 +195,26 @@ export function createNoLeaderFinding(state: LeaderlessState, results: readonly 
   const descriptions = unreachablePeers.map(
     ({ sid, address, error }) => `server ${sid} at ${address} (${error})`,
   );
+  const unresolvedAddresses = results
+    .filter(({ problem }) => problem === "unresolved")
+    .map(({ address }) => address);
+  const hasDnsFailure = unresolvedAddresses.length > 0;
+  const dnsDetail = hasDnsFailure ? `; DNS does not resolve ${unresolvedAddresses.join(", ")}` : "";
   return {
     kind: "server",
     weight: "refused",
-    cause: `the server is running without a leader: ${detail}`,
+    cause: `the server is running without a leader: ${detail}${dnsDetail}`,
     loss: possibleDataLoss
       ? "unknown, because acknowledged writes may exist only in the missing or corrupt data"
       : "none detected, but clients cannot write until a leader is elected",
     next:
       unreachablePeers.length > 0
-        ? { type: "startPeers", firstSid: unreachablePeers[0].sid, peerList: descriptions.join(", ") }
+        ? {
+            type: "startPeers",
+            firstSid: unreachablePeers[0].sid,
+            peerList: descriptions.join(", "),
+            hasDnsFailure,
+          }
         : getNoLeaderHint(state),
   };
 }

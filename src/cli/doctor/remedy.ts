@@ -17,7 +17,12 @@ export type Remedy =
   | { readonly type: "renewCertificate"; readonly hint: string; readonly args: string }
   /** The hint of a startup warning, which may be empty. */
   | { readonly type: "notice"; readonly hint: string; readonly code: NoticeCode | null }
-  | { readonly type: "startPeers"; readonly firstSid: bigint; readonly peerList: string }
+  | {
+      readonly type: "startPeers";
+      readonly firstSid: bigint;
+      readonly peerList: string;
+      readonly hasDnsFailure: boolean;
+    }
   | { readonly type: "checkDisk" | "rewriteSnapshot" }
   | {
       readonly type: "backUp" | "backUpAndSelfRepair" | "compareDigests" | "repair" | "selfRepair";
@@ -73,7 +78,12 @@ export function formatRemedy(remedy: Remedy | null, wording = hostWording): stri
     case "renewCertificate":
       return `${remedy.hint} (zabra --check-config ${remedy.args})`;
     case "startPeers":
-      return `start the unreachable servers, or correct their server.N lines: ${remedy.peerList}`;
+      return (
+        `start the unreachable servers, or correct their server.N lines: ${remedy.peerList}` +
+        (remedy.hasDnsFailure
+          ? ". If they are running, restore DNS, or add their names to the hosts file of each member"
+          : "")
+      );
     case "checkDisk":
       return `fix the file permissions, or check for disk errors with ${wording.dmesg}`;
     case "rewriteSnapshot":

@@ -2,6 +2,7 @@ import { request as requestHttp, type IncomingMessage } from "node:http";
 import type { SecureContextOptions } from "node:tls";
 import { noLeaderPrefix, type HealthCode } from "../../core/metrics/healthChecks.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
+import type { LeaseDisconnect } from "../../server/admin/healthRoutes.ts";
 import type {
   AdminConfig,
   AdminTlsConfig,
@@ -33,6 +34,7 @@ interface HealthResult {
   readonly message: string;
   /** Set if the server is running without a leader. */
   readonly leaderless?: LeaderlessState | undefined;
+  readonly lastLeaseDisconnect?: LeaseDisconnect | undefined;
 }
 
 /** Why a running server has no leader. */
@@ -214,6 +216,7 @@ function evaluateHealthResponse(
     isHealthy,
     message: [isHealthy ? state : `not ${state}`, ...reasons].join("\n"),
     leaderless: getLeaderlessState(response),
+    lastLeaseDisconnect: response.lastLeaseDisconnect,
   };
 }
 
@@ -255,6 +258,7 @@ interface HealthResponse {
   readonly reasons: readonly string[];
   readonly codes: readonly HealthCode[];
   readonly possibleDataLoss: boolean | null;
+  readonly lastLeaseDisconnect: LeaseDisconnect | undefined;
   readonly serverId: number;
   readonly clientPort: number;
   readonly secureClientPort: number;
@@ -285,10 +289,20 @@ function parseHealthResponse(body: string): HealthResponse | null {
     reasons: reasons.map(String),
     codes: Array.isArray(codes) ? codes : [],
     possibleDataLoss: typeof possibleDataLoss === "boolean" ? possibleDataLoss : null,
+    lastLeaseDisconnect: parseLeaseDisconnect(fields.get("lastLeaseDisconnect")),
     serverId,
     clientPort,
     secureClientPort,
   };
+}
+
+function parseLeaseDisconnect(value: unknown): LeaseDisconnect | undefined {
+  if (typeof value !== "object" || value === null || !("ageMs" in value && "cause" in value))
+    return undefined;
+  const { ageMs, cause } = value;
+  return typeof ageMs === "number" && (cause === "quorum" || cause === "client")
+    ? { ageMs, cause }
+    : undefined;
 }
 
 function formatAdminHint(admin: ServerConfig["admin"]): string {

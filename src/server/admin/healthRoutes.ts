@@ -26,6 +26,12 @@ export interface HealthIdentity {
   readonly role: string;
 }
 
+/** A disconnect caused by a lease. `cause` names the side that did not respond. */
+export interface LeaseDisconnect {
+  readonly ageMs: number;
+  readonly cause: "quorum" | "client";
+}
+
 /**
  * The JSON response of /livez and /readyz. `codes` and `reasons` are parallel arrays with one element per
  * reason. The codes are stable, and the reasons are human-readable.
@@ -35,6 +41,8 @@ export type HealthResponse = HealthIdentity & {
   readonly codes: readonly HealthCode[];
   /** Present only with the code `no_leader`. See `HealthReason`. */
   readonly possibleDataLoss?: boolean;
+  /** Present in /readyz after a disconnect caused by a lease. It does not affect readiness. */
+  readonly lastLeaseDisconnect?: LeaseDisconnect;
 } & ({ readonly live: boolean } | { readonly ready: boolean });
 
 /**
@@ -66,7 +74,12 @@ export function getReadiness(sources: HealthSources): HealthResponse {
       ...conditions.filter(({ code }) => code !== "synchronising"),
     ];
   const reasonFields = toReasonFields(conditions);
-  return { ready: isReady(reasonFields.codes), ...reasonFields, ...getIdentity(sources) };
+  const response = { ready: isReady(reasonFields.codes), ...reasonFields, ...getIdentity(sources) };
+  const { stateMachines, clock } = sources.context;
+  const disconnect = stateMachines.core?.metrics.lastLeaseDisconnect ?? null;
+  if (disconnect === null) return response;
+  const ageMs = Math.round(clock.monotonicMs - disconnect.timeMs);
+  return { ...response, lastLeaseDisconnect: { ageMs, cause: disconnect.cause } };
 }
 
 /** Returns the HTTP status for a health response: 200 or 503. */

@@ -108,6 +108,11 @@ export class AddressWatcher {
     if (isIP(hostname) === 0) this.#timer = setInterval(() => void this.#refresh(), lookupIntervalMs);
   }
 
+  /** Whether the host name has not resolved to any address yet. */
+  get isUnresolved(): boolean {
+    return this.#addresses.length === 0 && isIP(this.#hostname) === 0;
+  }
+
   /** The `lookup` option for `connect`. */
   readonly lookup: LookupFunction = (_hostname, options, callback) => {
     this.#resolve().then(

@@ -88,7 +88,7 @@ export class PeerTransport {
     };
     const fail = (reason: string): void => {
       abort();
-      listener.onError(reason, "info");
+      listener.onError(reason, "info", addressWatcher.isUnresolved ? "unresolved" : undefined);
     };
     const onError = (error: Error): void => fail(describeConnectError(error));
     const onConnect = (): void => {
@@ -96,7 +96,10 @@ export class PeerTransport {
       if (this.#tls?.isOutboundEnabled !== true) return listener.onReady(socket);
       cancel = this.#tls.connect(socket, target.host, timeoutMs, listener);
     };
-    const timer = setTimeout(() => fail("timeout"), timeoutMs);
+    const timer = setTimeout(
+      () => fail(addressWatcher.isUnresolved ? "DNS lookup timed out" : "timeout"),
+      timeoutMs,
+    );
     const restartAttempt = (): void => {
       destroySocket(socket.off("error", onError).off("connect", onConnect));
       startAttempt();

@@ -244,6 +244,7 @@ export class SessionLeases {
       ? "a quorum did not confirm it in time. Check the other members and the network between them"
       : "the client sent nothing for most of its session timeout. Check the client and its network";
     metrics.counters.leaseDisconnects.add(1);
+    metrics.lastLeaseDisconnect = { timeMs: clock.monotonicMs, cause: hasLostContact ? "quorum" : "client" };
     this.#log.report(
       cause,
       `a session with ephemeral znodes lost its connection because its lease was not renewed: ${cause}`,

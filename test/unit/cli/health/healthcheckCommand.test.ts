@@ -4,6 +4,7 @@ import { createServer as createTcpServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { PassThrough } from "node:stream";
 import { expect } from "chai";
+import { checkLeaseDisconnect } from "../../../../src/cli/doctor/quorumChecks.ts";
 import { checkHealth, runHealthcheck } from "../../../../src/cli/health/healthcheckCommand.ts";
 import { startServer } from "../../../../src/index.ts";
 import { loadConfig } from "../../../../src/server/config/loadConfig.ts";
@@ -98,6 +99,20 @@ describe("zabra healthcheck", () => {
       reasons: ["no leader: looking for 12 s", "read-only mode"],
     });
     expect(await runCheck()).to.deep.equal([1, "not ready\nno leader: looking for 12 s\nread-only mode\n"]);
+  });
+
+  it("stays ready after a lease disconnect, which the doctor notes for an hour", async () => {
+    const diagnose = async (ageMs: number, cause: string): Promise<string> => {
+      handleRequest = createHandler({ lastLeaseDisconnect: { ageMs, cause } });
+      expect(await runCheck()).to.deep.equal([0, "ready\n"]);
+      const health = await checkHealth(loadConfig({ file: join(dir, "zoo.cfg") }).config);
+      return checkLeaseDisconnect(health.lastLeaseDisconnect)
+        .map((finding) => `${finding.weight}: ${finding.cause}`)
+        .join();
+    };
+    expect(await diagnose(5000, "quorum")).to.match(/^note: .* 5 s ago, because a quorum did not renew/);
+    expect(await diagnose(5000, "client")).to.include("its client sent nothing");
+    expect(await diagnose(3_600_001, "quorum")).to.equal("");
   });
 
   async function hasPossibleDataLoss(reason: string, fields = {}): Promise<boolean | undefined> {

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { expect } from "chai";
+import { setMemberRegistry } from "../../../../src/server/peers/hostResolver.ts";
 import { PeerTransport } from "../../../../src/server/peers/transport.ts";
 import { stubDnsLookup } from "../../../harness/dnsStub.ts";
 import { skipUnless } from "../../../harness/platform.ts";
@@ -55,6 +56,18 @@ describe("PeerTransport.dial with a dual-stack host name", () => {
 });
 
 describe("PeerTransport.dial with a host name that no longer resolves", () => {
+  it("names the lookup as the cause of a timeout", async () => {
+    setMemberRegistry({ listHosts: () => Promise.resolve([]), resolve: () => new Promise(() => undefined) });
+    const failure = await new Promise((resolve) => {
+      new PeerTransport(null, null).dial({ host: "hanging.test", port: 1 }, 1, {
+        onReady: resolve,
+        onError: (...args) => resolve(args),
+      });
+    });
+    setMemberRegistry(null);
+    expect(failure).to.deep.equal(["DNS lookup timed out", "info", "unresolved"]);
+  });
+
   for (const code of ["ENOTFOUND", "EAI_AGAIN"])
     it(`uses the last known address after ${code} only while a connection to it is open`, async () => {
       const addresses = { "removed.test": ["127.0.0.1"] };

@@ -248,6 +248,7 @@ describe("session lease handling on a learner", () => {
       harness.advance(heldMs);
       client.disconnect();
       expect(harness.server.metrics.counters.leaseDisconnects.value).to.equal(count);
+      expect(harness.server.metrics.lastLeaseDisconnect?.cause).to.equal(count > 0 ? "quorum" : undefined);
       expect(
         harness.effects.filter(
           (entry) => entry.tag === "report" && entry.message.includes("a quorum did not confirm"),
