@@ -129,7 +129,7 @@ export class ServerMetrics {
    * performance.
    */
   onBeforeRead: (() => void) | null = null;
-  /** The latest of the `leaseDisconnects`, on the monotonic clock. Stored here because it outlives the role. */
+  /** The latest of the `leaseDisconnects`, on the monotonic clock. It outlives the role. */
   lastLeaseDisconnect: { readonly timeMs: number; readonly cause: "quorum" | "client" } | null = null;
   readonly #metricByDefinition = new Map<MetricDefinition, AnyMetric>();
   /** Sorted on first use, to keep the sorting out of startup. */

@@ -53,7 +53,7 @@ export function writeRequest(
 }
 
 /**
- * The zxid of a REVALIDATE request with `canHoldRequests`. The zxid of the response is then the commit barrier.
+ * The zxid of a REVALIDATE request with `canHoldRequests`. The zxid of the response is the commit barrier.
  * ZooKeeper and earlier Zabra releases send -1 in both packets.
  */
 export const canHoldRequestsZxid = 0n;

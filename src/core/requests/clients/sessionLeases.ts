@@ -149,7 +149,7 @@ export class SessionLeases {
     return (mayHoldLock || this.#needsLease(connection, session)) && !this.#isLeaseFresh(connection, session);
   }
 
-  /** Called when a request starts waiting for the leader, so that its reply need not wait for a renewal too. */
+  /** Called when a request starts waiting for the leader, so that the lease is fresh for its reply. */
   onRequestWaiting(connection: ClientConnection): void {
     const { session, mayHoldLock } = connection;
     if (mayHoldLock && this.canReportTouches && session !== null && !this.#sessionsToRenew.has(session))

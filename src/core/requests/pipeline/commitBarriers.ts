@@ -5,8 +5,8 @@ import type { ReadHandler } from "./readHandler.ts";
 import { isTreeRead } from "./syncAndLinearizableReads.ts";
 
 /**
- * Holds the requests that must observe the uncommitted writes of a resumed session. A barrier stands for those
- * writes in a connection's queue. Later reads wait behind the barrier, and later writes get a higher zxid.
+ * Holds the requests that must observe the uncommitted writes of a resumed session. A barrier stands for
+ * those writes in a connection's queue. Later reads wait behind it, and later writes get a higher zxid.
  */
 export class CommitBarriers {
   /** The last uncommitted write of any resumed session, or null. Always null on a learner. */

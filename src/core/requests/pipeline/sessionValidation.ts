@@ -12,8 +12,8 @@ import type { SyncTracker } from "./syncAndLinearizableReads.ts";
 const maxEndedSessions = 100_000;
 
 /**
- * How long the leader's own client waits for a quorum. A leader that has been replaced would otherwise keep the
- * client from trying another server until its connect timeout.
+ * How long the leader's own client waits for a quorum. A leader that has been replaced would otherwise keep
+ * the client from trying another server until its connect timeout.
  */
 const maxConfirmationWaitMs = 1500;
 

@@ -129,7 +129,7 @@ export const serviceMutants: Mutants = {
         if (role.kind !== "learner") return calls.startServing(role, mode);
         const { leader } = role;
         const duplicatingLink: typeof leader = {
-          revalidate: (sessionId, timeoutMs) => leader.revalidate(sessionId, timeoutMs),
+          revalidate: (request) => leader.revalidate(request),
           forwardRequest: (...args) => {
             leader.forwardRequest(...args);
             leader.forwardRequest(...args);
