@@ -1,6 +1,7 @@
-import { readdir, rename, rm, writeFile } from "node:fs/promises";
+import { readdir, rename, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
+import { logHeaderBytes } from "../../src/core/storage/logFormat.ts";
 import { connectClient } from "../client/nodeClient.ts";
 import { sendHttpRequest } from "../harness/httpClient.ts";
 import { TestEnsemble, waitForServing, waitForSync, type TestMember } from "./testEnsemble.ts";
@@ -58,10 +59,16 @@ describe("a member that has lost its disk", function () {
 
   const removeFromWipedMember = (...pathSegments: string[]): Promise<void> =>
     rm(join(wipedMember.dir, ...pathSegments), { recursive: true });
-  /** Deletes the snapshot of the member's shutdown, which a crash would not have left. */
+  /** Deletes the snapshot of the member's shutdown, which a crash or a large tree does not leave. */
   async function forgetShutdown({ dir }: TestMember): Promise<void> {
     for (const name of await readdir(join(dir, "version-2")))
       if (name.startsWith("finalSnapshot.")) await rm(join(dir, "version-2", name));
+  }
+  /** Leaves what a copy of log.* from before the write would hold. */
+  async function keepStaleLogCopy(): Promise<void> {
+    const logDir = join(wipedMember.dir, "logs", "version-2");
+    await rm(join(logDir, "directoryId"));
+    for (const name of await readdir(logDir)) await truncate(join(logDir, name), logHeaderBytes);
   }
   const dataLossCases: [description: string, loseData: () => Promise<void>][] = [
     ["all its data", () => removeFromWipedMember()],
@@ -70,8 +77,15 @@ describe("a member that has lost its disk", function () {
       "the logs that another program wrote after the last shutdown",
       async () => {
         const epochPath = join(wipedMember.dir, "version-2", "currentEpoch");
-        await rename(`${epochPath}.tmp`, epochPath);
+        await rm(`${epochPath}.tmp`);
         await removeFromWipedMember("logs");
+      },
+    ],
+    [
+      "the end of a moved log",
+      async () => {
+        await forgetShutdown(wipedMember);
+        await keepStaleLogCopy();
       },
     ],
     [
@@ -154,6 +168,19 @@ describe("a member that has lost its disk", function () {
     await writeFile(join(wipedMember.dir, "initialize"), "");
     expect(await startWithoutLeader()).to.match(/^ready/);
     expect(await hasAcknowledgedWrite(wipedMember)).to.equal(false);
+  });
+
+  it("loads the snapshot of its shutdown if its logs are a stale copy", async () => {
+    await keepStaleLogCopy();
+    expect(await startWithoutLeader()).to.match(/^ready/);
+    expect(await hasAcknowledgedWrite(wipedMember)).to.equal(true);
+  });
+
+  it("warns and keeps the snapshot of its shutdown if only the log files were removed", async () => {
+    for (const name of await readdir(join(wipedMember.dir, "logs", "version-2")))
+      if (name.startsWith("log.")) await removeFromWipedMember("logs", "version-2", name);
+    await Promise.all([wipedMember.waitForLog(/had transactions up to/), startMembers(wipedMember)]);
+    expect((await readdir(join(wipedMember.dir, "version-2"))).join()).to.include("unused-snapshot.");
   });
 
   it("keeps the snapshot of a shutdown only until the next start", async () => {

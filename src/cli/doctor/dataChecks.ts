@@ -333,7 +333,7 @@ const warningTemplates: Readonly<Record<StartupWarning["code"], FindingTemplate>
     kind: "folder",
     weight: "todo",
     loss: "none",
-    next: "make sure that dataLogDir is on a mounted, persistent volume",
+    next: "check that this is the dataLogDir in zoo.cfg, and that it is on a mounted, persistent volume",
   },
   MISSING_DATA: {
     kind: "folder",

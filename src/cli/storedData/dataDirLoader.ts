@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { formatHex } from "../../../protocol/zxidAndHex.ts";
-import { parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
+import { finalSnapshotPrefix, parseLogName, parseSnapshotName } from "../../core/storage/fileNames.ts";
 import type { DirectoryEntry, FileHandle, FileSystem } from "../../core/storage/fileSystem.ts";
 import type { StorageDirs } from "../../core/storage/findDataFiles.ts";
 import { recover } from "../../core/storage/startupRecovery.ts";
@@ -138,9 +138,10 @@ async function loadUpToZxid(
   const loader = targetZxid === null ? new StateLoader() : new PointInTimeLoader(targetZxid);
   const fileSystem = createReadOnlyFileSystem(({ name }) => {
     const zxid = parseSnapshotName(name)?.zxid ?? parseLogName(name);
-    return (
-      zxid !== null && (targetZxid === null || zxid <= targetZxid) && !skippedSnapshotNames.includes(name)
-    );
+    // The other files can show that the newest state is incomplete.
+    if (zxid === null)
+      return targetZxid === null && (name.startsWith(finalSnapshotPrefix) || name.startsWith("currentEpoch"));
+    return (targetZxid === null || zxid <= targetZxid) && !skippedSnapshotNames.includes(name);
   });
   let currentSnapshotName = "";
   loader.onSnapshotLoaded = () => {

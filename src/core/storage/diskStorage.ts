@@ -7,7 +7,7 @@ import { readHistory } from "./catchUpReader.ts";
 import type { CommittedProposal } from "./committedLog.ts";
 import { formatSnapshotName, parseLogName } from "./fileNames.ts";
 import { datasync, writeAt, type FileSystem } from "./fileSystem.ts";
-import { formatFinalSnapshotName, markFinalSnapshotValid } from "./finalSnapshot.ts";
+import { formatFinalSnapshotName, omitSyncs, recordShutdown } from "./finalSnapshot.ts";
 import { findDataFiles, listExistingDir, type StorageDirs } from "./findDataFiles.ts";
 import { LogDirectory } from "./logDirectoryId.ts";
 import { LogWriter } from "./logWriter.ts";
@@ -453,32 +453,47 @@ export class DiskStorage implements ServerStorage {
   async close(): Promise<void> {
     this.#isSnapshotAwaited = true;
     await this.#pendingSnapshot;
-    await this.#logWriter.close().finally(() => this.logDirectory.drained);
+    try {
+      await this.#logWriter.close();
+    } finally {
+      await this.logDirectory.drained;
+    }
   }
 
   /**
-   * Writes the snapshot of a graceful shutdown (see `finalSnapshot.ts`). Call this after `close`. First
-   * passes the logged transactions after `appliedZxid` to `sink`.
+   * Records a graceful shutdown (see `finalSnapshot.ts`). Call this after `close`. Unless `createSource` is
+   * null, also passes the logged transactions after `appliedZxid` to `sink`, and writes a snapshot.
    */
   async writeFinalSnapshot(
     appliedZxid: bigint,
     sink: TxnSink,
-    createSource: (zxid: bigint) => SnapshotSource,
+    createSource: ((zxid: bigint) => SnapshotSource) | null,
   ): Promise<void> {
     if (!this.logDirectory.isComplete) return;
-    const { fileSystem } = this.#deps;
+    const fileSystem = omitSyncs(this.#deps.fileSystem);
     const options = this.#options;
     const { dirs } = options;
+    // A snapshot can be named after the start of an epoch, which follows the last transaction.
+    const snapshotZxid = this.#snapshotZxid ?? 0n;
+    const lastZxid = snapshotZxid > this.#logWriter.lastZxid ? snapshotZxid : this.#logWriter.lastZxid;
+    await recordShutdown(fileSystem, dirs.snapshots, lastZxid);
+    if (createSource === null || lastZxid === snapshotZxid) return;
     const files = await findDataFiles(fileSystem, dirs, false);
-    const { lastZxid } =
-      appliedZxid < this.#logWriter.lastZxid
-        ? await replayLogs(fileSystem, dirs, options, files.logs, appliedZxid, sink, this.#listener)
-        : { lastZxid: appliedZxid };
-    if (lastZxid < this.#logWriter.lastZxid) return;
+    if (appliedZxid < lastZxid) {
+      const replay = await replayLogs(
+        fileSystem,
+        dirs,
+        options,
+        files.logs,
+        appliedZxid,
+        sink,
+        this.#listener,
+      );
+      if (replay.lastZxid !== lastZxid) return;
+    }
     const name = formatFinalSnapshotName(files, lastZxid);
-    await this.#runSnapshotWriter(createSource(lastZxid), true, (disk, dir, source, snapshot, ...args) =>
-      writeSnapshot(disk, dir, source, { ...snapshot, name, compression: "none" }, ...args),
+    await this.#runSnapshotWriter(createSource(lastZxid), true, (_disk, dir, source, snapshot, ...args) =>
+      writeSnapshot(fileSystem, dir, source, { ...snapshot, name, compression: "none" }, ...args),
     );
-    await markFinalSnapshotValid(fileSystem, dirs.snapshots);
   }
 }

@@ -41,6 +41,11 @@ export const expectedDirectoryIdFileName = "expectedDirectoryId";
 export const newestLogFileName = "newestLog";
 /** See `finalSnapshot.ts`. */
 export const finalSnapshotPrefix = "finalSnapshot.";
+/**
+ * Name of the file that holds a member's last zxid at a graceful shutdown. ZooKeeper and every Zabra release
+ * write currentEpoch through this name whenever they synchronize, so the record never outlives that zxid.
+ */
+export const shutdownRecordFileName = "currentEpoch.tmp";
 
 const metadataFileNames: ReadonlySet<string> = new Set([
   "acceptedEpoch",

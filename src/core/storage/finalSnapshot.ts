@@ -1,72 +1,114 @@
 /*
- * A member with a separate log directory writes a final snapshot when it shuts down gracefully, for
- * containers that keep only dataDir. The next start loads it if the logs are gone, and otherwise deletes it.
+ * A member with a separate log directory records its last zxid when it shuts down gracefully, and writes a
+ * final snapshot at that zxid. If the next start finds a log directory without the expected ID, it loads that
+ * snapshot, and the zxid decides whether transactions are missing. Containers that keep only dataDir
+ * therefore restart without loss.
  *
- * The file is not named like a snapshot, because it can contain uncommitted transactions, which ZooKeeper
- * could not truncate. Its name includes the newest regular snapshot, so that it is ignored after a restore.
+ * The snapshot is not named like one, because it can contain uncommitted transactions, which ZooKeeper could
+ * not truncate. Its name includes the newest regular snapshot, so that it is ignored after a restore.
  */
-import { parseHex, toHexString } from "../../../protocol/zxidAndHex.ts";
+import { formatHex, parseHex, toHexString } from "../../../protocol/zxidAndHex.ts";
+import { isError } from "../../util/errorInspection.ts";
 import { readTextFile, replaceTextFile } from "./atomicFile.ts";
 import { findInitializeDirs } from "./dbAutocreate.ts";
-import { finalSnapshotPrefix, formatSnapshotName } from "./fileNames.ts";
-import type { FileSystem } from "./fileSystem.ts";
+import { finalSnapshotPrefix, formatSnapshotName, shutdownRecordFileName } from "./fileNames.ts";
+import { hasErrorCode, type FileSystem } from "./fileSystem.ts";
 import type { SnapshotFile, StorageDirs, StorageFiles } from "./findDataFiles.ts";
+import type { RecoveryListener } from "./types.ts";
 
-/**
- * ZooKeeper and earlier releases do not delete a final snapshot. However, they rename this file to
- * currentEpoch whenever they synchronize, so a final snapshot is valid only while this file exists.
- */
-const tempEpochFileName = "currentEpoch.tmp";
+/** What a graceful shutdown has left, if the member has not synchronized since. */
+interface Shutdown {
+  readonly zxid: bigint;
+  readonly snapshot: SnapshotFile | null;
+  readonly shouldLoadSnapshot: boolean;
+}
 
 export function formatFinalSnapshotName({ snapshots }: StorageFiles, zxid: bigint): string {
   return `${finalSnapshotPrefix}${toHexString(zxid)}.${toHexString(snapshots.at(0)?.zxid ?? 0n)}`;
 }
 
-/** Marks the final snapshot in `dir` as valid. The marker holds the epoch, because ZooKeeper may read it. */
-export async function markFinalSnapshotValid(fileSystem: FileSystem, dir: string): Promise<void> {
-  await replaceTextFile(fileSystem, dir, tempEpochFileName, await formatMarker(fileSystem, dir));
+/** The record starts with the epoch, because ZooKeeper may read its first line. */
+export async function recordShutdown(fileSystem: FileSystem, dir: string, zxid: bigint): Promise<void> {
+  const epoch = Number(await readTextFile(fileSystem, dir, "currentEpoch"));
+  await replaceTextFile(fileSystem, dir, shutdownRecordFileName, `${epoch}\n${toHexString(zxid)}\n`);
 }
 
-/** The newline distinguishes the marker from an interrupted write of currentEpoch. */
-async function formatMarker(fileSystem: FileSystem, dir: string): Promise<string> {
-  return `${Number(await readTextFile(fileSystem, dir, "currentEpoch"))}\n`;
-}
-
-/**
- * Returns the final snapshot if the member needs it, and if it belongs to the other files. The `initialize`
- * file means that the operator has removed the logs on purpose.
- */
-export async function findFinalSnapshot(
+export async function readShutdown(
   fileSystem: FileSystem,
   dirs: StorageDirs,
   files: StorageFiles,
-): Promise<SnapshotFile | null> {
-  const { finalSnapshots, snapshots, logs, hasLostLogs = false } = files;
-  for (const name of finalSnapshots) {
-    const zxid = parseHex(name.split(".")[1]);
-    if (zxid === null || snapshots.length === 0 || name !== formatFinalSnapshotName(files, zxid)) continue;
-    const isNeeded = hasLostLogs || (logs.length === 0 && zxid > snapshots[0].zxid);
-    if (!isNeeded || (await findInitializeDirs(fileSystem, dirs)).length > 0) continue;
-    const marker = await readTextFile(fileSystem, dirs.snapshots, tempEpochFileName);
-    if (marker === (await formatMarker(fileSystem, dirs.snapshots)))
-      return { name, zxid, compression: "none" };
-  }
-  return null;
+): Promise<Shutdown | null> {
+  if (!files.shutdownFiles.includes(shutdownRecordFileName) || files.snapshots.length === 0) return null;
+  const record = await readTextFile(fileSystem, dirs.snapshots, shutdownRecordFileName).catch(
+    (error: unknown) => {
+      // A tool can read the directory while the server synchronizes.
+      if (isError(error) && hasErrorCode(error.cause, "ENOENT")) return null;
+      throw error;
+    },
+  );
+  const match = /^(\d+)\n(\w+)\n$/.exec(record ?? "");
+  const epoch = await readTextFile(fileSystem, dirs.snapshots, "currentEpoch");
+  const zxid = match !== null && match[1] === epoch?.trim() ? parseHex(match[2]) : null;
+  if (zxid === null) return null;
+  const name = formatFinalSnapshotName(files, zxid);
+  if (!files.shutdownFiles.includes(name)) return { zxid, snapshot: null, shouldLoadSnapshot: false };
+  // With the `initialize` file, the operator may have removed the logs to return to an older state.
+  const shouldLoadSnapshot =
+    files.hasUnexpectedId === true && (await findInitializeDirs(fileSystem, dirs)).length === 0;
+  return { zxid, snapshot: { name, zxid, compression: "none" }, shouldLoadSnapshot };
 }
 
 /**
- * Turns a final snapshot into a regular one if it was loaded, and otherwise deletes it. This must be durable
- * before the server logs another transaction.
+ * Turns the final snapshot into a regular one if startup has loaded it, keeps it for the operator if it is
+ * newer than the recovered state, and otherwise deletes it. The caller syncs the directory.
  */
-export async function consumeFinalSnapshots(
+export async function consumeFinalSnapshot(
   fileSystem: FileSystem,
   dir: string,
-  { finalSnapshots }: StorageFiles,
-  loadedFile: SnapshotFile | null,
+  { shutdownFiles }: StorageFiles,
+  snapshot: SnapshotFile | null,
+  recovery: { readonly loadedName: string | undefined; readonly lastZxid: bigint },
+  listener: RecoveryListener,
 ): Promise<void> {
-  for (const name of finalSnapshots) {
-    if (name !== loadedFile?.name) await fileSystem.remove(`${dir}/${name}`);
-    else await fileSystem.rename(`${dir}/${name}`, `${dir}/${formatSnapshotName(loadedFile.zxid, "none")}`);
-    await fileSystem.syncDirectory(dir);
-  }
+  for (const name of shutdownFiles)
+    if (name !== snapshot?.name && name !== shutdownRecordFileName) await fileSystem.remove(`${dir}/${name}`);
+  if (snapshot === null) return;
+  const path = `${dir}/${snapshot.name}`;
+  const regularName = formatSnapshotName(snapshot.zxid, "none");
+  if (snapshot.name === recovery.loadedName) return fileSystem.rename(path, `${dir}/${regularName}`);
+  if (snapshot.zxid <= recovery.lastZxid) return fileSystem.remove(path);
+  await fileSystem.rename(path, `${dir}/unused-${regularName}`);
+  const reason =
+    `the data ends at ${formatHex(recovery.lastZxid)}, but this server had transactions up to ` +
+    `${formatHex(snapshot.zxid)} when it shut down`;
+  const advice =
+    `unless you removed them on purpose, check dataLogDir. They are also in the snapshot ${path}, which ` +
+    `startup renames to unused-${regularName}`;
+  listener.warn(`${reason}; ${advice}`, { code: "MISSING_DATA", reason, advice });
+}
+
+/**
+ * Returns a view of the file system that skips syncs, so that a stalled disk does not delay the shutdown.
+ * Startup ignores a final snapshot or a record that is incomplete.
+ */
+export function omitSyncs(fileSystem: FileSystem): FileSystem {
+  return {
+    async open(path, mode) {
+      const file = await fileSystem.open(path, mode);
+      return {
+        read: (target, length, position) => file.read(target, length, position),
+        size: () => file.size(),
+        write: (bytes, position, done) => file.write(bytes, position, done),
+        datasync: (done) => done(null),
+        isSlow: false,
+        truncate: (length) => file.truncate(length),
+        close: () => file.close(),
+      };
+    },
+    list: (directory) => fileSystem.list(directory),
+    makeDirectory: (directory) => fileSystem.makeDirectory(directory),
+    rename: (from, to) => fileSystem.rename(from, to),
+    remove: (path) => fileSystem.remove(path),
+    syncDirectory: () => Promise.resolve(),
+  };
 }

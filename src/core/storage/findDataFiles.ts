@@ -4,6 +4,7 @@ import {
   finalSnapshotPrefix,
   parseLogName,
   parseSnapshotName,
+  shutdownRecordFileName,
   type SnapshotCompression,
 } from "./fileNames.ts";
 import type { DirectoryEntry, FileSystem } from "./fileSystem.ts";
@@ -47,8 +48,10 @@ export interface StorageFiles {
    * `LogDirectory`.
    */
   readonly hasLostLogs?: boolean;
+  /** True if the log directory had no ID or another ID than expected. Set only by `LogDirectory`. */
+  readonly hasUnexpectedId?: boolean;
   /** Names of the files that a graceful shutdown has left, complete or not. See `finalSnapshot.ts`. */
-  readonly finalSnapshots: readonly string[];
+  readonly shutdownFiles: readonly string[];
 }
 
 /**
@@ -80,10 +83,10 @@ export async function findDataFiles(
   if (hasSeparateLogDir) checkNoMisplacedFiles(snapshotEntries, logEntries, dirs);
   const snapshots: SnapshotFile[] = [];
   const tempFiles: string[] = [];
-  const finalSnapshots: string[] = [];
+  const shutdownFiles: string[] = [];
   for (const { name } of snapshotEntries) {
     if (/^snapshot\.[0-9a-f]+(\.gz|\.snappy)?\.tmp$/.test(name)) tempFiles.push(name);
-    if (name.startsWith(finalSnapshotPrefix)) finalSnapshots.push(name);
+    if (name.startsWith(finalSnapshotPrefix) || name === shutdownRecordFileName) shutdownFiles.push(name);
     const parsedName = parseSnapshotName(name);
     // Ignore snapshot.ffffffffffffffff, which ZooKeeper writes for an empty tree but cannot read back
     // (spec/disk.md#empty-data).
@@ -96,7 +99,7 @@ export async function findDataFiles(
   }
   snapshots.sort((a, b) => (a.zxid < b.zxid ? 1 : -1));
   logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1));
-  return { snapshots, logs, tempFiles, finalSnapshots, hasNewLogDir: logListing.isNew };
+  return { snapshots, logs, tempFiles, shutdownFiles, hasNewLogDir: logListing.isNew };
 }
 
 async function listOrCreateDir(

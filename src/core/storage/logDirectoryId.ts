@@ -85,6 +85,7 @@ export class LogDirectory {
     this.#newestLog = await readTextFile(fileSystem, snapshots, newestLogFileName);
     this.#id = await readTextFile(fileSystem, logs, directoryIdFileName);
     if (this.#id !== null && this.#id === acceptedId) return files;
+    const hasUnexpectedId = expectedId !== null && this.#id !== expectedId;
     if (this.#id === null) {
       // A replacement directory would have been assigned an ID before its first log was written.
       const newestLog = files.logs.at(-1)?.name;
@@ -95,17 +96,25 @@ export class LogDirectory {
       if (isOriginal) expectedId = this.#id;
     }
     this.#isComplete = this.#id === expectedId || expectedId === null || !hasSynced;
-    if (!this.#isComplete) return { ...files, hasLostLogs: true };
+    if (!this.#isComplete) return { ...files, hasUnexpectedId, hasLostLogs: true };
     if (this.#id !== expectedId) await this.#expectId(fileSystem);
-    return files;
+    return { ...files, hasUnexpectedId };
   }
 
   /**
-   * Accepts the directory because a snapshot has all transactions. The original directory stays the expected
+   * Accepts the directory because no transaction is missing. The original directory stays the expected
    * one until the member has synchronized, in case its volume is only mounted late.
    */
   accept(): void {
     this.#isComplete = this.#id !== null;
+  }
+
+  /** Rejects a directory that was recognized by the name of its newest log, but lacks transactions. */
+  async reject(): Promise<void> {
+    if (!this.#isComplete) return;
+    this.#isComplete = false;
+    const fileSystem = wrapDiskErrors(this.#disk, "DISK_FAULT");
+    await replaceTextFile(fileSystem, this.#dirs.snapshots, expectedDirectoryIdFileName, unknownId);
   }
 
   onLogCreated(name: string): void {

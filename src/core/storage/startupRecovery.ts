@@ -3,9 +3,9 @@ import { getReadLimitBytes } from "../../util/storedRecordLimit.ts";
 import { ZabraError } from "../../util/zabraError.ts";
 import { canStartEmpty, consumeInitializeFile } from "./dbAutocreate.ts";
 import { SnapshotError } from "./errors.ts";
-import { expectedDirectoryIdFileName } from "./fileNames.ts";
+import { expectedDirectoryIdFileName, shutdownRecordFileName } from "./fileNames.ts";
 import { datasync, startDatasync, wrapDiskErrors, type FileHandle, type FileSystem } from "./fileSystem.ts";
-import { consumeFinalSnapshots, findFinalSnapshot } from "./finalSnapshot.ts";
+import { consumeFinalSnapshot, readShutdown } from "./finalSnapshot.ts";
 import {
   findDataFiles,
   type LogFile,
@@ -218,22 +218,24 @@ export async function recover(
   const fileSystem = wrapDiskErrors(disk, "DISK_FAULT");
   for (const name of files.tempFiles) await fileSystem.remove(`${dirs.snapshots}/${name}`);
   const logs = await removeEmptyNewestLog(fileSystem, dirs, files.logs, listener);
-  const finalSnapshot =
-    options.canSyncFromLeader === true ? await findFinalSnapshot(fileSystem, dirs, files) : null;
+  const shutdown = await readShutdown(fileSystem, dirs, files);
+  const finalSnapshot = shutdown?.snapshot ?? null;
+  const snapshots =
+    finalSnapshot !== null && shutdown?.shouldLoadSnapshot === true
+      ? [finalSnapshot, ...files.snapshots]
+      : files.snapshots;
   const { file, failedSnapshots, truncatedCount } = await loadNewestSnapshot(
     fileSystem,
     dirs,
     options,
-    finalSnapshot === null ? files.snapshots : [finalSnapshot, ...files.snapshots],
+    snapshots,
     snapshotSink,
     listener,
     createInflater,
   );
   const loadedZxid = file?.zxid ?? null;
-  const isFinalSnapshot = finalSnapshot !== null && file?.name === finalSnapshot.name;
-  await consumeFinalSnapshots(fileSystem, dirs.snapshots, files, file);
   if (file !== null) {
-    if (!isFinalSnapshot)
+    if (file.name !== finalSnapshot?.name)
       await fixSnapshotSuffix(fileSystem, dirs.snapshots, file, files.snapshots, listener);
   } else if (!isInterruptedFirstStart(files.snapshots, truncatedCount, logs))
     checkCanStartWithoutSnapshot(dirs, options, failedSnapshots, logs);
@@ -243,7 +245,7 @@ export async function recover(
         "an interrupted first startup",
       { code: "TORN_LOG" },
     );
-  if (loadedZxid !== null && !isFinalSnapshot) warnIfLogsLost(dirs, files, loadedZxid, listener);
+  if (loadedZxid !== null && shutdown === null) warnIfLogsLost(dirs, files, loadedZxid, listener);
   const hadInitializeFile = await consumeInitializeFile(fileSystem, dirs);
   if (loadedZxid === null) {
     const hasDatabase = logs.length > 0 || hadInitializeFile || canStartEmpty(dirs, options, listener);
@@ -269,18 +271,21 @@ export async function recover(
   if (newerSnapshots.length > 0) txnSink.verifyDeferredDigests?.();
   txnSink.finishReplay?.();
   fallbackSink.verify(dirs, replayResult.lastZxid);
-  // Transactions after the final snapshot are from logs that the member had stopped using.
-  if (isFinalSnapshot && replayResult.txnCount > 0) warnIfLogsLost(dirs, files, finalSnapshot.zxid, listener);
-  else if (isFinalSnapshot) {
+  const { lastZxid } = replayResult;
+  if (lastZxid === shutdown?.zxid) {
+    if (hasLostLogs) warnOfReplacedLogs(dirs, lastZxid, listener);
     logDirectory.accept();
     hasLostLogs = false;
-    listener.warn(
-      `the log directory ${dirs.logs} was emptied or replaced, so startup uses the snapshot that this member ` +
-        `wrote when it shut down, at ${formatHex(finalSnapshot.zxid)}. A crash leaves no such snapshot, so ` +
-        "dataLogDir must be on a persistent volume",
-      { code: "REPLACED_LOGS" },
-    );
+  } else if (shutdown !== null) {
+    hasLostLogs ||= files.hasUnexpectedId === true && lastZxid < shutdown.zxid;
+    if (hasLostLogs) await logDirectory.reject();
+    warnIfLogsLost(dirs, { ...files, hasLostLogs }, loadedZxid ?? 0n, listener);
   }
+  const recovery = { loadedName: file?.name, lastZxid };
+  await consumeFinalSnapshot(fileSystem, dirs.snapshots, files, finalSnapshot, recovery, listener);
+  // A standalone server logs transactions without writing an epoch.
+  if (shutdown !== null && options.canSyncFromLeader !== true)
+    await fileSystem.remove(`${dirs.snapshots}/${shutdownRecordFileName}`);
   await fileSystem.syncDirectory(dirs.snapshots);
   if (dirs.logs !== dirs.snapshots) await fileSystem.syncDirectory(dirs.logs);
   return { ...replayResult, snapshotZxid: loadedZxid, hadInitializeFile, hasLostLogs };
@@ -404,7 +409,8 @@ function warnIfLogsLost(
     ? describeMissingDir("is missing and would be created at startup")
     : reason;
   const memberAdvice =
-    ". If you moved all of the logs to that directory, stop the server and delete " +
+    ". If the server last ran without that volume, its logs are hidden under the mount point, so unmount " +
+    "the volume. If you moved all of the logs to that directory, stop the server and delete " +
     `${dirs.snapshots}/${expectedDirectoryIdFileName}. If the logs are gone, start all members: this member ` +
     "votes as if it had no data until it has synced with a leader. If a majority has lost its logs, accept " +
     "the loss by creating a file named initialize in the dataDir of each such member and restarting it";
@@ -415,6 +421,15 @@ function warnIfLogsLost(
     dryRunReason,
     advice,
   });
+}
+
+function warnOfReplacedLogs(dirs: StorageDirs, zxid: bigint, listener: RecoveryListener): void {
+  const reason =
+    `${dirs.logs} is not the log directory that this member last wrote to. No transaction is missing, ` +
+    `because the data reaches ${formatHex(zxid)}, where the member shut down`;
+  const advice =
+    "if the log volume is not mounted, stop the server and mount it. After a crash, the member needs its logs";
+  listener.warn(`${reason}; ${advice}`, { code: "REPLACED_LOGS", reason });
 }
 
 /** An unusable snapshot and the reason it failed to load. */

@@ -168,9 +168,14 @@ export class PeerDisk {
   /** See `DiskStorage.writeFinalSnapshot`. A failure is not fatal, because the logs are complete. */
   async saveFinalSnapshot(): Promise<void> {
     const { tree, timeouts, lastZxid, loader } = this.#data;
-    if (tree.nodeCount > maxFinalSnapshotNodes || tree.approximateDataSize > maxFinalSnapshotBytes) return;
+    const isSmall =
+      tree.nodeCount <= maxFinalSnapshotNodes && tree.approximateDataSize <= maxFinalSnapshotBytes;
     try {
-      await this.#storage.writeFinalSnapshot(lastZxid, loader, (zxid) => tree.createSnapshot(zxid, timeouts));
+      await this.#storage.writeFinalSnapshot(
+        lastZxid,
+        loader,
+        isSmall ? (zxid) => tree.createSnapshot(zxid, timeouts) : null,
+      );
     } catch (error) {
       this.#listener.warn(`${getErrorMessage(error)}. The next start needs the logs in dataLogDir`);
     }

@@ -68,9 +68,10 @@ export class StorageOracle {
     };
     const writeFinalSnapshot = storage.writeFinalSnapshot.bind(storage);
     storage.writeFinalSnapshot = async (...args) => {
+      const oldNames = new Set(process.disk.getFiles(dirs.snapshots).keys());
       await writeFinalSnapshot(...args);
       for (const [name, bytes] of process.disk.getFiles(dirs.snapshots)) {
-        if (!process.isAlive || !name.startsWith(finalSnapshotPrefix)) continue;
+        if (!process.isAlive || !name.startsWith(finalSnapshotPrefix) || oldNames.has(name)) continue;
         const zxid = BigInt(`0x${name.split(".")[1]}`);
         this.#uncheckedSnapshots.add({ sid: process.sid, name, zxid, bytes });
         this.#reporter.recordCase("final snapshots");
