@@ -62,7 +62,7 @@ export const regressionMutants: Mutants = {
       {
         file: "requests/pipeline/sessionValidation.ts",
         before: "let zxid = 0n;",
-        after: "if (!wasLive) return onResult(false);\nlet zxid = 0n;",
+        after: "if (!wasLive) return onResult(false, -1n);\nlet zxid = 0n;",
       },
     ],
   },
