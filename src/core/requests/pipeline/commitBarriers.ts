@@ -64,3 +64,13 @@ export class CommitBarriers {
     for (const connection of connections) this.#readHandler.drain(connection);
   }
 }
+
+/**
+ * Returns whether only a barrier precedes a request that returns no data. A ping must not wait for the disks,
+ * and a persistent watch must be restored before the writes commit.
+ */
+export function canPassBarrier(connection: ClientConnection, type: number): boolean {
+  if (type !== OpCode.ping && type !== OpCode.setWatches && type !== OpCode.setWatches2) return false;
+  const head = connection.peek();
+  return connection.waitingCount === 1 && head?.isHeld === false && head.barrierZxid !== undefined;
+}

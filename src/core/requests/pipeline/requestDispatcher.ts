@@ -10,7 +10,7 @@ import { beginReply, endReply, frameLengthBytes, replyHeaderBytes } from "../cli
 import type { CoreContext } from "../coreContext.ts";
 import { maxHeldRequests } from "../limits/outstandingAndLargeRequests.ts";
 import { AuthHandler } from "./authHandler.ts";
-import type { CommitBarriers } from "./commitBarriers.ts";
+import { canPassBarrier, type CommitBarriers } from "./commitBarriers.ts";
 import type { LocalSessionHandler } from "./localSessionHandler.ts";
 import type { ReadHandler } from "./readHandler.ts";
 import type { WriteHandler } from "./readOnlyWriteHandler.ts";
@@ -107,9 +107,11 @@ export class RequestDispatcher {
         connection,
         this.#createHeldRequest(xid, type, reader, bytes, end, largeBytes),
       );
-    else if (connection.waitingCount > 0)
-      connection.enqueue(this.#createHeldRequest(xid, type, reader, bytes, end, largeBytes));
-    else if (readHandler.expensiveReads.shouldDefer(type)) {
+    else if (connection.waitingCount > 0) {
+      if (canPassBarrier(connection, type))
+        readHandler.read(connection, xid, type, reader, clock.monotonicMs, largeBytes);
+      else connection.enqueue(this.#createHeldRequest(xid, type, reader, bytes, end, largeBytes));
+    } else if (readHandler.expensiveReads.shouldDefer(type)) {
       connection.enqueue(this.#createHeldRequest(xid, type, reader, bytes, end, largeBytes));
       readHandler.expensiveReads.defer(connection);
       connection.isQueueFull = true;
@@ -171,6 +173,10 @@ export class RequestDispatcher {
     }
     if (this.#linearizableReads?.needsBarrier(type) === true)
       return this.#linearizableReads.hold(connection, request);
+    if (canPassBarrier(connection, type)) {
+      request.seekToBody(reader);
+      return readHandler.read(connection, xid, type, reader, receivedMs, largeBytes);
+    }
     connection.enqueue(request);
     readHandler.drain(connection);
   }

@@ -12,8 +12,8 @@ import type { SyncTracker } from "./syncAndLinearizableReads.ts";
 const maxEndedSessions = 100_000;
 
 /**
- * How long the leader's own client waits for a quorum. A leader that has been replaced would otherwise keep
- * the client from trying another server until its connect timeout.
+ * How long the leader's own client waits while no follower responds. A leader that has been replaced would
+ * otherwise keep the client from trying another server until its connect timeout.
  */
 const maxConfirmationWaitMs = 1500;
 
@@ -56,6 +56,7 @@ export class SessionValidator {
   readonly #barrierWaiters = new Fifo<PendingValidation>();
   /** The `#barrierWaiters` that are this server's own clients, unless `tick` has disconnected them. */
   readonly #localWaiters = new Set<PendingValidation>();
+  #lastResponseMs = -Infinity;
   /** Validations waiting for a commit of their own session, in arrival order. */
   readonly #commitWaitersBySession = new Map<bigint, PendingValidation[]>();
   /** The sessions with ephemeral znodes that each learner has lost and has not been told about. */
@@ -169,12 +170,22 @@ export class SessionValidator {
   /** Time at which `tick` must next be called. */
   get nextDueMs(): number {
     if (this.#localWaiters.size === 0) return Infinity;
-    return (this.#barrierWaiters.first()?.receivedMs ?? Infinity) + maxConfirmationWaitMs;
+    const oldestMs = this.#barrierWaiters.first()?.receivedMs ?? Infinity;
+    return Math.max(oldestMs, this.#lastResponseMs) + maxConfirmationWaitMs;
   }
 
-  /** Disconnects this server's waiting clients while the oldest confirmation is overdue. */
+  /** Called when a follower responds to a PING, which shows that a pending confirmation is only slow. */
+  onFollowerResponse(): void {
+    this.#lastResponseMs = this.#server.clock.monotonicMs;
+  }
+
+  /** Disconnects this server's waiting clients while the followers are silent. */
   tick(): void {
     if (this.#server.clock.monotonicMs < this.nextDueMs) return;
+    const message =
+      `disconnecting reconnecting clients, because no follower has responded for ${maxConfirmationWaitMs} ms ` +
+      "and another server may be the leader; check the followers and the network";
+    this.#server.rejectionLog.report("silent followers", message, {});
     for (const { sessionId } of this.#localWaiters)
       this.#disconnectSession(sessionId, "a quorum did not confirm the leader");
     this.#localWaiters.clear();

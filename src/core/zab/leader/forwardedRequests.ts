@@ -84,6 +84,7 @@ export class LearnerRequestHandler {
     switch (type) {
       case PacketType.PING:
         if (server !== null) touchSessions(server, learner, data ?? emptyBytes);
+        if (learner.isParticipant) server?.sessionValidator?.onFollowerResponse();
         return this.#quorumPings.handleResponse(learner);
       case PacketType.REVALIDATE:
         return this.#handleRevalidate(server, learner, packet);

@@ -172,9 +172,17 @@ export class ReplyOracle {
         `seen ${toHex(request.minZxid)}`
       );
     const lastWrite = this.#lastWriteBySession.get(request.sessionId);
-    if (lastWrite !== undefined && lastWrite.proposedMs < request.sentMs && zxid < lastWrite.zxid)
+    const returnsData = ![OpCode.ping, OpCode.setWatches, OpCode.setWatches2].some(
+      (type) => type === request.type,
+    );
+    if (
+      returnsData &&
+      lastWrite !== undefined &&
+      lastWrite.proposedMs < request.sentMs &&
+      zxid < lastWrite.zxid
+    )
       return `received a reply at zxid ${toHex(zxid)}, before its own write ${toHex(lastWrite.zxid)}`;
-    this.#ruleOutLateWrites(request, shouldBeFresh);
+    if (returnsData) this.#ruleOutLateWrites(request, shouldBeFresh);
     if (zxid > this.newestSeenZxid && this.#history.getProposal(zxid) !== null) this.newestSeenZxid = zxid;
     return null;
   }

@@ -93,6 +93,17 @@ describe("session resumption on a leader", () => {
     expect(laterClient.isClosed).to.equal(true);
   });
 
+  it("keeps a client waiting while the followers respond slowly", () => {
+    const leader = new LeaderHarness();
+    const { sessionId } = leader.createSession();
+    const client = reconnect(leader, sessionId);
+    leader.advance(1000);
+    leader.server.sessionValidator?.onFollowerResponse();
+    leader.advance(1000);
+    leader.confirm();
+    expect(client.getConnectResponse().sessionId).to.equal(sessionId);
+  });
+
   it("reports an unknown session as expired only after a quorum has confirmed leadership", () => {
     const leader = new LeaderHarness();
     const [client, results] = [reconnect(leader, remoteSessionId), leader.revalidate(follower)];
@@ -193,6 +204,17 @@ describe("session resumption with an uncommitted write", () => {
       harness.settle();
       expect([1, 2, 3].map((xid) => client.takeReply(xid).err)).to.deep.equal([0, 0, ErrorCode.NONODE]);
     });
+
+  it("restores watches and answers pings before the write commits", () => {
+    const harness = new CoreHarness();
+    const client = resumeWriter(harness);
+    const watches = { dataWatches: [], existWatches: [], childWatches: [], persistentRecursiveWatches: [] };
+    client.send(OpCode.setWatches2, { ...watches, relativeZxid: 0n, persistentWatches: ["/old"] }, -8);
+    client.send(OpCode.ping, null, -2);
+    expect([-8, -2].map((xid) => client.takeReply(xid).err)).to.deep.equal([0, 0]);
+    harness.settle();
+    expect(client.takeEvents()).to.have.length(1);
+  });
 
   it("holds another session's sync, but not its plain read", () => {
     const harness = new CoreHarness();
